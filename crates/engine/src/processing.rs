@@ -287,6 +287,19 @@ impl<'a> Processing<'a> {
         self.reject(command, rejection);
     }
 
+    /// If the evaluation has done nothing but note its command, takes back that record and the keys
+    /// that it has assigned, so that nothing has to be stored. Returns whether it did.
+    pub fn leave_no_trace(&mut self) -> bool {
+        let is_first = self.source == self.context.first_position && self.continuation.is_none();
+        if !is_first || self.outcome.records.len() != 1 || self.txn.written_bytes() > 0 {
+            return false;
+        }
+        self.outcome.records.clear();
+        self.outcome.record_bytes = 0;
+        self.keys_given = None;
+        true
+    }
+
     /// Rejects the current command: writes the rejection and sends it to the client.
     pub fn reject(&mut self, command: &Command, rejection: Rejection) {
         self.record(

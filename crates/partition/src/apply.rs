@@ -1,7 +1,7 @@
 //! Applies committed entries: the epoch fence, and the effects of this replica's own proposals.
 
 use skep_engine::tables::checkpoint;
-use skep_protocol::{BatchHeader, CheckpointId, EnvelopeBody, LogEntry, WriteOp};
+use skep_protocol::{BatchHeader, CheckpointId, EnvelopeBody, LogEntry, Response, WriteOp};
 use skep_state::Op;
 use tracing::debug;
 
@@ -132,10 +132,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     pub(crate) fn take_effect(&mut self, batch: InFlight) -> Result<(), ReplicaError> {
         self.metrics.committed(batch.proposed.elapsed());
         self.effects.applied(&batch.activity);
-        for response in batch.responses {
-            self.effects.respond(response);
-        }
-        batch.dry_runs.into_iter().for_each(Held::release);
+        self.answer(batch.responses, batch.dry_runs);
         if !batch.sends.is_empty() || !batch.acknowledgements.is_empty() {
             let checkpoint_id = self.applied_checkpoint()?;
             for send in batch.sends {
@@ -161,6 +158,14 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             self.begin_upload(batch.checkpoint);
         }
         Ok(())
+    }
+
+    /// Sends answers whose evaluations have seen nothing that is not applied.
+    pub(crate) fn answer(&mut self, responses: Vec<Response>, dry_runs: Vec<Held>) {
+        for response in responses {
+            self.effects.respond(response);
+        }
+        dry_runs.into_iter().for_each(Held::release);
     }
 
     /// The checkpoint id that an acknowledgement carries. Without it, a consistent cut could lose

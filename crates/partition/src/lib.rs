@@ -32,6 +32,7 @@ mod crash_marker;
 mod cuts;
 mod dry_run;
 mod effects;
+mod empty_batch;
 mod error;
 mod inbox;
 mod job_types;
@@ -62,4 +63,6 @@ pub use metrics::activity::{
     AGES, Activity, Aged, ELEMENT_TYPES, ElementAction, Happened, JobAction,
 };
 pub use replace::FrozenContent;
+#[cfg(feature = "testkit")]
+pub use replica::testkit;
 pub use replica::{Inspection, Replica, ReplicaConfig};

@@ -18,6 +18,10 @@ pub const BATCH_COMMANDS_MAX: usize = 512;
 /// Dry runs whose answers wait for the same batch: each has some hundred KiB at most.
 pub const DRY_RUNS_HELD_MAX: usize = 64;
 
+/// Requests whose answers wait for the same batch. Beyond its own, these have changed nothing, and
+/// nothing else would limit them while the disk stalls.
+pub const REQUESTS_HELD_MAX: usize = 2 * BATCH_COMMANDS_MAX;
+
 /// Bytes of writes and records after which a batch is closed.
 pub const BATCH_BYTES_MAX: usize = 1 << 20;
 

@@ -17,7 +17,7 @@ use crate::backups::checkpoint_command;
 use crate::leader::{InFlight, Leadership, Leading};
 use crate::limits::{
     BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_TIME_MAX, BATCHES_IN_FLIGHT_MAX, DRY_RUNS_HELD_MAX,
-    UNFLUSHED_BYTES_MAX,
+    REQUESTS_HELD_MAX, UNFLUSHED_BYTES_MAX,
 };
 use crate::own_work::Own;
 use crate::replica::{Queued, Replica};
@@ -54,13 +54,13 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     pub(crate) fn process(&mut self) -> Result<(), ReplicaError> {
         self.feed_due()?;
         self.feed_bans();
-        // Dry runs fill no batch, which would end their turn.
-        let mut dry = Duration::ZERO;
-        while self.has_work() && self.has_room() && dry < BATCH_TIME_MAX {
-            match self.take_dry_run() {
-                Some(dry_run) => dry += self.run_dry_between_batches(dry_run)?,
+        // What is not proposed takes no room, which would end its turn.
+        let mut unproposed = Duration::ZERO;
+        while self.has_work() && self.has_room() && unproposed < BATCH_TIME_MAX {
+            unproposed += match self.take_dry_run() {
+                Some(dry_run) => self.run_dry_between_batches(dry_run)?,
                 None => self.build_batch()?,
-            }
+            };
         }
         Ok(())
     }
@@ -80,12 +80,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let Leadership::Leading(leading) = &self.leadership else {
             return false;
         };
-        let held = leading
-            .in_flight
-            .back()
-            .map_or(0, |last| last.dry_runs.len());
+        let holds_enough = |last: &InFlight| {
+            last.dry_runs.len() >= DRY_RUNS_HELD_MAX || last.requests.len() >= REQUESTS_HELD_MAX
+        };
         leading.in_flight.len() < BATCHES_IN_FLIGHT_MAX
-            && held < DRY_RUNS_HELD_MAX
+            && !leading.in_flight.back().is_some_and(holds_enough)
             && self.overlay.unflushed_bytes() < UNFLUSHED_BYTES_MAX
     }
 
@@ -148,7 +147,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 None => Some(at.max(leading.next_poll())),
             }),
         };
-        // What is left after a turn of dry runs.
+        // What is left after a turn in which nothing was proposed.
         let waiting = (self.has_room() && !self.queue.is_empty()).then_some(self.now);
         let counts_on = self.remembered.open_incidents.known().is_none();
         let counting = counts_on.then_some(self.now);
@@ -182,7 +181,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         Ok(())
     }
 
-    fn build_batch(&mut self) -> Result<(), ReplicaError> {
+    /// Builds a batch and proposes it. If it is empty, returns the time that it took.
+    fn build_batch(&mut self) -> Result<Duration, ReplicaError> {
         let time = self.batch_time();
         let leading = self.leading();
         let sequence = leading.sequence.next();
@@ -233,8 +233,19 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             }
         }
         self.crash_marker.clear();
+        let is_empty = building.commands > 0 && building.records.is_empty();
+        if is_empty && self.only_answers(&building.effects) {
+            return Ok(self.drop_empty(building));
+        }
         self.propose(building);
-        Ok(())
+        Ok(Duration::ZERO)
+    }
+
+    fn drop_empty(&mut self, building: Building) -> Duration {
+        #[cfg(feature = "testkit")]
+        self.note_empty(building.inputs, &building.effects.responses);
+        self.answer_without_proposal(building.effects);
+        building.took
     }
 
     /// Whether the next input comes from the partition's own work, and not from the queue.

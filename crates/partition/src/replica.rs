@@ -497,7 +497,7 @@ pub struct Inspection<'a> {
 #[cfg(feature = "testkit")]
 pub mod testkit {
     use skep_engine::{Context, Input};
-    use skep_protocol::Batch;
+    use skep_protocol::{Batch, Epoch, Response, Sequence};
 
     /// Deliberate faults that the simulator has to find.
     #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
@@ -508,6 +508,8 @@ pub mod testkit {
         pub untagged_acknowledgement: bool,
         /// Answers are sent when a batch is proposed, not when it is applied.
         pub answer_early: bool,
+        /// The answers of an empty batch do not wait for the batches before it.
+        pub empty_batch_early: bool,
         /// Envelopes carry an old cut.
         pub outdated_cut: bool,
         /// Envelopes are taken before the cut that they carry.
@@ -525,6 +527,17 @@ pub mod testkit {
         pub batch: Batch,
     }
 
+    /// A batch that was not proposed, since it only answers.
+    #[derive(Debug, Clone)]
+    pub struct EmptyBatch {
+        /// The last batch that was proposed before.
+        pub after: (Epoch, Sequence),
+        /// Inputs in order, each with its context.
+        pub inputs: Vec<(Input, Context)>,
+        /// The answers.
+        pub responses: Vec<Response>,
+    }
+
     /// The simulator's hooks into a replica.
     #[derive(Debug, Default)]
     pub struct Testkit {
@@ -533,6 +546,8 @@ pub mod testkit {
         /// Batches proposed since the last call that took them. Recorded only if the simulator asks
         /// for it, since a build of the whole workspace enables this feature in the broker too.
         pub evaluated: Option<Vec<Evaluated>>,
+        /// Likewise, the batches that were not proposed.
+        pub empty: Vec<EmptyBatch>,
     }
 }
 

@@ -4,11 +4,14 @@
 //! state before it. It remembers a hash of the state after each entry, so that replicas can be
 //! compared at any point.
 
+mod empty_batches;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use skep_engine::{Context, Engine, EngineConfig, Input, Rules, TimeZone};
+use skep_partition::testkit::EmptyBatch;
 use skep_partition::{BOOKKEEPING_PREFIXES, Bookkeeping};
 use skep_protocol::{
     Batch, CheckpointId, CutId, Epoch, Index, LogEntry, PartitionId, Position, RequestId,
@@ -70,6 +73,8 @@ pub struct Reference {
     /// After each entry, from the first on: the progress, and a hash of the state.
     history: Vec<(Bookkeeping, u128)>,
     evaluated: BTreeMap<(Epoch, Sequence), Evaluated>,
+    /// Batches that were not proposed, by the one that they wait for.
+    empty: BTreeMap<(Epoch, Sequence), Vec<EmptyBatch>>,
     /// Expected answers to the requests of applied batches.
     pub answers: BTreeMap<RequestId, Answer>,
     /// Messages to other partitions: a hash by target and number.
@@ -185,6 +190,7 @@ impl Reference {
             hash,
             content,
             evaluated: BTreeMap::new(),
+            empty: BTreeMap::new(),
             answers: BTreeMap::new(),
             sent: BTreeMap::new(),
             once,
@@ -252,6 +258,7 @@ impl Reference {
                 let current = self.progress.epoch();
                 self.evaluated
                     .retain(|(epoch, _), _| epoch.0 + 2 >= current.0);
+                self.empty.retain(|(epoch, _), _| *epoch >= current);
                 return Ok(None);
             }
             LogEntry::Batch(batch) => batch,
@@ -262,6 +269,7 @@ impl Reference {
             return Ok(None);
         }
         self.apply_batch(&batch)?;
+        self.check_empty_batches()?;
         self.index.follow(bytes, &header)?;
         if header.checkpoint != CheckpointId::NONE {
             self.index.check(&self.overlay)?;
@@ -290,7 +298,7 @@ impl Reference {
         self.cuts_made.follow(&evaluated, before, &self.overlay)?;
         self.overlay.begin_batch();
         self.overlay.absorb(cuts::write_of(batch));
-        let outcomes = shadow::evaluate(&mut self.engine, &mut self.overlay, &evaluated)?;
+        let outcomes = shadow::evaluate(&mut self.engine, &mut self.overlay, &evaluated.inputs)?;
         shadow::compare(
             self.partition,
             &outcomes,

@@ -217,6 +217,7 @@ impl World {
             .evaluated
             .replace(Vec::new())
             .unwrap_or_default();
+        let empty = std::mem::take(&mut replica.testkit().empty);
         let proposals = std::mem::take(&mut replica.consensus().proposals);
         let durable = replica.consensus().durable;
         let taken = std::mem::take(&mut replica.consensus().taken);
@@ -232,6 +233,9 @@ impl World {
                 inputs: batch.inputs,
                 batch: batch.batch,
             });
+        }
+        for batch in empty {
+            partition.reference.dropped(batch)?;
         }
         if let Some(cluster) = &mut self.cluster {
             let host = &mut partition.hosts[place.node];
@@ -510,6 +514,7 @@ impl World {
             let faults = &mut replica.testkit().faults;
             faults.fence_off = plant == Some(Plant::FenceOff);
             faults.answer_early = plant == Some(Plant::AnswerEarly);
+            faults.empty_batch_early = plant == Some(Plant::EmptyBatchEarly);
             faults.outdated_cut = plant == Some(Plant::OutdatedCut);
             faults.cut_after_envelope = plant == Some(Plant::CutAfterEnvelope);
             faults.cut_unmarked = plant == Some(Plant::CutUnmarked);

@@ -17,6 +17,8 @@ pub enum Plant {
     UntaggedAcknowledgement,
     /// Answers are sent when a batch is proposed.
     AnswerEarly,
+    /// The answers of an empty batch do not wait for the batches before it.
+    EmptyBatchEarly,
     /// Some written keys are missing in the list for the next backup.
     UnnotedWrites,
     /// An index leaves out the first batch of each epoch.
@@ -94,12 +96,13 @@ impl Plant {
     }
 
     /// All planted bugs.
-    pub const ALL: [Plant; 30] = [
+    pub const ALL: [Plant; 31] = [
         Plant::FenceOff,
         Plant::SyncOff,
         Plant::ManifestFirst,
         Plant::UntaggedAcknowledgement,
         Plant::AnswerEarly,
+        Plant::EmptyBatchEarly,
         Plant::UnnotedWrites,
         Plant::IndexGap,
         Plant::OutdatedCut,
@@ -135,6 +138,7 @@ impl Plant {
             Plant::ManifestFirst => "manifest-first",
             Plant::UntaggedAcknowledgement => "untagged-acknowledgement",
             Plant::AnswerEarly => "answer-early",
+            Plant::EmptyBatchEarly => "empty-batch-early",
             Plant::UnnotedWrites => "unnoted-writes",
             Plant::IndexGap => "index-gap",
             Plant::OutdatedCut => "outdated-cut",

@@ -140,6 +140,11 @@ fn answers_before_the_batch_is_applied_are_noticed() {
 }
 
 #[test]
+fn answers_that_have_seen_a_batch_in_flight_are_noticed() {
+    assert_eq!(found_by(Plant::EmptyBatchEarly), "answered");
+}
+
+#[test]
 fn untracked_writes_are_noticed() {
     assert_eq!(found_by(Plant::UnnotedWrites), "restored");
 }

@@ -88,6 +88,12 @@ impl Overlay {
         self.pending.back().expect("a batch has been begun")
     }
 
+    /// Drops the latest batch, which has no writes.
+    pub fn drop_empty_batch(&mut self) {
+        let batch = self.pending.pop_back().expect("a batch has been begun");
+        assert!(batch.is_empty(), "only an empty batch is dropped alone");
+    }
+
     /// Number of pending batches.
     pub fn pending_batches(&self) -> usize {
         self.pending.len()

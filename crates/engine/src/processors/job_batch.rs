@@ -31,6 +31,11 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     let mut turn = Turn::new(p, &batch.job_type, batch.with_lease);
     collect(p, key, &mut turn, &mut batch)?;
     turn.end(p);
+    // Workers ask every partition again and again, and mostly in vain.
+    if batch.jobs.is_empty() && p.leave_no_trace() {
+        p.respond(Key::NONE, JobBatchIntent::Activated, batch);
+        return Ok(());
+    }
     p.event(key, JobBatchIntent::Activated, batch.clone());
     p.respond(key, JobBatchIntent::Activated, batch);
     Ok(())

@@ -6,6 +6,7 @@ mod checkpoints;
 mod crash_loop;
 mod cuts;
 mod dry_runs;
+mod empty_batches;
 mod followers;
 mod refused;
 mod replaced;

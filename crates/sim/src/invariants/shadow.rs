@@ -3,7 +3,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use skep_engine::{Engine, Outcome};
+use skep_engine::{Context, Engine, Input, Outcome};
 use skep_protocol::{Batch, CheckpointId, Intent, PartitionId, WriteOp};
 use skep_state::{Layer, Op, Overlay, Transaction};
 
@@ -14,10 +14,10 @@ use crate::violation::{Check, Violation};
 pub fn evaluate(
     engine: &mut Engine,
     overlay: &mut Overlay,
-    evaluated: &Evaluated,
+    inputs: &[(Input, Context)],
 ) -> Check<Vec<Outcome>> {
-    let mut outcomes = Vec::with_capacity(evaluated.inputs.len());
-    for (input, context) in &evaluated.inputs {
+    let mut outcomes = Vec::with_capacity(inputs.len());
+    for (input, context) in inputs {
         let mut txn = Transaction::new(overlay);
         let result = catch_unwind(AssertUnwindSafe(|| {
             engine.process(input.clone(), &mut txn, context)

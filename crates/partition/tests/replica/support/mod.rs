@@ -312,8 +312,8 @@ impl Place {
         jobs.map(|job| Key(job.key)).collect()
     }
 
-    /// Activates the jobs for a minute.
-    pub fn activate_jobs(&mut self) -> Vec<values::ActivatedJob> {
+    /// The command that activates the jobs for a minute.
+    pub fn activation() -> Command {
         let batch = values::JobBatch {
             job_type: "work".to_owned(),
             worker: "worker".to_owned(),
@@ -321,8 +321,12 @@ impl Place {
             max_jobs_to_activate: 10,
             ..Default::default()
         };
-        let activate = Command::new(Key::NONE, skep_protocol::JobBatchIntent::Activate, batch);
-        match self.ask(activate).unwrap().value {
+        Command::new(Key::NONE, skep_protocol::JobBatchIntent::Activate, batch)
+    }
+
+    /// Activates the jobs for a minute.
+    pub fn activate_jobs(&mut self) -> Vec<values::ActivatedJob> {
+        match self.ask(Place::activation()).unwrap().value {
             RecordValue::JobBatch(batch) => batch.jobs,
             other => panic!("unexpected answer {other:?}"),
         }
