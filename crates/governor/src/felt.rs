@@ -13,6 +13,13 @@ const THREADS: &str = "/proc/self/task";
 
 /// The number of this thread, if the system tells it.
 pub fn own_thread() -> Option<String> {
+    thread_local! {
+        static OWN: Option<String> = read_own_thread();
+    }
+    OWN.with(Clone::clone)
+}
+
+fn read_own_thread() -> Option<String> {
     let link = fs::read_link("/proc/thread-self").ok()?;
     Some(link.file_name()?.to_str()?.to_owned())
 }

@@ -4,10 +4,8 @@
 //! **Invariant**: an index that cannot be restored is left out, and the state is not concerned.
 
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
-use bytes::Bytes;
 use skep_backup::{PartitionManifest, RestoreError, RestoreOptions, StoredIndex, restore_index};
 use skep_blob::BlobRef;
 use skep_exporter::{Exported, Exporter as _, Progress};
@@ -20,7 +18,7 @@ use tokio::runtime::Handle;
 use crate::committed_log::next_after;
 use crate::data_dir::given_index;
 use crate::index::given;
-use crate::restore::journal::Journal;
+use crate::restore::journal::{Bundles, Journal};
 
 /// An index that is being restored.
 pub struct GivenIndex<'a> {
@@ -86,7 +84,7 @@ impl GivenIndex<'_> {
         let hidden_variables = self.hidden_variables.to_vec();
         let runtime = Handle::current();
         let feeding = tokio::task::spawn_blocking(move || {
-            let feed = |entries| feed(&directory, hidden_variables, partition, entries);
+            let feed = |bundles| feed(&directory, hidden_variables, partition, bundles);
             let ((), reached) = journal.read(&runtime, feed)?;
             let progress = Progress {
                 next,
@@ -113,7 +111,7 @@ fn feed(
     directory: &Path,
     hidden_variables: Vec<String>,
     partition: skep_backup::PartitionId,
-    entries: Receiver<Bytes>,
+    bundles: Bundles,
 ) -> Result<(), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
     let mark = pinned_mark(directory).map_err(|error| text(&error))?;
@@ -131,17 +129,15 @@ fn feed(
     let (mut writer, _index) =
         skep_index::open(directory, settings).map_err(|error| text(&error))?;
     writer.open(Some(mark)).map_err(|error| text(&error))?;
-    while let Ok(first) = entries.recv() {
+    for bundle in bundles {
         let _work = work(Kind::Index);
-        let mut next = Some(first);
-        while let Some(entry) = next {
+        for entry in bundle {
             add(&mut writer, PartitionId(partition.0), &entry)?;
             if writer.is_full() {
                 let mark = writer.flush().map_err(|error| text(&error))?;
                 writer.acknowledged(mark).map_err(|error| text(&error))?;
             }
             give_way();
-            next = entries.try_recv().ok();
         }
     }
     let mark = writer.flush().map_err(|error| text(&error))?;

@@ -35,8 +35,14 @@ use crate::data_dir::partition_directory;
 const RUN_BYTES: usize = 64 << 20;
 /// Partitions whose journals are applied at the same time. Each keeps two cores busy.
 pub const PARTITIONS_AT_ONCE: usize = 4;
-/// Log entries that were read and are not folded yet.
-const ENTRIES_AHEAD: usize = 32;
+/// Log entries are passed from thread to thread in bundles of this size: most are so small that
+/// waking a thread would cost more than applying one.
+const BUNDLE_BYTES: usize = 256 << 10;
+/// Bundles that were read and are not folded yet.
+const BUNDLES_AHEAD: usize = 4;
+
+/// The batches of a journal, in bundles.
+pub type Bundles = Receiver<Vec<Bytes>>;
 
 /// The partition of a backup from which one takes its content: itself, unless the backup lacks it.
 pub fn source(partition: PartitionId, backed_up: u32) -> PartitionId {
@@ -74,7 +80,7 @@ impl Journal {
         let store = PartitionStore::open(&directory, &StoreOptions::default());
         let store = store.map_err(|error| failed(error.to_string()))?;
         let is_added = self.source() != self.partition;
-        let folding = |entries| fold(&store, entries, RUN_BYTES, is_added);
+        let folding = |bundles| fold(&store, bundles, RUN_BYTES, is_added);
         let (mut rest, reached) = self.read(runtime, folding)?;
         let mut applied = Bookkeeping::read(&store).map_err(|error| failed(error.to_string()))?;
         applied.epoch = reached.epoch.0;
@@ -101,17 +107,27 @@ impl Journal {
     pub fn read<T: Send>(
         &self,
         runtime: &Handle,
-        take: impl FnOnce(Receiver<Bytes>) -> Result<T, String> + Send,
+        take: impl FnOnce(Bundles) -> Result<T, String> + Send,
     ) -> Result<(T, Reached), RestoreError> {
-        let (entries, received) = sync_channel(ENTRIES_AHEAD);
+        let (bundles, received) = sync_channel(BUNDLES_AHEAD);
         thread::scope(|scope| {
             let taking = scope.spawn(move || take(received));
             let mut share = Share::of(self);
+            let (mut bundle, mut bytes) = (Vec::new(), 0);
             let mut emit = |entry: Bytes| {
+                bytes += entry.len();
+                if bytes < BUNDLE_BYTES {
+                    bundle.push(entry);
+                    return Ok(());
+                }
                 share.has_come_to(&entry);
-                entries.send(entry).map_err(|_| SinkError {
-                    detail: "the state cannot be written".to_owned(),
-                })
+                bundle.push(entry);
+                bytes = 0;
+                bundles
+                    .send(std::mem::take(&mut bundle))
+                    .map_err(|_| SinkError {
+                        detail: "the state cannot be written".to_owned(),
+                    })
             };
             let read = runtime.block_on(async {
                 let (store, moment, source) = (&self.store, &*self.moment, self.source());
@@ -121,10 +137,11 @@ impl Journal {
                     read = read_journal(store, moment, source, &self.retry, &mut emit) => read,
                 }
             });
-            drop(entries);
-            if read.is_ok() {
+            // If the receiver has failed, it tells why below.
+            if read.is_ok() && bundles.send(bundle).is_ok() {
                 share.tell(share.bytes);
             }
+            drop(bundles);
             let taken = taking.join().unwrap_or_else(|_| {
                 Err("an internal check has failed, which the log above shows".to_owned())
             });
@@ -185,7 +202,7 @@ impl Share<'_> {
 /// for the last ones, which it returns. A partition that is added takes only its part.
 fn fold(
     store: &PartitionStore,
-    entries: Receiver<Bytes>,
+    bundles: Bundles,
     run_bytes: usize,
     is_added: bool,
 ) -> Result<Layer, String> {
@@ -199,8 +216,8 @@ fn fold(
             })
         });
         let mut layer = Layer::default();
-        while let Ok(entry) = entries.recv() {
-            add_all(&mut layer, entry, &entries, run_bytes, is_added)?;
+        for bundle in bundles {
+            add_all(&mut layer, &bundle, is_added)?;
             if layer.bytes() >= run_bytes && full.send(layer.take()).is_err() {
                 // The store has failed.
                 break;
@@ -215,24 +232,12 @@ fn fold(
     })
 }
 
-/// Adds an entry and those that wait behind it, up to about this size, as background work: a
-/// running cluster may be restoring what it goes back to.
-fn add_all(
-    layer: &mut Layer,
-    first: Bytes,
-    entries: &Receiver<Bytes>,
-    run_bytes: usize,
-    is_added: bool,
-) -> Result<(), String> {
+/// Adds entries as background work: a running cluster may be restoring what it goes back to.
+fn add_all(layer: &mut Layer, entries: &[Bytes], is_added: bool) -> Result<(), String> {
     let _work = work(Kind::Backup);
-    let mut next = Some(first);
-    while let Some(entry) = next {
-        add(layer, &entry, is_added)?;
+    for entry in entries {
+        add(layer, entry, is_added)?;
         give_way();
-        next = match layer.bytes() < run_bytes {
-            true => entries.try_recv().ok(),
-            false => None,
-        };
     }
     Ok(())
 }
@@ -318,7 +323,7 @@ mod tests {
                     expected.insert(key, value);
                 }
                 let key = Bytes::from(vec![20, key as u8]);
-                entries.send(entry(vec![(key, op)])).unwrap();
+                entries.send(vec![entry(vec![(key, op)])]).unwrap();
             }
             drop(entries);
             let rest = fold(&store, received, run_bytes, false).unwrap();
@@ -337,7 +342,7 @@ mod tests {
         let store = PartitionStore::open(directory.path(), &StoreOptions::default()).unwrap();
         let (entries, received) = sync_channel(1);
         let whole = entry(vec![(Bytes::from_static(&[20]), WriteOp::Delete)]);
-        entries.send(whole.slice(..whole.len() - 1)).unwrap();
+        entries.send(vec![whole.slice(..whole.len() - 1)]).unwrap();
         drop(entries);
         assert!(fold(&store, received, RUN_BYTES, false).is_err());
     }
