@@ -8,7 +8,7 @@
 //! manifest goes without them.
 
 use std::fs::File;
-use std::io;
+use std::io::{self, Seek as _, SeekFrom};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,6 +17,7 @@ use std::time::Duration;
 use futures::{StreamExt, TryStreamExt, stream};
 use serde::{Deserialize, Serialize};
 use skep_blob::BlobRef;
+use skep_governor::read_in_pieces;
 
 use crate::background;
 use crate::cancel::Cancel;
@@ -62,9 +63,13 @@ impl IndexFile {
     fn read(&self, piece: u32) -> io::Result<Vec<u8>> {
         let begin = u64::from(piece) * INDEX_PIECE_BYTES;
         let length = self.bytes.saturating_sub(begin).min(INDEX_PIECE_BYTES);
-        let mut bytes = vec![0; length as usize];
-        File::open(&self.path)?.read_exact_at(&mut bytes, begin)?;
-        Ok(bytes)
+        let mut file = File::open(&self.path)?;
+        file.seek(SeekFrom::Start(begin))?;
+        let bytes = read_in_pieces(file, length as usize)?;
+        match bytes.len() as u64 == length {
+            true => Ok(bytes),
+            false => Err(io::ErrorKind::UnexpectedEof.into()),
+        }
     }
 }
 

@@ -13,7 +13,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::io::{self, Seek, SeekFrom};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -25,16 +25,13 @@ use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
-use skep_governor::{Kind, Unsynced, give_way, work};
+use skep_governor::{Kind, PIECE_BYTES, read_in_pieces, work, write_in_pieces};
 
 use crate::{BlobError, BlobErrorKind, BlobMeta, BlobStore, PutOutcome, Result, Version, path};
 
 const STAGING: &str = ".staging";
 /// An older temporary file belongs to a crashed writer: no single write takes a day.
 const STAGING_AGE_MAX: Duration = Duration::from_secs(24 * 60 * 60);
-
-/// Bytes that are written with one call, which takes about a tenth of a millisecond.
-const PIECE_BYTES: usize = 64 << 10;
 
 /// Number of objects after which a listing returns a page.
 const PAGE_OBJECTS: usize = 1000;
@@ -164,7 +161,7 @@ impl Inner {
                 .base
                 .join(STAGING)
                 .join(format!("{}-{number}", std::process::id()));
-            let mut file = match File::create_new(&staged) {
+            let file = match File::create_new(&staged) {
                 Ok(file) => file,
                 // The directory was emptied or replaced since the start.
                 Err(e) if e.kind() == io::ErrorKind::NotFound && self.base.is_dir() => {
@@ -176,7 +173,7 @@ impl Inner {
                 Err(e) if e.kind() == io::ErrorKind::AlreadyExists => continue,
                 Err(e) => return Err(e),
             };
-            let written = write(&mut file, bytes).and_then(|()| file.sync_all());
+            let written = write(&file, bytes).and_then(|()| file.sync_all());
             if let Err(e) = written {
                 // The first error is the one to report; leftovers are removed at a later start.
                 let _ = fs::remove_file(&staged);
@@ -209,13 +206,14 @@ impl Inner {
         }
     }
 
+    /// Reads much as background work, for the same reason as [`write`].
     fn get_range(&self, path: &str, range: Range<u64>) -> io::Result<Bytes> {
         let mut file = File::open(self.file(path))?;
         file.seek(SeekFrom::Start(range.start))?;
-        let mut bytes = Vec::new();
-        file.take(range.end.saturating_sub(range.start))
-            .read_to_end(&mut bytes)?;
-        Ok(bytes.into())
+        let end = range.end.min(file.metadata()?.len());
+        let length = end.saturating_sub(range.start) as usize;
+        let _work = (length > PIECE_BYTES).then(|| work(Kind::Backup));
+        Ok(read_in_pieces(file, length)?.into())
     }
 
     fn delete(&self, path: &str, parents: &mut BTreeSet<PathBuf>) -> io::Result<()> {
@@ -278,10 +276,8 @@ impl BlobStore for LocalBlobStore {
 
     async fn get(&self, path: &str) -> Result<Bytes> {
         let relative = path.to_owned();
-        self.blocking(path, move |inner| {
-            fs::read(inner.file(&relative)).map(Bytes::from)
-        })
-        .await
+        self.blocking(path, move |inner| inner.get_range(&relative, 0..u64::MAX))
+            .await
     }
 
     async fn get_range(&self, path: &str, range: Range<u64>) -> Result<Bytes> {
@@ -385,17 +381,9 @@ impl BlobStore for LocalBlobStore {
 
 /// Writes a large object as background work: the directory may be on the disk of the log, and a
 /// chunk at once would take a processor from commands for milliseconds.
-fn write(file: &mut File, bytes: &[u8]) -> io::Result<()> {
+fn write(file: &File, bytes: &[u8]) -> io::Result<()> {
     let _work = (bytes.len() > PIECE_BYTES).then(|| work(Kind::Backup));
-    let mut unsynced = Unsynced::default();
-    for piece in bytes.chunks(PIECE_BYTES) {
-        give_way();
-        file.write_all(piece)?;
-        if unsynced.add(piece.len()) {
-            file.sync_data()?;
-        }
-    }
-    Ok(())
+    write_in_pieces(file, bytes)
 }
 
 /// Gives a staged file its name unless the name is taken. This needs hard links, which some file

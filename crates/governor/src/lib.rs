@@ -22,6 +22,7 @@ mod controller;
 mod felt;
 mod limits;
 mod line;
+mod pieces;
 #[cfg(feature = "testkit")]
 pub mod testkit;
 mod turns;
@@ -30,6 +31,7 @@ mod watch;
 mod work;
 
 pub use awaited::{Awaited, Hurry, Waiting};
+pub use pieces::{PIECE_BYTES, pieces, read_in_pieces, write_in_pieces};
 pub use turns::{Kind, Status, status};
 pub use unsynced::Unsynced;
 pub use watch::{Governed, govern};

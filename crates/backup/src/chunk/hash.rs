@@ -3,13 +3,9 @@
 use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use skep_governor::give_way;
+use skep_governor::pieces;
 
 use super::ChunkInfo;
-
-/// Long encodings are hashed and compressed in pieces of this size, so that commands do not wait for
-/// a whole one: a piece takes less than a tenth of a millisecond.
-pub(super) const PIECE_BYTES: usize = 64 << 10;
 
 /// BLAKE3 of a chunk's canonical encoding, or of a patch.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -44,9 +40,8 @@ impl ChunkHash {
     /// The hash of this encoding.
     pub fn of(encoding: &[u8]) -> Self {
         let mut hasher = blake3::Hasher::new();
-        for piece in encoding.chunks(PIECE_BYTES) {
+        for piece in pieces(encoding) {
             hasher.update(piece);
-            give_way();
         }
         Self(*hasher.finalize().as_bytes())
     }

@@ -8,9 +8,8 @@
 use std::io::{self, Write};
 
 use bytes::Bytes;
-use skep_governor::give_way;
+use skep_governor::{pieces, read_in_pieces};
 
-use super::hash::PIECE_BYTES;
 use super::{ChunkError, ChunkHash};
 use crate::limits::RAW_BYTES_MAX;
 
@@ -92,16 +91,17 @@ pub fn compress(encoding: &[u8], level: i32) -> Result<(Bytes, StoredHeader), Ch
         "a chunk of {} bytes",
         encoding.len()
     );
-    let mut stored = vec![0; STORED_HEADER_BYTES + zstd::zstd_safe::compress_bound(encoding.len())];
+    let bound = zstd::zstd_safe::compress_bound(encoding.len());
+    let mut stored = Vec::with_capacity(STORED_HEADER_BYTES + bound);
+    stored.resize(STORED_HEADER_BYTES, 0);
     let refused = |e: io::Error| ChunkError::Decompress(e.to_string());
-    let payload = &mut stored[STORED_HEADER_BYTES..];
-    let payload_len = compress_to(payload, encoding, level).map_err(refused)?;
+    compress_to(&mut stored, encoding, level).map_err(refused)?;
+    let payload = &stored[STORED_HEADER_BYTES..];
     let header = StoredHeader {
         raw_bytes: encoding.len() as u32,
-        payload_bytes: payload_len as u32,
-        payload_checksum: crc32c::crc32c(&payload[..payload_len]),
+        payload_bytes: payload.len() as u32,
+        payload_checksum: checksum(payload),
     };
-    stored.truncate(STORED_HEADER_BYTES + payload_len);
     stored[..STORED_HEADER_BYTES].copy_from_slice(&header.encode());
     // The compression bound is generous; uploads in flight should hold no more memory than they
     // send.
@@ -109,15 +109,15 @@ pub fn compress(encoding: &[u8], level: i32) -> Result<(Bytes, StoredHeader), Ch
     Ok((stored.into(), header))
 }
 
-/// Compresses in pieces, and returns the length of the result.
-fn compress_to(out: &mut [u8], encoding: &[u8], level: i32) -> io::Result<usize> {
-    let mut compressor = zstd::stream::write::Encoder::new(io::Cursor::new(out), level)?;
+fn compress_to(out: &mut Vec<u8>, encoding: &[u8], level: i32) -> io::Result<()> {
+    let mut compressor = zstd::stream::write::Encoder::new(out, level)?;
     compressor.set_pledged_src_size(Some(encoding.len() as u64))?;
-    for piece in encoding.chunks(PIECE_BYTES) {
-        compressor.write_all(piece)?;
-        give_way();
-    }
-    Ok(compressor.finish()?.position() as usize)
+    pieces(encoding).try_for_each(|piece| compressor.write_all(piece))?;
+    compressor.finish().map(drop)
+}
+
+fn checksum(payload: &[u8]) -> u32 {
+    pieces(payload).fold(0, crc32c::crc32c_append)
 }
 
 /// Checks and decompresses a stored object; returns the canonical encoding.
@@ -127,15 +127,16 @@ pub fn decompress(stored: &[u8], expected: ChunkHash) -> Result<Bytes, ChunkErro
     if payload.len() != header.payload_bytes as usize {
         return Err(ChunkError::Malformed("length differs from its header"));
     }
-    let found = crc32c::crc32c(payload);
+    let found = checksum(payload);
     if found != header.payload_checksum {
         return Err(ChunkError::Checksum {
             expected: header.payload_checksum,
             found,
         });
     }
-    // The capacity also limits how much a forged payload can expand to.
-    let raw = zstd::bulk::decompress(payload, header.raw_bytes as usize)
+    // The length also limits how much a forged payload can expand to.
+    let raw = zstd::stream::read::Decoder::with_buffer(payload)
+        .and_then(|decoder| read_in_pieces(decoder, header.raw_bytes as usize))
         .map_err(|e| ChunkError::Decompress(e.to_string()))?;
     let found = ChunkHash::of(&raw);
     if found != expected {

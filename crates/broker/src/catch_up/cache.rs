@@ -1,14 +1,15 @@
 //! Stores received chunks, so that an interrupted transfer can continue.
 //!
-//! The files are named by hash, and not synced: a chunk is verified whenever it is read, and
+//! The files are named by hash, and need not be durable: a chunk is verified whenever it is read, and
 //! fetched again if it is damaged.
 
-use std::fs;
+use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use skep_backup::{ChunkHash, chunk};
+use skep_governor::write_in_pieces;
 
 /// The stored chunks of one partition.
 #[derive(Debug, Clone)]
@@ -41,7 +42,7 @@ impl ChunkCache {
 
     /// Stores a chunk in its compressed form.
     pub fn put(&self, hash: ChunkHash, stored: &[u8]) -> io::Result<()> {
-        let written = fs::write(self.path(hash), stored);
+        let written = File::create(self.path(hash)).and_then(|file| write_in_pieces(&file, stored));
         if written.is_err() {
             // The disk may be full.
             let _ = fs::remove_file(self.path(hash));

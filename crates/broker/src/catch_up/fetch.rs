@@ -175,7 +175,9 @@ async fn hold_back(inbox: Inbox) -> Result<HeldBack, TransferError> {
 }
 
 /// Runs a step on a blocking thread, which gives way to commands.
-fn in_background<T: Send + 'static>(step: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
+pub fn in_background<T: Send + 'static>(
+    step: impl FnOnce() -> T + Send + 'static,
+) -> JoinHandle<T> {
     spawn_blocking(move || {
         let _work = work(Kind::CatchUp);
         step()

@@ -2,7 +2,7 @@
 //! change, so they are sent as they are, piece by piece.
 
 use std::fs::File;
-use std::os::unix::fs::FileExt as _;
+use std::io::{Seek as _, SeekFrom};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,14 +13,14 @@ use futures::future::join_all;
 use futures::{StreamExt, stream};
 use prost::Message as _;
 use skep_exporter::Mark;
+use skep_governor::{Kind, read_in_pieces, work, write_in_pieces};
 use skep_index::pinned_mark;
 use skep_protocol::{PartitionId, Position};
 use tokio::runtime::Handle;
-use tokio::task::spawn_blocking;
 use tracing::info;
 
 use crate::catch_up::error::{TransferError, WireError};
-use crate::catch_up::fetch::{Leader, ask};
+use crate::catch_up::fetch::{Leader, ask, in_background};
 use crate::catch_up::offered::OfferedIndex;
 use crate::catch_up::wire::{IndexFile, IndexOffer, IndexPiece, IndexWanted, Question};
 use crate::catch_up::{Transfers, lock};
@@ -98,12 +98,12 @@ pub async fn piece(transfers: &Transfers, wanted: IndexPiece) -> Result<Bytes, T
     offered.asked.fetch_add(1, Ordering::Relaxed);
     let file = offered.files.get(wanted.file as usize);
     let file = file.cloned().ok_or(TransferError::NoSuchChunk)?;
-    let read = spawn_blocking(move || {
+    let read = in_background(move || {
         let left = file.bytes.saturating_sub(wanted.offset);
-        let mut piece = vec![0; left.min(PIECE_BYTES) as usize];
-        let path = offered.directory.join(&file.name);
-        File::open(path)?.read_exact_at(&mut piece, wanted.offset)?;
-        Ok::<_, std::io::Error>(piece)
+        let mut file = File::open(offered.directory.join(&file.name))?;
+        file.seek(SeekFrom::Start(wanted.offset))?;
+        // The other replica notices if it is too short.
+        read_in_pieces(file, left.min(PIECE_BYTES) as usize)
     });
     let piece = read.await?;
     let piece = piece.map_err(disk)?;
@@ -204,16 +204,17 @@ impl FromOthers {
                 });
                 let expected = (file.bytes - offset).min(PIECE_BYTES);
                 match ask(other, piece).await? {
-                    piece if piece.len() as u64 == expected => Ok((offset, piece)),
+                    piece if piece.len() as u64 == expected => Ok(piece),
                     _ => Err(TransferError::Incomplete),
                 }
             });
             let mut pieces = std::pin::pin!(pieces.buffered(AT_ONCE));
             while let Some(piece) = pieces.next().await {
-                let (offset, piece) = piece?;
+                let piece = piece?;
                 self.transfers.metrics.received(piece.len());
                 // This is the index's own thread.
-                out.write_all_at(&piece, offset).map_err(disk)?;
+                let _work = work(Kind::CatchUp);
+                write_in_pieces(&out, &piece).map_err(disk)?;
             }
         }
         Ok(())
