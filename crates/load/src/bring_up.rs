@@ -3,6 +3,8 @@
 
 use std::time::{Duration, Instant};
 
+use tokio::task::block_in_place;
+
 use crate::BringUpArguments;
 use crate::broker::{Broker, Place};
 use crate::clients::Clients;
@@ -18,11 +20,16 @@ const WINDOW: Duration = Duration::from_secs(10);
 /// Pause between two measurements, in which partitions also get over the loss of their leader.
 const PAUSE: Duration = Duration::from_secs(4);
 /// Interval of checking the broker: the precision of the measurement.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// Timeout of the catch-up.
 const WITHIN: Duration = Duration::from_secs(1800);
 /// The broker that loses its data; clients use the first one.
 const VICTIM: usize = 2;
+
+/// How far a broker's partitions have got.
+const COMMITTED: &str = "atomix_partition_raft_commit_index";
+/// Grows while a broker fetches a state or an index.
+const USED: &str = r#"skep_background_processor_seconds_total{work="catchUp"}"#;
 
 /// What is compared.
 const KINDS: &[&str] = &["without a catch-up", "beside a catch-up"];
@@ -59,11 +66,10 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
         running.enter(rounds.other());
         tokio::time::sleep(PAUSE / 4).await;
         broker.kill_one(VICTIM)?;
-        tokio::task::block_in_place(|| place.lose_data_of(VICTIM))?;
+        block_in_place(|| place.lose_data_of(VICTIM))?;
         tokio::time::sleep(PAUSE).await;
         running.enter(rounds.phase(round, MEANWHILE));
-        let partitions = arguments.broker.partitions;
-        catch_up(&place, &mut broker, partitions, &mut report).await?;
+        catch_up(&place, &mut broker, &mut report).await?;
     }
     let outcome = running.end().await?;
     report.add("load", f64::from(arguments.rate), "instances/s");
@@ -74,22 +80,25 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
     Ok(report)
 }
 
-/// Starts the broker without data, and waits until it has the content of all partitions.
-async fn catch_up(
-    place: &Place,
-    broker: &mut Broker,
-    partitions: u32,
-    report: &mut Report,
-) -> Result<(), Failure> {
+/// Starts the broker without data, and waits until it has caught up: by a snapshot, or by the log if
+/// that still reaches back to the beginning.
+async fn catch_up(place: &Place, broker: &mut Broker, report: &mut Report) -> Result<(), Failure> {
     let begun = Instant::now();
     place.begin(broker, VICTIM)?;
-    // Its metrics are available a moment after its start.
-    let metric = |name: &str| place.metric_of(VICTIM, name);
-    while metric("skep_content_replaced_total").unwrap_or(0.0) < f64::from(partitions) {
+    let read = |broker: usize, name: &str| block_in_place(|| place.metric_of(broker, name));
+    let metric = |name: &str| read(VICTIM, name);
+    let mut used = 0.0;
+    loop {
+        let wanted = read(0, COMMITTED)?;
+        tokio::time::sleep(LOOK_EVERY).await;
+        // Its metrics are available a moment after its start.
+        let before = std::mem::replace(&mut used, metric(USED).unwrap_or(0.0));
+        if metric(COMMITTED).unwrap_or(0.0) >= wanted && used == before {
+            break;
+        }
         if begun.elapsed() > WITHIN {
             return Err(Failure::Program("the broker is not brought up".to_owned()));
         }
-        tokio::time::sleep(LOOK_EVERY).await;
     }
     let took = begun.elapsed();
     report.add_time("brought up", took);

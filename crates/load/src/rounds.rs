@@ -30,16 +30,19 @@ impl Rounds {
         self.other() + 1
     }
 
-    /// Adds p99 of each kind in each round, and the median of its ratios to that without.
+    /// Adds p99 of each kind in each round and in all together, and the median of its ratios to that
+    /// without.
     pub fn compare(&self, latencies: &[Latencies], report: &mut Report) {
-        let p99 = |round: usize, kind: usize| {
-            latencies[self.phase(round, kind)].value_at_quantile(0.99) as f64 / 1e3
-        };
+        let p99_of = |latencies: &Latencies| latencies.value_at_quantile(0.99) as f64 / 1e3;
+        let p99 = |round: usize, kind: usize| p99_of(&latencies[self.phase(round, kind)]);
         for (kind, name) in self.kinds.iter().enumerate() {
             for round in 0..self.count {
                 let name = format!("p99 {name}, round {}", round + 1);
                 report.add(name, p99(round, kind), "ms");
             }
+            let mut all = crate::report::latencies();
+            (0..self.count).for_each(|round| all += &latencies[self.phase(round, kind)]);
+            report.add(format!("p99 {name}, all rounds"), p99_of(&all), "ms");
             let ratios = (0..self.count).map(|round| p99(round, kind) / p99(round, WITHOUT));
             let mut ratios: Vec<f64> = ratios.collect();
             ratios.sort_by(f64::total_cmp);
@@ -72,6 +75,7 @@ mod tests {
         let mut report = Report::default();
         rounds.compare(&recorded, &mut report);
         let table = report.table();
+        assert!(table.contains("| p99 without, all rounds | 1.00 ms |\n"));
         assert!(table.ends_with("| p99 beside, to that without | 2.00 x |\n"));
     }
 }
