@@ -16,6 +16,7 @@ use crate::fill::{fill_with, settle};
 use crate::open_loop::OpenLoop;
 use crate::report::Report;
 use crate::rounds::{Rounds, WITHOUT};
+use crate::stolen::Stolen;
 
 /// How long latencies are measured without background work, and beside compaction. Within this
 /// time, every partition writes what it has in memory.
@@ -78,6 +79,7 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
     }
     let count = arguments.rounds as usize;
     let rounds = Rounds { kinds, count };
+    let stolen = Stolen::now()?;
     let running = OpenLoop::begin(&clients, arguments.rate, rounds.phases());
     let loaded = Loaded {
         place: &place,
@@ -102,6 +104,7 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
     let outcome = running.end().await?;
     broker.kill()?;
     rounds.compare(&outcome.latencies, &mut report);
+    stolen.report_since(&mut report)?;
     report.add("refused", outcome.refused as f64, "instances");
     Ok(report)
 }

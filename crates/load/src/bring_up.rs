@@ -14,6 +14,7 @@ use crate::fill::{fill, settle};
 use crate::open_loop::OpenLoop;
 use crate::report::Report;
 use crate::rounds::{Rounds, WITHOUT};
+use crate::stolen::Stolen;
 
 /// How long latencies are measured without a catch-up.
 const WINDOW: Duration = Duration::from_secs(10);
@@ -57,6 +58,7 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
         kinds: KINDS,
         count: arguments.rounds as usize,
     };
+    let stolen = Stolen::now()?;
     let running = OpenLoop::begin(&clients, arguments.rate, rounds.phases());
     for round in 0..rounds.count {
         running.enter(rounds.other());
@@ -74,6 +76,7 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
     let outcome = running.end().await?;
     report.add("load", f64::from(arguments.rate), "instances/s");
     rounds.compare(&outcome.latencies, &mut report);
+    stolen.report_since(&mut report)?;
     report.add("refused", outcome.refused as f64, "instances");
     let (_, most) = broker.memory()?;
     report.add("memory of all, most", most, "MB");

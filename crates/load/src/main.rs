@@ -28,6 +28,7 @@ mod restore;
 mod rounds;
 mod shapes;
 mod startup;
+mod stolen;
 mod throughput;
 
 use std::path::PathBuf;
