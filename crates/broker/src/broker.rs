@@ -360,7 +360,7 @@ fn open_log(config: &BrokerConfig, data: &DataDir) -> Result<LogStore, BrokerErr
     Ok(log)
 }
 
-/// Lets background work give way to commands, of which each is written to the log.
+/// Lets background work give way to commands that are written to the log. Polls in vain are not.
 fn govern_by(log: &LogStore) -> Result<Governed, BrokerError> {
     let log = log.clone();
     let commands = move || log.stats().frames;

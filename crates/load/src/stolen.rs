@@ -32,7 +32,7 @@ impl Stolen {
         })
     }
 
-    /// Adds the part of the time since then that was stolen.
+    /// Reports which part of the time between this reading and now is stolen.
     pub fn report_since(&self, report: &mut Report) -> Result<(), Failure> {
         let now = Stolen::now()?;
         let stolen = now.stolen.saturating_sub(self.stolen) as f64;

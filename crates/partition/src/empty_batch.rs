@@ -1,5 +1,5 @@
 //! Batches without records and writes, which are not proposed. Most are requests for jobs that find
-//! none: a worker asks every partition, so they outnumber all other commands.
+//! none: a worker asks every partition, also when there is no work.
 //!
 //! **Invariant**: their answers leave when everything that the evaluations have seen is applied.
 
