@@ -92,10 +92,10 @@ async fn sizes(
     backups.report("first", FULL, report)?;
     backups.report("second, only the load has run since", OTHER, report)?;
     let one_percent = instances.len() / 100;
-    change(clients, &instances[instances.len() - one_percent..]).await?;
+    change(clients, &instances[instances.len() - one_percent..], number).await?;
     backups.report("after the newest 1 % has changed", OTHER, report)?;
     let spread: Vec<i64> = instances.iter().copied().step_by(100).collect();
-    change(clients, &spread).await?;
+    change(clients, &spread, number).await?;
     backups.report("after every 100th has changed", OTHER, report)
 }
 
@@ -113,26 +113,31 @@ async fn compare(
     tokio::time::sleep(PAUSE).await;
     backups.take(FULL)?;
     let one_percent = instances.len() / 100;
-    change(clients, &instances[instances.len() - one_percent..]).await?;
+    change(clients, &instances[instances.len() - one_percent..], number).await?;
     tokio::time::sleep(PAUSE).await;
     backups.take(CHANGES)?;
     tokio::time::sleep(PAUSE).await;
     Ok(())
 }
 
-/// Changes a variable of each instance.
-pub async fn change(clients: &Clients, instances: &[i64]) -> Result<(), Failure> {
+/// A small change of an instance's variables.
+fn number(instance: i64) -> String {
+    format!("{{\"number\":{}}}", -instance)
+}
+
+/// Changes the variables of each instance.
+pub async fn change(
+    clients: &Clients,
+    instances: &[i64],
+    variables: impl Fn(i64) -> String,
+) -> Result<(), Failure> {
     let mut calls = JoinSet::new();
     for instance in instances.iter().copied() {
         if calls.len() == AT_ONCE {
             joined(calls.join_next().await)?;
         }
-        let clients = clients.clone();
-        calls.spawn(async move {
-            clients
-                .set_variables(instance, format!("{{\"number\":{}}}", -instance))
-                .await
-        });
+        let (clients, variables) = (clients.clone(), variables(instance));
+        calls.spawn(async move { clients.set_variables(instance, variables).await });
     }
     while let Some(call) = calls.join_next().await {
         joined(Some(call))?;

@@ -18,8 +18,8 @@ use crate::report::Report;
 use crate::rounds::{Rounds, WITHOUT};
 use crate::stolen::Stolen;
 
-/// How long latencies are measured without background work, and beside compaction. Within this
-/// time, every partition writes what it has in memory.
+/// How long latencies are measured without background work. Within this time, every partition writes
+/// what it has in memory.
 const WINDOW: Duration = Duration::from_secs(15);
 /// A broker that has just started reads its files for the first time.
 const WARM_UP: Duration = Duration::from_secs(15);
@@ -43,11 +43,16 @@ const VERIFICATION: usize = 1;
 const VERIFY_WITHIN: &str = "PT10S";
 /// Grows while a broker reads backups back.
 const USED_FOR_BACKUPS: &str = r#"skep_background_processor_seconds_total{work="backup"}"#;
-/// How often that is read, and for how long at most.
+/// Grows while a broker compacts.
+const USED_FOR_COMPACTION: &str = r#"skep_background_processor_seconds_total{work="compaction"}"#;
+/// How often these are read, and for how long at most.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 const LOOK_WITHIN: Duration = Duration::from_secs(600);
 /// One instance of so many is changed before a compaction.
-const CHANGED: usize = 20;
+const CHANGED: usize = 50;
+/// Within this time after a change, every partition has written the four runs that make a compaction
+/// due.
+const COMPACTED_WITHIN: Duration = WINDOW.saturating_mul(4);
 /// Holds the keys of the instances, beside the kept data.
 const KEYS: &str = "instances.json";
 
@@ -94,10 +99,12 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
             loaded.verification(round, &mut report).await?;
         } else {
             loaded.backups(round, &mut report).await?;
-            let changed: Vec<i64> = instances.iter().copied().step_by(CHANGED).collect();
-            change(&clients, &changed).await?;
-            loaded.window(round, COMPACTION).await;
             loaded.delete_backups(round)?;
+            let changed: Vec<i64> = instances.iter().copied().step_by(CHANGED).collect();
+            let bytes = arguments.document_bytes as usize;
+            let other_noise = |instance| noise(instance as u64 + round as u64, bytes);
+            change(&clients, &changed, other_noise).await?;
+            loaded.compactions(round, &mut report).await?;
         }
         sleep(PAUSE).await;
     }
@@ -135,29 +142,66 @@ impl Loaded<'_> {
         Ok(())
     }
 
+    /// Measures whenever the broker compacts, until all partitions have merged what was changed.
+    async fn compactions(&self, round: usize, report: &mut Report) -> Result<(), Failure> {
+        let (begun, mut took) = (Instant::now(), Duration::ZERO);
+        let used = self.used(USED_FOR_COMPACTION)?;
+        loop {
+            let left = COMPACTED_WITHIN.saturating_sub(begun.elapsed());
+            if left.is_zero() || !self.until(USED_FOR_COMPACTION, true, left).await? {
+                break;
+            }
+            let phase = self.rounds.phase(round, COMPACTION);
+            took += self.while_growing(USED_FOR_COMPACTION, phase).await?;
+        }
+        if took.is_zero() {
+            return Err(Failure::Program("the broker does not compact".to_owned()));
+        }
+        report.add_time("compaction, it took", took);
+        let used = self.used(USED_FOR_COMPACTION)? - used;
+        report.add("compaction, processor time", used, "s");
+        Ok(())
+    }
+
     /// Measures while the broker reads the next part of the backups back.
     async fn verification(&self, round: usize, report: &mut Report) -> Result<(), Failure> {
-        self.until_reading_is(true).await?;
-        self.running.enter(self.rounds.phase(round, VERIFICATION));
-        let time = self.until_reading_is(false).await?;
-        self.running.enter(self.rounds.other());
+        if !self.until(USED_FOR_BACKUPS, true, LOOK_WITHIN).await? {
+            let reason = "the broker does not read its backups back";
+            return Err(Failure::Program(reason.to_owned()));
+        }
+        let phase = self.rounds.phase(round, VERIFICATION);
+        let time = self.while_growing(USED_FOR_BACKUPS, phase).await?;
         report.add_time("verification, it took", time);
         Ok(())
     }
 
-    async fn until_reading_is(&self, wanted: bool) -> Result<Duration, Failure> {
-        let used = || tokio::task::block_in_place(|| self.place.metric(USED_FOR_BACKUPS));
-        let (begun, mut before) = (Instant::now(), used()?);
-        while begun.elapsed() < LOOK_WITHIN {
+    /// Measures as long as a metric grows, and returns that time.
+    async fn while_growing(&self, metric: &str, phase: usize) -> Result<Duration, Failure> {
+        let begun = Instant::now();
+        self.running.enter(phase);
+        if !self.until(metric, false, LOOK_WITHIN).await? {
+            return Err(Failure::Program(format!("{metric} does not stop growing")));
+        }
+        self.running.enter(self.rounds.other());
+        Ok(begun.elapsed())
+    }
+
+    /// Waits until a metric grows, or until it does not. Returns whether that happened in time.
+    async fn until(&self, metric: &str, grows: bool, within: Duration) -> Result<bool, Failure> {
+        let (begun, mut before) = (Instant::now(), self.used(metric)?);
+        while begun.elapsed() < within {
             sleep(LOOK_EVERY).await;
-            let now = used()?;
-            if (now > before) == wanted {
-                return Ok(begun.elapsed());
+            let now = self.used(metric)?;
+            if (now > before) == grows {
+                return Ok(true);
             }
             before = now;
         }
-        let reason = "the broker does not read its backups back part by part";
-        Err(Failure::Program(reason.to_owned()))
+        Ok(false)
+    }
+
+    fn used(&self, metric: &str) -> Result<f64, Failure> {
+        tokio::task::block_in_place(|| self.place.metric(metric))
     }
 }
 
