@@ -6,7 +6,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, TryLockError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, TryLockError};
 
 use lsm_tree::config::{BlockSizePolicy, CompressionPolicy, PinningPolicy};
 use lsm_tree::{AbstractTree, AnyTree, CompressionType, Config, SequenceNumberCounter};
@@ -21,6 +21,7 @@ use crate::options::SharedCache;
 use crate::pauses::Pauses;
 use crate::prints::Prints;
 use crate::run::META_KEY;
+use crate::version::Version;
 use crate::{check, manifest, marker, merges, snapshot};
 
 /// Blocks are read, checked and decompressed as a whole. This size is small enough for point reads,
@@ -32,15 +33,14 @@ const RUNS_MAX: usize = 12;
 /// Sequence number of the first write; lower ones belong to the empty tree.
 const FIRST_SEQUENCE: u64 = 1;
 
-/// Sequence number for reading the latest state.
-pub(crate) const NEWEST: u64 = u64::MAX;
-
 pub(crate) struct Engine {
     pub(crate) layout: Layout,
     pub(crate) tree: AnyTree,
     pub(crate) ends: Ends,
     /// Writes with lower sequence numbers are visible.
     visible: SequenceNumberCounter,
+    /// What the last change has left.
+    current: RwLock<Arc<Version>>,
     /// Sequence numbers of snapshots, with the number of snapshots at each.
     pins: Mutex<BTreeMap<u64, usize>>,
     /// Held while the set of tables changes.
@@ -141,9 +141,10 @@ impl Engine {
             return Ok(Ends::default());
         }
         let corrupt = |reason| self.fail(error::corrupt(self.layout.root(), reason));
-        match snapshot::get_any(self, NEWEST, ENDS_KEY)? {
+        let version = &self.current();
+        match snapshot::get_any(self, version, ENDS_KEY)? {
             Some(bytes) => Ends::decode(&bytes).map_err(corrupt),
-            None if snapshot::get_any(self, NEWEST, META_KEY)?.is_none() => Ok(Ends::of_nothing()),
+            None if snapshot::get_any(self, version, META_KEY)?.is_none() => Ok(Ends::of_nothing()),
             None => Err(corrupt(
                 "there is content without the ends of its tables".to_owned(),
             )),
@@ -165,6 +166,7 @@ impl Engine {
         }
         Ok(Engine {
             layout: layout.clone(),
+            current: RwLock::new(Arc::new(Version::of(&tree, visible.get()))),
             tree,
             ends: Ends::of_nothing(),
             visible,
@@ -227,6 +229,7 @@ impl Engine {
         let changed = change();
         match &changed {
             Ok(_) => {
+                self.publish();
                 self.forget_versions();
                 self.remember_tables();
             }
@@ -274,6 +277,18 @@ impl Engine {
         Ok(())
     }
 
+    /// The latest content.
+    pub(crate) fn current(&self) -> Arc<Version> {
+        Arc::clone(&self.current.read().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Lets readers see a change. The tree still has the former version, so no file is deleted here.
+    fn publish(&self) {
+        let mut version = Arc::new(Version::of(&self.tree, self.visible.get()));
+        let mut current = self.current.write().unwrap_or_else(PoisonError::into_inner);
+        std::mem::swap(&mut *current, &mut version);
+    }
+
     /// Drops versions of the tree that no snapshot needs, and with them their tables.
     fn forget_versions(&self) {
         let oldest = self.oldest_needed();
@@ -286,15 +301,16 @@ impl Engine {
     fn oldest_needed(&self) -> u64 {
         let pins = lock(&self.pins);
         let pinned = pins.keys().next().copied();
-        pinned.unwrap_or_else(|| self.visible.get())
+        pinned.unwrap_or_else(|| self.current().sequence)
     }
 
-    /// Keeps the current state readable under the returned sequence number.
-    pub(crate) fn pin(&self) -> u64 {
+    /// The latest content for a snapshot. The tree keeps its tables, so that the next change after
+    /// the snapshot deletes them, and not the thread that drops it.
+    pub(crate) fn pin(&self) -> Arc<Version> {
         let mut pins = lock(&self.pins);
-        let sequence = self.visible.get();
-        *pins.entry(sequence).or_default() += 1;
-        sequence
+        let version = self.current();
+        *pins.entry(version.sequence).or_default() += 1;
+        version
     }
 
     pub(crate) fn unpin(&self, sequence: u64) {

@@ -16,6 +16,7 @@
 //! - A checksum covers every byte on disk, and is checked before the byte is used. After a store
 //!   has found damage, it refuses all operations; other partitions are not affected.
 //! - Each table file is the one that was written, and not just an intact one.
+//! - Reads never wait for a write or a compaction.
 //! - A write that fails because of the disk leaves the store unchanged, and takes no space.
 //!
 //! **Absent on purpose**: the meaning of keys and values, Raft, async, repair (a damaged store is
@@ -29,6 +30,7 @@ mod directory;
 mod ends;
 mod engine;
 mod error;
+mod gaps;
 mod manifest;
 mod marker;
 mod merges;
@@ -40,11 +42,13 @@ mod replacement;
 mod run;
 mod snapshot;
 mod store;
+mod version;
 mod write_back;
 
 pub use bulk::BulkLoad;
 pub use error::StoreError;
 pub use options::{SharedCache, StoreOptions};
 pub use replacement::Replacement;
-pub use store::{PartitionStore, StoreStats};
+pub use store::PartitionStore;
+pub use version::StoreStats;
 pub use write_back::{Closed, Compact, Done, WriteBack};

@@ -12,7 +12,7 @@ use std::thread::JoinHandle;
 use skep_state::{KeyRange, LocalMeta, StateError, Visit};
 
 use crate::bulk::{Pairs, check_key, pack};
-use crate::engine::{Engine, NEWEST};
+use crate::engine::Engine;
 use crate::error;
 use crate::run::Run;
 use crate::snapshot;
@@ -189,7 +189,8 @@ fn write_part(
 ) -> Result<(), StateError> {
     let mut pairs = Pairs(packed).peekable();
     let mut outcome = Ok(());
-    let compared = snapshot::scan(engine, NEWEST, KeyRange { from, to }, &mut |key, value| {
+    let (version, range) = (engine.current(), KeyRange { from, to });
+    let compared = snapshot::scan(engine, &version, range, &mut |key, value| {
         outcome = (|| {
             while let Some((new_key, new_value)) = pairs.next_if(|(new, _)| *new < key) {
                 run.add(new_key, Some(new_value))?;

@@ -1,25 +1,25 @@
 //! Reads the latest content, or that of a snapshot.
 
-use std::ops::Bound;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use lsm_tree::{AbstractTree, Guard, Slice};
+use lsm_tree::Slice;
 use skep_state::{KeyRange, Read, StateError, Visit, Visitor};
 
 use crate::engine::Engine;
 use crate::run::META_KEY;
+use crate::version::Version;
 
 /// A snapshot. Its files stay on disk as long as it exists.
 pub(crate) struct PinnedSnapshot {
     engine: Arc<Engine>,
-    sequence: u64,
+    version: Arc<Version>,
 }
 
 impl PinnedSnapshot {
     pub(crate) fn new(engine: &Arc<Engine>) -> PinnedSnapshot {
         PinnedSnapshot {
-            sequence: engine.pin(),
+            version: engine.pin(),
             engine: Arc::clone(engine),
         }
     }
@@ -27,45 +27,49 @@ impl PinnedSnapshot {
 
 impl Drop for PinnedSnapshot {
     fn drop(&mut self) {
-        self.engine.unpin(self.sequence);
+        self.engine.unpin(self.version.sequence);
     }
 }
 
 impl Read for PinnedSnapshot {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StateError> {
-        get(&self.engine, self.sequence, key)
+        get(&self.engine, &self.version, key)
     }
 
     fn scan(&self, range: KeyRange<'_>, visit: &mut Visitor<'_>) -> Result<(), StateError> {
-        scan(&self.engine, self.sequence, range, visit)
+        scan(&self.engine, &self.version, range, visit)
     }
 }
 
-/// The value of a key as of a sequence number.
-pub(crate) fn get(engine: &Engine, sequence: u64, key: &[u8]) -> Result<Option<Bytes>, StateError> {
+/// The value of a key in a version.
+pub(crate) fn get(
+    engine: &Engine,
+    version: &Version,
+    key: &[u8],
+) -> Result<Option<Bytes>, StateError> {
     if key.is_empty() || key >= META_KEY {
         return Ok(None);
     }
     if engine.ends.excludes(key) {
         return engine.check().map(|()| None);
     }
-    get_any(engine, sequence, key)
+    get_any(engine, version, key)
 }
 
 pub(crate) fn get_any(
     engine: &Engine,
-    sequence: u64,
+    version: &Version,
     key: &[u8],
 ) -> Result<Option<Bytes>, StateError> {
-    let found = engine.guard("read", || engine.tree.get(key, sequence))?;
+    let found = engine.guard("read", || version.get(key))?;
     // Copied, because the engine's slice may keep a whole block in memory.
     Ok(found.map(|value: Slice| Bytes::copy_from_slice(&value)))
 }
 
-/// Visits the pairs of a range as of a sequence number.
+/// Visits the pairs of a range in a version.
 pub(crate) fn scan(
     engine: &Engine,
-    sequence: u64,
+    version: &Version,
     range: KeyRange<'_>,
     visit: &mut Visitor<'_>,
 ) -> Result<(), StateError> {
@@ -74,19 +78,21 @@ pub(crate) fn scan(
         from: range.from,
         to: Some(to),
     };
-    if range.from >= to || engine.ends.exclude(within) {
+    if range.from >= to || engine.ends.exclude(within) || version.gaps.cover(range.from, to) {
         return engine.check();
     }
-    let bounds = (Bound::Included(range.from), Bound::Excluded(to));
-    let mut pairs = engine.guard("read", || {
-        Ok(engine.tree.range::<&[u8], _>(bounds, sequence, None))
-    })?;
+    let mut pairs = engine.guard("read", || Ok(version.range(range.from, to)))?;
     // Guard only the engine's part: a panic of the visitor belongs to its caller.
-    let mut next = || engine.guard("read", || pairs.next().map(Guard::into_inner).transpose());
-    while let Some((key, value)) = next()? {
-        if visit(&key, &value) == Visit::Stop {
+    let mut next = || engine.guard("read", || pairs.next().transpose());
+    let mut is_gap = true;
+    while let Some(pair) = next()? {
+        is_gap = false;
+        if visit(&pair.key.user_key, &pair.value) == Visit::Stop {
             break;
         }
+    }
+    if is_gap {
+        version.gaps.add(range.from, to);
     }
     Ok(())
 }

@@ -5,18 +5,18 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use lsm_tree::AbstractTree;
 use skep_governor::{Kind, work_for};
 use skep_state::{KeyRange, LocalMeta, Read, Snapshot, StateError, Store, StoreWrites, Visitor};
 
 use crate::bulk::BulkLoad;
 use crate::directory::Layout;
-use crate::engine::{Engine, NEWEST};
+use crate::engine::Engine;
 use crate::error::StoreError;
 use crate::marker;
 use crate::options::StoreOptions;
 use crate::run::{META_KEY, Run};
 use crate::snapshot::{self, PinnedSnapshot};
+use crate::version::StoreStats;
 use crate::write_back::Compact;
 
 /// A partition's state on disk. All methods can be called from any thread; writes wait for one
@@ -25,17 +25,6 @@ pub struct PartitionStore {
     engine: Arc<Engine>,
     /// The store is locked for this process as long as this file is open.
     _taken: File,
-}
-
-/// Statistics for metrics.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct StoreStats {
-    /// Size of the current files. Files kept only for snapshots do not count.
-    pub disk_bytes: u64,
-    /// Number of current files.
-    pub tables: usize,
-    /// Number of sorted runs that are not merged yet.
-    pub unmerged_runs: usize,
 }
 
 impl PartitionStore {
@@ -68,22 +57,17 @@ impl PartitionStore {
 
     /// Statistics for metrics.
     pub fn stats(&self) -> StoreStats {
-        let tree = &self.engine.tree;
-        StoreStats {
-            disk_bytes: tree.disk_space(),
-            tables: tree.table_count(),
-            unmerged_runs: tree.l0_run_count(),
-        }
+        self.engine.current().stats
     }
 }
 
 impl Read for PartitionStore {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StateError> {
-        snapshot::get(&self.engine, NEWEST, key)
+        snapshot::get(&self.engine, &self.engine.current(), key)
     }
 
     fn scan(&self, range: KeyRange<'_>, visit: &mut Visitor<'_>) -> Result<(), StateError> {
-        snapshot::scan(&self.engine, NEWEST, range, visit)
+        snapshot::scan(&self.engine, &self.engine.current(), range, visit)
     }
 }
 
@@ -101,7 +85,7 @@ impl Store for PartitionStore {
     }
 
     fn meta(&self) -> Result<Option<LocalMeta>, StateError> {
-        snapshot::get_any(&self.engine, NEWEST, META_KEY)
+        snapshot::get_any(&self.engine, &self.engine.current(), META_KEY)
     }
 
     fn snapshot(&self) -> Result<Arc<dyn Snapshot>, StateError> {
