@@ -21,8 +21,8 @@ use crate::stolen::Stolen;
 /// How long latencies are measured without background work. Within this time, every partition writes
 /// what it has in memory.
 const WINDOW: Duration = Duration::from_secs(15);
-/// A broker that has just started reads its files for the first time.
-const WARM_UP: Duration = Duration::from_secs(15);
+/// A broker that has just started reads its files for the first time, and merges what is left over.
+const WARM_UP: Duration = Duration::from_secs(45);
 /// Pause between two measurements.
 const PAUSE: Duration = Duration::from_secs(3);
 /// What is compared.
@@ -111,6 +111,7 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
     let outcome = running.end().await?;
     broker.kill()?;
     rounds.compare(&outcome.latencies, &mut report);
+    rounds.compare_undisturbed(&outcome.undisturbed, &mut report);
     stolen.report_since(&mut report)?;
     report.add("refused", outcome.refused as f64, "instances");
     Ok(report)
@@ -130,6 +131,8 @@ impl Loaded<'_> {
             self.running.enter(self.rounds.other());
             report.add_time(format!("{}, it took", KINDS[kind]), time);
             sleep(PAUSE).await;
+            // The machine changes within minutes, so it is measured on both sides of each backup.
+            self.window(round, WITHOUT).await;
         }
         Ok(())
     }

@@ -13,6 +13,7 @@ use crate::clients::{Clients, Completed, Workers};
 use crate::content::TASK;
 use crate::failure::Failure;
 use crate::report::{Latencies, latencies};
+use crate::stolen::Undisturbed;
 
 /// How often due instances are started.
 const TICK: Duration = Duration::from_millis(1);
@@ -33,13 +34,15 @@ pub struct OpenLoop {
     phase: Arc<AtomicU64>,
     stop: Arc<AtomicU64>,
     starter: JoinHandle<Started>,
-    recorder: JoinHandle<Vec<Latencies>>,
+    recorder: JoinHandle<(Vec<Latencies>, Undisturbed)>,
 }
 
 /// Result of an open loop.
 pub struct Outcome {
     /// Time from planned start to acknowledged completion, by phase.
     pub latencies: Vec<Latencies>,
+    /// The same for the times in which the machine's host has taken no processor time.
+    pub undisturbed: Vec<Latencies>,
     /// Instances refused because of backpressure.
     pub refused: u64,
 }
@@ -84,7 +87,7 @@ impl OpenLoop {
         self.stop.store(1, Ordering::Relaxed);
         let ended = |_| Failure::Program("a client panicked".to_owned());
         let started = self.starter.await.map_err(ended)?;
-        let latencies = tokio::time::timeout(TAIL, self.recorder)
+        let (latencies, undisturbed) = tokio::time::timeout(TAIL, self.recorder)
             .await
             .map_err(|_| {
                 let wait = TAIL.as_secs();
@@ -93,6 +96,7 @@ impl OpenLoop {
             .map_err(ended)?;
         Ok(Outcome {
             latencies,
+            undisturbed: undisturbed.latencies,
             refused: started.refused,
         })
     }
@@ -143,8 +147,9 @@ async fn record(
     phases: usize,
     expected: Arc<AtomicU64>,
     workers: Workers,
-) -> Vec<Latencies> {
+) -> (Vec<Latencies>, Undisturbed) {
     let mut histograms: Vec<_> = (0..phases).map(|_| latencies()).collect();
+    let mut undisturbed = Undisturbed::new(phases);
     let mut done = 0;
     while done < expected.load(Ordering::Acquire) {
         // The expected number is known only after the last start.
@@ -156,10 +161,12 @@ async fn record(
         if let Ok(carried) = serde_json::from_str::<Carried>(&completed.variables)
             && let Some(histogram) = histograms.get_mut(carried.phase as usize)
         {
-            histogram.saturating_record(now.saturating_sub(carried.planned));
+            let micros = now.saturating_sub(carried.planned);
+            histogram.saturating_record(micros);
+            undisturbed.record(carried.phase as usize, micros);
             done += 1;
         }
     }
     drop(workers);
-    histograms
+    (histograms, undisturbed)
 }

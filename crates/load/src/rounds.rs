@@ -33,15 +33,13 @@ impl Rounds {
     /// Adds p99 of each kind in each round and in all together, and the median of its ratios to that
     /// without.
     pub fn compare(&self, latencies: &[Latencies], report: &mut Report) {
-        let p99_of = |latencies: &Latencies| latencies.value_at_quantile(0.99) as f64 / 1e3;
         let p99 = |round: usize, kind: usize| p99_of(&latencies[self.phase(round, kind)]);
         for (kind, name) in self.kinds.iter().enumerate() {
             for round in 0..self.count {
                 let name = format!("p99 {name}, round {}", round + 1);
                 report.add(name, p99(round, kind), "ms");
             }
-            let mut all = crate::report::latencies();
-            (0..self.count).for_each(|round| all += &latencies[self.phase(round, kind)]);
+            let all = self.of_all_rounds(latencies, kind);
             report.add(format!("p99 {name}, all rounds"), p99_of(&all), "ms");
             let ratios = (0..self.count).map(|round| p99(round, kind) / p99(round, WITHOUT));
             let mut ratios: Vec<f64> = ratios.collect();
@@ -52,6 +50,36 @@ impl Rounds {
             }
         }
     }
+
+    /// Adds p99 of each kind in the times without stolen processor time, and its ratio to that
+    /// without. A single round may have no such time, so all are taken together.
+    pub fn compare_undisturbed(&self, latencies: &[Latencies], report: &mut Report) {
+        let without = p99_of(&self.of_all_rounds(latencies, WITHOUT));
+        for (kind, name) in self.kinds.iter().enumerate() {
+            let all = self.of_all_rounds(latencies, kind);
+            report.add(
+                format!("undisturbed, {name}"),
+                all.len() as f64,
+                "instances",
+            );
+            report.add(format!("undisturbed, p99 {name}"), p99_of(&all), "ms");
+            if kind != WITHOUT {
+                let name = format!("undisturbed, p99 {name}, to that without");
+                report.add(name, p99_of(&all) / without, "x");
+            }
+        }
+    }
+
+    fn of_all_rounds(&self, latencies: &[Latencies], kind: usize) -> Latencies {
+        let mut all = crate::report::latencies();
+        (0..self.count).for_each(|round| all += &latencies[self.phase(round, kind)]);
+        all
+    }
+}
+
+/// In milliseconds.
+fn p99_of(latencies: &Latencies) -> f64 {
+    latencies.value_at_quantile(0.99) as f64 / 1e3
 }
 
 #[cfg(test)]
