@@ -88,7 +88,7 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
 /// that still reaches back to the beginning.
 async fn catch_up(place: &Place, broker: &mut Broker, report: &mut Report) -> Result<(), Failure> {
     let begun = Instant::now();
-    place.begin(broker, VICTIM)?;
+    place.begin_aside(broker, VICTIM)?;
     let read = |broker: usize, name: &str| block_in_place(|| place.metric_of(broker, name));
     let metric = |name: &str| read(VICTIM, name);
     let mut used = 0.0;

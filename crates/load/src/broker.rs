@@ -183,13 +183,16 @@ impl Place {
 
     /// Starts one of the brokers again, and waits until it is ready.
     pub fn restart(&self, broker: &mut Broker, number: usize) -> Result<(), Failure> {
-        self.begin(broker, number)?;
+        broker.children[number] = self.spawn(&self.nodes[number])?;
         self.await_ready(broker, number)
     }
 
-    /// Starts one of the brokers again.
-    pub fn begin(&self, broker: &mut Broker, number: usize) -> Result<(), Failure> {
-        broker.children[number] = self.spawn(&self.nodes[number])?;
+    /// Starts one of the brokers again at the lowest priority, so that it stands for one on another
+    /// machine: it takes the processors only when the others leave them.
+    pub fn begin_aside(&self, broker: &mut Broker, number: usize) -> Result<(), Failure> {
+        let mut command = self.prepared(&self.nodes[number], Command::new("nice"));
+        let spawned = command.arg("-n19").arg(&self.program).arg("broker").spawn();
+        broker.children[number] = spawned.map_err(|error| Failure::io("run nice", error))?;
         Ok(())
     }
 
