@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 
+use skep_governor::{Kind, give_way, work};
 use skep_state::{KeyRange, LocalMeta, StateError, Visit};
 
 use crate::bulk::{Pairs, check_key, pack};
@@ -163,6 +164,7 @@ fn replace(engine: &Engine, messages: &Receiver<Message>) -> Result<(), StateErr
             match messages.recv() {
                 Ok(Message::Part(Part { to, packed })) => {
                     let begin = from.ok_or_else(given_up)?;
+                    let _work = work(Kind::CatchUp);
                     write_part(engine, &mut run, (&begin, to.as_deref()), &packed)?;
                     from = to;
                 }
@@ -191,6 +193,7 @@ fn write_part(
     let mut outcome = Ok(());
     let (version, range) = (engine.current(), KeyRange { from, to });
     let compared = snapshot::scan(engine, &version, range, &mut |key, value| {
+        give_way();
         outcome = (|| {
             while let Some((new_key, new_value)) = pairs.next_if(|(new, _)| *new < key) {
                 run.add(new_key, Some(new_value))?;
