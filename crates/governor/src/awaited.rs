@@ -1,5 +1,5 @@
-//! Background work that others wait for: it goes before other background work, pauses for a while,
-//! and then no longer.
+//! Background work that others wait for: it does not wait for other background work, pauses for a
+//! while, and then no longer.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -21,7 +21,7 @@ pub struct Awaited {
 pub(crate) enum Need {
     /// Nobody waits for it.
     None,
-    /// Somebody waits, so it gets the next turn.
+    /// Somebody waits, so it has a line and a share of its own.
     Awaited,
     /// Somebody has waited too long, so it takes no turns.
     Urgent,
@@ -36,6 +36,13 @@ pub struct Waiting<'a>(&'a Awaited);
 pub struct Hurry(Arc<Awaited>);
 
 impl Awaited {
+    /// Work for which somebody waits from now until it ends.
+    pub(crate) fn for_a_while() -> Awaited {
+        let awaited = Awaited::default();
+        awaited.set(Some(Instant::now() + PATIENCE));
+        awaited
+    }
+
     /// Says that somebody waits from now on.
     pub fn begin(&self) -> Waiting<'_> {
         self.begun(Instant::now())

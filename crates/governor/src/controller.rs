@@ -2,11 +2,14 @@
 //!
 //! While commands run, cycles follow one another: background work runs for some ticks, then rests
 //! for a few. If threads waited longer for a processor beside it than without it, the share shrinks
-//! by a factor, otherwise it grows by a step. So it finds the largest share that commands do not
-//! feel, on any machine, and follows when the load changes.
+//! by a factor, otherwise it grows by a step if it was used. So it finds the largest share that
+//! commands do not feel, on any machine, and follows when the load changes.
+
+use std::time::Duration;
 
 use crate::limits::{
-    CYCLES, GAIN, MORE, PART_MORE, REMAINS, SHARE_FIRST, SHARE_MIN, TICKS_AT_REST, TICKS_AT_WORK,
+    BEHIND_AFTER, BREAK_COUNTS, CYCLES, GAIN, MORE, PART_MORE, REMAINS, SHARE_BEHIND, SHARE_MIN,
+    TICK, TICKS_AT_REST, TICKS_AT_WORK, USED_MIN,
 };
 
 /// Number of the first tick at rest in a cycle, and of all ticks.
@@ -42,6 +45,10 @@ pub struct Controller {
     ticks: u32,
     at_work: Felt,
     at_rest: Felt,
+    /// Processor time of background work in the current cycle.
+    used: Duration,
+    /// How long there has been background work without a break.
+    working: Duration,
     /// The mean wait for a processor in nanoseconds, beside background work and without it.
     beside: Option<f64>,
     alone: Option<f64>,
@@ -52,10 +59,12 @@ impl Controller {
     pub fn new(processors: usize) -> Controller {
         Controller {
             processors: processors.max(1) as f64,
-            share: SHARE_FIRST,
+            share: SHARE_MIN,
             ticks: 0,
             at_work: Felt::default(),
             at_rest: Felt::default(),
+            used: Duration::ZERO,
+            working: Duration::ZERO,
             beside: None,
             alone: None,
         }
@@ -71,9 +80,20 @@ impl Controller {
         (self.beside.unwrap_or(0.0), self.alone.unwrap_or(0.0))
     }
 
+    /// Takes processor time that background work has used.
+    pub fn used(&mut self, time: Duration) {
+        self.used += time;
+    }
+
+    /// Takes a time in which there was no background work.
+    pub fn had_break(&mut self, time: Duration) {
+        self.working = self.working.saturating_sub(time * BREAK_COUNTS);
+    }
+
     /// Takes what was felt since the last tick, or `None` if that cannot be measured here, and
     /// whether there are commands.
     pub fn tick(&mut self, felt: Option<Felt>, is_busy: bool) -> Allowed {
+        self.working = (self.working + TICK).min(BEHIND_AFTER);
         if !is_busy {
             // The next commands may be of another kind: what is known of waits does not hold for
             // them. The share does, roughly.
@@ -82,7 +102,8 @@ impl Controller {
             return Allowed::Everything;
         }
         let Some(felt) = felt else {
-            return Allowed::Share(SHARE_FIRST);
+            self.share = SHARE_BEHIND;
+            return Allowed::Share(self.share);
         };
         // The first tick of a phase still has something of the one before.
         match self.ticks {
@@ -101,13 +122,15 @@ impl Controller {
     }
 
     fn begin_cycle(&mut self) {
-        self.ticks = 0;
+        (self.ticks, self.used) = (0, Duration::ZERO);
         (self.at_work, self.at_rest) = (Felt::default(), Felt::default());
     }
 
     fn end_cycle(&mut self) {
         average(&mut self.beside, self.at_work);
         average(&mut self.alone, self.at_rest);
+        let allowed = (TICK * TICKS_AT_WORK).mul_f64(self.share);
+        let is_used = self.used >= allowed.mul_f64(USED_MIN);
         self.begin_cycle();
         let (Some(beside), Some(alone)) = (self.beside, self.alone) else {
             return;
@@ -115,9 +138,14 @@ impl Controller {
         let bearable = alone * (1.0 + PART_MORE) + MORE.as_nanos() as f64;
         self.share = match beside > bearable {
             true => self.share * REMAINS,
-            false => self.share + GAIN * self.processors,
+            false if is_used => self.share + GAIN * self.processors,
+            false => self.share,
         };
-        self.share = self.share.clamp(SHARE_MIN, self.processors);
+        let least = match self.working < BEHIND_AFTER {
+            true => SHARE_MIN,
+            false => SHARE_BEHIND,
+        };
+        self.share = self.share.clamp(least, self.processors);
     }
 }
 

@@ -9,7 +9,7 @@
 //!
 //! **Invariants**
 //! - Background work always gets on: the share has a lower bound, and threads take turns. Work that
-//!   others wait for goes first.
+//!   others wait for has a share of its own.
 //! - Nobody waits long for work that pauses: see [`Awaited`].
 //! - Without [`govern`], nothing ever waits: in tests, in the simulator, and in commands that run
 //!   without a broker.
@@ -35,4 +35,4 @@ pub use pieces::{PIECE_BYTES, pieces, read_in_pieces, write_in_pieces};
 pub use turns::{Kind, Status, status};
 pub use unsynced::Unsynced;
 pub use watch::{Governed, govern};
-pub use work::{Work, give_way, work, work_for};
+pub use work::{Work, give_way, work, work_due, work_for};

@@ -6,22 +6,35 @@ use std::time::Duration;
 /// half of it on average; much less would cost more in sleeping and waking up than it brings.
 pub const SLICE: Duration = Duration::from_micros(150);
 
-/// The least that background work may use while commands run, in processors: a backup has to end
-/// within its time limit, also on a node that is never idle.
-pub const SHARE_MIN: f64 = 0.25;
+/// The least that background work may use while commands run, in processors. On two busy ones, a
+/// tenth already makes commands slower by as much as they should bear.
+pub const SHARE_MIN: f64 = 0.05;
 
-/// The share when commands begin, before anything is known.
-pub const SHARE_FIRST: f64 = SHARE_MIN;
+/// The least for work that must not fall behind: what others wait for, and all work after
+/// [`BEHIND_AFTER`]. It is also the share where waits cannot be measured.
+pub const SHARE_BEHIND: f64 = 0.25;
+
+/// How long background work goes on without a break before it counts as behind. A backup has to end
+/// within its time limit, an hour by default, also on a node that is never idle.
+pub const BEHIND_AFTER: Duration = Duration::from_secs(600);
+
+/// How many times as much a break takes off that time as work adds to it: ten seconds clear it.
+pub const BREAK_COUNTS: u32 = 60;
+
+/// The part of its share that background work has to use before it gets more. A share that was not
+/// used has not been tried, and the next work would begin with all of it.
+pub const USED_MIN: f64 = 0.5;
 
 /// What the share gains in each cycle in which commands felt nothing, and the part of it that
 /// remains when they did: it is given up quickly and taken back slowly.
-pub const GAIN: f64 = 0.01;
+pub const GAIN: f64 = 0.005;
 /// See [`GAIN`].
 pub const REMAINS: f64 = 0.7;
 
 /// How much longer than without background work a thread may wait for a processor: a part of the
-/// usual wait, and a fixed time. A command wakes some dozens of threads, one after the other.
-pub const PART_MORE: f64 = 0.1;
+/// usual wait, and a fixed time. A command wakes some dozens of threads, one after the other. On two
+/// busy processors both are 8 % together, and p99 of commands grows by about as much as this wait.
+pub const PART_MORE: f64 = 0.03;
 /// See [`PART_MORE`].
 pub const MORE: Duration = Duration::from_micros(3);
 
@@ -64,5 +77,5 @@ pub const LATE_MAX: Duration = Duration::from_millis(5);
 /// The longest time that a thread sleeps before it looks again whether commands have ended.
 pub const SLEEP_MAX: Duration = Duration::from_millis(100);
 
-const _: () = assert!(SHARE_MIN > 0.0 && SHARE_MIN <= SHARE_FIRST);
+const _: () = assert!(SHARE_MIN > 0.0 && SHARE_MIN <= SHARE_BEHIND);
 const _: () = assert!(TICKS_AT_REST > 1 && TICKS_AT_REST < TICKS_AT_WORK);

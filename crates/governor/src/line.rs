@@ -1,18 +1,19 @@
 //! The line of those who wait for a turn, and when the next one may begin. Pure: who waits and what
 //! time it is come in.
 //!
-//! Slices begin in the order in which they were asked for, as far apart as the share demands. Work
-//! that others wait for goes first.
+//! Slices begin in the order in which they were asked for, as far apart as the share demands.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use crate::controller::Allowed;
-use crate::limits::{LATE_MAX, SHARE_MIN, SLEEP_MAX, SLICE};
+use crate::limits::{LATE_MAX, SLEEP_MAX, SLICE};
 
-/// The line of a node. `W` names somebody who waits.
+/// A line. `W` names somebody who waits.
 #[derive(Debug)]
 pub struct Line<W> {
+    /// Its share is never less.
+    least: f64,
     allowed: Allowed,
     /// The share that counts while none is set.
     usual: f64,
@@ -22,16 +23,11 @@ pub struct Line<W> {
     waiting: VecDeque<W>,
 }
 
-impl<W: PartialEq> Default for Line<W> {
-    fn default() -> Line<W> {
-        Line::new()
-    }
-}
-
 impl<W: PartialEq> Line<W> {
-    /// An empty line, in which nobody has to wait.
-    pub const fn new() -> Line<W> {
+    /// An empty line, in which nobody has to wait yet, with the least share that it ever gets.
+    pub const fn new(least: f64) -> Line<W> {
         Line {
+            least,
             allowed: Allowed::Everything,
             usual: 0.0,
             free_at: None,
@@ -61,20 +57,15 @@ impl<W: PartialEq> Line<W> {
 
     fn share(&self) -> f64 {
         match self.allowed {
-            Allowed::Share(share) => share,
+            Allowed::Share(share) => share.max(self.least),
             // It is paid with the time after the rest.
-            Allowed::Everything | Allowed::Nothing => self.usual.max(SHARE_MIN),
+            Allowed::Everything | Allowed::Nothing => self.usual.max(self.least),
         }
     }
 
     /// Somebody asks for a turn.
     pub fn join(&mut self, who: W) {
         self.waiting.push_back(who);
-    }
-
-    /// Somebody asks for a turn for work that others wait for.
-    pub fn join_awaited(&mut self, who: W) {
-        self.waiting.push_front(who);
     }
 
     /// How long somebody who waits has to wait at least; `None` if it is their turn.
@@ -91,15 +82,20 @@ impl<W: PartialEq> Line<W> {
         }
     }
 
+    /// Somebody no longer waits. Returns who is the next.
+    pub fn leave(&mut self, who: &W) -> Option<&W> {
+        self.waiting.retain(|waiting| waiting != who);
+        self.waiting.front()
+    }
+
     /// Begins a slice of somebody who has waited. Returns who is the next.
     pub fn begin(&mut self, who: &W, now: Instant) -> Option<&W> {
-        self.waiting.retain(|waiting| waiting != who);
         let charged = SLICE.div_f64(self.share());
         // On busy processors a thread gets its turn late. The time is not lost, or little would be
         // left of the share.
         let earliest = now.checked_sub(LATE_MAX).unwrap_or(now);
         self.free_at = Some(self.free_at.map_or(now, |at| at.max(earliest)) + charged);
-        self.waiting.front()
+        self.leave(who)
     }
 
     /// Pays for a slice that has ended with the processor time that it took.
@@ -119,7 +115,7 @@ mod tests {
     use super::*;
 
     fn limited(share: f64) -> Line<u32> {
-        let mut line = Line::new();
+        let mut line = Line::new(0.1);
         assert!(line.allow(Allowed::Share(share)));
         line
     }
@@ -162,14 +158,10 @@ mod tests {
     }
 
     #[test]
-    fn awaited_work_goes_first() {
-        let (mut line, start) = (limited(0.5), Instant::now());
-        line.join(1);
-        line.join_awaited(2);
-        assert_eq!(line.pause(&1, start), Some(SLEEP_MAX));
-        assert_eq!(line.pause(&2, start), None);
-        assert_eq!(line.begin(&2, start), Some(&1));
-        assert_eq!(line.pause(&1, start), Some(SLICE * 2));
+    fn a_line_keeps_its_least_share() {
+        let (mut line, start) = (limited(0.01), Instant::now());
+        line.begin(&1, start);
+        assert_eq!(line.pause(&1, start), Some(SLICE * 10));
     }
 
     #[test]

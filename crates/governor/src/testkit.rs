@@ -1,4 +1,7 @@
-//! The governor's rules without threads and clocks, for the simulator.
+//! The governor's rules without threads and clocks, for the simulator, and a count of pauses for
+//! tests.
+
+use std::cell::Cell;
 
 pub use crate::controller::{Allowed, Controller, Felt};
 pub use crate::limits::{
@@ -6,3 +9,13 @@ pub use crate::limits::{
     TICKS_AT_REST, TICKS_AT_WORK,
 };
 pub use crate::line::Line;
+
+thread_local! {
+    pub(crate) static PLACES: Cell<usize> = const { Cell::new(0) };
+}
+
+/// Runs something on this thread, and counts the places at which it could pause.
+pub fn places_to_pause<T>(run: impl FnOnce() -> T) -> (T, usize) {
+    let before = PLACES.get();
+    (run(), PLACES.get() - before)
+}

@@ -1,5 +1,6 @@
 //! Gives background threads their turns: while their share is limited, one slice begins after the
-//! other, as [`Line`] says.
+//! other, as [`Line`] says. Work that others wait for has a line of its own, so that neither it nor
+//! other work has to wait for what the other has used.
 //!
 //! A slice is paid for when it has ended, with the processor time that it took. So a step that
 //! cannot be interrupted costs a longer pause, and not more of the processors.
@@ -11,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use crate::awaited::Need;
 use crate::controller::Allowed;
-use crate::limits::SLEEP_MAX;
+use crate::limits::{SHARE_BEHIND, SHARE_MIN, SLEEP_MAX};
 use crate::line::Line;
 
 /// What a thread does in the background.
@@ -74,11 +75,27 @@ impl PartialEq for Waiter {
 }
 
 struct State {
-    line: Line<Waiter>,
+    usual: Line<Waiter>,
+    awaited: Line<Waiter>,
     /// The system's numbers of background threads, whose own waits do not count.
     threads: Vec<String>,
     /// Share, and waits beside background work and without it.
     shown: (f64, Duration, Duration),
+}
+
+impl State {
+    fn lines(&mut self) -> [&mut Line<Waiter>; 2] {
+        [&mut self.usual, &mut self.awaited]
+    }
+
+    /// The line of work that is needed so much, unless it takes no turns.
+    fn line(&mut self, need: Need) -> Option<&mut Line<Waiter>> {
+        match need {
+            Need::None => Some(&mut self.usual),
+            Need::Awaited => Some(&mut self.awaited),
+            Need::Urgent => None,
+        }
+    }
 }
 
 /// Those of the process.
@@ -91,7 +108,8 @@ impl Turns {
             active: AtomicUsize::new(0),
             used_ns: [const { AtomicU64::new(0) }; Kind::ALL.len()],
             state: Mutex::new(State {
-                line: Line::new(),
+                usual: Line::new(SHARE_MIN),
+                awaited: Line::new(SHARE_BEHIND),
                 threads: Vec::new(),
                 shown: (0.0, Duration::ZERO, Duration::ZERO),
             }),
@@ -137,7 +155,10 @@ impl Turns {
     pub(crate) fn show(&self, share: f64, beside: Duration, alone: Duration) {
         let mut state = self.lock();
         state.shown = (share, beside, alone);
-        state.line.set_usual(share);
+        state
+            .lines()
+            .into_iter()
+            .for_each(|line| line.set_usual(share));
     }
 
     /// Waits for some time, or until background work begins or the governor is stopped.
@@ -160,50 +181,70 @@ impl Turns {
     /// Sets what is allowed from now on.
     pub(crate) fn allow(&self, allowed: Allowed) {
         let mut state = self.lock();
-        if !state.line.allow(allowed) {
-            return;
-        }
         let is_limited = allowed != Allowed::Everything;
         self.is_limited.store(is_limited, Ordering::Relaxed);
         let woken = if is_limited { 1 } else { usize::MAX };
-        let waiting = state.line.waiting().take(woken);
-        waiting.for_each(|waiter| waiter.0.unpark());
+        for line in state.lines() {
+            if line.allow(allowed) {
+                let waiting = line.waiting().take(woken);
+                waiting.for_each(|waiter| waiter.0.unpark());
+            }
+        }
     }
 
-    /// Counts the processor time of a slice, and lets the others of the node have theirs.
-    pub(crate) fn pay(&self, kind: Kind, used: Duration) {
+    /// The processor time of all background work so far.
+    pub(crate) fn used(&self) -> Duration {
+        let used = self.used_ns.iter().map(|used| used.load(Ordering::Relaxed));
+        Duration::from_nanos(used.sum())
+    }
+
+    /// Counts the processor time of a slice that was begun with this need, and lets the others of
+    /// the node have theirs.
+    pub(crate) fn pay(&self, kind: Kind, need: Need, used: Duration) {
         self.used_ns[kind as usize].fetch_add(used.as_nanos() as u64, Ordering::Relaxed);
-        if !self.is_limited() {
-            return;
+        if self.is_limited()
+            && let Some(line) = self.lock().line(need)
+        {
+            line.pay(used);
         }
-        self.lock().line.pay(used);
     }
 
-    /// Waits for the turn of this thread, unless its work is urgent.
-    pub(crate) fn wait(&self, need: &dyn Fn() -> Need) {
-        if !self.is_limited() {
-            return;
+    /// Waits for the turn of this thread, unless its work is urgent. Returns the need with which
+    /// the slice begins.
+    pub(crate) fn wait(&self, need: &dyn Fn() -> Need) -> Need {
+        loop {
+            let joined = need();
+            if !self.is_limited() || self.wait_with(joined, need) {
+                return joined;
+            }
         }
+    }
+
+    /// Waits in one line. Returns `false` if the need has changed before the turn.
+    fn wait_with(&self, joined: Need, need: &dyn Fn() -> Need) -> bool {
         let own = Waiter(thread::current());
-        match need() {
-            Need::None => self.lock().line.join(Waiter(thread::current())),
-            _ => self.lock().line.join_awaited(Waiter(thread::current())),
+        if let Some(line) = self.lock().line(joined) {
+            line.join(Waiter(thread::current()));
         }
         loop {
-            let now = Instant::now();
-            let pause = {
-                let mut state = self.lock();
-                match state.line.pause(&own, now) {
-                    Some(pause) if need() != Need::Urgent => pause,
-                    _ => {
-                        if let Some(next) = state.line.begin(&own, now) {
-                            next.0.unpark();
-                        }
-                        return;
-                    }
+            let (now, stays) = (Instant::now(), need() == joined);
+            let mut state = self.lock();
+            let Some(line) = state.line(joined) else {
+                return true;
+            };
+            let next = match line.pause(&own, now) {
+                _ if !stays => line.leave(&own),
+                None => line.begin(&own, now),
+                Some(pause) => {
+                    drop(state);
+                    thread::park_timeout(pause.min(SLEEP_MAX));
+                    continue;
                 }
             };
-            thread::park_timeout(pause.min(SLEEP_MAX));
+            if let Some(next) = next {
+                next.0.unpark();
+            }
+            return stays;
         }
     }
 }

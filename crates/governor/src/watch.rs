@@ -110,11 +110,14 @@ fn watch(is_stopped: &AtomicBool) {
         at: Instant::now(),
         is_busy: false,
     };
+    let mut used = TURNS.used();
     while !is_stopped.load(Ordering::Relaxed) {
+        let before = std::mem::replace(&mut used, TURNS.used());
         let is_busy = activity.look();
         let is_active = TURNS.is_active();
         if is_active {
             let felt = is_busy.then(|| threads.felt(&TURNS.threads())).flatten();
+            controller.used(used.saturating_sub(before));
             TURNS.allow(controller.tick(felt, is_busy));
         } else {
             // What begins next finds the share that was right last.
@@ -128,6 +131,10 @@ fn watch(is_stopped: &AtomicBool) {
         };
         let wait = |nanoseconds: f64| Duration::from_nanos(nanoseconds as u64);
         TURNS.show(share, wait(beside), wait(alone));
+        let paused = Instant::now();
         TURNS.pause(if is_active { TICK } else { TICK_AT_REST }, is_stopped);
+        if !is_active {
+            controller.had_break(paused.elapsed());
+        }
     }
 }

@@ -21,18 +21,26 @@ thread_local! {
 #[derive(Clone, Copy)]
 struct Slice {
     kind: Kind,
+    /// Decides the line in which it is paid for.
+    need: Need,
     begun: Instant,
     /// Processor time of the thread when it began.
     used: Duration,
 }
 
 impl Slice {
-    fn begin(kind: Kind) -> Slice {
+    fn begin(kind: Kind, need: Need) -> Slice {
         Slice {
             kind,
+            need,
             begun: Instant::now(),
             used: processor_time(),
         }
+    }
+
+    fn pay(self) {
+        let used = processor_time().saturating_sub(self.used);
+        TURNS.pay(self.kind, self.need, used);
     }
 }
 
@@ -62,6 +70,11 @@ pub fn work_for(kind: Kind, awaited: &Arc<Awaited>) -> Work {
     begin(kind, Some(Arc::clone(awaited)))
 }
 
+/// The same for work that must not fall behind commands, although nobody waits for it yet.
+pub fn work_due(kind: Kind) -> Work {
+    begin(kind, Some(Arc::new(Awaited::for_a_while())))
+}
+
 fn begin(kind: Kind, awaited: Option<Arc<Awaited>>) -> Work {
     let around = SLICE_OF_THREAD.take().map(|slice| slice.kind);
     let thread = match around {
@@ -72,8 +85,7 @@ fn begin(kind: Kind, awaited: Option<Arc<Awaited>>) -> Work {
         TURNS.enter(thread.as_ref());
     }
     let awaited = AWAITED.replace(awaited);
-    TURNS.wait(&need);
-    SLICE_OF_THREAD.set(Some(Slice::begin(kind)));
+    SLICE_OF_THREAD.set(Some(Slice::begin(kind, TURNS.wait(&need))));
     Work {
         thread,
         around,
@@ -85,11 +97,11 @@ fn begin(kind: Kind, awaited: Option<Arc<Awaited>>) -> Work {
 impl Drop for Work {
     fn drop(&mut self) {
         if let Some(slice) = SLICE_OF_THREAD.take() {
-            TURNS.pay(slice.kind, processor_time().saturating_sub(slice.used));
+            slice.pay();
         }
         AWAITED.set(self.awaited.take());
         if let Some(kind) = self.around {
-            SLICE_OF_THREAD.set(Some(Slice::begin(kind)));
+            SLICE_OF_THREAD.set(Some(Slice::begin(kind, need())));
             return;
         }
         TURNS.leave(self.thread.as_ref());
@@ -106,15 +118,16 @@ fn need() -> Need {
 /// A place where background work may pause. Costs some nanoseconds, and does nothing on threads
 /// that do not work in the background. No lock may be held here that a command needs.
 pub fn give_way() {
+    #[cfg(feature = "testkit")]
+    crate::testkit::PLACES.with(|places| places.set(places.get() + 1));
     let Some(slice) = SLICE_OF_THREAD.get() else {
         return;
     };
     if slice.begun.elapsed() < SLICE {
         return;
     }
-    TURNS.pay(slice.kind, processor_time().saturating_sub(slice.used));
-    TURNS.wait(&need);
-    SLICE_OF_THREAD.set(Some(Slice::begin(slice.kind)));
+    slice.pay();
+    SLICE_OF_THREAD.set(Some(Slice::begin(slice.kind, TURNS.wait(&need))));
 }
 
 #[cfg(test)]

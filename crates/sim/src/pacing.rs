@@ -191,7 +191,7 @@ impl<'a> Machine<'a> {
             commands: VecDeque::new(),
             background: VecDeque::new(),
             workers,
-            line: Line::new(),
+            line: Line::new(SHARE_MIN),
             is_limited: false,
             controller: Controller::new(load.processors),
             felt: Felt::default(),
@@ -269,6 +269,7 @@ impl<'a> Machine<'a> {
                 let left = &mut self.workers[worker].left;
                 *left = left.saturating_sub(used);
                 let is_done = left.is_zero();
+                self.controller.used(used);
                 if self.is_limited {
                     self.line.pay(used);
                 }

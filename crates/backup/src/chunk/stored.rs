@@ -164,6 +164,21 @@ mod tests {
     }
 
     #[test]
+    fn packing_and_unpacking_can_pause_after_each_piece() {
+        use skep_governor::{PIECE_BYTES, testkit::places_to_pause};
+        const PIECES: usize = 40;
+        let mut encoding = vec![0; PIECES * PIECE_BYTES];
+        blake3::Hasher::new().finalize_xof().fill(&mut encoding);
+        let (hash, hashing) = places_to_pause(|| ChunkHash::of(&encoding));
+        let (stored, packing) = places_to_pause(|| compress(&encoding, 1).unwrap().0);
+        let (raw, unpacking) = places_to_pause(|| decompress(&stored, hash).unwrap());
+        assert_eq!(raw, encoding);
+        // Packing goes through the bytes twice, unpacking three times.
+        let passes = [hashing, packing, unpacking].map(|places| places / PIECES);
+        assert_eq!(passes, [1, 2, 3]);
+    }
+
+    #[test]
     fn another_chunk_under_the_name_is_noticed() {
         let (stored, _) = compress(b"one", 1).unwrap();
         let wanted = ChunkHash::of(b"two");

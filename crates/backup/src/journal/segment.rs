@@ -8,7 +8,7 @@
 
 use bytes::Bytes;
 use skep_blob::{BlobErrorKind, BlobStore};
-use skep_governor::{Kind, work};
+use skep_governor::{Kind, work_due};
 use skep_protocol::wire::{Reader, put_bytes, put_i64, put_varint};
 use skep_protocol::{CutId, DecodeError, Epoch, Index, LogEntry, Position, Sequence};
 
@@ -279,7 +279,7 @@ impl SegmentDraft {
     /// Compresses the segment. This takes a processor for some milliseconds per megabyte.
     pub fn finish(&self) -> Result<FinishedSegment, BackupError> {
         assert!(!self.is_empty(), "a segment has at least one entry");
-        let _work = work(Kind::Backup);
+        let _work = work_due(Kind::Backup);
         let begin = &self.begin;
         let mut out = MAGIC.to_vec();
         out.push(VERSION);

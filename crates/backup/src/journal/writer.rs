@@ -10,7 +10,7 @@ use std::io;
 
 use bytes::Bytes;
 use skep_blob::BlobStore;
-use skep_governor::{Kind, work};
+use skep_governor::{Kind, work_due};
 use skep_protocol::{DecodeError, Index};
 
 use crate::error::BackupError;
@@ -224,7 +224,7 @@ fn fill(
         if entries.first().is_none_or(|(first, _)| *first != next) {
             return Ok(Some(lacks(next)));
         }
-        let _working = work(Kind::Backup);
+        let _working = work_due(Kind::Backup);
         for (_, entry) in entries {
             match draft.add(&entry) {
                 Ok(()) => bytes += entry.len() as u64,

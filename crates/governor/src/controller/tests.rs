@@ -31,6 +31,9 @@ impl Machine {
         let mut shares = Vec::new();
         for _ in 0..cycles {
             for _ in 0..TICKS {
+                if let Allowed::Share(share) = allowed {
+                    controller.used(TICK.mul_f64(share));
+                }
                 allowed = controller.tick(Some(self.felt(allowed)), true);
             }
             shares.push(controller.share());
@@ -60,9 +63,9 @@ fn the_share_settles_where_commands_hardly_feel_it() {
     };
     let mut controller = Controller::new(2);
     let shares = machine.run(&mut controller, 300);
-    // An additional 10 % and 3 us are bearable: a share of 0.5.
+    // An additional 3 % and 3 us are bearable: a share of 0.36.
     let settled = mean(&shares[100..]);
-    assert!((0.35..0.6).contains(&settled), "{settled}");
+    assert!((0.2..0.4).contains(&settled), "{settled}");
 }
 
 #[test]
@@ -88,6 +91,37 @@ fn work_that_hurts_at_any_share_still_gets_on() {
 }
 
 #[test]
+fn work_that_does_not_end_gets_more_until_it_has_a_break() {
+    let machine = Machine {
+        alone_ns: 1_000.0,
+        harm_ns: 1e9,
+    };
+    let mut controller = Controller::new(2);
+    let cycles = BEHIND_AFTER.div_duration_f64(TICK * TICKS) as u32;
+    let shares = machine.run(&mut controller, cycles + 10);
+    assert_eq!(shares[cycles as usize - 2], SHARE_MIN);
+    assert_eq!(shares.last(), Some(&SHARE_BEHIND));
+    controller.had_break(Duration::from_secs(10));
+    let shares = machine.run(&mut controller, cycles - 2);
+    assert_eq!(shares.last(), Some(&SHARE_MIN));
+}
+
+#[test]
+fn a_share_that_is_not_used_does_not_grow() {
+    let felt = Felt {
+        runs: 1_000,
+        waited_ns: 5_000_000,
+    };
+    let mut controller = Controller::new(2);
+    for _ in 0..200 * TICKS {
+        controller.used(TICK.mul_f64(0.1));
+        controller.tick(Some(felt), true);
+    }
+    let share = controller.share();
+    assert!((0.2..0.3).contains(&share), "{share}");
+}
+
+#[test]
 fn a_new_load_changes_the_share_within_seconds() {
     let harmless = Machine {
         alone_ns: 5_000.0,
@@ -100,14 +134,14 @@ fn a_new_load_changes_the_share_within_seconds() {
     let mut controller = Controller::new(2);
     harmless.run(&mut controller, 200);
     let shares = sensitive.run(&mut controller, 20);
-    assert!(shares[19] < SHARE_MIN + 2.0 * GAIN, "{shares:?}");
+    assert!(shares[19] < 2.0 * SHARE_MIN, "{shares:?}");
 }
 
 #[test]
 fn where_waits_are_unknown_the_share_is_small() {
     let mut controller = Controller::new(8);
     for _ in 0..100 {
-        assert_eq!(controller.tick(None, true), Allowed::Share(SHARE_FIRST));
+        assert_eq!(controller.tick(None, true), Allowed::Share(SHARE_BEHIND));
     }
 }
 
