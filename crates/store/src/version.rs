@@ -119,7 +119,8 @@ mod tests {
                 let snapshot = store.snapshot().unwrap();
                 let values = [store.get(b"a1"), snapshot.get(b"a1"), store.meta()];
                 let scanned = [keys(&store), keys(&*snapshot)].concat();
-                done.send((values.map(Result::unwrap), scanned, store.stats().tables))
+                let all = (values.map(Result::unwrap), scanned, store.stats().tables);
+                done.send(all).unwrap();
             });
             let (values, scanned, tables) = read.recv_timeout(Duration::from_secs(60)).unwrap();
             assert_eq!(values.map(Option::unwrap), ["one", "one", "meta"]);

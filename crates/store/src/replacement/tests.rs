@@ -138,3 +138,16 @@ fn compaction_does_not_wait_for_a_replacement() {
     assert_eq!(crate::Compact::compact(&store), Ok(false));
     drop(replacement);
 }
+
+#[test]
+fn a_replacement_is_background_work() {
+    let directory = tempfile::tempdir().unwrap();
+    let store = PartitionStore::open(directory.path(), &StoreOptions::default()).unwrap();
+    let used = || skep_governor::status().used[Kind::CatchUp as usize].1;
+    let before = used();
+    let mut replacement = store.replace().unwrap();
+    let mut pairs = [(b"a1".as_slice(), b"one".as_slice())].into_iter();
+    replacement.put(None, &mut pairs).unwrap();
+    replacement.finish(&"meta".into()).unwrap();
+    assert!(used() > before);
+}
