@@ -37,7 +37,10 @@ const NEXT: usize = 2;
 const COMPACTION: usize = 3;
 /// What is compared with `--verification`.
 const KINDS_OF_VERIFICATION: &[&str] = &["without background work", "beside verification"];
-const VERIFICATION: usize = 1;
+/// What is compared with `--next-backups`.
+const KINDS_OF_NEXT: &[&str] = &["without background work", "beside the next backup"];
+/// The kind of work, where there is only one.
+const ONLY: usize = 1;
 /// The time within which all is read back then: so short that there is always something to read, as
 /// fast as the governor allows.
 const VERIFY_WITHIN: &str = "PT10S";
@@ -67,9 +70,10 @@ struct Loaded<'a> {
 pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
     let mut report = Report::default();
     let mut place = Place::new(&arguments.broker)?;
-    let (kinds, within) = match arguments.verification {
-        true => (KINDS_OF_VERIFICATION, VERIFY_WITHIN),
-        false => (KINDS, "none"),
+    let (kinds, within) = match (arguments.verification, arguments.next_backups) {
+        (true, _) => (KINDS_OF_VERIFICATION, VERIFY_WITHIN),
+        (false, true) => (KINDS_OF_NEXT, "none"),
+        (false, false) => (KINDS, "none"),
     };
     place.set("ZEEBE_BROKER_DATA_BACKUP_VERIFYWITHIN", within);
     let kept = arguments.state.as_deref().filter(|state| state.exists());
@@ -79,8 +83,9 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
     };
     let (broker, _) = place.start()?;
     let clients = Clients::connect(&place.gateway()).await?;
-    if arguments.verification {
-        report.add_time("backup", run(&place, &["backup", "take", "--wait"])?);
+    if arguments.verification || arguments.next_backups {
+        let take = ["backup", "take", &id(0, WITHOUT), "--wait"];
+        report.add_time("backup without load", run(&place, &take)?);
     }
     let count = arguments.rounds as usize;
     let rounds = Rounds { kinds, count };
@@ -97,6 +102,8 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
         loaded.window(round, WITHOUT).await;
         if arguments.verification {
             loaded.verification(round, &mut report).await?;
+        } else if arguments.next_backups {
+            loaded.backup(round, ONLY, &mut report)?;
         } else {
             loaded.backups(round, &mut report).await?;
             loaded.delete_backups(round)?;
@@ -124,12 +131,17 @@ impl Loaded<'_> {
         self.running.enter(self.rounds.other());
     }
 
+    fn backup(&self, round: usize, kind: usize, report: &mut Report) -> Result<(), Failure> {
+        self.running.enter(self.rounds.phase(round, kind));
+        let time = run(self.place, &["backup", "take", &id(round, kind), "--wait"])?;
+        self.running.enter(self.rounds.other());
+        report.add_time(format!("{}, it took", self.rounds.kinds[kind]), time);
+        Ok(())
+    }
+
     async fn backups(&self, round: usize, report: &mut Report) -> Result<(), Failure> {
         for kind in [FIRST, NEXT] {
-            self.running.enter(self.rounds.phase(round, kind));
-            let time = run(self.place, &["backup", "take", &id(round, kind), "--wait"])?;
-            self.running.enter(self.rounds.other());
-            report.add_time(format!("{}, it took", KINDS[kind]), time);
+            self.backup(round, kind, report)?;
             sleep(PAUSE).await;
             // The machine changes within minutes, so it is measured on both sides of each backup.
             self.window(round, WITHOUT).await;
@@ -172,7 +184,7 @@ impl Loaded<'_> {
             let reason = "the broker does not read its backups back";
             return Err(Failure::Program(reason.to_owned()));
         }
-        let phase = self.rounds.phase(round, VERIFICATION);
+        let phase = self.rounds.phase(round, ONLY);
         let time = self.while_growing(USED_FOR_BACKUPS, phase).await?;
         report.add_time("verification, it took", time);
         Ok(())
@@ -210,7 +222,7 @@ impl Loaded<'_> {
 
 /// The id of a backup.
 fn id(round: usize, kind: usize) -> String {
-    (round * 2 + kind).to_string()
+    (round * 2 + kind + 1).to_string()
 }
 
 /// Runs a command while the clients continue on the runtime's other thread.

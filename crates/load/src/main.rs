@@ -249,6 +249,9 @@ struct BesideArguments {
     /// Measure beside the reading back of backups, in place of the other kinds of work
     #[arg(long)]
     verification: bool,
+    /// Measure only beside backups that follow one taken without load, which takes minutes less
+    #[arg(long, conflicts_with = "verification")]
+    next_backups: bool,
 }
 
 #[derive(Debug, Clone, Args)]
