@@ -2,7 +2,7 @@
 //! while, and then no longer.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::limits::PATIENCE;
@@ -10,8 +10,8 @@ use crate::limits::PATIENCE;
 /// Says whether somebody waits for what a background thread does.
 #[derive(Debug, Default)]
 pub struct Awaited {
-    /// From when on the work no longer pauses, while somebody waits.
-    urgent_from: Mutex<Option<Instant>>,
+    /// From when on somebody waits, and how long the work still pauses then.
+    waits: Mutex<Option<(Instant, Duration)>>,
     /// Number of those who cannot wait at all.
     hurried: AtomicUsize,
 }
@@ -39,7 +39,7 @@ impl Awaited {
     /// Work for which somebody waits from now until it ends.
     pub(crate) fn for_a_while() -> Awaited {
         let awaited = Awaited::default();
-        awaited.set(Some(Instant::now() + PATIENCE));
+        *awaited.waits() = Some((Instant::now(), PATIENCE));
         awaited
     }
 
@@ -50,12 +50,19 @@ impl Awaited {
 
     /// Says that somebody has been waiting since that time.
     pub fn begun(&self, since: Instant) -> Waiting<'_> {
-        self.until(since + PATIENCE)
+        self.set(since, PATIENCE)
     }
 
-    /// Says that somebody waits from now on, and has only so much patience.
-    pub fn within(&self, patience: Duration) -> Waiting<'_> {
-        self.until(Instant::now() + patience)
+    /// Says that somebody will wait after some time, and has only so much patience then.
+    pub fn after(&self, time: Duration, patience: Duration) -> Waiting<'_> {
+        self.set(Instant::now() + time, patience)
+    }
+
+    /// Who would wait only after some time does so from now on.
+    pub fn bring_forward(&self) {
+        if let Some((since, _)) = &mut *self.waits() {
+            *since = Instant::now().min(*since);
+        }
     }
 
     /// Says that somebody cannot wait, such as a client. Any number of them can at once.
@@ -64,13 +71,13 @@ impl Awaited {
         Hurry(Arc::clone(self))
     }
 
-    fn until(&self, urgent_from: Instant) -> Waiting<'_> {
-        self.set(Some(urgent_from));
+    fn set(&self, since: Instant, patience: Duration) -> Waiting<'_> {
+        *self.waits() = Some((since, patience));
         Waiting(self)
     }
 
-    fn set(&self, urgent_from: Option<Instant>) {
-        *(self.urgent_from.lock()).unwrap_or_else(PoisonError::into_inner) = urgent_from;
+    fn waits(&self) -> MutexGuard<'_, Option<(Instant, Duration)>> {
+        self.waits.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// How much the work is needed at that time.
@@ -78,17 +85,17 @@ impl Awaited {
         if self.hurried.load(Ordering::Relaxed) > 0 {
             return Need::Urgent;
         }
-        match *(self.urgent_from.lock()).unwrap_or_else(PoisonError::into_inner) {
-            None => Need::None,
-            Some(from) if now < from => Need::Awaited,
-            Some(_) => Need::Urgent,
+        match *self.waits() {
+            Some((since, patience)) if now >= since + patience => Need::Urgent,
+            Some((since, _)) if now >= since => Need::Awaited,
+            _ => Need::None,
         }
     }
 }
 
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
-        self.0.set(None);
+        *self.0.waits() = None;
     }
 }
 
@@ -101,6 +108,19 @@ impl Drop for Hurry {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn work_is_awaited_after_its_time_or_when_somebody_comes() {
+        let (awaited, hour) = (Awaited::default(), Duration::from_secs(3_600));
+        awaited.bring_forward();
+        assert_eq!(awaited.need(Instant::now()), Need::None);
+        let _waiting = awaited.after(hour * 2, hour);
+        let need = |hours| awaited.need(Instant::now() + hour * hours);
+        let ladder = [Need::None, Need::Awaited, Need::Urgent];
+        assert_eq!([need(1), need(2), need(3)], ladder);
+        awaited.bring_forward();
+        assert_eq!([need(0), need(1)], ladder[1..]);
+    }
 
     #[test]
     fn only_who_has_waited_for_long_makes_work_urgent() {

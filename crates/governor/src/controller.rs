@@ -88,6 +88,8 @@ impl Controller {
     /// Takes a time in which there was no background work.
     pub fn had_break(&mut self, time: Duration) {
         self.working = self.working.saturating_sub(time * BREAK_COUNTS);
+        // The next work may be of a kind that commands feel more, and end before that is measured.
+        self.share = (self.share * REMAINS.powf(time.as_secs_f64())).max(self.least());
     }
 
     /// Takes what was felt since the last tick, or `None` if that cannot be measured here, and
@@ -141,11 +143,14 @@ impl Controller {
             false if is_used => self.share + GAIN * self.processors,
             false => self.share,
         };
-        let least = match self.working < BEHIND_AFTER {
+        self.share = self.share.clamp(self.least(), self.processors);
+    }
+
+    fn least(&self) -> f64 {
+        match self.working < BEHIND_AFTER {
             true => SHARE_MIN,
             false => SHARE_BEHIND,
-        };
-        self.share = self.share.clamp(least, self.processors);
+        }
     }
 }
 

@@ -32,7 +32,7 @@ mod work;
 
 pub use awaited::{Awaited, Hurry, Waiting};
 pub use pieces::{PIECE_BYTES, pieces, read_in_pieces, write_in_pieces};
-pub use turns::{Kind, Status, status};
+pub use turns::{Kind, Status, has_commands, status};
 pub use unsynced::Unsynced;
 pub use watch::{Governed, govern};
-pub use work::{Work, give_way, work, work_due, work_for};
+pub use work::{Work, give_way, take_turn, work, work_due, work_for};

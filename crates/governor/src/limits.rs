@@ -26,7 +26,8 @@ pub const BREAK_COUNTS: u32 = 60;
 pub const USED_MIN: f64 = 0.5;
 
 /// What the share gains in each cycle in which commands felt nothing, and the part of it that
-/// remains when they did: it is given up quickly and taken back slowly.
+/// remains when they did, or after a second without work: it is given up quickly and taken back
+/// slowly.
 pub const GAIN: f64 = 0.005;
 /// See [`GAIN`].
 pub const REMAINS: f64 = 0.7;

@@ -20,7 +20,7 @@ use crate::line::Line;
 pub enum Kind {
     /// Reading, hashing and compressing for backups, and checking what is stored.
     Backup,
-    /// Sending a partition's content to a replica that is too far behind.
+    /// Sending a partition's log or content to a replica that is behind.
     CatchUp,
     /// Writing state from memory to the store.
     WriteBack,
@@ -247,6 +247,11 @@ impl Turns {
             return stays;
         }
     }
+}
+
+/// Whether this process has commands, to which background work gives way.
+pub fn has_commands() -> bool {
+    TURNS.is_limited()
 }
 
 /// What the governor of this process does at the moment.

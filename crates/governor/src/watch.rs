@@ -120,7 +120,7 @@ fn watch(is_stopped: &AtomicBool) {
             controller.used(used.saturating_sub(before));
             TURNS.allow(controller.tick(felt, is_busy));
         } else {
-            // What begins next finds the share that was right last.
+            // What begins next finds what the break has left of the share.
             let share = Allowed::Share(controller.share());
             TURNS.allow(if is_busy { share } else { Allowed::Everything });
         }

@@ -39,8 +39,13 @@ impl Slice {
     }
 
     fn pay(self) {
+        self.pay_with(Duration::ZERO);
+    }
+
+    /// Pays for the time of this thread, and for that of others.
+    fn pay_with(self, others: Duration) {
         let used = processor_time().saturating_sub(self.used);
-        TURNS.pay(self.kind, self.need, used);
+        TURNS.pay(self.kind, self.need, used + others);
     }
 }
 
@@ -73,6 +78,14 @@ pub fn work_for(kind: Kind, awaited: &Arc<Awaited>) -> Work {
 /// The same for work that must not fall behind commands, although nobody waits for it yet.
 pub fn work_due(kind: Kind) -> Work {
     begin(kind, Some(Arc::new(Awaited::for_a_while())))
+}
+
+/// Waits for a turn on behalf of other threads, which may then work for so much processor time.
+pub fn take_turn(kind: Kind, cost: Duration) {
+    let _work = work(kind);
+    if let Some(slice) = SLICE_OF_THREAD.take() {
+        slice.pay_with(cost);
+    }
 }
 
 fn begin(kind: Kind, awaited: Option<Arc<Awaited>>) -> Work {

@@ -107,6 +107,20 @@ fn work_that_does_not_end_gets_more_until_it_has_a_break() {
 }
 
 #[test]
+fn work_after_a_long_break_begins_with_the_least_share() {
+    let machine = Machine {
+        alone_ns: 5_000.0,
+        harm_ns: 0.0,
+    };
+    let mut controller = Controller::new(2);
+    machine.run(&mut controller, 200);
+    controller.had_break(TICK);
+    assert!(controller.share() > 1.9, "{}", controller.share());
+    controller.had_break(Duration::from_secs(15));
+    assert_eq!(controller.share(), SHARE_MIN);
+}
+
+#[test]
 fn a_share_that_is_not_used_does_not_grow() {
     let felt = Felt {
         runs: 1_000,
