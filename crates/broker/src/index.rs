@@ -257,7 +257,9 @@ impl Indexes {
         let patience = Duration::from_millis(asked.patience_ms).min(CHANGES_TIMEOUT);
         let mut complete_at = begun;
         loop {
-            let indexed = shown.index()?.indexed().0;
+            let index = shown.index()?;
+            index.watched();
+            let indexed = index.indexed().0;
             // On a follower the index can be ahead of what is known to be told.
             let told = partition.counters.position.load(Ordering::Acquire);
             let committed = told.max(indexed);

@@ -12,6 +12,7 @@ pub mod limits;
 mod manifest;
 mod memory;
 mod merge;
+mod pace;
 mod part;
 mod pinned;
 mod progress;

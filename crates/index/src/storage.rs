@@ -12,14 +12,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use skep_exporter::Mark;
-use skep_governor::{Awaited, Kind, work_for};
 use skep_protocol::Position;
 use skep_query::Entity;
 
 use crate::flush::write_part;
-use crate::limits::FLUSH_PATIENCE;
 use crate::manifest::{self, ListedPart, Manifest};
 use crate::merge::merge;
+use crate::pace::Pace;
 use crate::part::{Cache, Part};
 use crate::pinned::part_name;
 use crate::progress::Progress;
@@ -42,8 +41,8 @@ pub struct Shared {
     pub is_closed: AtomicBool,
     /// Wakes who merges.
     pub bell: Bell,
-    /// Who waits for a flush to end.
-    pub awaited: Arc<Awaited>,
+    /// How much time a flush may take.
+    pub pace: Pace,
     state: Mutex<State>,
 }
 
@@ -117,7 +116,7 @@ impl Storage {
                 progress: Progress::default(),
                 is_closed: AtomicBool::new(false),
                 bell: Bell::default(),
-                awaited: Arc::default(),
+                pace: Pace::default(),
                 state: Mutex::default(),
             }),
             generation: 0,
@@ -199,9 +198,11 @@ impl Storage {
         Ok((manifest, rows))
     }
 
-    /// Notes that all records up to this position are in the rows.
+    /// Notes that all records up to this position are in the rows. After a flush in the background,
+    /// this may pause for commands.
     pub fn reached(&mut self, position: Position) {
         self.shared.progress.set(position);
+        self.shared.pace.reached(position);
     }
 
     /// Changes rows.
@@ -252,10 +253,8 @@ impl Storage {
 
     /// The same as background work, which gives way to commands for a moment.
     pub fn flush_in_background(&mut self) -> Result<Mark, IndexError> {
-        let awaited = Arc::clone(&self.shared.awaited);
-        let _waiting = awaited.within(FLUSH_PATIENCE);
-        let _work = work_for(Kind::Index, &awaited);
-        self.flush()
+        let shared = Arc::clone(&self.shared);
+        (shared.pace).flush(shared.progress.reached(), || self.flush())
     }
 
     const fn mark(&self) -> Mark {
