@@ -25,8 +25,9 @@ use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
-use skep_governor::{Kind, PIECE_BYTES, read_in_pieces, work, write_in_pieces};
+use skep_governor::{Kind, PIECE_BYTES, read_in_pieces, work, work_due, write_in_pieces};
 
+use crate::due::is_due;
 use crate::{BlobError, BlobErrorKind, BlobMeta, BlobStore, PutOutcome, Result, Version, path};
 
 const STAGING: &str = ".staging";
@@ -154,7 +155,7 @@ impl Inner {
     }
 
     /// A synced temporary file with this content.
-    fn stage(&self, bytes: &[u8]) -> io::Result<PathBuf> {
+    fn stage(&self, bytes: &[u8], is_due: bool) -> io::Result<PathBuf> {
         loop {
             let number = self.staged.fetch_add(1, Ordering::Relaxed);
             let staged = self
@@ -173,7 +174,7 @@ impl Inner {
                 Err(e) if e.kind() == io::ErrorKind::AlreadyExists => continue,
                 Err(e) => return Err(e),
             };
-            let written = write(&file, bytes).and_then(|()| file.sync_all());
+            let written = write(&file, bytes, is_due).and_then(|()| file.sync_all());
             if let Err(e) = written {
                 // The first error is the one to report; leftovers are removed at a later start.
                 let _ = fs::remove_file(&staged);
@@ -183,9 +184,9 @@ impl Inner {
         }
     }
 
-    fn put(&self, path: &str, bytes: &[u8]) -> io::Result<()> {
+    fn put(&self, path: &str, bytes: &[u8], is_due: bool) -> io::Result<()> {
         let file = self.file(path);
-        let staged = self.stage(bytes)?;
+        let staged = self.stage(bytes, is_due)?;
         let placed = create_parent(&file).and_then(|()| fs::rename(&staged, &file));
         if placed.is_err() {
             let _ = fs::remove_file(&staged);
@@ -193,9 +194,9 @@ impl Inner {
         placed.and_then(|()| sync_parent(&file))
     }
 
-    fn put_if_absent(&self, path: &str, bytes: &[u8]) -> io::Result<PutOutcome> {
+    fn put_if_absent(&self, path: &str, bytes: &[u8], is_due: bool) -> io::Result<PutOutcome> {
         let file = self.file(path);
-        let staged = self.stage(bytes)?;
+        let staged = self.stage(bytes, is_due)?;
         let placed = create_parent(&file)
             .and_then(|()| place_new(&staged, &file, |staged, file| fs::hard_link(staged, file)));
         ignore_absent(fs::remove_file(&staged))?;
@@ -299,15 +300,15 @@ impl BlobStore for LocalBlobStore {
     }
 
     async fn put(&self, path: &str, bytes: Bytes) -> Result<()> {
-        let relative = path.to_owned();
-        self.blocking(path, move |inner| inner.put(&relative, &bytes))
+        let (relative, is_due) = (path.to_owned(), is_due());
+        self.blocking(path, move |inner| inner.put(&relative, &bytes, is_due))
             .await
     }
 
     async fn put_if_absent(&self, path: &str, bytes: Bytes) -> Result<PutOutcome> {
-        let relative = path.to_owned();
-        self.blocking(path, move |inner| inner.put_if_absent(&relative, &bytes))
-            .await
+        let (relative, is_due) = (path.to_owned(), is_due());
+        let put = move |inner: &Inner| inner.put_if_absent(&relative, &bytes, is_due);
+        self.blocking(path, put).await
     }
 
     async fn get_versioned(&self, path: &str) -> Result<(Bytes, Version)> {
@@ -381,8 +382,11 @@ impl BlobStore for LocalBlobStore {
 
 /// Writes a large object as background work: the directory may be on the disk of the log, and a
 /// chunk at once would take a processor from commands for milliseconds.
-fn write(file: &File, bytes: &[u8]) -> io::Result<()> {
-    let _work = (bytes.len() > PIECE_BYTES).then(|| work(Kind::Backup));
+fn write(file: &File, bytes: &[u8], is_due: bool) -> io::Result<()> {
+    let _work = (bytes.len() > PIECE_BYTES).then(|| match is_due {
+        true => work_due(Kind::Backup),
+        false => work(Kind::Backup),
+    });
     write_in_pieces(file, bytes)
 }
 
@@ -461,7 +465,7 @@ mod tests {
         let store = LocalBlobStore::open(directory.path()).unwrap();
         for length in [0, PIECE_BYTES, PIECE_BYTES * 3 + 1] {
             let bytes: Vec<u8> = (0..length).map(|at| (at % 251) as u8).collect();
-            store.inner.put("object", &bytes).unwrap();
+            store.inner.put("object", &bytes, false).unwrap();
             assert_eq!(fs::read(directory.path().join("object")).unwrap(), bytes);
         }
     }

@@ -7,7 +7,7 @@
 //!   them is missing or of another log.
 
 use bytes::Bytes;
-use skep_blob::{BlobErrorKind, BlobStore};
+use skep_blob::{BlobErrorKind, BlobStore, due};
 use skep_governor::{Kind, work_due};
 use skep_protocol::wire::{Reader, put_bytes, put_i64, put_varint};
 use skep_protocol::{CutId, DecodeError, Epoch, Index, LogEntry, Position, Sequence};
@@ -342,7 +342,7 @@ pub async fn append(
 ) -> Result<(), BackupError> {
     let path = segment.name.path(journal);
     let put = || store.put(&path, segment.object.clone());
-    match retry.run(put).await {
+    match due(retry.run(put)).await {
         // A retention protects what an earlier attempt has stored.
         Err(error) if error.kind() == BlobErrorKind::Locked => Ok(()),
         put => Ok(put?),
