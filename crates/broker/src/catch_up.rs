@@ -5,7 +5,8 @@
 //! (`serve.rs`). The other broker uses matching chunks from its own store or from an earlier
 //! transfer, and requests the others (`fetch.rs`). The hash of every chunk is verified, wherever it
 //! comes from. A partition's index comes from another replica in the same way (`index.rs`). The
-//! messages are described in `docs/internals/formats/transfer.md`.
+//! messages are described in `docs/internals/formats/transfer.md`. A replica that is less far behind
+//! gets the log, in turns with other background work (`turns.rs`).
 
 mod cache;
 mod error;
@@ -15,6 +16,7 @@ mod offered;
 pub mod serve;
 #[cfg(test)]
 mod tests;
+pub mod turns;
 mod wire;
 
 use std::collections::BTreeMap;

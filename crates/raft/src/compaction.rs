@@ -154,6 +154,12 @@ impl Kept {
         sizes.total
     }
 
+    /// Index of the last delivered entry; 0 if there was none since the start.
+    pub fn last(&self) -> u64 {
+        let sizes = self.sizes.lock().unwrap_or_else(PoisonError::into_inner);
+        sizes.last
+    }
+
     /// Index before which other members need no entries: they have them, or there are too many.
     pub fn unneeded_before(&self) -> u64 {
         let too_much = self

@@ -11,6 +11,7 @@
 //!   node: the store is never ahead of the log.
 //! - The log is compacted only up to the entry that the replica has reported as durable and that
 //!   every reader has released; for members that lack entries, it is kept up to a limit.
+//! - A member that catches up gives way to commands, unless they wait for it (`catch_up.rs`).
 //! - The replica is notified whether a proposal was committed or refused, or whether the leadership
 //!   was lost.
 //! - openraft's types do not appear in the interface of this crate.
@@ -24,6 +25,7 @@
 //! changes of the membership.
 
 mod backlog;
+mod catch_up;
 mod codec;
 mod compaction;
 mod content;

@@ -19,19 +19,22 @@ use openraft::{EntryPayload, OptionalSend};
 use skep_log::GroupLog;
 use tokio::sync::{Notify, oneshot};
 
+use crate::catch_up::CatchUp;
 use crate::codec::{self, Meta};
 use crate::damaged::Memory;
 use crate::types::{Entry, LogId, Membership, StoredMembership, TypeConfig, Vote, log_id};
 
 /// Entries are read in batches of about this size, so that replaying a long log needs little
 /// memory.
-const READ_BYTES: usize = 1 << 20;
+pub(crate) const READ_BYTES: usize = 1 << 20;
 
 #[derive(Clone)]
 pub(crate) struct LogStore {
     log: GroupLog,
     meta: Arc<Mutex<Meta>>,
     flushed: Arc<Flushed>,
+    /// What openraft's readers begin with: it takes one for each member that it sends entries to.
+    catch_up: Option<CatchUp>,
 }
 
 /// Wakes the task that waits until entries are durable on this node. There is at most one.
@@ -67,7 +70,16 @@ impl LogStore {
             log,
             meta: Arc::new(Mutex::new(meta)),
             flushed: Arc::default(),
+            catch_up: None,
         })
+    }
+
+    /// A copy that paces what it reads for other members.
+    pub fn paced(&self, catch_up: CatchUp) -> Self {
+        Self {
+            catch_up: Some(catch_up),
+            ..self.clone()
+        }
     }
 
     /// Waits until an entry is durable on this node. Returns false if consensus ends before that.
@@ -324,13 +336,19 @@ fn bounds(range: &impl RangeBounds<u64>) -> (u64, u64) {
     (from, to)
 }
 
-impl RaftLogReader<TypeConfig> for LogStore {
+/// Reads the log for openraft.
+pub(crate) struct Reader {
+    store: LogStore,
+    catch_up: Option<CatchUp>,
+}
+
+impl RaftLogReader<TypeConfig> for Reader {
     async fn try_get_log_entries<RB>(&mut self, range: RB) -> Result<Vec<Entry>, io::Error>
     where
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
         let (from, to) = bounds(&range);
-        self.read(from, to, usize::MAX)
+        self.store.read(from, to, usize::MAX)
     }
 
     async fn entries_stream<RB>(
@@ -342,7 +360,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
     {
         let (from, to) = bounds(&range);
         let pieces = Pieces {
-            store: self.clone(),
+            store: self.store.clone(),
             next: from,
             to,
             ready: Vec::new().into_iter(),
@@ -351,15 +369,19 @@ impl RaftLogReader<TypeConfig> for LogStore {
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
-        Ok(self.meta().vote)
+        Ok(self.store.meta().vote)
     }
 
+    /// openraft calls this only for entries that it sends to another member.
     async fn limited_get_log_entries(
         &mut self,
         start: u64,
         end: u64,
     ) -> Result<Vec<Entry>, io::Error> {
-        self.read(start, end, READ_BYTES)
+        match &mut self.catch_up {
+            Some(catch_up) => catch_up.read(&self.store, start, end).await,
+            None => self.store.read(start, end, READ_BYTES),
+        }
     }
 }
 
@@ -397,7 +419,7 @@ impl Iterator for Pieces {
 }
 
 impl RaftLogStorage<TypeConfig> for LogStore {
-    type LogReader = Self;
+    type LogReader = Reader;
 
     async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, io::Error> {
         let last_purged_log_id = self.meta().purged;
@@ -407,8 +429,11 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         })
     }
 
-    async fn get_log_reader(&mut self) -> Self {
-        self.clone()
+    async fn get_log_reader(&mut self) -> Reader {
+        Reader {
+            store: self.clone(),
+            catch_up: self.catch_up.clone(),
+        }
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {

@@ -17,6 +17,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use crate::backlog::Backlog;
+use crate::catch_up::CatchUp;
 use crate::codec::ENTRY_OVERHEAD;
 use crate::compaction::{KEPT_BYTES_MAX, Kept};
 use crate::damaged::open_log;
@@ -225,7 +226,8 @@ impl RaftNode {
         let stats = Arc::new(RaftStats::new(options.node_id, &options.members));
         let network = options.network(group, (&peers, &kept, &stats));
         let (id, config) = (options.node_id, Arc::new(config));
-        let raft = Raft::new(id, config, network, store.clone(), machine).await;
+        let paced = store.paced(CatchUp::new(group, Arc::clone(&kept), Arc::clone(&peers)));
+        let raft = Raft::new(id, config, network, paced, machine).await;
         let raft = raft.map_err(|error| RaftError::Start {
             group,
             message: error.to_string(),

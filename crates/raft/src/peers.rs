@@ -38,6 +38,18 @@ pub trait RaftPeers: Send + Sync + 'static {
         let _ = (group, from, ticket);
         async { Err(NOT_MOVED.to_owned()) }.boxed()
     }
+
+    /// Whether this node has commands, to which members that catch up should give way.
+    fn has_commands(&self) -> bool {
+        false
+    }
+
+    /// Waits until this node can spare the time to send so many bytes to a group's member that
+    /// catches up. Dropping the future gives up the turn.
+    fn turn(&self, group: u32, bytes: usize) -> BoxFuture<'static, ()> {
+        let _ = (group, bytes);
+        async {}.boxed()
+    }
 }
 
 const NOT_MOVED: &str =

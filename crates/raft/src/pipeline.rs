@@ -9,12 +9,11 @@ use std::task::{Context, Poll};
 use futures::future::BoxFuture;
 use futures::stream::FuturesOrdered;
 use futures::{FutureExt, Stream};
-use openraft::EntryPayload;
 use openraft::raft::StreamAppendResult;
 
 use crate::network::{CallError, Peer};
 use crate::rpc::{Append, Appended};
-use crate::types::{LogId, TypeConfig};
+use crate::types::{LogId, TypeConfig, payload_bytes};
 
 /// Maximum number of requests in flight: enough to use the time of a sync and a round trip at a
 /// thousand batches a second.
@@ -57,7 +56,7 @@ impl<'a, S> Pipeline<'a, S> {
     }
 
     fn send(&mut self, append: &Append) {
-        let bytes = append.entries.iter().map(bytes_of).sum();
+        let bytes = append.entries.iter().map(payload_bytes).sum();
         let previous = append.prev_log_id;
         let last = append.entries.last().map(|entry| entry.log_id).or(previous);
         let answer = self.peer.append(append);
@@ -67,13 +66,6 @@ impl<'a, S> Pipeline<'a, S> {
             answer: answer.and_then(|appended| answer_of(appended, previous, last)),
         });
         self.on_their_way.push_back(answered.boxed());
-    }
-}
-
-fn bytes_of(entry: &crate::types::Entry) -> usize {
-    match &entry.payload {
-        EntryPayload::Normal(proposal) => proposal.0.len(),
-        EntryPayload::Blank | EntryPayload::Membership(_) => 0,
     }
 }
 

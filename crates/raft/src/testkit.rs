@@ -27,6 +27,8 @@ pub struct Faults {
     /// A member with a truncated log votes for every candidate and forgets the entries that it had
     /// synced.
     pub memory_ignored: bool,
+    /// A member that catches up is paced although commits wait for it.
+    pub standstill_ignored: bool,
 }
 
 impl Faults {
@@ -37,6 +39,7 @@ impl Faults {
         lease_ignored: false,
         non_voting_votes: false,
         memory_ignored: false,
+        standstill_ignored: false,
     };
 }
 
@@ -50,6 +53,10 @@ pub fn simulate(seed: u64, compact_entries: u64, faults: Faults) {
 
 pub(crate) fn compact_entries() -> Option<u64> {
     COMPACT_ENTRIES.get()
+}
+
+pub(crate) fn is_simulated() -> bool {
+    SEED.get().is_some()
 }
 
 pub(crate) fn next_seed() -> Option<u64> {

@@ -72,3 +72,11 @@ pub(crate) fn vote(term: u64, node: u64, committed: bool) -> Vote {
         committed,
     }
 }
+
+/// The size of what was proposed in an entry.
+pub fn payload_bytes(entry: &Entry) -> usize {
+    match &entry.payload {
+        openraft::EntryPayload::Normal(proposal) => proposal.0.len(),
+        openraft::EntryPayload::Blank | openraft::EntryPayload::Membership(_) => 0,
+    }
+}

@@ -48,10 +48,18 @@ pub enum Plant {
     /// Cluster variables get another value on the way to other partitions.
     VariableChanged,
     /// Background work goes on while the governor measures what commands feel without it. This and
-    /// the next bug are found by [`crate::pace`].
+    /// the next five bugs are found by [`crate::pace`].
     PaceRestless,
     /// Background work waits until there are no commands.
     PaceYields,
+    /// Work that others wait for takes turns with all other background work.
+    PaceOneLine,
+    /// Background work never counts as behind, however long it has gone on.
+    PaceAgeless,
+    /// A share grows although it was not used.
+    PaceUnusedGrows,
+    /// After a long break, work begins with the share of the work before.
+    PaceRemembers,
     /// Members vote before their vote is durable. This and the following bugs need the real
     /// consensus.
     VoteUnsynced,
@@ -59,6 +67,8 @@ pub enum Plant {
     AppendUnsynced,
     /// A leader that cannot reach the other members continues.
     LeaseIgnored,
+    /// A member that catches up is paced although commits wait for it.
+    StandstillIgnored,
     /// An installed snapshot may be lost in a crash.
     InstallUnsynced,
     /// Members that have lost their data vote at once.
@@ -96,7 +106,7 @@ impl Plant {
     }
 
     /// All planted bugs.
-    pub const ALL: [Plant; 31] = [
+    pub const ALL: [Plant; 36] = [
         Plant::FenceOff,
         Plant::SyncOff,
         Plant::ManifestFirst,
@@ -119,9 +129,14 @@ impl Plant {
         Plant::VariableChanged,
         Plant::PaceRestless,
         Plant::PaceYields,
+        Plant::PaceOneLine,
+        Plant::PaceAgeless,
+        Plant::PaceUnusedGrows,
+        Plant::PaceRemembers,
         Plant::VoteUnsynced,
         Plant::AppendUnsynced,
         Plant::LeaseIgnored,
+        Plant::StandstillIgnored,
         Plant::InstallUnsynced,
         Plant::NonVotingVotes,
         Plant::SyncAgain,
@@ -155,9 +170,14 @@ impl Plant {
             Plant::VariableChanged => "variable-changed",
             Plant::PaceRestless => "pace-restless",
             Plant::PaceYields => "pace-yields",
+            Plant::PaceOneLine => "pace-one-line",
+            Plant::PaceAgeless => "pace-ageless",
+            Plant::PaceUnusedGrows => "pace-unused-grows",
+            Plant::PaceRemembers => "pace-remembers",
             Plant::VoteUnsynced => "vote-unsynced",
             Plant::AppendUnsynced => "append-unsynced",
             Plant::LeaseIgnored => "lease-ignored",
+            Plant::StandstillIgnored => "standstill-ignored",
             Plant::InstallUnsynced => "install-unsynced",
             Plant::NonVotingVotes => "newcomer-votes",
             Plant::SyncAgain => "sync-again",
@@ -266,6 +286,8 @@ pub struct ClusterRates {
     pub large_content: u64,
     /// Members that crash during the installation of a snapshot.
     pub crash_at_install: u64,
+    /// Turns for a catch-up by the log that take seconds. With 0, it is not paced.
+    pub slow_turn: u64,
 }
 
 impl ClusterRates {
@@ -278,6 +300,7 @@ impl ClusterRates {
         crash_after_vote: 0,
         large_content: 0,
         crash_at_install: 0,
+        slow_turn: 0,
     };
 }
 
@@ -362,6 +385,16 @@ fn cuts_of_seed(seed: u64, plant: Option<Plant>) -> (Option<u64>, u64) {
     let cuts_ms = *random.pick(&[None, Some(300), Some(1_000), Some(1_000), Some(5_000)]);
     let without_cuts = *random.pick(&[0, 0, 0, 300]);
     (cuts_ms, without_cuts)
+}
+
+/// How often a catch-up by the log waits long for its turn. Other planted bugs are found sooner
+/// without that.
+fn slow_turns_of_seed(seed: u64, plant: Option<Plant>) -> u64 {
+    match plant {
+        None => *Random::new(seed ^ 0x7c12).pick(&[0, 1, 100, 1_000]),
+        Some(Plant::StandstillIgnored) => 1_000,
+        Some(_) => 0,
+    }
 }
 
 /// Whether there is a continuous backup, and whether the store is encrypted.
@@ -470,6 +503,7 @@ impl Settings {
             crash_after_vote: rate(300),
             large_content: 0,
             crash_at_install: 0,
+            slow_turn: slow_turns_of_seed(seed, plant),
         };
         let (cuts_ms, without_cuts) = cuts_of_seed(seed, plant);
         let (journal, is_encrypted) = store_of_seed(seed, plant, cuts_ms);

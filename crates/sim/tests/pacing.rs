@@ -32,3 +32,19 @@ fn background_work_that_never_rests_is_noticed() {
 fn background_work_that_waits_for_quiet_is_noticed() {
     assert_eq!(found_by(Plant::PaceYields), "pace");
 }
+
+#[test]
+fn awaited_work_in_the_line_of_all_other_is_noticed() {
+    assert_eq!(found_by(Plant::PaceOneLine), "awaited");
+}
+
+#[test]
+fn endless_work_with_the_least_share_is_noticed() {
+    assert_eq!(found_by(Plant::PaceAgeless), "endless");
+}
+
+#[test]
+fn shares_that_were_not_tried_lately_are_noticed() {
+    assert_eq!(found_by(Plant::PaceUnusedGrows), "begin");
+    assert_eq!(found_by(Plant::PaceRemembers), "begin");
+}

@@ -110,6 +110,11 @@ fn leaders_that_ignore_their_lease_are_noticed() {
 }
 
 #[test]
+fn commits_that_wait_for_a_paced_member_are_noticed() {
+    assert_eq!(found_in_a_cluster_by(Plant::StandstillIgnored), "catch-up");
+}
+
+#[test]
 fn missing_epoch_fence_is_noticed_with_the_real_consensus() {
     assert_eq!(found_in_a_cluster_by(Plant::FenceOff), "equal states");
 }

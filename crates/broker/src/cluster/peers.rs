@@ -20,6 +20,7 @@ use tokio::sync::{Notify, watch};
 use tracing::{debug, warn};
 
 use crate::catch_up::fetch::{self, Leader};
+use crate::catch_up::turns::Turns;
 use crate::catch_up::{Transfers, serve};
 use crate::cluster::local_partitions::LocalPartitions;
 use crate::cluster::peer_identity::{self, PeerIdentities};
@@ -49,6 +50,8 @@ pub struct Peers {
     transport: OnceLock<Transport>,
     /// Only set on a broker.
     transfers: OnceLock<Arc<Transfers>>,
+    /// For sending the log to replicas that catch up.
+    turns: Turns,
     /// Notified when a node has connected that has not received any status yet.
     greet: Notify,
     /// Only set on a broker: whether its data belongs to it.
@@ -294,6 +297,14 @@ impl RaftPeers for Members {
             Ok(Box::new(fetched) as Box<dyn FetchedContent>)
         }
         .boxed()
+    }
+
+    fn has_commands(&self) -> bool {
+        skep_governor::has_commands()
+    }
+
+    fn turn(&self, _group: u32, bytes: usize) -> BoxFuture<'static, ()> {
+        self.0.turns.clone().wait(bytes).boxed()
     }
 }
 

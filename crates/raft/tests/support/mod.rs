@@ -19,7 +19,7 @@ use skep_partition::consensus::{Consensus, ConsensusEvent, ConsensusEvents};
 use skep_protocol::Index;
 use skep_raft::testkit::MemoryNote;
 use skep_raft::{FetchedContent, Offer, PeerError, RaftHandle, RaftNode, RaftOptions, RaftPeers};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, Semaphore};
 
 /// Longest duration of any step on a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -141,6 +141,11 @@ pub struct Net {
     pub fetches_wait: AtomicBool,
     pub fetches_begun: AtomicU64,
     pub fetches_under_way: AtomicU64,
+    /// Whether members that catch up need turns.
+    pub has_commands: AtomicBool,
+    /// The turns that they may take, and those that they have asked for, in bytes.
+    pub turns: Semaphore,
+    pub turns_asked: Mutex<Vec<usize>>,
     handles: Mutex<BTreeMap<u64, RaftHandle>>,
     cut_off: Mutex<BTreeSet<u64>>,
     /// Percentage of messages that are lost.
@@ -262,6 +267,16 @@ impl RaftPeers for Way {
         }
         .boxed()
     }
+
+    fn has_commands(&self) -> bool {
+        self.net.has_commands.load(Ordering::Relaxed)
+    }
+
+    fn turn(&self, _group: u32, bytes: usize) -> BoxFuture<'static, ()> {
+        let net = Arc::clone(&self.net);
+        net.turns_asked.lock().unwrap().push(bytes);
+        async move { net.turns.acquire().await.unwrap().forget() }.boxed()
+    }
 }
 
 /// Counts as a transfer in progress until it is dropped.
@@ -373,6 +388,9 @@ impl Cluster {
             fetches_wait: AtomicBool::new(false),
             fetches_begun: AtomicU64::new(0),
             fetches_under_way: AtomicU64::new(0),
+            has_commands: AtomicBool::new(false),
+            turns: Semaphore::new(0),
+            turns_asked: Mutex::default(),
             handles: Mutex::default(),
             cut_off: Mutex::default(),
             lost: AtomicU64::new(0),

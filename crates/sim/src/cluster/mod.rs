@@ -11,6 +11,7 @@ mod content;
 mod disk;
 mod mail;
 mod network;
+mod turns;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -101,6 +102,7 @@ impl Cluster {
                 lease_ignored: plant == Some(Plant::LeaseIgnored),
                 non_voting_votes: plant == Some(Plant::NonVotingVotes),
                 memory_ignored: plant == Some(Plant::MemoryIgnored),
+                standstill_ignored: plant == Some(Plant::StandstillIgnored),
             },
         );
         let mailbox = Arc::new(Mailbox::default());

@@ -22,6 +22,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::content::{self, Changing, Outgoing};
 use super::mail::{Mail, Mailbox};
+use super::turns;
 use crate::invariants::votes;
 use crate::random::Random;
 use crate::settings::ClusterRates;
@@ -416,6 +417,14 @@ impl RaftPeers for Peers {
     ) -> BoxFuture<'static, Result<Box<dyn FetchedContent>, String>> {
         let (network, place) = (Arc::clone(&self.network), self.place(group));
         content::fetch(network, place, self.life, from as usize, ticket).boxed()
+    }
+
+    fn has_commands(&self) -> bool {
+        self.network.state().rates.slow_turn > 0
+    }
+
+    fn turn(&self, group: u32, _bytes: usize) -> BoxFuture<'static, ()> {
+        turns::wait(Arc::clone(&self.network), self.node, group).boxed()
     }
 }
 

@@ -1,10 +1,4 @@
-//! The governor on a simulated machine: threads of commands and of background work share a few
-//! processors, and the governor's own rules decide when background work may run.
-//!
-//! **Invariants**
-//! - Background work always ends, however busy the node is.
-//! - Threads of commands hardly wait longer for a processor than without it; where even the least
-//!   share is felt, not longer than with that.
+//! Processors, threads of commands, and background threads that take turns.
 //!
 //! What a processor does is as simple as possible: whoever runs goes on until it sleeps, and threads
 //! of commands come first.
@@ -14,95 +8,20 @@ use std::collections::{BinaryHeap, VecDeque};
 use std::time::{Duration, Instant};
 
 use skep_governor::testkit::{
-    Allowed, BUSY_PER_SECOND, BUSY_WITHIN, Controller, Felt, Line, MORE, PART_MORE, SHARE_MIN,
-    SLEEP_MAX, SLICE, TICK, TICKS_AT_REST, TICKS_AT_WORK,
+    Allowed, BUSY_PER_SECOND, BUSY_WITHIN, Controller, Felt, Line, SHARE_BEHIND, SHARE_MIN,
+    SLEEP_MAX, SLICE, TICK,
 };
 
+use super::load::{Load, Task};
 use crate::random::Random;
 use crate::settings::Plant;
-use crate::violation::{Check, Violation};
 
 /// Waits count from then on: the governor needs some seconds to find the right share.
 const SETTLED: Duration = Duration::from_secs(8);
 
-/// How long runs last that are only compared with.
-const COMPARED: Duration = Duration::from_secs(8);
-
-/// How much longer than in the ideal case background work may take: the governor probes, and
-/// processors are busy at times.
-const LATE: f64 = 1.5;
-
-/// Mean wait for a processor, beyond the bearable one, that the search for the right share causes.
-const PROBING: f64 = 1.5;
-
-/// The threads of a node, from a seed.
-#[derive(Debug, Clone)]
-struct Load {
-    seed: u64,
-    processors: usize,
-    /// Commands per second; 0 for none.
-    commands: f64,
-    /// Threads that a command wakes, one after the other, and how long each runs on average.
-    wakes: u32,
-    runs: Duration,
-    /// Pause between two of them, for a disk or a network.
-    between: Duration,
-    /// Background threads with the processor time that each needs.
-    background: Vec<Duration>,
-    /// Steps of them that cannot be interrupted for long, in thousandths, and their length.
-    long_steps: (u64, Duration),
-}
-
-impl Load {
-    fn of_seed(seed: u64) -> Load {
-        let random = &mut Random::new(seed ^ 0x9ace);
-        let processors = *random.pick(&[1, 2, 2, 4]);
-        let wakes = random.between(4, 16) as u32;
-        let runs = Duration::from_micros(random.between(30, 100) as u64);
-        // Commands take up to half of the processors.
-        let part = random.between(0, 50) as f64 / 100.0;
-        let needs = runs.as_secs_f64() * f64::from(wakes);
-        let background = (0..random.between(1, 4)).map(|_| {
-            let millis = random.between(4_000, 12_000) as u64;
-            Duration::from_millis(millis)
-        });
-        let background = background.collect();
-        Load {
-            seed,
-            processors,
-            commands: part * processors as f64 / needs,
-            wakes,
-            runs,
-            between: Duration::from_micros(random.between(20, 400) as u64),
-            background,
-            long_steps: (
-                *random.pick(&[0, 0, 5, 20]),
-                Duration::from_millis(random.between(1, 5) as u64),
-            ),
-        }
-    }
-
-    fn is_busy(&self) -> bool {
-        self.commands > BUSY_PER_SECOND
-    }
-
-    /// How long background work may take.
-    fn limit(&self) -> Duration {
-        let needs: Duration = self.background.iter().sum();
-        let rest = f64::from(TICKS_AT_WORK) / f64::from(TICKS_AT_WORK + TICKS_AT_REST);
-        let share = match self.is_busy() {
-            true => SHARE_MIN * rest,
-            false => self.processors.min(self.background.len()) as f64,
-        };
-        // Threads do not end at the same time.
-        let longest = self.background.iter().max().copied().unwrap_or_default();
-        needs.div_f64(share).mul_f64(LATE) + longest + Duration::from_secs(1)
-    }
-}
-
 /// Who decides what background work may do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Rule {
+pub enum Rule {
     /// There is no background work.
     Alone,
     /// It always has the least share.
@@ -120,6 +39,8 @@ enum Event {
     Wake(u32),
     /// A thread of a command sleeps; so many follow.
     Sleep(u32),
+    /// A background thread has something to do.
+    Ask(usize),
     /// A background thread looks whether it is its turn. Only its latest alarm counts.
     Look(usize, u64),
     /// A background thread has done a step of this length.
@@ -131,21 +52,25 @@ enum Event {
 /// A background thread.
 #[derive(Debug, Clone, Copy, Default)]
 struct Worker {
+    task: Task,
+    /// The line in which it waits.
+    line: usize,
     left: Duration,
     alarm: u64,
     is_waiting: bool,
 }
 
 /// What a run has shown.
-#[derive(Debug, Clone, Copy)]
-struct Seen {
+#[derive(Debug, Clone)]
+pub struct Seen {
     /// Mean wait of a command's thread for a processor, beside background work.
-    wait: Duration,
-    /// When the background work was done, unless that took too long.
-    ended: Option<Duration>,
+    pub wait: Duration,
+    /// The processor time that each task still needed at the end.
+    pub left: Vec<Duration>,
 }
 
-struct Machine<'a> {
+/// A node.
+pub struct Machine<'a> {
     load: &'a Load,
     rule: Rule,
     random: Random,
@@ -158,7 +83,8 @@ struct Machine<'a> {
     commands: VecDeque<(Duration, u32)>,
     background: VecDeque<usize>,
     workers: Vec<Worker>,
-    line: Line<usize>,
+    /// The usual line, and that of work which others wait for.
+    lines: [Line<usize>; 2],
     is_limited: bool,
     controller: Controller,
     felt: Felt,
@@ -170,9 +96,13 @@ struct Machine<'a> {
 }
 
 impl<'a> Machine<'a> {
-    fn new(load: &'a Load, rule: Rule) -> Machine<'a> {
-        let workers = load.background.iter().map(|left| Worker {
-            left: *left,
+    /// A node at its start.
+    pub fn new(load: &'a Load, rule: Rule) -> Machine<'a> {
+        let has_one_line = rule == Rule::Governor(Some(Plant::PaceOneLine));
+        let workers = load.background.iter().map(|task| Worker {
+            task: *task,
+            line: usize::from(task.is_awaited && !has_one_line),
+            left: task.needs,
             ..Worker::default()
         });
         let workers = match rule {
@@ -191,7 +121,7 @@ impl<'a> Machine<'a> {
             commands: VecDeque::new(),
             background: VecDeque::new(),
             workers,
-            line: Line::new(SHARE_MIN),
+            lines: [Line::new(SHARE_MIN), Line::new(SHARE_BEHIND)],
             is_limited: false,
             controller: Controller::new(load.processors),
             felt: Felt::default(),
@@ -212,25 +142,17 @@ impl<'a> Machine<'a> {
         Duration::from_nanos(self.random.wait(mean.as_nanos() as i64) as u64)
     }
 
-    /// Runs until all background work is done, and long enough to measure.
-    fn run(mut self) -> Seen {
-        let limit = match self.rule {
-            Rule::Alone | Rule::Least => COMPARED,
-            Rule::Governor(_) => self.load.limit(),
-        };
+    /// Runs until all background work is done, if there is any, or until the limit.
+    pub fn run(mut self, limit: Duration) -> Seen {
         self.arrive();
         self.govern();
         for worker in 0..self.workers.len() {
-            self.ask(worker);
+            self.after(self.workers[worker].task.begin, Event::Ask(worker));
         }
-        let mut ended = None;
         while let Some(Reverse((at, _, event))) = self.events.pop() {
             self.now = at;
             let is_done = self.workers.iter().all(|worker| worker.left.is_zero());
-            if is_done && ended.is_none() && self.rule != Rule::Alone {
-                ended = Some(at);
-            }
-            if ended.is_some() || at > limit {
+            if (is_done && self.rule != Rule::Alone) || at > limit {
                 break;
             }
             self.take(event);
@@ -239,7 +161,7 @@ impl<'a> Machine<'a> {
         let runs = self.total.runs.max(1);
         Seen {
             wait: Duration::from_nanos(self.total.waited_ns / runs),
-            ended,
+            left: self.workers.iter().map(|worker| worker.left).collect(),
         }
     }
 
@@ -258,26 +180,30 @@ impl<'a> Machine<'a> {
                     self.after(pause, Event::Wake(left));
                 }
             }
+            Event::Ask(worker) => self.ask(worker),
             Event::Look(worker, alarm) => {
                 let looks = self.workers[worker];
                 if looks.is_waiting && looks.alarm == alarm {
                     self.look(worker);
                 }
             }
-            Event::Step(worker, used) => {
-                self.idle += 1;
-                let left = &mut self.workers[worker].left;
-                *left = left.saturating_sub(used);
-                let is_done = left.is_zero();
-                self.controller.used(used);
-                if self.is_limited {
-                    self.line.pay(used);
-                }
-                if !is_done {
-                    self.ask(worker);
-                }
-            }
+            Event::Step(worker, used) => self.stepped(worker, used),
             Event::Tick => self.govern(),
+        }
+    }
+
+    fn stepped(&mut self, number: usize, used: Duration) {
+        self.idle += 1;
+        let worker = &mut self.workers[number];
+        worker.left = worker.left.saturating_sub(used);
+        self.controller.used(used);
+        if self.is_limited {
+            self.lines[worker.line].pay(used);
+        }
+        match worker.task.waits {
+            _ if worker.left.is_zero() => {}
+            Duration::ZERO => self.ask(number),
+            waits => self.after(waits, Event::Ask(number)),
         }
     }
 
@@ -332,17 +258,18 @@ impl<'a> Machine<'a> {
             self.background.push_back(worker);
             return;
         }
-        self.line.join(worker);
+        self.lines[self.workers[worker].line].join(worker);
         self.workers[worker].is_waiting = true;
         self.look(worker);
     }
 
     fn look(&mut self, worker: usize) {
         let now = self.start + self.now;
-        if let Some(pause) = self.line.pause(&worker, now) {
+        let line = &mut self.lines[self.workers[worker].line];
+        if let Some(pause) = line.pause(&worker, now) {
             return self.look_again(worker, pause.min(SLEEP_MAX));
         }
-        let next = self.line.begin(&worker, now).copied();
+        let next = line.begin(&worker, now).copied();
         self.workers[worker].is_waiting = false;
         self.background.push_back(worker);
         if let Some(next) = next {
@@ -368,53 +295,44 @@ impl<'a> Machine<'a> {
         let felt = std::mem::take(&mut self.felt);
         let allowed = match self.rule {
             Rule::Alone | Rule::Least => Allowed::Share(SHARE_MIN),
-            Rule::Governor(plant) => {
-                let allowed = self.controller.tick(Some(felt), self.is_busy);
-                match (plant, allowed) {
-                    (Some(Plant::PaceRestless), Allowed::Nothing) => {
-                        Allowed::Share(self.controller.share())
-                    }
-                    (Some(Plant::PaceYields), Allowed::Share(_)) => Allowed::Nothing,
-                    _ => allowed,
-                }
-            }
+            Rule::Governor(plant) => self.decide(felt, plant),
         };
-        self.line.set_usual(self.controller.share());
         self.is_limited = allowed != Allowed::Everything;
-        if self.line.allow(allowed) {
-            let woken = if self.is_limited { 1 } else { usize::MAX };
-            let waiting: Vec<usize> = self.line.waiting().take(woken).copied().collect();
-            for worker in waiting {
-                self.look_again(worker, Duration::ZERO);
+        let most = if self.is_limited { 1 } else { usize::MAX };
+        let mut woken = Vec::new();
+        for line in &mut self.lines {
+            line.set_usual(self.controller.share());
+            if line.allow(allowed) {
+                woken.extend(line.waiting().take(most));
             }
+        }
+        for worker in woken {
+            self.look_again(worker, Duration::ZERO);
         }
         self.after(TICK, Event::Tick);
     }
-}
 
-/// Lets the governor pace the background work of a node, which follows from the seed.
-pub fn pace(seed: u64, plant: Option<Plant>) -> Check {
-    let load = Load::of_seed(seed);
-    let governed = Machine::new(&load, Rule::Governor(plant)).run();
-    if governed.ended.is_none() {
-        let detail = format!(
-            "background work has not ended after {:?}: {load:?}",
-            load.limit()
-        );
-        return Err(Violation::new("pace", detail));
+    /// Asks the controller, with a planted bug.
+    fn decide(&mut self, felt: Felt, plant: Option<Plant>) -> Allowed {
+        let works = |worker: &Worker| worker.task.begin <= self.now && !worker.left.is_zero();
+        if !self.workers.iter().any(works) {
+            if plant != Some(Plant::PaceRemembers) {
+                self.controller.had_break(TICK);
+            }
+            return Allowed::Share(self.controller.share());
+        }
+        if plant == Some(Plant::PaceUnusedGrows) {
+            self.controller.used(TICK);
+        }
+        if plant == Some(Plant::PaceAgeless) && self.now.subsec_millis() == 0 {
+            self.controller.had_break(TICK);
+        }
+        match (plant, self.controller.tick(Some(felt), self.is_busy)) {
+            (Some(Plant::PaceRestless), Allowed::Nothing) => {
+                Allowed::Share(self.controller.share())
+            }
+            (Some(Plant::PaceYields), Allowed::Share(_)) => Allowed::Nothing,
+            (_, allowed) => allowed,
+        }
     }
-    let alone = Machine::new(&load, Rule::Alone).run().wait;
-    let least = Machine::new(&load, Rule::Least).run().wait;
-    let bearable = alone.mul_f64(1.0 + PART_MORE) + MORE;
-    let most = bearable.max(least).mul_f64(PROBING);
-    if governed.wait <= most {
-        return Ok(());
-    }
-    Err(Violation::new(
-        "wait",
-        format!(
-            "threads of commands wait {:?} for a processor, {alone:?} without background work, {least:?} with the least share of it: {load:?}",
-            governed.wait
-        ),
-    ))
 }
