@@ -56,6 +56,8 @@ const CHANGED: usize = 50;
 /// Within this time after a change, every partition has written the four runs that make a compaction
 /// due.
 const COMPACTED_WITHIN: Duration = WINDOW.saturating_mul(4);
+/// Where backups are taken in the management API.
+const BACKUPS: &str = "/actuator/backupRuntime";
 /// Holds the keys of the instances, beside the kept data.
 const KEYS: &str = "instances.json";
 
@@ -133,7 +135,7 @@ impl Loaded<'_> {
 
     fn backup(&self, round: usize, kind: usize, report: &mut Report) -> Result<(), Failure> {
         self.running.enter(self.rounds.phase(round, kind));
-        let time = run(self.place, &["backup", "take", &id(round, kind), "--wait"])?;
+        let time = tokio::task::block_in_place(|| back_up(self.place, &id(round, kind)))?;
         self.running.enter(self.rounds.other());
         report.add_time(format!("{}, it took", self.rounds.kinds[kind]), time);
         Ok(())
@@ -223,6 +225,23 @@ impl Loaded<'_> {
 /// The id of a backup.
 fn id(round: usize, kind: usize) -> String {
     (round * 2 + kind + 1).to_string()
+}
+
+/// Takes a backup through the management API, and returns its duration. The start of the command
+/// line program would take a processor from the clients for a moment.
+fn back_up(place: &Place, id: &str) -> Result<Duration, Failure> {
+    let begun = Instant::now();
+    place.manage("POST", BACKUPS, &format!(r#"{{"backupId":{id}}}"#))?;
+    loop {
+        std::thread::sleep(LOOK_EVERY);
+        let body = place.manage("GET", &format!("{BACKUPS}/{id}"), "")?;
+        let status: serde_json::Value = serde_json::from_str(&body).unwrap_or_default();
+        match status["state"].as_str() {
+            Some("IN_PROGRESS") => {}
+            Some("COMPLETED") => return Ok(begun.elapsed()),
+            _ => return Err(Failure::Program(format!("backup {id}: {body}"))),
+        }
+    }
 }
 
 /// Runs a command while the clients continue on the runtime's other thread.

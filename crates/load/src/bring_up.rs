@@ -1,5 +1,5 @@
-//! Catch-up of a broker that has lost its data: how long it takes, and how it slows down the other
-//! brokers.
+//! Catch-up of a broker that has lost its data, or was away: how long it takes, and how it slows
+//! down the other brokers.
 
 use std::time::{Duration, Instant};
 
@@ -20,11 +20,16 @@ use crate::stolen::Stolen;
 const WINDOW: Duration = Duration::from_secs(10);
 /// Pause between two measurements, in which partitions also get over the loss of their leader.
 const PAUSE: Duration = Duration::from_secs(4);
+/// Within this time under load, leaders have compacted their logs, so that a broker without data
+/// needs a snapshot: their indexes release the log once a minute.
+const COMPACTED_WITHIN: Duration = Duration::from_secs(80);
+/// Within this time, the other brokers have written what was added while one is away.
+const WRITTEN_WITHIN: Duration = Duration::from_secs(20);
 /// Interval of checking the broker: the precision of the measurement.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// Timeout of the catch-up.
 const WITHIN: Duration = Duration::from_secs(1800);
-/// The broker that loses its data; clients use the first one.
+/// The broker that catches up; clients use the first one.
 const VICTIM: usize = 2;
 
 /// How far a broker's partitions have got.
@@ -51,8 +56,10 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
     }
     let count = (arguments.gigabytes * 1e9 / f64::from(arguments.document_bytes)) as u64;
     let bytes = arguments.document_bytes as usize;
-    fill(&clients, count, bytes, &mut report).await?;
-    settle(&broker, &mut report).await?;
+    if !arguments.by_log {
+        fill(&clients, count, bytes, &mut report).await?;
+        settle(&broker, &mut report).await?;
+    }
 
     let rounds = Rounds {
         kinds: KINDS,
@@ -60,18 +67,28 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
     };
     let stolen = Stolen::now()?;
     let running = OpenLoop::begin(&clients, arguments.rate, rounds.phases());
+    running.enter(rounds.other());
+    if !arguments.by_log {
+        tokio::time::sleep(COMPACTED_WITHIN).await;
+    }
     for round in 0..rounds.count {
-        running.enter(rounds.other());
         tokio::time::sleep(PAUSE).await;
         running.enter(rounds.phase(round, WITHOUT));
         tokio::time::sleep(WINDOW).await;
         running.enter(rounds.other());
         tokio::time::sleep(PAUSE / 4).await;
         broker.kill_one(VICTIM)?;
-        block_in_place(|| place.lose_data_of(VICTIM))?;
-        tokio::time::sleep(PAUSE).await;
+        if arguments.by_log {
+            tokio::time::sleep(PAUSE).await;
+            fill(&clients, count, bytes, &mut report).await?;
+            tokio::time::sleep(WRITTEN_WITHIN).await;
+        } else {
+            block_in_place(|| place.lose_data_of(VICTIM))?;
+            tokio::time::sleep(PAUSE).await;
+        }
         running.enter(rounds.phase(round, MEANWHILE));
         catch_up(&place, &mut broker, &mut report).await?;
+        running.enter(rounds.other());
     }
     let outcome = running.end().await?;
     report.add("load", f64::from(arguments.rate), "instances/s");
@@ -84,8 +101,8 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
     Ok(report)
 }
 
-/// Starts the broker without data, and waits until it has caught up: by a snapshot, or by the log if
-/// that still reaches back to the beginning.
+/// Starts the broker, and waits until it has caught up. If that was by the log, no content is
+/// reported.
 async fn catch_up(place: &Place, broker: &mut Broker, report: &mut Report) -> Result<(), Failure> {
     let begun = Instant::now();
     place.begin_aside(broker, VICTIM)?;

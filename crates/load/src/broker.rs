@@ -269,6 +269,16 @@ impl Place {
         self.nodes[number].metric(name)
     }
 
+    /// Calls the management API of the first broker, and returns the body of its answer.
+    pub fn manage(&self, method: &str, path: &str, body: &str) -> Result<String, Failure> {
+        let answer = self.nodes[0].call(method, path, body);
+        let answer = answer.map_err(|error| Failure::io(format!("{method} {path}"), error))?;
+        match answer.split_once("\r\n\r\n") {
+            Some((head, body)) if head.starts_with("HTTP/1.1 2") => Ok(body.to_owned()),
+            _ => Err(Failure::Program(format!("{method} {path}: {answer}"))),
+        }
+    }
+
     /// Sum of a metric over all brokers, and over its labels unless the name has them.
     pub fn metric(&self, name: &str) -> Result<f64, Failure> {
         let values = self.nodes.iter().map(|node| node.metric(name));
@@ -344,9 +354,15 @@ impl Node {
     }
 
     fn get(&self, path: &str) -> std::io::Result<String> {
+        self.call("GET", path, "")
+    }
+
+    fn call(&self, method: &str, path: &str, body: &str) -> std::io::Result<String> {
         let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, self.management))?;
-        let request =
-            format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+        let length = body.len();
+        let request = format!(
+            "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n\r\n{body}"
+        );
         stream.write_all(request.as_bytes())?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer)?;

@@ -89,7 +89,8 @@ enum Command {
     Large(LargeArguments),
     /// Time from start to ready and memory, without load.
     Startup(BrokerArguments),
-    /// A broker has lost its data: time until it has caught up, and what that costs the others.
+    /// A broker has lost its data, or was away: time until it has caught up, and what that costs the
+    /// others.
     BringUp(BringUpArguments),
     /// Time from the loss of a leader until its partition accepts commands again.
     Failover(FailoverArguments),
@@ -290,9 +291,12 @@ struct BringUpArguments {
     /// Instances per second that run meanwhile
     #[arg(long, default_value_t = 200)]
     rate: u32,
-    /// How often the broker loses its data
+    /// How often the broker catches up
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
     rounds: u32,
+    /// The broker keeps its data, and is away while that much state is added in each round
+    #[arg(long)]
+    by_log: bool,
 }
 
 impl ThroughputArguments {
