@@ -8,9 +8,11 @@
 //! - A member that is behind may get twice as many bytes as the log grows, whatever the node allows.
 //!   So it does catch up, and compaction does not overtake it.
 //! - When commits stand still, they may be waiting for this member, and it gets everything at once.
+//!   The same holds while the leadership is to move.
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
@@ -37,12 +39,35 @@ const STANDSTILL: Duration = Duration::from_millis(100);
 /// How often a piece that waits for its turn looks whether it may go without one.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
+/// Counts those who wait for a member of the group to catch up.
+#[derive(Default)]
+pub(crate) struct Hurried(AtomicUsize);
+
+/// No member is paced until this is dropped.
+#[must_use]
+pub(crate) struct Hurry<'a>(&'a Hurried);
+
+impl Hurried {
+    pub fn begin(&self) -> Hurry<'_> {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        Hurry(self)
+    }
+}
+
+impl Drop for Hurry<'_> {
+    fn drop(&mut self) {
+        self.0.0.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
 /// The pace of one member.
 #[derive(Clone)]
 pub(crate) struct CatchUp {
     group: u32,
     kept: Arc<Kept>,
     peers: Arc<dyn RaftPeers>,
+    /// Shared by all members of the group.
+    pub hurried: Arc<Hurried>,
     /// The entry after the last piece.
     next: Option<u64>,
     /// The bytes that were committed when the member fell behind, and those that it has got since
@@ -59,6 +84,7 @@ impl CatchUp {
             group,
             kept,
             peers,
+            hurried: Arc::default(),
             next: None,
             committed: 0,
             unpaced: 0,
@@ -77,7 +103,7 @@ impl CatchUp {
             (self.committed, self.unpaced) = (self.kept.total(), 0);
         }
         let (piece, _) = sizes();
-        let most = match self.stands_still(log)? {
+        let most = match self.is_awaited(log)? {
             true => READ_BYTES,
             false => self.allowed().clamp(piece, READ_BYTES),
         };
@@ -93,7 +119,7 @@ impl CatchUp {
     async fn wait(&mut self, log: &LogStore, bytes: usize) -> io::Result<()> {
         let mut turn = None;
         while bytes > self.allowed() {
-            if self.stands_still(log)? {
+            if self.is_awaited(log)? {
                 return Ok(());
             }
             tokio::select! {
@@ -111,6 +137,10 @@ impl CatchUp {
         let (_, head_start) = sizes();
         let grown = self.kept.total() - self.committed;
         (head_start as u64 + OUTRUN * grown - self.unpaced) as usize
+    }
+
+    fn is_awaited(&mut self, log: &LogStore) -> io::Result<bool> {
+        Ok(self.stands_still(log)? || self.hurried.0.load(Ordering::Relaxed) > 0)
     }
 
     /// Whether entries have been waiting for their commit for too long.

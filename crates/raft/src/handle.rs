@@ -7,10 +7,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::async_runtime::WatchReceiver;
-use openraft::{Instant, Raft, ServerState};
+use openraft::{Instant as _, Raft, ServerState};
 use skep_protocol::Index;
 use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
 
+use crate::catch_up::Hurried;
 use crate::compaction::Kept;
 use crate::incoming::{self, Incoming, Member};
 use crate::leadership::LeaderSeen;
@@ -25,6 +27,9 @@ use crate::voting_rights::{ProofOf, Unfollowed, VotingRights};
 /// The preferred member becomes the leader when it lacks at most this many entries, which it
 /// receives within a moment.
 const NEARLY_ALL: u64 = 1_000;
+
+/// How often a leader looks whether the preferred member has caught up.
+const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 const IS_NON_VOTING: &str =
     "it started without data, and does not vote until it has caught up with a leader";
@@ -80,6 +85,7 @@ pub struct RaftHandle {
     /// All members, the preferred leader first.
     pub(crate) members: Arc<[u64]>,
     pub(crate) kept: Arc<Kept>,
+    pub(crate) hurried: Arc<Hurried>,
     pub(crate) voting_rights: Arc<VotingRights>,
     pub(crate) incoming: Arc<Incoming>,
     pub(crate) peers: Arc<dyn RaftPeers>,
@@ -292,6 +298,7 @@ impl RaftHandle {
         if !self.members.contains(&to) {
             return Err(RaftError::Refused(format!("node {to} is not a member")));
         }
+        let _hurry = self.hurried.begin();
         let mut seen = self.leader();
         let triggered = self.raft.trigger().transfer_leader(to).await;
         triggered.map_err(|error| RaftError::Refused(error.to_string()))?;
@@ -348,7 +355,7 @@ impl RaftHandle {
     }
 
     /// Transfers the leadership to the preferred member, if it can be reached and has nearly all
-    /// entries.
+    /// entries. If its catch-up gives way to commands, it gets half of the time at full speed first.
     ///
     /// # Errors
     /// As for [`RaftHandle::transfer_leadership`].
@@ -357,17 +364,28 @@ impl RaftHandle {
         if !self.is_leader() || preferred == self.node_id {
             return Ok(Rebalanced::NotNeeded);
         }
-        let reachable = self.reachable();
-        let Some((_, matched)) = reachable.into_iter().find(|(node, _)| *node == preferred) else {
+        let lacks = || {
+            let mut reachable = self.reachable().into_iter();
+            let found = reachable.find(|(node, _)| *node == preferred);
+            found.map(|(_, matched)| self.lacked(matched))
+        };
+        let (begun, _hurry) = (Instant::now(), self.hurried.begin());
+        while self.peers.has_commands()
+            && lacks() > Some(NEARLY_ALL)
+            && begun.elapsed() < time_limit / 2
+        {
+            sleep(LOOK_EVERY).await;
+        }
+        let Some(lacks) = lacks() else {
             let reason = format!("node {preferred} can't be reached");
             return Ok(Rebalanced::NotPossible(reason));
         };
-        let lacks = self.lacked(matched);
         if lacks > NEARLY_ALL {
             let reason = format!("node {preferred} lacks {lacks} entries of the log");
             return Ok(Rebalanced::NotPossible(reason));
         }
-        self.transfer_leadership(preferred, time_limit).await?;
+        let left = time_limit.saturating_sub(begun.elapsed());
+        self.transfer_leadership(preferred, left).await?;
         Ok(Rebalanced::Moved)
     }
 }

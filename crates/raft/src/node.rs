@@ -226,8 +226,9 @@ impl RaftNode {
         let stats = Arc::new(RaftStats::new(options.node_id, &options.members));
         let network = options.network(group, (&peers, &kept, &stats));
         let (id, config) = (options.node_id, Arc::new(config));
-        let paced = store.paced(CatchUp::new(group, Arc::clone(&kept), Arc::clone(&peers)));
-        let raft = Raft::new(id, config, network, paced, machine).await;
+        let catch_up = CatchUp::new(group, Arc::clone(&kept), Arc::clone(&peers));
+        let hurried = Arc::clone(&catch_up.hurried);
+        let raft = Raft::new(id, config, network, store.paced(catch_up), machine).await;
         let raft = raft.map_err(|error| RaftError::Start {
             group,
             message: error.to_string(),
@@ -252,6 +253,7 @@ impl RaftNode {
             peers,
             members: options.members.clone().into(),
             kept,
+            hurried,
             leads,
             stats,
             seen: seen_by_others,

@@ -1,5 +1,5 @@
 //! Members that are behind while the leader's node has commands: they get the log in turns, unless
-//! they would never catch up, or commits wait for them.
+//! they would never catch up, or somebody waits for them.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use skep_partition::consensus::Consensus;
+use skep_raft::Rebalanced;
 use support::{Cluster, runtime, until};
 
 /// So long that even on a busy machine, nobody starts a needless election.
@@ -34,11 +35,15 @@ async fn behind(entries: usize) -> Cluster {
     let mut cluster = Cluster::start(1, [0, 1, 2], QUIET).await;
     cluster.write(0).await;
     cluster.all_have([0]).await;
+    fall_behind(&mut cluster, entries).await;
+    cluster
+}
+
+async fn fall_behind(cluster: &mut Cluster, entries: usize) {
     cluster.net.cut_off(2);
-    write(&mut cluster, entries).await;
+    write(cluster, entries).await;
     cluster.net.has_commands.store(true, Ordering::Relaxed);
     cluster.net.heal();
-    cluster
 }
 
 fn lacks(cluster: &Cluster) -> usize {
@@ -93,6 +98,28 @@ fn commits_do_not_wait_for_turns_when_the_other_member_fails() {
         cluster.stop(1).await;
         cluster.write(1).await;
         cluster.all_have([1]).await;
+        cluster.stop_all().await;
+    });
+}
+
+#[test]
+fn the_preferred_leader_needs_no_turns_to_get_its_leadership_back() {
+    runtime().block_on(async {
+        let mut cluster = Cluster::start(1, [2, 0, 1], QUIET).await;
+        cluster.write(0).await;
+        cluster.all_have([0]).await;
+        let moved = cluster.handle(2).transfer_leadership(0, QUIET).await;
+        moved.unwrap();
+        cluster.write(1).await;
+        fall_behind(&mut cluster, 20 * MEGABYTE).await;
+        until("it asks for a turn", || !asked(&cluster).is_empty()).await;
+        let unheard = Ok(Rebalanced::NotPossible("node 2 can't be reached".into()));
+        let mut moved = unheard.clone();
+        while moved == unheard {
+            tokio::task::yield_now().await;
+            moved = cluster.handle(0).rebalance(QUIET * 3).await;
+        }
+        assert_eq!(moved, Ok(Rebalanced::Moved));
         cluster.stop_all().await;
     });
 }
