@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use tokio::task::block_in_place;
 
 use crate::BringUpArguments;
-use crate::broker::{Broker, Place};
+use crate::broker::Place;
 use crate::clients::Clients;
 use crate::content::{TASK, WAITING};
 use crate::failure::Failure;
@@ -56,7 +56,10 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
     }
     let count = (arguments.gigabytes * 1e9 / f64::from(arguments.document_bytes)) as u64;
     let bytes = arguments.document_bytes as usize;
-    if !arguments.by_log {
+    if arguments.by_log {
+        broker.kill_one(VICTIM)?;
+        block_in_place(|| place.begin_aside(&mut broker, VICTIM))?;
+    } else {
         fill(&clients, count, bytes, &mut report).await?;
         settle(&broker, &mut report).await?;
     }
@@ -77,17 +80,20 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
         tokio::time::sleep(WINDOW).await;
         running.enter(rounds.other());
         tokio::time::sleep(PAUSE / 4).await;
-        broker.kill_one(VICTIM)?;
         if arguments.by_log {
+            broker.suspend_one(VICTIM, true)?;
             tokio::time::sleep(PAUSE).await;
             fill(&clients, count, bytes, &mut report).await?;
             tokio::time::sleep(WRITTEN_WITHIN).await;
+            broker.suspend_one(VICTIM, false)?;
         } else {
+            broker.kill_one(VICTIM)?;
             block_in_place(|| place.lose_data_of(VICTIM))?;
             tokio::time::sleep(PAUSE).await;
+            block_in_place(|| place.begin_aside(&mut broker, VICTIM))?;
         }
         running.enter(rounds.phase(round, MEANWHILE));
-        catch_up(&place, &mut broker, &mut report).await?;
+        catch_up(&place, &mut report).await?;
         running.enter(rounds.other());
     }
     let outcome = running.end().await?;
@@ -101,20 +107,17 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
     Ok(report)
 }
 
-/// Starts the broker, and waits until it has caught up. If that was by the log, no content is
-/// reported.
-async fn catch_up(place: &Place, broker: &mut Broker, report: &mut Report) -> Result<(), Failure> {
+/// Waits until the broker has caught up. If that was by the log, no content is reported.
+async fn catch_up(place: &Place, report: &mut Report) -> Result<(), Failure> {
     let begun = Instant::now();
-    place.begin_aside(broker, VICTIM)?;
     let read = |broker: usize, name: &str| block_in_place(|| place.metric_of(broker, name));
     let metric = |name: &str| read(VICTIM, name);
     let mut used = 0.0;
     loop {
         let wanted = read(0, COMMITTED)?;
         tokio::time::sleep(LOOK_EVERY).await;
-        // Its metrics are available a moment after its start.
-        let before = std::mem::replace(&mut used, metric(USED).unwrap_or(0.0));
-        if metric(COMMITTED).unwrap_or(0.0) >= wanted && used == before {
+        let before = std::mem::replace(&mut used, metric(USED)?);
+        if metric(COMMITTED)? >= wanted && used == before {
             break;
         }
         if begun.elapsed() > WITHIN {

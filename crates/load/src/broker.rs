@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use rustix::process::{Pid, Signal, kill_process};
+
 use crate::BrokerArguments;
 use crate::directory::{bytes_below, copy_below};
 use crate::failure::Failure;
@@ -193,12 +195,17 @@ impl Place {
         let mut command = self.prepared(&self.nodes[number], Command::new("nice"));
         let spawned = command.arg("-n19").arg(&self.program).arg("broker").spawn();
         broker.children[number] = spawned.map_err(|error| Failure::io("run nice", error))?;
-        Ok(())
+        // Its start is no part of a catch-up, and would not disturb others on a machine of its own.
+        self.await_answer(broker, number, "/metrics")
     }
 
     fn await_ready(&self, broker: &mut Broker, number: usize) -> Result<(), Failure> {
+        self.await_answer(broker, number, "/ready")
+    }
+
+    fn await_answer(&self, broker: &mut Broker, number: usize, path: &str) -> Result<(), Failure> {
         let begun = Instant::now();
-        let ready = || self.nodes[number].get("/ready");
+        let ready = || self.nodes[number].get(path);
         while !ready().is_ok_and(|answer| answer.starts_with("HTTP/1.1 2")) {
             if begun.elapsed() > READY_WITHIN {
                 return Err(Failure::Program("the broker does not get ready".to_owned()));
@@ -422,6 +429,17 @@ impl Broker {
     /// Kills all brokers, without a graceful shutdown.
     pub fn kill(mut self) -> Result<(), Failure> {
         (0..self.children.len()).try_for_each(|number| self.kill_one(number))
+    }
+
+    /// Stops one of them where it is, or lets it go on.
+    pub fn suspend_one(&self, number: usize, is_suspended: bool) -> Result<(), Failure> {
+        let signal = if is_suspended {
+            Signal::STOP
+        } else {
+            Signal::CONT
+        };
+        let sent = kill_process(Pid::from_child(&self.children[number]), signal);
+        sent.map_err(|error| Failure::io("signal the broker", error.into()))
     }
 
     /// Kills one of them.

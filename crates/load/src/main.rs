@@ -294,7 +294,7 @@ struct BringUpArguments {
     /// How often the broker catches up
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
     rounds: u32,
-    /// The broker keeps its data, and is away while that much state is added in each round
+    /// The broker keeps its data, and is suspended while that much state is added in each round
     #[arg(long)]
     by_log: bool,
 }
