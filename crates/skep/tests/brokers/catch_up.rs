@@ -1,12 +1,12 @@
 //! Replicas that have lost their data, or need log entries that are already deleted, receive the
-//! leader's content.
+//! leader's content. Others receive its log.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use crate::common::cluster::{Cluster, Topology, begin};
+use crate::common::cluster::{Cluster, Topology, await_ready, begin};
 use crate::common::orders::{Load, create, deploy, each_once, fill};
 use crate::common::small_disk::{SmallDisk, with_small_disks};
 use crate::common::{Place, TIMEOUT};
@@ -122,6 +122,41 @@ fn lagging_broker_fetches_only_the_chunks_it_lacks() {
     brokers[2] = Some(broker);
     cluster.await_topology(1, whole(1));
     make_lead(&cluster, 2);
+    each_once(&created, places[2]);
+}
+
+/// The processor time that a broker has spent on the catch-up of replicas.
+fn used_for_catch_up(place: &Place) -> f64 {
+    let (_, metrics) = place.get("/metrics");
+    let name = r#"skep_background_processor_seconds_total{work="catchUp"} "#;
+    let value = metrics.lines().find_map(|line| line.strip_prefix(name));
+    value.unwrap().parse().unwrap()
+}
+
+#[test]
+fn broker_that_was_away_gets_the_log_as_background_work() {
+    let cluster = Cluster::new(3, 1, 3);
+    let places: Vec<&Place> = cluster.places.iter().collect();
+    let mut brokers = cluster.start();
+    deploy(places[0]);
+    cluster.await_topology(0, whole(1));
+    let mut created = create(places[0], 1);
+    let load = Load::begin(&places[..2], 4);
+    let end = Instant::now() + TIMEOUT;
+    // On a busy machine, the load may pause just when the broker comes back.
+    while used_for_catch_up(places[0]) + used_for_catch_up(places[1]) == 0.0 {
+        assert!(Instant::now() < end, "no piece of the log has taken a turn");
+        brokers.pop().unwrap().kill();
+        created = created.and(fill(places[0], 10, LARGE));
+        load.await_more(100);
+        brokers.push(begin(places[2]));
+        await_ready(places[2]);
+        load.await_more(100);
+    }
+    created = created.and(load.end());
+    cluster.await_topology(0, whole(1));
+    // From now on, nothing is committed without the broker that was away.
+    brokers.remove(1).kill();
     each_once(&created, places[2]);
 }
 
