@@ -56,13 +56,15 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
     }
     let count = (arguments.gigabytes * 1e9 / f64::from(arguments.document_bytes)) as u64;
     let bytes = arguments.document_bytes as usize;
-    if arguments.by_log {
-        broker.kill_one(VICTIM)?;
-        block_in_place(|| place.begin_aside(&mut broker, VICTIM))?;
-    } else {
+    if !arguments.by_log {
         fill(&clients, count, bytes, &mut report).await?;
         settle(&broker, &mut report).await?;
     }
+    // Others take its partitions over now. Under load, a job whose activation is not answered would
+    // wait for its timeout.
+    broker.kill_one(VICTIM)?;
+    tokio::time::sleep(PAUSE).await;
+    block_in_place(|| place.begin_aside(&mut broker, VICTIM))?;
 
     let rounds = Rounds {
         kinds: KINDS,
