@@ -8,8 +8,11 @@ use tokio::sync::Mutex;
 
 /// The processor time of a request with its answer, and that of each KiB in it. The threads of
 /// consensus and of the transport spend it between commands, so it cannot be measured there.
+///
+/// Sending is a sixth of it. The rest is what the replica needs to store, apply and index the
+/// entries: its node has commands too, and only the leader knows when the replica may wait.
 const COST: Duration = Duration::from_micros(100);
-const COST_PER_KIB: Duration = Duration::from_micros(4);
+const COST_PER_KIB: Duration = Duration::from_micros(24);
 
 /// Asks the governor for one turn at a time, so that all partitions count as one piece of work, and
 /// turns that are given up leave no thread behind.
