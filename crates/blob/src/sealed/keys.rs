@@ -81,6 +81,10 @@ pub async fn data_key(store: &dyn BlobStore, master: &MasterKey) -> Result<DataK
         Err(error) => return Err(error),
     }
     let others = key_ids(store).await?;
+    if others.contains(&master.id()) {
+        // Another broker has stored it meanwhile.
+        return open(store, master, &path, &store.get(&path).await?);
+    }
     if !others.is_empty() {
         let detail = format!(
             "the backups there are encrypted with the key {}, and the configured one is {}; \

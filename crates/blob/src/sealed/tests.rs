@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::*;
 use crate::conformance::conforms;
+use crate::testkit::{Fault, FaultyBlobStore, Plan};
 use crate::{MemoryBlobStore, list_sorted};
 
 fn master(number: u8) -> MasterKey {
@@ -125,4 +126,18 @@ fn objects_of_version_1_can_be_read() {
     }
     let stored = std::fs::read(path).unwrap();
     assert_eq!(key.open("backups/1", &stored).unwrap(), "content");
+}
+
+/// The key's document appears between the first look for it and the list of all keys.
+#[tokio::test]
+async fn a_broker_takes_the_key_that_another_one_has_just_stored() {
+    let plain = Arc::new(MemoryBlobStore::new());
+    sealed(&plain, 1).put("a", "first".into()).await.unwrap();
+    add_key(&*plain, &master(1), &master(2)).await.unwrap();
+    for number in [1, 2] {
+        let too_early = Plan::Nth(0, Fault::Refuse(BlobErrorKind::NotFound));
+        let raced = FaultyBlobStore::new(Arc::clone(&plain) as BlobRef, too_early);
+        let store = SealedStore::new(Arc::new(raced), master(number));
+        assert_eq!(store.get("a").await.unwrap(), "first");
+    }
 }
