@@ -10,7 +10,9 @@
 use std::io;
 use std::thread;
 
-use skep_governor::{Kind, work};
+use skep_governor::{Kind, has_commands, stand_back, work};
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, spawn_blocking};
 
 /// The lowest priority. A backup uses idle cores fully. On busy cores each of its threads gets
@@ -37,14 +39,14 @@ pub(crate) struct Background<T>(JoinHandle<Result<T, BackgroundError>>);
 impl<T: Send + 'static> Background<T> {
     /// Starts the work. It continues even if nobody waits for it.
     pub(crate) fn begin(run: impl FnOnce() -> T + Send + 'static) -> Self {
-        Self::begin_as(Kind::Backup, run)
+        Self::begin_as(Kind::Backup, lower_priority, run)
     }
 
-    fn begin_as(kind: Kind, run: impl FnOnce() -> T + Send + 'static) -> Self {
+    fn begin_as(kind: Kind, prepare: fn(), run: impl FnOnce() -> T + Send + 'static) -> Self {
         Self(spawn_blocking(move || {
             let thread = thread::Builder::new().name("backup".to_owned());
             let thread = thread.spawn(move || {
-                lower_priority();
+                prepare();
                 let _work = work(kind);
                 run()
             })?;
@@ -63,14 +65,52 @@ pub async fn run_as<T: Send + 'static>(
     kind: Kind,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, BackgroundError> {
-    Background::begin_as(kind, work).wait().await
+    Background::begin_as(kind, lower_priority, work)
+        .wait()
+        .await
 }
 
-/// Runs a piece of work for a backup, and waits for its result.
+/// Runs a short piece of work for a backup, and waits for its result.
 pub(crate) async fn run<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, BackgroundError> {
-    Background::begin(work).wait().await
+    let prepare = || {
+        lower_priority();
+        stand_back();
+    };
+    Background::begin_as(Kind::Backup, prepare, work)
+        .wait()
+        .await
+}
+
+/// Runs a call of a store that moves a chunk. While there are commands, it does not run on the
+/// threads that serve them: a store encrypts, signs and checksums for milliseconds.
+///
+/// The thread keeps its priority, since threads that the call starts for tokio would inherit a
+/// lower one. If this future is dropped, so is the call.
+pub(crate) async fn transfer<T: Send + 'static>(
+    call: impl Future<Output = T> + Send + 'static,
+) -> Result<T, BackgroundError> {
+    if !has_commands() {
+        return Ok(call.await);
+    }
+    let (_wanted, unwanted) = oneshot::channel::<()>();
+    let runtime = Handle::current();
+    let called = spawn_blocking(move || {
+        let _work = work(Kind::Backup);
+        runtime.block_on(async {
+            tokio::select! {
+                biased;
+                _ = unwanted => Err(BackgroundError::Stopping),
+                result = call => Ok(result),
+            }
+        })
+    });
+    match called.await {
+        Ok(result) => result,
+        Err(error) if error.is_panic() => Err(BackgroundError::Panicked),
+        Err(_) => Err(BackgroundError::Stopping),
+    }
 }
 
 fn lower_priority() {

@@ -145,11 +145,14 @@ async fn fetch_object(
     // plausible.
     let read = async |length: u64| {
         let range = 0..length.saturating_add(1);
-        retry.run(|| store.get_range(&path, range.clone())).await
+        let (store, path, retry) = (BlobRef::clone(store), path.clone(), *retry);
+        let get = async move { retry.run(|| store.get_range(&path, range.clone())).await };
+        let got = background::transfer(get).await;
+        got.map_err(|e| FetchError::Other(e.into()))
     };
-    let stored = match read(object.stored.stored_bytes).await {
+    let stored = match read(object.stored.stored_bytes).await? {
         Ok(stored) => match longer_than_expected(&stored, &object) {
-            Some(length) => read(length).await,
+            Some(length) => read(length).await?,
             None => Ok(stored),
         },
         failed => failed,

@@ -108,7 +108,7 @@ pub use manifest::{
 pub use marker::mark_failed;
 pub use notes::WriteNotes;
 pub use piecewise::{ContentChunk, read_chunk_at};
-pub use plan::{PlanStats, PlannedChunk, PlannedContent, plan_chunks, root_hash};
+pub use plan::{Emit, PlanStats, PlannedChunk, PlannedContent, plan_chunks, root_hash};
 pub use presence::Listings;
 pub use read_back::{PARTS, PartsRead, ReadBack, read_parts, stored_bytes};
 pub use repair::{Mended, RepairReport, repair_backup, repair_cluster_manifest};

@@ -7,11 +7,18 @@
 //! up to the next dirty chunk.
 
 use bytes::Bytes;
+use skep_governor::step_aside;
 
 use crate::chunk::{ChunkBuilder, ChunkInfo, Cutter, EncodedChunk, RootHash, RootHasher};
 use crate::content::{Content, ContentError, Visit};
 use crate::dirty::DirtyChunks;
 use crate::limits::PAIR_BYTES_MAX;
+
+/// Chunks that are read in one go, by a thread that may be in the idle class for good.
+const STRETCH_CHUNKS: usize = 4;
+
+/// Takes each chunk, and says whether the next one is wanted.
+pub type Emit<'a> = dyn FnMut(PlannedChunk) -> Visit + Send + 'a;
 
 /// A chunk of the content.
 #[derive(Clone, Debug)]
@@ -52,7 +59,7 @@ pub struct PlanStats {
 pub fn plan_chunks(
     content: &dyn Content,
     dirty: Option<&DirtyChunks>,
-    emit: &mut dyn FnMut(PlannedChunk) -> Visit,
+    emit: &mut Emit<'_>,
 ) -> Result<PlanStats, ContentError> {
     let mut stats = PlanStats::default();
     let slots = dirty.map_or(0, |dirty| dirty.index().chunks().len());
@@ -126,22 +133,46 @@ struct ReadRun {
     visit: Visit,
     /// The clean slot to continue with; the number of slots at the end of the content.
     next_slot: usize,
+    /// The first key of the next chunk, if the run goes on there.
+    rest: Option<Vec<u8>>,
 }
 
 /// Reads from the start of a dirty slot (or of the content) to the next clean one (or to the end).
 fn read_run(
     content: &dyn Content,
     dirty: Option<(&DirtyChunks, usize)>,
-    emit: &mut dyn FnMut(PlannedChunk) -> Visit,
+    emit: &mut Emit<'_>,
+    stats: &mut PlanStats,
+) -> Result<ReadRun, ContentError> {
+    let from = dirty.map_or(&[][..], |(dirty, slot)| dirty.index().begin(slot));
+    let mut from = from.to_vec();
+    let mut candidate = dirty.map_or(0, |(_, slot)| slot + 1);
+    loop {
+        let start = (&from[..], &mut candidate);
+        let mut run = step_aside(|| read_stretch(content, dirty, start, emit, stats))?;
+        match run.rest.take() {
+            Some(rest) => from = rest,
+            None => return Ok(run),
+        }
+    }
+}
+
+/// Reads some chunks of a run. They begin at `from`, and `candidate` is the first slot at which the
+/// run may end.
+fn read_stretch(
+    content: &dyn Content,
+    dirty: Option<(&DirtyChunks, usize)>,
+    (from, candidate): (&[u8], &mut usize),
+    emit: &mut Emit<'_>,
     stats: &mut PlanStats,
 ) -> Result<ReadRun, ContentError> {
     let slots = dirty.map_or(0, |(dirty, _)| dirty.index().chunks().len());
-    let from = dirty.map_or(&[][..], |(dirty, slot)| dirty.index().begin(slot));
-    let mut candidate = dirty.map_or(0, |(_, slot)| slot + 1);
+    let mut left = STRETCH_CHUNKS;
     let (mut cutter, mut builder) = (Cutter::default(), ChunkBuilder::default());
     let mut run = ReadRun {
         visit: Visit::Continue,
         next_slot: slots,
+        rest: None,
     };
     let mut too_long = None;
     content.scan(from, &mut |key, value| {
@@ -154,15 +185,14 @@ fn read_run(
             if run.visit == Visit::Stop {
                 return Visit::Stop;
             }
-            if let Some((dirty, _)) = dirty {
-                let first_key = |slot| dirty.index().first_key(slot);
-                while first_key(candidate).is_some_and(|first| first < key) {
-                    candidate += 1;
-                }
-                if first_key(candidate) == Some(key) && !dirty.is_dirty(candidate) {
-                    run.next_slot = candidate;
-                    return Visit::Stop;
-                }
+            if dirty.is_some_and(|(dirty, _)| begins_clean_slot(dirty, candidate, key)) {
+                run.next_slot = *candidate;
+                return Visit::Stop;
+            }
+            left -= 1;
+            if left == 0 {
+                run.rest = Some(key.to_vec());
+                return Visit::Stop;
             }
         }
         builder.push(key, value);
@@ -177,12 +207,22 @@ fn read_run(
     Ok(run)
 }
 
+/// Moves `candidate` on to the first slot that does not begin before the key, and says whether that
+/// is a clean one which begins with it.
+fn begins_clean_slot(dirty: &DirtyChunks, candidate: &mut usize, key: &[u8]) -> bool {
+    let first_key = |slot| dirty.index().first_key(slot);
+    while first_key(*candidate).is_some_and(|first| first < key) {
+        *candidate += 1;
+    }
+    first_key(*candidate) == Some(key) && !dirty.is_dirty(*candidate)
+}
+
 /// Emits the completed chunk; `next` is the first key of the following one.
 fn emit_read(
     builder: &mut ChunkBuilder,
     dirty: Option<(&DirtyChunks, usize)>,
     next: Option<&[u8]>,
-    emit: &mut dyn FnMut(PlannedChunk) -> Visit,
+    emit: &mut Emit<'_>,
     stats: &mut PlanStats,
 ) -> Visit {
     let Some(EncodedChunk { info, encoding }) = builder.finish() else {

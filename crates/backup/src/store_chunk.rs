@@ -15,7 +15,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use skep_blob::{BlobErrorKind, BlobRef, BlobStore, PutOutcome};
 
-use crate::background::run;
+use crate::background::{run, transfer};
 use crate::base::differences;
 use crate::chunk::{
     ChunkError, ChunkHash, ChunkInfo, EncodedChunk, PatchRef, STORED_HEADER_BYTES, Stored,
@@ -389,11 +389,10 @@ impl ChunkStore {
         let path = name.path();
         let bytes = packed.bytes;
         self.pace.pass(bytes.len() as u64).await;
-        match self
-            .retry
-            .run(|| self.store.put_if_absent(&path, bytes.clone()))
-            .await
-        {
+        let (store, retry) = (Arc::clone(&self.store), self.retry);
+        let (to, sent) = (path.clone(), bytes.clone());
+        let put = async move { retry.run(|| store.put_if_absent(&to, sent.clone())).await };
+        match transfer(put).await? {
             Ok(PutOutcome::Created) => {}
             Ok(PutOutcome::AlreadyExists) => {
                 if let Some(header) = self.sound_header(name, packed.raw_bytes).await? {
@@ -411,10 +410,10 @@ impl ChunkStore {
     }
 
     async fn overwrite(&self, path: &str, stored: &Bytes) -> Result<(), BackupError> {
-        Ok(self
-            .retry
-            .run(|| self.store.put(path, stored.clone()))
-            .await?)
+        let (store, retry) = (Arc::clone(&self.store), self.retry);
+        let (path, stored) = (path.to_owned(), stored.clone());
+        let put = async move { retry.run(|| store.put(&path, stored.clone())).await };
+        Ok(transfer(put).await??)
     }
 
     /// The header of an object stored by another process, if the object looks complete. A store

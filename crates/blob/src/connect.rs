@@ -32,6 +32,7 @@ use object_store::client::{
 };
 use object_store::{BackoffConfig, ClientOptions, RetryConfig};
 use rustls::{ClientConfig, RootCertStore};
+use skep_governor::{pieces, step_aside};
 
 use crate::answers;
 use crate::object_lock::LockedWrites;
@@ -167,7 +168,8 @@ async fn add_checksum(request: &mut HttpRequest) -> Result<(), HttpError> {
         return Ok(());
     }
     let body = request.body().clone().collect().await?.to_bytes();
-    let sum = BASE64_STANDARD.encode(Md5::digest(&body));
+    let sum = step_aside(|| pieces(&body).fold(Md5::new(), Md5::chain_update).finalize());
+    let sum = BASE64_STANDARD.encode(sum);
     let sum = HeaderValue::from_str(&sum).expect("Base64 is text");
     request.headers_mut().insert("content-md5", sum);
     Ok(())

@@ -25,7 +25,9 @@ use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
-use skep_governor::{Kind, PIECE_BYTES, read_in_pieces, work, work_due, write_in_pieces};
+use skep_governor::{
+    Kind, PIECE_BYTES, read_in_pieces, step_aside, work, work_due, write_in_pieces,
+};
 
 use crate::due::is_due;
 use crate::{BlobError, BlobErrorKind, BlobMeta, BlobStore, PutOutcome, Result, Version, path};
@@ -174,7 +176,7 @@ impl Inner {
                 Err(e) if e.kind() == io::ErrorKind::AlreadyExists => continue,
                 Err(e) => return Err(e),
             };
-            let written = write(&file, bytes, is_due).and_then(|()| file.sync_all());
+            let written = write(&file, bytes, is_due);
             if let Err(e) = written {
                 // The first error is the one to report; leftovers are removed at a later start.
                 let _ = fs::remove_file(&staged);
@@ -214,7 +216,7 @@ impl Inner {
         let end = range.end.min(file.metadata()?.len());
         let length = end.saturating_sub(range.start) as usize;
         let _work = (length > PIECE_BYTES).then(|| work(Kind::Backup));
-        Ok(read_in_pieces(file, length)?.into())
+        Ok(step_aside(|| read_in_pieces(file, length))?.into())
     }
 
     fn delete(&self, path: &str, parents: &mut BTreeSet<PathBuf>) -> io::Result<()> {
@@ -380,14 +382,24 @@ impl BlobStore for LocalBlobStore {
     }
 }
 
-/// Writes a large object as background work: the directory may be on the disk of the log, and a
-/// chunk at once would take a processor from commands for milliseconds.
+/// Writes and syncs an object, a large one as background work: the directory may be on the disk of
+/// the log, and a chunk at once would take a processor from commands for milliseconds.
 fn write(file: &File, bytes: &[u8], is_due: bool) -> io::Result<()> {
-    let _work = (bytes.len() > PIECE_BYTES).then(|| match is_due {
+    let write = || write_in_pieces(file, bytes).and_then(|()| file.sync_all());
+    if bytes.len() <= PIECE_BYTES {
+        return write();
+    }
+    let _work = match is_due {
         true => work_due(Kind::Backup),
         false => work(Kind::Backup),
-    });
-    write_in_pieces(file, bytes)
+    };
+    step_aside(|| write().map(|()| leave_cache(file)))
+}
+
+/// Nobody reads a backup soon, and it would push the state out of the system's cache.
+fn leave_cache(_file: &File) {
+    #[cfg(target_os = "linux")]
+    let _ = rustix::fs::fadvise(_file, 0, None, rustix::fs::Advice::DontNeed);
 }
 
 /// Gives a staged file its name unless the name is taken. This needs hard links, which some file

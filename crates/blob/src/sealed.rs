@@ -22,6 +22,7 @@ use std::ops::Range;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::{BoxStream, StreamExt};
+use skep_governor::step_aside;
 use tokio::sync::OnceCell;
 
 use crate::{BlobError, BlobErrorKind, BlobMeta, BlobRef, BlobStore, PutOutcome, Result, Version};
@@ -66,11 +67,15 @@ impl SealedStore {
     }
 
     fn open(&self, key: &DataKey, path: &str, sealed: &[u8]) -> Result<Bytes> {
-        key.open(path, sealed).ok_or_else(|| {
+        step_aside(|| key.open(path, sealed)).ok_or_else(|| {
             let detail = "it was changed, or was not written with the key of this store";
             BlobError::new(BlobErrorKind::Damaged, &self.location(), path, detail)
         })
     }
+}
+
+fn seal(key: &DataKey, path: &str, plain: &[u8]) -> Bytes {
+    step_aside(|| key.seal(path, plain))
 }
 
 /// Says which object is meant, as the caller knows it.
@@ -114,13 +119,13 @@ impl BlobStore for SealedStore {
 
     async fn put(&self, path: &str, bytes: Bytes) -> Result<()> {
         let (key, hidden) = self.hidden(path).await?;
-        let put = self.store.put(&hidden, key.seal(path, &bytes));
+        let put = self.store.put(&hidden, seal(key, path, &bytes));
         put.await.map_err(named(path))
     }
 
     async fn put_if_absent(&self, path: &str, bytes: Bytes) -> Result<PutOutcome> {
         let (key, hidden) = self.hidden(path).await?;
-        let put = self.store.put_if_absent(&hidden, key.seal(path, &bytes));
+        let put = self.store.put_if_absent(&hidden, seal(key, path, &bytes));
         put.await.map_err(named(path))
     }
 
@@ -133,7 +138,7 @@ impl BlobStore for SealedStore {
 
     async fn put_if_match(&self, path: &str, bytes: Bytes, version: &Version) -> Result<()> {
         let (key, hidden) = self.hidden(path).await?;
-        let sealed = key.seal(path, &bytes);
+        let sealed = seal(key, path, &bytes);
         let put = self.store.put_if_match(&hidden, sealed, version);
         put.await.map_err(named(path))
     }

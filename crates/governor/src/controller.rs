@@ -7,9 +7,10 @@
 
 use std::time::Duration;
 
+use crate::class::Class;
 use crate::limits::{
-    BEHIND_AFTER, BREAK_COUNTS, CYCLES, GAIN, MORE, PART_MORE, REMAINS, SHARE_BEHIND, SHARE_MIN,
-    TICK, TICKS_AT_REST, TICKS_AT_WORK, USED_MIN,
+    BEHIND_AFTER, BEHIND_MAX, BREAK_COUNTS, CYCLES, GAIN, IDLE_CLASS_ENOUGH, MORE, PART_MORE,
+    REMAINS, SHARE_BEHIND, SHARE_MIN, TICK, TICKS_AT_REST, TICKS_AT_WORK, USED_MIN,
 };
 
 /// Number of the first tick at rest in a cycle, and of all ticks.
@@ -45,9 +46,10 @@ pub struct Controller {
     ticks: u32,
     at_work: Felt,
     at_rest: Felt,
-    /// Processor time of background work in the current cycle.
+    /// What background work has taken of its share in the current cycle.
     used: Duration,
-    /// How long there has been background work without a break.
+    /// How long there has been background work without a break, and without enough time in the idle
+    /// class.
     working: Duration,
     /// The mean wait for a processor in nanoseconds, beside background work and without it.
     beside: Option<f64>,
@@ -81,8 +83,16 @@ impl Controller {
     }
 
     /// Takes processor time that background work has used.
-    pub fn used(&mut self, time: Duration) {
-        self.used += time;
+    pub fn used(&mut self, time: Duration, class: Class) {
+        self.used += class.cost(time);
+        if class == Class::Idle {
+            self.working = self.working.saturating_sub(time.div_f64(IDLE_CLASS_ENOUGH));
+        }
+    }
+
+    /// Whether background work has had too little for too long. It then stays out of the idle class.
+    pub fn is_behind(&self) -> bool {
+        self.working >= BEHIND_AFTER
     }
 
     /// Takes a time in which there was no background work.
@@ -95,7 +105,7 @@ impl Controller {
     /// Takes what was felt since the last tick, or `None` if that cannot be measured here, and
     /// whether there are commands.
     pub fn tick(&mut self, felt: Option<Felt>, is_busy: bool) -> Allowed {
-        self.working = (self.working + TICK).min(BEHIND_AFTER);
+        self.working = (self.working + TICK).min(BEHIND_MAX);
         if !is_busy {
             // The next commands may be of another kind: what is known of waits does not hold for
             // them. The share does, roughly.
@@ -133,23 +143,25 @@ impl Controller {
         average(&mut self.alone, self.at_rest);
         let allowed = (TICK * TICKS_AT_WORK).mul_f64(self.share);
         let is_used = self.used >= allowed.mul_f64(USED_MIN);
+        // A stall during one rest raises the average for seconds, and anything would seem bearable.
+        let last = self.at_work.mean().zip(self.at_rest.mean());
+        let may_grow = is_used && last.is_some_and(|(beside, alone)| !is_felt(beside, alone));
         self.begin_cycle();
         let (Some(beside), Some(alone)) = (self.beside, self.alone) else {
             return;
         };
-        let bearable = alone * (1.0 + PART_MORE) + MORE.as_nanos() as f64;
-        self.share = match beside > bearable {
+        self.share = match is_felt(beside, alone) {
             true => self.share * REMAINS,
-            false if is_used => self.share + GAIN * self.processors,
+            false if may_grow => self.share + GAIN * self.processors,
             false => self.share,
         };
         self.share = self.share.clamp(self.least(), self.processors);
     }
 
     fn least(&self) -> f64 {
-        match self.working < BEHIND_AFTER {
-            true => SHARE_MIN,
-            false => SHARE_BEHIND,
+        match self.is_behind() {
+            true => SHARE_BEHIND,
+            false => SHARE_MIN,
         }
     }
 }
@@ -159,14 +171,22 @@ impl Felt {
         self.runs += other.runs;
         self.waited_ns += other.waited_ns;
     }
+
+    fn mean(self) -> Option<f64> {
+        (self.runs > 0).then(|| self.waited_ns as f64 / self.runs as f64)
+    }
+}
+
+/// Whether threads wait too much longer beside background work than without it.
+fn is_felt(beside: f64, alone: f64) -> bool {
+    beside > alone * (1.0 + PART_MORE) + MORE.as_nanos() as f64
 }
 
 /// Moves an average towards the mean wait of a phase.
 fn average(average: &mut Option<f64>, phase: Felt) {
-    if phase.runs == 0 {
+    let Some(mean) = phase.mean() else {
         return;
-    }
-    let mean = phase.waited_ns as f64 / phase.runs as f64;
+    };
     *average = Some(match *average {
         None => mean,
         Some(before) => before + (mean - before) / CYCLES,

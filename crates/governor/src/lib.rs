@@ -7,6 +7,9 @@
 //! follows a measurement: how long the node's other threads wait for a processor, compared with how
 //! long they wait while background work rests.
 //!
+//! Commands feel threads of the system's idle class less, so the same share gives those more
+//! processor time. Backups use them: see [`stand_back`] and [`step_aside`].
+//!
 //! **Invariants**
 //! - Background work always gets on: the share has a lower bound, and threads take turns. Work that
 //!   others wait for has a share of its own.
@@ -18,6 +21,7 @@
 //! the work is. There is one governor in a process, since its threads share the processors.
 
 mod awaited;
+mod class;
 mod controller;
 mod felt;
 mod limits;
@@ -31,8 +35,9 @@ mod watch;
 mod work;
 
 pub use awaited::{Awaited, Hurry, Waiting};
+pub use class::stand_back;
 pub use pieces::{PIECE_BYTES, pieces, read_in_pieces, write_in_pieces};
 pub use turns::{Kind, Status, has_commands, status};
 pub use unsynced::Unsynced;
 pub use watch::{Governed, govern};
-pub use work::{Work, give_way, take_turn, work, work_due, work_for};
+pub use work::{Work, give_way, step_aside, take_turn, work, work_due, work_for};

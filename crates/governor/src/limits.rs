@@ -14,11 +14,22 @@ pub const SHARE_MIN: f64 = 0.05;
 /// [`BEHIND_AFTER`]. It is also the share where waits cannot be measured.
 pub const SHARE_BEHIND: f64 = 0.25;
 
+/// How many times as much processor time a share gives to threads of the idle class. On two busy
+/// processors, a fifth of one delays half of the commands by 2 % in that class, and by 11 % outside.
+pub const IDLE_CLASS_TIMES: u32 = 8;
+
+/// Work in the idle class that gets so many processors does not fall behind.
+pub const IDLE_CLASS_ENOUGH: f64 = SHARE_BEHIND / 2.0;
+
 /// How long background work goes on without a break before it counts as behind. A backup has to end
 /// within its time limit, an hour by default, also on a node that is never idle.
 pub const BEHIND_AFTER: Duration = Duration::from_secs(600);
 
-/// How many times as much a break takes off that time as work adds to it: ten seconds clear it.
+/// That time counts up to here, so that the last threads in the idle class, which end some
+/// milliseconds of work later, do not undo it.
+pub const BEHIND_MAX: Duration = BEHIND_AFTER.saturating_add(Duration::from_secs(1));
+
+/// How many times as much a break takes off that time as work adds to it: about ten seconds clear it.
 pub const BREAK_COUNTS: u32 = 60;
 
 /// The part of its share that background work has to use before it gets more. A share that was not
@@ -34,7 +45,7 @@ pub const REMAINS: f64 = 0.7;
 
 /// How much longer than without background work a thread may wait for a processor: a part of the
 /// usual wait, and a fixed time. A command wakes some dozens of threads, one after the other. On two
-/// busy processors both are 8 % together, and p99 of commands grows by about as much as this wait.
+/// busy processors both are 8 % together, and p99 of commands grows by at most as much as this wait.
 pub const PART_MORE: f64 = 0.03;
 /// See [`PART_MORE`].
 pub const MORE: Duration = Duration::from_micros(3);

@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
+use crate::class::Class;
 use crate::controller::Allowed;
 use crate::limits::{LATE_MAX, SLEEP_MAX, SLICE};
 
@@ -89,8 +90,8 @@ impl<W: PartialEq> Line<W> {
     }
 
     /// Begins a slice of somebody who has waited. Returns who is the next.
-    pub fn begin(&mut self, who: &W, now: Instant) -> Option<&W> {
-        let charged = SLICE.div_f64(self.share());
+    pub fn begin(&mut self, who: &W, now: Instant, class: Class) -> Option<&W> {
+        let charged = class.cost(SLICE).div_f64(self.share());
         // On busy processors a thread gets its turn late. The time is not lost, or little would be
         // left of the share.
         let earliest = now.checked_sub(LATE_MAX).unwrap_or(now);
@@ -99,10 +100,10 @@ impl<W: PartialEq> Line<W> {
     }
 
     /// Pays for a slice that has ended with the processor time that it took.
-    pub fn pay(&mut self, used: Duration) {
-        let cost = used.div_f64(self.share());
+    pub fn pay(&mut self, used: Duration, class: Class) {
+        let cost = class.cost(used).div_f64(self.share());
         // A slice was charged when it began.
-        let charged = SLICE.div_f64(self.share());
+        let charged = class.cost(SLICE).div_f64(self.share());
         self.free_at = self.free_at.map(|at| match cost > charged {
             true => at + (cost - charged),
             false => at - (charged - cost),
@@ -113,6 +114,7 @@ impl<W: PartialEq> Line<W> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::limits::IDLE_CLASS_TIMES;
 
     fn limited(share: f64) -> Line<u32> {
         let mut line = Line::new(0.1);
@@ -124,7 +126,7 @@ mod tests {
     fn slices_are_as_far_apart_as_the_share_demands() {
         let (mut line, start) = (limited(0.1), Instant::now());
         assert_eq!(line.pause(&1, start), None);
-        assert_eq!(line.begin(&1, start), None);
+        assert_eq!(line.begin(&1, start, Class::Usual), None);
         assert_eq!(line.pause(&1, start), Some(SLICE * 10));
         assert_eq!(line.pause(&1, start + SLICE * 10), None);
     }
@@ -132,25 +134,35 @@ mod tests {
     #[test]
     fn a_long_step_is_paid_for_with_a_long_pause() {
         let (mut line, start) = (limited(0.5), Instant::now());
-        line.begin(&1, start);
-        line.pay(SLICE * 20);
+        line.begin(&1, start, Class::Usual);
+        line.pay(SLICE * 20, Class::Usual);
         let pause = line.pause(&1, start).unwrap_or_default();
         assert!(pause.abs_diff(SLICE * 40) < Duration::from_micros(1));
     }
 
     #[test]
+    fn the_idle_class_gets_more_out_of_a_share() {
+        let (mut line, start) = (limited(0.5), Instant::now());
+        line.begin(&1, start, Class::Idle);
+        assert_eq!(line.pause(&1, start), Some(SLICE * 2 / IDLE_CLASS_TIMES));
+        line.pay(SLICE * IDLE_CLASS_TIMES, Class::Idle);
+        let pause = line.pause(&1, start).unwrap_or_default();
+        assert!(pause.abs_diff(SLICE * 2) < Duration::from_micros(1));
+    }
+
+    #[test]
     fn what_a_late_turn_has_missed_is_made_up_for_within_a_limit() {
         let (mut line, start) = (limited(0.5), Instant::now());
-        line.begin(&1, start);
+        line.begin(&1, start, Class::Usual);
         let late = start + SLICE * 5;
-        line.begin(&1, late);
+        line.begin(&1, late, Class::Usual);
         assert_eq!(line.pause(&1, late), None, "one more is due");
-        line.begin(&1, late);
+        line.begin(&1, late, Class::Usual);
         assert_eq!(line.pause(&1, late), Some(SLICE));
         let much_later = late + LATE_MAX * 100;
         let at_once = (0..).take_while(|_| {
             let is_due = line.pause(&1, much_later).is_none();
-            line.begin(&1, much_later);
+            line.begin(&1, much_later, Class::Usual);
             is_due
         });
         let due = LATE_MAX.div_duration_f64(SLICE * 2);
@@ -160,7 +172,7 @@ mod tests {
     #[test]
     fn a_line_keeps_its_least_share() {
         let (mut line, start) = (limited(0.01), Instant::now());
-        line.begin(&1, start);
+        line.begin(&1, start, Class::Usual);
         assert_eq!(line.pause(&1, start), Some(SLICE * 10));
     }
 
@@ -171,7 +183,7 @@ mod tests {
         line.join(2);
         assert_eq!(line.pause(&2, start), Some(SLEEP_MAX));
         assert_eq!(line.pause(&1, start), None);
-        assert_eq!(line.begin(&1, start), Some(&2));
+        assert_eq!(line.begin(&1, start, Class::Usual), Some(&2));
         assert_eq!(line.pause(&2, start), Some(SLICE * 2));
     }
 }

@@ -11,6 +11,7 @@ use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
 use crate::awaited::Need;
+use crate::class::Class;
 use crate::controller::Allowed;
 use crate::limits::{SHARE_BEHIND, SHARE_MIN, SLEEP_MAX};
 use crate::line::Line;
@@ -44,7 +45,8 @@ impl Kind {
 /// What the governor does at the moment, for metrics.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Status {
-    /// The processors that background work may use; all of them while there are no commands.
+    /// The processors that background work may use outside the idle class; all of them while there
+    /// are no commands.
     pub share: f64,
     /// The mean time for which a thread of the node waits for a processor, beside background work.
     pub wait_beside: Duration,
@@ -57,9 +59,13 @@ pub struct Status {
 pub(crate) struct Turns {
     /// Whether anything is limited; read without the lock before every pause.
     is_limited: AtomicBool,
+    /// Whether background work has had too little for too long.
+    is_behind: AtomicBool,
     /// Number of threads that work in the background.
     active: AtomicUsize,
     used_ns: [AtomicU64; Kind::ALL.len()],
+    /// Processor time that the controller has not been told of, for each class.
+    untold_ns: [AtomicU64; 2],
     state: Mutex<State>,
     /// Notified when there is background work after a time without, and at the end.
     begun: Condvar,
@@ -105,8 +111,10 @@ impl Turns {
     pub(crate) const fn new() -> Turns {
         Turns {
             is_limited: AtomicBool::new(false),
+            is_behind: AtomicBool::new(false),
             active: AtomicUsize::new(0),
             used_ns: [const { AtomicU64::new(0) }; Kind::ALL.len()],
+            untold_ns: [const { AtomicU64::new(0) }; 2],
             state: Mutex::new(State {
                 usual: Line::new(SHARE_MIN),
                 awaited: Line::new(SHARE_BEHIND),
@@ -125,6 +133,16 @@ impl Turns {
     /// Whether there are commands, which limit background work.
     pub(crate) fn is_limited(&self) -> bool {
         self.is_limited.load(Ordering::Relaxed)
+    }
+
+    /// Whether threads should enter the idle class.
+    pub(crate) fn may_stand_back(&self) -> bool {
+        self.is_limited() && !self.is_behind.load(Ordering::Relaxed)
+    }
+
+    /// Sets whether background work has had too little for too long.
+    pub(crate) fn set_behind(&self, is_behind: bool) {
+        self.is_behind.store(is_behind, Ordering::Relaxed);
     }
 
     /// Whether any thread works in the background.
@@ -192,20 +210,21 @@ impl Turns {
         }
     }
 
-    /// The processor time of all background work so far.
-    pub(crate) fn used(&self) -> Duration {
-        let used = self.used_ns.iter().map(|used| used.load(Ordering::Relaxed));
-        Duration::from_nanos(used.sum())
+    /// The processor time of all background work in a class since the last call.
+    pub(crate) fn take_used(&self, class: Class) -> Duration {
+        Duration::from_nanos(self.untold_ns[class as usize].swap(0, Ordering::Relaxed))
     }
 
     /// Counts the processor time of a slice that was begun with this need, and lets the others of
     /// the node have theirs.
     pub(crate) fn pay(&self, kind: Kind, need: Need, used: Duration) {
-        self.used_ns[kind as usize].fetch_add(used.as_nanos() as u64, Ordering::Relaxed);
+        let (class, used_ns) = (Class::own(), used.as_nanos() as u64);
+        self.used_ns[kind as usize].fetch_add(used_ns, Ordering::Relaxed);
+        self.untold_ns[class as usize].fetch_add(used_ns, Ordering::Relaxed);
         if self.is_limited()
             && let Some(line) = self.lock().line(need)
         {
-            line.pay(used);
+            line.pay(used, class);
         }
     }
 
@@ -234,7 +253,7 @@ impl Turns {
             };
             let next = match line.pause(&own, now) {
                 _ if !stays => line.leave(&own),
-                None => line.begin(&own, now),
+                None => line.begin(&own, now, Class::own()),
                 Some(pause) => {
                     drop(state);
                     thread::park_timeout(pause.min(SLEEP_MAX));

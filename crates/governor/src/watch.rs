@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle, available_parallelism};
 use std::time::{Duration, Instant};
 
+use crate::class::Class;
 use crate::controller::{Allowed, Controller};
 use crate::felt::Threads;
 use crate::limits::{BUSY_PER_SECOND, BUSY_WITHIN, TICK, TICK_AT_REST};
@@ -110,20 +111,22 @@ fn watch(is_stopped: &AtomicBool) {
         at: Instant::now(),
         is_busy: false,
     };
-    let mut used = TURNS.used();
     while !is_stopped.load(Ordering::Relaxed) {
-        let before = std::mem::replace(&mut used, TURNS.used());
+        let used = [Class::Usual, Class::Idle].map(|class| (TURNS.take_used(class), class));
         let is_busy = activity.look();
         let is_active = TURNS.is_active();
         if is_active {
             let felt = is_busy.then(|| threads.felt(&TURNS.threads())).flatten();
-            controller.used(used.saturating_sub(before));
+            for (time, class) in used {
+                controller.used(time, class);
+            }
             TURNS.allow(controller.tick(felt, is_busy));
         } else {
             // What begins next finds what the break has left of the share.
             let share = Allowed::Share(controller.share());
             TURNS.allow(if is_busy { share } else { Allowed::Everything });
         }
+        TURNS.set_behind(controller.is_behind());
         let (beside, alone) = controller.waits();
         let share = match is_busy {
             true => controller.share(),

@@ -48,7 +48,7 @@ pub enum Plant {
     /// Cluster variables get another value on the way to other partitions.
     VariableChanged,
     /// Background work goes on while the governor measures what commands feel without it. This and
-    /// the next five bugs are found by [`crate::pace`].
+    /// the next seven bugs are found by [`crate::pace`].
     PaceRestless,
     /// Background work waits until there are no commands.
     PaceYields,
@@ -60,6 +60,10 @@ pub enum Plant {
     PaceUnusedGrows,
     /// After a long break, work begins with the share of the work before.
     PaceRemembers,
+    /// Work that is behind still enters the idle class.
+    PaceIdleForGood,
+    /// Work outside the idle class pays as little as that in it.
+    PaceCheap,
     /// Members vote before their vote is durable. This and the following bugs need the real
     /// consensus.
     VoteUnsynced,
@@ -106,7 +110,7 @@ impl Plant {
     }
 
     /// All planted bugs.
-    pub const ALL: [Plant; 36] = [
+    pub const ALL: [Plant; 38] = [
         Plant::FenceOff,
         Plant::SyncOff,
         Plant::ManifestFirst,
@@ -133,6 +137,8 @@ impl Plant {
         Plant::PaceAgeless,
         Plant::PaceUnusedGrows,
         Plant::PaceRemembers,
+        Plant::PaceIdleForGood,
+        Plant::PaceCheap,
         Plant::VoteUnsynced,
         Plant::AppendUnsynced,
         Plant::LeaseIgnored,
@@ -174,6 +180,8 @@ impl Plant {
             Plant::PaceAgeless => "pace-ageless",
             Plant::PaceUnusedGrows => "pace-unused-grows",
             Plant::PaceRemembers => "pace-remembers",
+            Plant::PaceIdleForGood => "pace-idle-for-good",
+            Plant::PaceCheap => "pace-cheap",
             Plant::VoteUnsynced => "vote-unsynced",
             Plant::AppendUnsynced => "append-unsynced",
             Plant::LeaseIgnored => "lease-ignored",

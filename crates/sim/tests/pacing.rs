@@ -48,3 +48,13 @@ fn shares_that_were_not_tried_lately_are_noticed() {
     assert_eq!(found_by(Plant::PaceUnusedGrows), "begin");
     assert_eq!(found_by(Plant::PaceRemembers), "begin");
 }
+
+#[test]
+fn starved_work_in_the_idle_class_is_noticed() {
+    assert_eq!(found_by(Plant::PaceIdleForGood), "starved");
+}
+
+#[test]
+fn work_that_pays_too_little_is_noticed() {
+    assert_eq!(found_by(Plant::PaceCheap), "wait");
+}

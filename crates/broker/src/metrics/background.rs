@@ -39,7 +39,7 @@ impl BackgroundMetrics {
             share: register(
                 registry,
                 "skep_background_processors",
-                "Processors that background work may use; all while there are no commands",
+                "Processors that background work may use outside the idle class; all while there are no commands",
             ),
             waits: register(
                 registry,

@@ -32,7 +32,7 @@ impl Machine {
         for _ in 0..cycles {
             for _ in 0..TICKS {
                 if let Allowed::Share(share) = allowed {
-                    controller.used(TICK.mul_f64(share));
+                    controller.used(TICK.mul_f64(share), Class::Usual);
                 }
                 allowed = controller.tick(Some(self.felt(allowed)), true);
             }
@@ -91,6 +91,22 @@ fn work_that_hurts_at_any_share_still_gets_on() {
 }
 
 #[test]
+fn a_stall_during_a_rest_does_not_raise_the_share() {
+    let machine = Machine {
+        alone_ns: 50_000.0,
+        harm_ns: 200_000.0,
+    };
+    let mut controller = Controller::new(2);
+    machine.run(&mut controller, 20);
+    for tick in 0..TICKS {
+        let waited_ns = if tick < FIRST_AT_REST { 60 } else { 5_000 } * 1_000;
+        controller.tick(Some(Felt { runs: 1, waited_ns }), true);
+    }
+    let shares = machine.run(&mut controller, 20);
+    assert!(shares.iter().all(|share| *share == SHARE_MIN), "{shares:?}");
+}
+
+#[test]
 fn work_that_does_not_end_gets_more_until_it_has_a_break() {
     let machine = Machine {
         alone_ns: 1_000.0,
@@ -101,9 +117,23 @@ fn work_that_does_not_end_gets_more_until_it_has_a_break() {
     let shares = machine.run(&mut controller, cycles + 10);
     assert_eq!(shares[cycles as usize - 2], SHARE_MIN);
     assert_eq!(shares.last(), Some(&SHARE_BEHIND));
-    controller.had_break(Duration::from_secs(10));
+    controller.had_break(Duration::from_secs(11));
     let shares = machine.run(&mut controller, cycles - 2);
     assert_eq!(shares.last(), Some(&SHARE_MIN));
+}
+
+#[test]
+fn work_in_the_idle_class_is_behind_only_if_it_gets_little() {
+    let is_behind_with = |processors: f64| {
+        let mut controller = Controller::new(2);
+        for _ in 0..(BEHIND_AFTER * 3).div_duration_f64(TICK) as u32 {
+            controller.used(TICK.mul_f64(processors), Class::Idle);
+            controller.tick(Some(Felt::default()), true);
+        }
+        controller.is_behind()
+    };
+    assert!(is_behind_with(IDLE_CLASS_ENOUGH * 0.5));
+    assert!(!is_behind_with(IDLE_CLASS_ENOUGH * 1.1));
 }
 
 #[test]
@@ -128,7 +158,7 @@ fn a_share_that_is_not_used_does_not_grow() {
     };
     let mut controller = Controller::new(2);
     for _ in 0..200 * TICKS {
-        controller.used(TICK.mul_f64(0.1));
+        controller.used(TICK.mul_f64(0.1), Class::Usual);
         controller.tick(Some(felt), true);
     }
     let share = controller.share();

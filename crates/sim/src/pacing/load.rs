@@ -22,6 +22,8 @@ pub struct Load {
     pub background: Vec<Task>,
     /// Steps of them that cannot be interrupted for long, in thousandths, and their length.
     pub long_steps: (u64, Duration),
+    /// Whether another program takes all time that threads outside the idle class leave.
+    pub is_crowded: bool,
 }
 
 /// The work of a background thread.
@@ -35,6 +37,8 @@ pub struct Task {
     pub waits: Duration,
     /// Whether others wait for it.
     pub is_awaited: bool,
+    /// Whether it enters the idle class when it may, as a backup does.
+    pub stands_back: bool,
 }
 
 impl Task {
@@ -61,7 +65,8 @@ impl Load {
             let millis = random.between(4_000, 12_000) as u64;
             Task::of(Duration::from_millis(millis))
         });
-        let background = background.collect();
+        let mut background: Vec<Task> = background.collect();
+        background[0].stands_back = seed % 2 == 1;
         Load {
             seed,
             processors,
@@ -74,6 +79,7 @@ impl Load {
                 *random.pick(&[0, 0, 5, 20]),
                 Duration::from_millis(random.between(1, 5) as u64),
             ),
+            is_crowded: false,
         }
     }
 

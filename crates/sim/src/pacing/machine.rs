@@ -1,14 +1,14 @@
 //! Processors, threads of commands, and background threads that take turns.
 //!
 //! What a processor does is as simple as possible: whoever runs goes on until it sleeps, and threads
-//! of commands come first.
+//! of commands come first. Only a thread of the idle class has to leave when one of them wakes up.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 use std::time::{Duration, Instant};
 
 use skep_governor::testkit::{
-    Allowed, BUSY_PER_SECOND, BUSY_WITHIN, Controller, Felt, Line, SHARE_BEHIND, SHARE_MIN,
+    Allowed, BUSY_PER_SECOND, BUSY_WITHIN, Class, Controller, Felt, Line, SHARE_BEHIND, SHARE_MIN,
     SLEEP_MAX, SLICE, TICK,
 };
 
@@ -18,6 +18,12 @@ use crate::settings::Plant;
 
 /// Waits count from then on: the governor needs some seconds to find the right share.
 const SETTLED: Duration = Duration::from_secs(8);
+
+/// How long it takes until a thread of the idle class has left its processor.
+const LEAVING: Duration = Duration::from_micros(10);
+
+/// How many times as much time as a thread of the idle class a busy program gets.
+const CROWDING: u32 = 300;
 
 /// Who decides what background work may do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,8 +49,8 @@ enum Event {
     Ask(usize),
     /// A background thread looks whether it is its turn. Only its latest alarm counts.
     Look(usize, u64),
-    /// A background thread has done a step of this length.
-    Step(usize, Duration),
+    /// A background thread has done a step, unless it has a later alarm.
+    Step(usize, u64),
     /// The governor measures.
     Tick,
 }
@@ -58,6 +64,11 @@ struct Worker {
     left: Duration,
     alarm: u64,
     is_waiting: bool,
+    class: Class,
+    /// The length of its current step, and what an interruption has left of it.
+    step: (Duration, Duration),
+    /// When the step ends, while it has a processor.
+    runs_until: Option<Duration>,
 }
 
 /// What a run has shown.
@@ -187,23 +198,40 @@ impl<'a> Machine<'a> {
                     self.look(worker);
                 }
             }
-            Event::Step(worker, used) => self.stepped(worker, used),
+            Event::Step(worker, alarm) if self.workers[worker].alarm == alarm => {
+                self.stepped(worker);
+            }
+            Event::Step(..) => {}
             Event::Tick => self.govern(),
         }
     }
 
-    fn stepped(&mut self, number: usize, used: Duration) {
+    fn stepped(&mut self, number: usize) {
         self.idle += 1;
+        let paid = self.pays_as(number);
         let worker = &mut self.workers[number];
-        worker.left = worker.left.saturating_sub(used);
-        self.controller.used(used);
+        let (used, _) = std::mem::take(&mut worker.step);
+        (worker.left, worker.runs_until) = (worker.left.saturating_sub(used), None);
+        self.controller.used(used, paid);
         if self.is_limited {
-            self.lines[worker.line].pay(used);
+            self.lines[worker.line].pay(used, paid);
         }
-        match worker.task.waits {
+        let crowded = match worker.class {
+            Class::Idle if self.load.is_crowded => used * CROWDING,
+            Class::Idle | Class::Usual => Duration::ZERO,
+        };
+        match worker.task.waits + crowded {
             _ if worker.left.is_zero() => {}
             Duration::ZERO => self.ask(number),
             waits => self.after(waits, Event::Ask(number)),
+        }
+    }
+
+    /// The class by which a background thread pays.
+    fn pays_as(&self, worker: usize) -> Class {
+        match self.rule {
+            Rule::Governor(Some(Plant::PaceCheap)) => Class::Idle,
+            _ => self.workers[worker].class,
         }
     }
 
@@ -218,24 +246,57 @@ impl<'a> Machine<'a> {
     /// Lets threads run on idle processors, those of commands first.
     fn run_threads(&mut self) {
         while self.idle > 0 {
-            if let Some((since, left)) = self.commands.pop_front() {
-                let waited = self.now - since;
-                self.count(waited);
-                let runs = self.about(self.load.runs);
-                self.after(runs, Event::Sleep(left));
+            if let Some(command) = self.commands.pop_front() {
+                self.run_command(command, Duration::ZERO);
             } else if let Some(worker) = self.background.pop_front() {
-                let (often, long) = self.load.long_steps;
-                let step = match self.random.chance(often) {
-                    true => long,
-                    false => SLICE,
-                };
-                let step = step.min(self.workers[worker].left);
-                self.after(step, Event::Step(worker, step));
+                self.run_step(worker);
             } else {
                 return;
             }
             self.idle -= 1;
         }
+        while let Some(&command) = self.commands.front()
+            && self.interrupt()
+        {
+            self.commands.pop_front();
+            self.run_command(command, LEAVING);
+        }
+    }
+
+    fn run_command(&mut self, (since, left): (Duration, u32), delay: Duration) {
+        self.count(self.now - since + delay);
+        let runs = self.about(self.load.runs);
+        self.after(delay + runs, Event::Sleep(left));
+    }
+
+    /// Begins a step of a background thread, or goes on with one that was interrupted.
+    fn run_step(&mut self, number: usize) {
+        let worker = &mut self.workers[number];
+        if worker.step.0.is_zero() {
+            let (often, long) = self.load.long_steps;
+            let step = match self.random.chance(often) {
+                true => long.min(worker.left),
+                false => SLICE.min(worker.left),
+            };
+            worker.step = (step, step);
+        }
+        let (rest, alarm) = (worker.step.1, worker.alarm);
+        worker.runs_until = Some(self.now + rest);
+        self.after(rest, Event::Step(number, alarm));
+    }
+
+    /// Takes its processor from a thread of the idle class. `false` if none has one.
+    fn interrupt(&mut self) -> bool {
+        for (number, worker) in self.workers.iter_mut().enumerate() {
+            if worker.class == Class::Idle
+                && let Some(end) = worker.runs_until.take()
+            {
+                (worker.step.1, worker.alarm) = (end - self.now, worker.alarm + 1);
+                self.background.push_front(number);
+                return true;
+            }
+        }
+        false
     }
 
     fn count(&mut self, waited: Duration) {
@@ -254,6 +315,12 @@ impl<'a> Machine<'a> {
 
     /// A background thread asks for its next turn, if anything is limited.
     fn ask(&mut self, worker: usize) {
+        let ignores = self.rule == Rule::Governor(Some(Plant::PaceIdleForGood));
+        let may = self.is_limited && (ignores || !self.controller.is_behind());
+        self.workers[worker].class = match may && self.workers[worker].task.stands_back {
+            true => Class::Idle,
+            false => Class::Usual,
+        };
         if !self.is_limited {
             self.background.push_back(worker);
             return;
@@ -264,12 +331,12 @@ impl<'a> Machine<'a> {
     }
 
     fn look(&mut self, worker: usize) {
-        let now = self.start + self.now;
+        let (now, paid) = (self.start + self.now, self.pays_as(worker));
         let line = &mut self.lines[self.workers[worker].line];
         if let Some(pause) = line.pause(&worker, now) {
             return self.look_again(worker, pause.min(SLEEP_MAX));
         }
-        let next = line.begin(&worker, now).copied();
+        let next = line.begin(&worker, now, paid).copied();
         self.workers[worker].is_waiting = false;
         self.background.push_back(worker);
         if let Some(next) = next {
@@ -322,7 +389,7 @@ impl<'a> Machine<'a> {
             return Allowed::Share(self.controller.share());
         }
         if plant == Some(Plant::PaceUnusedGrows) {
-            self.controller.used(TICK);
+            self.controller.used(TICK, Class::Usual);
         }
         if plant == Some(Plant::PaceAgeless) && self.now.subsec_millis() == 0 {
             self.controller.had_break(TICK);

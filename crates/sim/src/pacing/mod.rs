@@ -3,7 +3,7 @@
 //!
 //! **Invariants**
 //! - Background work always ends, however busy the node is. What others wait for, and what has gone
-//!   on for very long, ends as with a quarter of a processor.
+//!   on for very long, ends as with a quarter of a processor, even where the idle class gets no time.
 //! - Threads of commands hardly wait longer for a processor than without it; where even the least
 //!   share is felt, not longer than with that.
 //! - Work does not begin with a share that has not been tried lately.
@@ -51,6 +51,7 @@ pub fn pace(seed: u64, plant: Option<Plant>) -> Check {
     }
     if seed.is_multiple_of(ENDLESS_EVERY) {
         endless_work_gets_more(&load, plant)?;
+        starved_work_leaves_the_idle_class(&load, plant)?;
     }
     Ok(())
 }
@@ -127,6 +128,25 @@ fn endless_work_gets_more(load: &Load, plant: Option<Plant>) -> Check {
     match governed(&load, plant, limit).left[0].is_zero() {
         true => Ok(()),
         false => not_ended("endless", &load, limit),
+    }
+}
+
+/// Another program keeps the processors busy, and a backup would take most of an hour beside it.
+fn starved_work_leaves_the_idle_class(load: &Load, plant: Option<Plant>) -> Check {
+    let backup = Task {
+        stands_back: true,
+        ..Task::of(SECOND * 10)
+    };
+    let load = Load {
+        commands: 100.0,
+        background: vec![backup],
+        is_crowded: true,
+        ..load.clone()
+    };
+    let limit = BEHIND_AFTER + time_for(backup.needs, SHARE_BEHIND * AT_WORK);
+    match governed(&load, plant, limit).left[0].is_zero() {
+        true => Ok(()),
+        false => not_ended("starved", &load, limit),
     }
 }
 

@@ -1,0 +1,50 @@
+//! A backup in a process that has commands. There is one governor in a process, so this test has one
+//! of its own.
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+#[path = "backups/support/mod.rs"]
+mod support;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::thread::{self, ThreadId};
+
+use futures::future::BoxFuture;
+use skep_blob::{BlobRef, Guard, GuardedStore, MasterKey, MemoryBlobStore, SealedStore};
+use skep_governor::{govern, has_commands};
+
+use support::{back_up_one, content, pairs, request, restore};
+
+/// Counts the calls of a store that do not run on the thread of the runtime.
+#[derive(Debug)]
+struct Elsewhere(ThreadId, AtomicUsize);
+
+impl Guard for Elsewhere {
+    fn admit(&self) -> BoxFuture<'_, skep_blob::Result<()>> {
+        let is_elsewhere = thread::current().id() != self.0;
+        self.1.fetch_add(is_elsewhere.into(), Ordering::Relaxed);
+        Box::pin(async { Ok(()) })
+    }
+}
+
+#[tokio::test]
+async fn chunks_are_not_moved_by_the_threads_that_serve_commands() {
+    let commands = AtomicU64::new(0);
+    let governed = govern(move || commands.fetch_add(1_000_000, Ordering::Relaxed) + 1_000_000);
+    let _governed = governed.unwrap();
+    while !has_commands() {
+        tokio::task::yield_now().await;
+    }
+    let key = MasterKey::parse(&format!("{}=", "A".repeat(43))).unwrap();
+    let sealed = SealedStore::new(Arc::new(MemoryBlobStore::new()), key);
+    let calls = Arc::new(Elsewhere(thread::current().id(), AtomicUsize::new(0)));
+    let store: BlobRef = Arc::new(GuardedStore::new(Arc::new(sealed), calls.clone()));
+    let state = content(pairs(1, 400));
+
+    let manifest = back_up_one(&store, &request(1, 1, &state)).await.unwrap();
+    let chunks = manifest.chunks.len();
+    assert!(chunks > 4, "the content is read in several stretches");
+    assert_eq!(calls.1.load(Ordering::Relaxed), chunks);
+    assert_eq!(restore(&store, &manifest).await.unwrap(), state.0);
+    assert_eq!(calls.1.load(Ordering::Relaxed), chunks * 2);
+}
