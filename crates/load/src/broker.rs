@@ -18,6 +18,9 @@ const READY_WITHIN: Duration = Duration::from_secs(120);
 /// Interval of checking whether a broker is ready: the precision of the measurement.
 const READY_INTERVAL: Duration = Duration::from_millis(1);
 
+/// The variable that names the kind of backup store.
+const STORE: &str = "ZEEBE_BROKER_DATA_BACKUP_STORE";
+
 /// Directories, ports and configuration of one or more brokers. With several, each has a replica of
 /// every partition.
 pub struct Place {
@@ -308,9 +311,11 @@ impl Node {
             .iter()
             .map(|port| format!("127.0.0.1:{port}"))
             .collect();
+        // Another store can be chosen by the variables with which this program is started.
+        let store = std::env::var(STORE).unwrap_or_else(|_| "FILESYSTEM".to_owned());
         let variables = vec![
             ("ZEEBE_BROKER_DATA_DIRECTORY", data.display().to_string()),
-            ("ZEEBE_BROKER_DATA_BACKUP_STORE", "FILESYSTEM".to_owned()),
+            (STORE, store),
             ("ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH", backups),
             (
                 "ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT",
