@@ -4,13 +4,17 @@ use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle, available_parallelism};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::class::Class;
 use crate::controller::{Allowed, Controller};
 use crate::felt::Threads;
 use crate::limits::{BUSY_PER_SECOND, BUSY_WITHIN, TICK, TICK_AT_REST};
 use crate::turns::TURNS;
+
+/// If this variable is set, background work rests in every odd second of the clock while there are
+/// commands. Benchmarks compare these seconds with the others.
+const EVEN_SECONDS: &str = "SKEP_BACKGROUND_IN_EVEN_SECONDS";
 
 /// Counts something that happens with every command.
 type Commands = Box<dyn Fn() -> u64 + Send>;
@@ -101,6 +105,11 @@ impl Drop for Lift {
     }
 }
 
+fn is_odd_second() -> bool {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH);
+    now.is_ok_and(|now| now.as_secs() % 2 == 1)
+}
+
 fn watch(is_stopped: &AtomicBool) {
     let _lift = Lift;
     let processors = available_parallelism().map_or(1, usize::from);
@@ -111,6 +120,7 @@ fn watch(is_stopped: &AtomicBool) {
         at: Instant::now(),
         is_busy: false,
     };
+    let is_compared = std::env::var_os(EVEN_SECONDS).is_some();
     while !is_stopped.load(Ordering::Relaxed) {
         let used = [Class::Usual, Class::Idle].map(|class| (TURNS.take_used(class), class));
         let is_busy = activity.look();
@@ -120,7 +130,10 @@ fn watch(is_stopped: &AtomicBool) {
             for (time, class) in used {
                 controller.used(time, class);
             }
-            TURNS.allow(controller.tick(felt, is_busy));
+            TURNS.allow(match is_compared && is_busy && is_odd_second() {
+                true => Allowed::Nothing,
+                false => controller.tick(felt, is_busy),
+            });
         } else {
             // What begins next finds what the break has left of the share.
             let share = Allowed::Share(controller.share());

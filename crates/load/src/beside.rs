@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use crate::BesideArguments;
 use crate::backups::change;
-use crate::broker::{Place, Way};
+use crate::broker::{Broker, Place, Way};
 use crate::clients::Clients;
 use crate::content::{TASK, WAITING, noise};
 use crate::failure::Failure;
@@ -16,6 +16,7 @@ use crate::fill::{fill_with, settle};
 use crate::open_loop::OpenLoop;
 use crate::report::Report;
 use crate::rounds::{Rounds, WITHOUT};
+use crate::seconds::EVEN_SECONDS;
 use crate::stolen::Stolen;
 
 /// How long latencies are measured without background work. Within this time, every partition writes
@@ -50,6 +51,8 @@ const USED_FOR_BACKUPS: &str = r#"skep_background_processor_seconds_total{work="
 const USED_FOR_COMPACTION: &str = r#"skep_background_processor_seconds_total{work="compaction"}"#;
 /// How often these are read, and for how long at most.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// The same if the work rests in every other second, which is not its end.
+const LOOK_ACROSS_RESTS: Duration = Duration::from_secs(2);
 const LOOK_WITHIN: Duration = Duration::from_secs(600);
 /// One instance of so many is changed before a compaction.
 const CHANGED: usize = 50;
@@ -66,6 +69,7 @@ struct Loaded<'a> {
     place: &'a Place,
     running: &'a OpenLoop,
     rounds: &'a Rounds,
+    look_every: Duration,
 }
 
 /// Runs the measurement.
@@ -78,6 +82,11 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
         (false, false) => (KINDS, "none"),
     };
     place.set("ZEEBE_BROKER_DATA_BACKUP_VERIFYWITHIN", within);
+    let mut look_every = LOOK_EVERY;
+    if arguments.every_other_second {
+        place.set(EVEN_SECONDS, "true");
+        look_every = LOOK_ACROSS_RESTS;
+    }
     let kept = arguments.state.as_deref().filter(|state| state.exists());
     let instances = match kept {
         Some(state) => take(&place, state)?,
@@ -85,10 +94,8 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
     };
     let (broker, _) = place.start()?;
     let clients = Clients::connect(&place.gateway()).await?;
-    if arguments.verification || arguments.next_backups {
-        let take = ["backup", "take", &id(0, WITHOUT), "--wait"];
-        report.add_time("backup without load", run(&place, &take)?);
-    }
+    let keeps = arguments.verification || arguments.next_backups;
+    without_load(&place, &broker, keeps, &mut report).await?;
     let count = arguments.rounds as usize;
     let rounds = Rounds { kinds, count };
     let stolen = Stolen::now()?;
@@ -97,6 +104,7 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
         place: &place,
         running: &running,
         rounds: &rounds,
+        look_every,
     };
     running.enter(rounds.other());
     sleep(WARM_UP).await;
@@ -119,11 +127,35 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
     }
     let outcome = running.end().await?;
     broker.kill()?;
-    rounds.compare(&outcome.latencies, &mut report);
-    rounds.compare_undisturbed(&outcome.undisturbed, &mut report);
+    if arguments.every_other_second {
+        outcome.seconds.compare(&rounds, &mut report);
+    } else {
+        rounds.compare(&outcome.latencies, &mut report);
+        rounds.compare_undisturbed(&outcome.undisturbed, &mut report);
+    }
     stolen.report_since(&mut report)?;
     report.add("refused", outcome.refused as f64, "instances");
     Ok(report)
+}
+
+/// Measures a first backup without load, which stays in the store if that is wanted.
+async fn without_load(
+    place: &Place,
+    broker: &Broker,
+    keeps: bool,
+    report: &mut Report,
+) -> Result<(), Failure> {
+    // After its checkpoint, the indexes merge what the fill has left, which is no work of a backup.
+    run(place, &["backup", "take", "1", "--wait"])?;
+    settle(broker, report).await?;
+    run(place, &["backup", "delete", "1"])?;
+    let id = id(0, WITHOUT);
+    let time = run(place, &["backup", "take", &id, "--wait"])?;
+    report.add_time("backup without load", time);
+    if !keeps {
+        run(place, &["backup", "delete", &id])?;
+    }
+    Ok(())
 }
 
 impl Loaded<'_> {
@@ -207,7 +239,7 @@ impl Loaded<'_> {
     async fn until(&self, metric: &str, grows: bool, within: Duration) -> Result<bool, Failure> {
         let (begun, mut before) = (Instant::now(), self.used(metric)?);
         while begun.elapsed() < within {
-            sleep(LOOK_EVERY).await;
+            sleep(self.look_every).await;
             let now = self.used(metric)?;
             if (now > before) == grows {
                 return Ok(true);
@@ -224,7 +256,7 @@ impl Loaded<'_> {
 
 /// The id of a backup.
 fn id(round: usize, kind: usize) -> String {
-    (round * 2 + kind + 1).to_string()
+    (round * 2 + kind + 2).to_string()
 }
 
 /// Takes a backup through the management API, and returns its duration. The start of the command

@@ -26,6 +26,7 @@ mod report;
 mod rest;
 mod restore;
 mod rounds;
+mod seconds;
 mod shapes;
 mod startup;
 mod stolen;
@@ -253,6 +254,10 @@ struct BesideArguments {
     /// Measure only beside backups that follow one taken without load, which takes minutes less
     #[arg(long, conflicts_with = "verification")]
     next_backups: bool,
+    /// Let background work rest in every other second, and compare these with the others. That
+    /// tells its cost on a noisy machine too, but the work takes twice as long
+    #[arg(long)]
+    every_other_second: bool,
 }
 
 #[derive(Debug, Clone, Args)]

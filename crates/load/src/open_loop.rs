@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
@@ -13,6 +13,7 @@ use crate::clients::{Clients, Completed, Workers};
 use crate::content::TASK;
 use crate::failure::Failure;
 use crate::report::{Latencies, latencies};
+use crate::seconds::Seconds;
 use crate::stolen::Undisturbed;
 
 /// How often due instances are started.
@@ -34,7 +35,7 @@ pub struct OpenLoop {
     phase: Arc<AtomicU64>,
     stop: Arc<AtomicU64>,
     starter: JoinHandle<Started>,
-    recorder: JoinHandle<(Vec<Latencies>, Undisturbed)>,
+    recorder: JoinHandle<Recorded>,
 }
 
 /// Result of an open loop.
@@ -43,9 +44,13 @@ pub struct Outcome {
     pub latencies: Vec<Latencies>,
     /// The same for the times in which the machine's host has taken no processor time.
     pub undisturbed: Vec<Latencies>,
+    /// The same by the second of the clock.
+    pub seconds: Seconds,
     /// Instances refused because of backpressure.
     pub refused: u64,
 }
+
+type Recorded = (Vec<Latencies>, Undisturbed, Seconds);
 
 struct Started {
     refused: u64,
@@ -87,7 +92,7 @@ impl OpenLoop {
         self.stop.store(1, Ordering::Relaxed);
         let ended = |_| Failure::Program("a client panicked".to_owned());
         let started = self.starter.await.map_err(ended)?;
-        let (latencies, undisturbed) = tokio::time::timeout(TAIL, self.recorder)
+        let (latencies, undisturbed, seconds) = tokio::time::timeout(TAIL, self.recorder)
             .await
             .map_err(|_| {
                 let wait = TAIL.as_secs();
@@ -97,6 +102,7 @@ impl OpenLoop {
         Ok(Outcome {
             latencies,
             undisturbed: undisturbed.latencies,
+            seconds,
             refused: started.refused,
         })
     }
@@ -147,9 +153,12 @@ async fn record(
     phases: usize,
     expected: Arc<AtomicU64>,
     workers: Workers,
-) -> (Vec<Latencies>, Undisturbed) {
+) -> Recorded {
     let mut histograms: Vec<_> = (0..phases).map(|_| latencies()).collect();
     let mut undisturbed = Undisturbed::new(phases);
+    let mut seconds = Seconds::default();
+    let begun_at = (SystemTime::now() - begun.elapsed()).duration_since(UNIX_EPOCH);
+    let begun_at = begun_at.unwrap_or_default();
     let mut done = 0;
     while done < expected.load(Ordering::Acquire) {
         // The expected number is known only after the last start.
@@ -164,9 +173,11 @@ async fn record(
             let micros = now.saturating_sub(carried.planned);
             histogram.saturating_record(micros);
             undisturbed.record(carried.phase as usize, micros);
+            let planned = begun_at + Duration::from_micros(carried.planned);
+            seconds.record(carried.phase as usize, planned, micros);
             done += 1;
         }
     }
     drop(workers);
-    (histograms, undisturbed)
+    (histograms, undisturbed, seconds)
 }
