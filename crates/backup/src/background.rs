@@ -87,30 +87,32 @@ pub(crate) async fn run<T: Send + 'static>(
 /// threads that serve them: a store encrypts, signs and checksums for milliseconds.
 ///
 /// The thread keeps its priority, since threads that the call starts for tokio would inherit a
-/// lower one. If this future is dropped, so is the call.
+/// lower one. It is none of tokio's, since the call may wait for one of those. If this future is
+/// dropped, so is the call.
 pub(crate) async fn transfer<T: Send + 'static>(
     call: impl Future<Output = T> + Send + 'static,
 ) -> Result<T, BackgroundError> {
     if !has_commands() {
         return Ok(call.await);
     }
-    let (_wanted, unwanted) = oneshot::channel::<()>();
+    let (mut answer, answered) = oneshot::channel();
     let runtime = Handle::current();
-    let called = spawn_blocking(move || {
+    let thread = thread::Builder::new().name("backup-transfer".to_owned());
+    thread.spawn(move || {
         let _work = work(Kind::Backup);
-        runtime.block_on(async {
+        let result = runtime.block_on(async {
             tokio::select! {
                 biased;
-                _ = unwanted => Err(BackgroundError::Stopping),
-                result = call => Ok(result),
+                () = answer.closed() => None,
+                result = call => Some(result),
             }
-        })
-    });
-    match called.await {
-        Ok(result) => result,
-        Err(error) if error.is_panic() => Err(BackgroundError::Panicked),
-        Err(_) => Err(BackgroundError::Stopping),
-    }
+        });
+        if let Some(result) = result {
+            // The caller may have gone meanwhile.
+            let _ = answer.send(result);
+        }
+    })?;
+    answered.await.map_err(|_| BackgroundError::Panicked)
 }
 
 fn lower_priority() {

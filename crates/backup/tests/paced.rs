@@ -1,5 +1,5 @@
-//! A backup in a process that has commands. There is one governor in a process, so this test has one
-//! of its own.
+//! Backups in a process that has commands. There is one governor in a process, so these tests have
+//! one of their own.
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 #[path = "backups/support/mod.rs"]
@@ -10,8 +10,10 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::thread::{self, ThreadId};
 
 use futures::future::BoxFuture;
-use skep_blob::{BlobRef, Guard, GuardedStore, MasterKey, MemoryBlobStore, SealedStore};
-use skep_governor::{govern, has_commands};
+use skep_blob::{
+    BlobRef, Guard, GuardedStore, LocalBlobStore, MasterKey, MemoryBlobStore, SealedStore,
+};
+use skep_governor::{Governed, govern, has_commands};
 
 use support::{back_up_one, content, pairs, request, restore};
 
@@ -27,14 +29,40 @@ impl Guard for Elsewhere {
     }
 }
 
-#[tokio::test]
-async fn chunks_are_not_moved_by_the_threads_that_serve_commands() {
+/// This process has commands until the result is dropped.
+fn with_commands() -> Governed {
     let commands = AtomicU64::new(0);
     let governed = govern(move || commands.fetch_add(1_000_000, Ordering::Relaxed) + 1_000_000);
-    let _governed = governed.unwrap();
+    let governed = governed.unwrap();
     while !has_commands() {
-        tokio::task::yield_now().await;
+        thread::yield_now();
     }
+    governed
+}
+
+#[test]
+fn transfers_leave_blocking_threads_to_the_store() {
+    let _governed = with_commands();
+    let directory = tempfile::tempdir().unwrap();
+    let store: BlobRef = Arc::new(LocalBlobStore::open(directory.path()).unwrap());
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    // One of the two reads the content.
+    let runtime = runtime
+        .enable_all()
+        .max_blocking_threads(2)
+        .build()
+        .unwrap();
+    let state = content(pairs(2, 400));
+    let restored = runtime.block_on(async {
+        let manifest = back_up_one(&store, &request(1, 1, &state)).await.unwrap();
+        restore(&store, &manifest).await.unwrap()
+    });
+    assert_eq!(restored, state.0);
+}
+
+#[tokio::test]
+async fn chunks_are_not_moved_by_the_threads_that_serve_commands() {
+    let _governed = with_commands();
     let key = MasterKey::parse(&format!("{}=", "A".repeat(43))).unwrap();
     let sealed = SealedStore::new(Arc::new(MemoryBlobStore::new()), key);
     let calls = Arc::new(Elsewhere(thread::current().id(), AtomicUsize::new(0)));
