@@ -7,10 +7,13 @@
 //! Meanwhile, a thread of the pool waits for the result, so that tokio knows that work is under
 //! way: otherwise the paused clock of tests and of the simulator would jump to the next deadline.
 
+use std::future::poll_fn;
 use std::io;
+use std::task::Poll;
 use std::thread;
 
-use skep_governor::{Kind, has_commands, stand_back, work};
+use skep_blob::due;
+use skep_governor::{Kind, Work, has_commands, is_governed, stand_back, work, work_due};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -83,30 +86,60 @@ pub(crate) async fn run<T: Send + 'static>(
         .await
 }
 
-/// Runs a call of a store that moves a chunk. While there are commands, it does not run on the
-/// threads that serve them: a store encrypts, signs and checksums for milliseconds.
-///
-/// The thread keeps its priority, since threads that the call starts for tokio would inherit a
-/// lower one. It is none of tokio's, since the call may wait for one of those. If this future is
-/// dropped, so is the call.
+/// Runs a task that deals with a whole backup or store, and not on the threads that serve commands:
+/// its manifests and listings grow with the data.
+pub async fn apart<T: Send + 'static>(
+    task: impl Future<Output = T> + Send + 'static,
+) -> Result<T, BackgroundError> {
+    match is_governed() {
+        true => on_own_thread(work, task).await,
+        false => Ok(task.await),
+    }
+}
+
+/// The same for a task that somebody waits for, so that it must not wait behind a backup's chunks.
+pub async fn apart_and_due<T: Send + 'static>(
+    task: impl Future<Output = T> + Send + 'static,
+) -> Result<T, BackgroundError> {
+    match is_governed() {
+        true => on_own_thread(work_due, due(task)).await,
+        false => Ok(task.await),
+    }
+}
+
+/// Runs a call of a store that moves a chunk. While there are commands, it has a thread of its own: a
+/// store encrypts, signs and checksums for milliseconds, and pauses meanwhile.
 pub(crate) async fn transfer<T: Send + 'static>(
     call: impl Future<Output = T> + Send + 'static,
 ) -> Result<T, BackgroundError> {
-    if !has_commands() {
-        return Ok(call.await);
+    match has_commands() {
+        true => on_own_thread(work, call).await,
+        false => Ok(call.await),
     }
+}
+
+/// Polls a task on a new thread, each time as background work that `begin` begins. If this future is
+/// dropped, so is the task.
+///
+/// The thread keeps its priority, since threads that the task starts for tokio would inherit a lower
+/// one. It is none of tokio's, since the task may wait for one of those.
+async fn on_own_thread<T: Send + 'static>(
+    begin: fn(Kind) -> Work,
+    task: impl Future<Output = T> + Send + 'static,
+) -> Result<T, BackgroundError> {
     let (mut answer, answered) = oneshot::channel();
-    let runtime = Handle::current();
-    let thread = thread::Builder::new().name("backup-transfer".to_owned());
+    let (runtime, mut task) = (Handle::current(), Box::pin(task));
+    let thread = thread::Builder::new().name("backup-task".to_owned());
     thread.spawn(move || {
-        let _work = work(Kind::Backup);
-        let result = runtime.block_on(async {
-            tokio::select! {
-                biased;
-                () = answer.closed() => None,
-                result = call => Some(result),
+        let result = runtime.block_on(poll_fn(|context| {
+            let _work = begin(Kind::Backup);
+            match answer.poll_closed(context) {
+                Poll::Ready(()) => Poll::Ready(None),
+                Poll::Pending => task.as_mut().poll(context).map(Some),
             }
-        });
+        }));
+        // What it holds is free before the caller goes on.
+        drop(task);
         if let Some(result) = result {
             // The caller may have gone meanwhile.
             let _ = answer.send(result);

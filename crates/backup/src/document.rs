@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use skep_blob::{BlobError, BlobErrorKind, BlobStore};
+use skep_governor::{PIECE_BYTES, step_aside};
 
 use crate::error::BackupError;
 use crate::limits::MANIFEST_BYTES_MAX;
@@ -129,7 +130,7 @@ pub(crate) fn decode<T: DeserializeOwned>(
 }
 
 /// Reads and decodes an object; `None` if it does not exist.
-pub(crate) async fn read<T: DeserializeOwned>(
+pub(crate) async fn read<T: DeserializeOwned + Send>(
     store: &dyn BlobStore,
     path: &str,
     format: Format,
@@ -149,7 +150,11 @@ pub(crate) async fn read<T: DeserializeOwned>(
             Err(DocumentError::Damaged("it is longer than any manifest can be".to_owned()).at(path))
         }
         Ok(bytes) => {
-            let body = decode(format, &bytes).map_err(|e| e.at(path))?;
+            let body = match bytes.len() > PIECE_BYTES {
+                true => step_aside(|| decode(format, &bytes)),
+                false => decode(format, &bytes),
+            };
+            let body = body.map_err(|e| e.at(path))?;
             Ok(Some((body, bytes)))
         }
     }

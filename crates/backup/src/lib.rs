@@ -80,7 +80,7 @@ mod verification;
 mod verify;
 
 pub use agreement::{Agreement, Replicas};
-pub use background::{BackgroundError, run_as};
+pub use background::{BackgroundError, apart, apart_and_due, run_as};
 pub use base::{Base, BaseBackup, newest_base};
 pub use cancel::Cancel;
 pub use chunk::{ChunkHash, ChunkInfo, PatchRef, RootHash, Stored, StoredChunk, StoredObject};

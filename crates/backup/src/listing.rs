@@ -5,6 +5,7 @@ use std::time::SystemTime;
 
 use futures::StreamExt;
 use skep_blob::{BlobError, BlobErrorKind, BlobStore};
+use skep_governor::give_way;
 
 use crate::layout::ChunkName;
 use crate::retry::RetryPolicy;
@@ -33,6 +34,7 @@ async fn list_once(store: &dyn BlobStore, prefix: &str, limit: usize) -> Result<
     let mut names = Names::new();
     let mut listing = store.list(prefix);
     while let Some(meta) = listing.next().await {
+        give_way();
         let meta = meta?;
         if let Some(name) = ChunkName::parse(&meta.path) {
             names.insert(

@@ -16,6 +16,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::{StreamExt, TryStreamExt, stream};
 use skep_blob::{BlobError, BlobStore};
+use skep_governor::give_way;
 use tokio::sync::oneshot;
 use tokio::sync::oneshot::error::TryRecvError;
 
@@ -106,6 +107,7 @@ async fn list_for(
     let mut lacking: Vec<Lacking> = questions.iter().map(all).collect();
     let mut listing = store.list(CHUNKS);
     while let Some(meta) = listing.next().await {
+        give_way();
         let meta = meta?;
         let Some(name) = ChunkName::parse(&meta.path) else {
             continue;

@@ -10,10 +10,12 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::thread::{self, ThreadId};
 
 use futures::future::BoxFuture;
+use skep_backup::{apart, apart_and_due};
 use skep_blob::{
     BlobRef, Guard, GuardedStore, LocalBlobStore, MasterKey, MemoryBlobStore, SealedStore,
 };
-use skep_governor::{Governed, govern, has_commands};
+use skep_governor::{Governed, govern, has_commands, is_at_work};
+use tokio::sync::oneshot;
 
 use support::{back_up_one, content, pairs, request, restore};
 
@@ -75,4 +77,33 @@ async fn chunks_are_not_moved_by_the_threads_that_serve_commands() {
     assert_eq!(calls.1.load(Ordering::Relaxed), chunks);
     assert_eq!(restore(&store, &manifest).await.unwrap(), state.0);
     assert_eq!(calls.1.load(Ordering::Relaxed), chunks * 2);
+}
+
+#[tokio::test]
+async fn a_whole_task_is_background_work_on_a_thread_of_its_own() {
+    let _governed = with_commands();
+    let place = || async {
+        tokio::task::yield_now().await;
+        (thread::current().id(), is_at_work())
+    };
+    for (thread, is_at_work) in [
+        apart(place()).await.unwrap(),
+        apart_and_due(place()).await.unwrap(),
+    ] {
+        assert_ne!(thread, thread::current().id());
+        assert!(is_at_work);
+    }
+}
+
+#[tokio::test]
+async fn a_task_ends_when_its_caller_has_gone() {
+    let _governed = with_commands();
+    let (held, released) = oneshot::channel::<()>();
+    let mut caller = Box::pin(apart(async move {
+        std::future::pending::<()>().await;
+        drop(held);
+    }));
+    assert!(futures::poll!(&mut caller).is_pending());
+    drop(caller);
+    released.await.unwrap_err();
 }

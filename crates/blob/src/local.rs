@@ -25,11 +25,9 @@ use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
-use skep_governor::{
-    Kind, PIECE_BYTES, read_in_pieces, step_aside, work, work_due, write_in_pieces,
-};
+use skep_governor::{PIECE_BYTES, give_way, read_in_pieces, step_aside, write_in_pieces};
 
-use crate::due::is_due;
+use crate::due::Pace;
 use crate::{BlobError, BlobErrorKind, BlobMeta, BlobStore, PutOutcome, Result, Version, path};
 
 const STAGING: &str = ".staging";
@@ -157,7 +155,7 @@ impl Inner {
     }
 
     /// A synced temporary file with this content.
-    fn stage(&self, bytes: &[u8], is_due: bool) -> io::Result<PathBuf> {
+    fn stage(&self, bytes: &[u8], pace: Pace) -> io::Result<PathBuf> {
         loop {
             let number = self.staged.fetch_add(1, Ordering::Relaxed);
             let staged = self
@@ -176,7 +174,7 @@ impl Inner {
                 Err(e) if e.kind() == io::ErrorKind::AlreadyExists => continue,
                 Err(e) => return Err(e),
             };
-            let written = write(&file, bytes, is_due);
+            let written = write(&file, bytes, pace);
             if let Err(e) = written {
                 // The first error is the one to report; leftovers are removed at a later start.
                 let _ = fs::remove_file(&staged);
@@ -186,9 +184,9 @@ impl Inner {
         }
     }
 
-    fn put(&self, path: &str, bytes: &[u8], is_due: bool) -> io::Result<()> {
+    fn put(&self, path: &str, bytes: &[u8], pace: Pace) -> io::Result<()> {
         let file = self.file(path);
-        let staged = self.stage(bytes, is_due)?;
+        let staged = self.stage(bytes, pace)?;
         let placed = create_parent(&file).and_then(|()| fs::rename(&staged, &file));
         if placed.is_err() {
             let _ = fs::remove_file(&staged);
@@ -196,9 +194,9 @@ impl Inner {
         placed.and_then(|()| sync_parent(&file))
     }
 
-    fn put_if_absent(&self, path: &str, bytes: &[u8], is_due: bool) -> io::Result<PutOutcome> {
+    fn put_if_absent(&self, path: &str, bytes: &[u8], pace: Pace) -> io::Result<PutOutcome> {
         let file = self.file(path);
-        let staged = self.stage(bytes, is_due)?;
+        let staged = self.stage(bytes, pace)?;
         let placed = create_parent(&file)
             .and_then(|()| place_new(&staged, &file, |staged, file| fs::hard_link(staged, file)));
         ignore_absent(fs::remove_file(&staged))?;
@@ -210,12 +208,12 @@ impl Inner {
     }
 
     /// Reads much as background work, for the same reason as [`write`].
-    fn get_range(&self, path: &str, range: Range<u64>) -> io::Result<Bytes> {
+    fn get_range(&self, path: &str, range: Range<u64>, pace: Pace) -> io::Result<Bytes> {
         let mut file = File::open(self.file(path))?;
         file.seek(SeekFrom::Start(range.start))?;
         let end = range.end.min(file.metadata()?.len());
         let length = end.saturating_sub(range.start) as usize;
-        let _work = (length > PIECE_BYTES).then(|| work(Kind::Backup));
+        let _work = (length > PIECE_BYTES).then(|| pace.of_large_object());
         Ok(step_aside(|| read_in_pieces(file, length))?.into())
     }
 
@@ -243,6 +241,7 @@ impl Inner {
             entries => entries?,
         };
         for entry in entries {
+            give_way();
             let entry = entry?;
             let Ok(name) = entry.file_name().into_string() else {
                 continue;
@@ -269,6 +268,19 @@ impl Inner {
         }
         Ok((metas, dirs))
     }
+
+    /// Reads the last ones of these directories until a page is full, and adds their subdirectories.
+    fn read_page(&self, pending: &mut Vec<String>) -> Result<Vec<BlobMeta>> {
+        let mut metas = Vec::new();
+        while metas.len() < PAGE_OBJECTS
+            && let Some(dir) = pending.pop()
+        {
+            let (found, dirs) = self.read_dir(&dir).map_err(|e| self.error(&dir, &e))?;
+            metas.extend(found);
+            pending.extend(dirs);
+        }
+        Ok(metas)
+    }
 }
 
 #[async_trait]
@@ -278,14 +290,12 @@ impl BlobStore for LocalBlobStore {
     }
 
     async fn get(&self, path: &str) -> Result<Bytes> {
-        let relative = path.to_owned();
-        self.blocking(path, move |inner| inner.get_range(&relative, 0..u64::MAX))
-            .await
+        self.get_range(path, 0..u64::MAX).await
     }
 
     async fn get_range(&self, path: &str, range: Range<u64>) -> Result<Bytes> {
-        let relative = path.to_owned();
-        self.blocking(path, move |inner| inner.get_range(&relative, range))
+        let (relative, pace) = (path.to_owned(), Pace::of_call());
+        self.blocking(path, move |inner| inner.get_range(&relative, range, pace))
             .await
     }
 
@@ -302,14 +312,14 @@ impl BlobStore for LocalBlobStore {
     }
 
     async fn put(&self, path: &str, bytes: Bytes) -> Result<()> {
-        let (relative, is_due) = (path.to_owned(), is_due());
-        self.blocking(path, move |inner| inner.put(&relative, &bytes, is_due))
+        let (relative, pace) = (path.to_owned(), Pace::of_call());
+        self.blocking(path, move |inner| inner.put(&relative, &bytes, pace))
             .await
     }
 
     async fn put_if_absent(&self, path: &str, bytes: Bytes) -> Result<PutOutcome> {
-        let (relative, is_due) = (path.to_owned(), is_due());
-        let put = move |inner: &Inner| inner.put_if_absent(&relative, &bytes, is_due);
+        let (relative, pace) = (path.to_owned(), Pace::of_call());
+        let put = move |inner: &Inner| inner.put_if_absent(&relative, &bytes, pace);
         self.blocking(path, put).await
     }
 
@@ -341,16 +351,10 @@ impl BlobStore for LocalBlobStore {
             if pending.is_empty() {
                 return Ok(None);
             }
-            let inner = Arc::clone(&store.inner);
+            let (inner, pace) = (Arc::clone(&store.inner), Pace::of_call());
             let read = tokio::task::spawn_blocking(move || {
-                let mut metas = Vec::new();
-                while metas.len() < PAGE_OBJECTS
-                    && let Some(dir) = pending.pop()
-                {
-                    let (found, dirs) = inner.read_dir(&dir).map_err(|e| inner.error(&dir, &e))?;
-                    metas.extend(found);
-                    pending.extend(dirs);
-                }
+                let _work = pace.of_many_objects();
+                let metas = step_aside(|| inner.read_page(&mut pending))?;
                 Ok((metas, pending))
             });
             let stopped = |e| store.inner.error("", &io::Error::other(e));
@@ -369,14 +373,18 @@ impl BlobStore for LocalBlobStore {
         for path in &paths {
             path::check(&self.location(), path)?;
         }
+        let pace = Pace::of_call();
         let delete_all = move |inner: &Inner| {
+            let _work = pace.of_many_objects();
             let mut parents = BTreeSet::new();
-            paths
-                .iter()
-                .try_for_each(|path| inner.delete(path, &mut parents))?;
-            parents
-                .iter()
-                .try_for_each(|dir| File::open(dir)?.sync_all())
+            for path in &paths {
+                give_way();
+                inner.delete(path, &mut parents)?;
+            }
+            parents.iter().try_for_each(|dir| {
+                give_way();
+                File::open(dir)?.sync_all()
+            })
         };
         self.blocking(first, delete_all).await
     }
@@ -384,15 +392,12 @@ impl BlobStore for LocalBlobStore {
 
 /// Writes and syncs an object, a large one as background work: the directory may be on the disk of
 /// the log, and a chunk at once would take a processor from commands for milliseconds.
-fn write(file: &File, bytes: &[u8], is_due: bool) -> io::Result<()> {
+fn write(file: &File, bytes: &[u8], pace: Pace) -> io::Result<()> {
     let write = || write_in_pieces(file, bytes).and_then(|()| file.sync_all());
     if bytes.len() <= PIECE_BYTES {
         return write();
     }
-    let _work = match is_due {
-        true => work_due(Kind::Backup),
-        false => work(Kind::Backup),
-    };
+    let _work = pace.of_large_object();
     step_aside(|| write().map(|()| leave_cache(file)))
 }
 

@@ -1,16 +1,42 @@
-//! Large writes to a directory in a process that has commands. There is one governor in a process,
-//! so this test has one of its own.
+//! Calls of a directory as background work. There is one governor in a process, so these tests have
+//! one of their own, and run one after the other.
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use skep_blob::{BlobErrorKind, BlobStore, LocalBlobStore, due};
-use skep_governor::{Kind, govern, has_commands, take_turn};
+use skep_blob::{BlobErrorKind, BlobStore, LocalBlobStore, due, list_sorted};
+use skep_governor::{Kind, govern, has_commands, status, take_turn, work};
+use tokio::sync::Mutex;
+
+static ALONE: Mutex<()> = Mutex::const_new(());
+
+/// Whether calls use processor time as background work.
+async fn is_paced<T>(calls: impl Future<Output = skep_blob::Result<T>>) -> bool {
+    let before = status().used;
+    calls.await.unwrap();
+    status().used != before
+}
 
 #[tokio::test]
-async fn due_writes_do_not_wait_behind_those_of_a_backup() {
+async fn listings_and_deletions_are_paced_only_for_background_work() {
+    let _alone = ALONE.lock().await;
+    let directory = tempfile::tempdir().unwrap();
+    let store = LocalBlobStore::open(directory.path()).unwrap();
+    let paths = ["chunks/one".to_owned()];
+    for is_background in [false, true] {
+        store.put(&paths[0], Bytes::new()).await.unwrap();
+        let _work = is_background.then(|| work(Kind::Compaction));
+        let listed = is_paced(list_sorted(&store, "chunks", 9)).await;
+        let deleted = is_paced(store.delete(&paths)).await;
+        assert_eq!([listed, deleted], [is_background; 2]);
+    }
+}
+
+#[tokio::test]
+async fn due_calls_do_not_wait_behind_those_of_a_backup() {
+    let _alone = ALONE.lock().await;
     let directory = tempfile::tempdir().unwrap();
     let store = LocalBlobStore::open(directory.path()).unwrap();
     let commands = AtomicU64::new(0);
@@ -24,7 +50,8 @@ async fn due_writes_do_not_wait_behind_those_of_a_backup() {
     let large = Bytes::from(vec![7; 1 << 20]);
     let mut chunk = store.put("chunk", large.clone());
     assert!(futures::poll!(&mut chunk).is_pending());
-    due(store.put("segment", large)).await.unwrap();
+    due(store.put("segment", large.clone())).await.unwrap();
+    assert_eq!(due(store.get("segment")).await.unwrap(), large);
     let absent = store.head("chunk").await.unwrap_err();
     assert_eq!(absent.kind(), BlobErrorKind::NotFound);
     drop(governed);

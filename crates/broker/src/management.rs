@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use futures::future::{BoxFuture, join, join_all};
 use skep_backup::{
-    BackupError, BackupId, BackupStatus, CollectOptions, RetryPolicy, collect, delete_backup,
-    read_status,
+    BackupError, BackupId, BackupStatus, CollectOptions, RetryPolicy, apart, apart_and_due,
+    collect, delete_backup, read_status,
 };
 use skep_blob::BlobRef;
 use skep_config::ClusterConfig;
@@ -481,7 +481,9 @@ fn collect_options(node_id: u32) -> CollectOptions {
 
 /// Deletes unreferenced chunks: immediately if no upload is running.
 async fn make_room(store: BlobRef, node_id: u32, failed: BTreeSet<BackupId>) {
-    match collect::make_room(&*store, &collect_options(node_id), &failed).await {
+    let (blobs, options) = (Arc::clone(&store), collect_options(node_id));
+    let made = apart_and_due(async move { collect::make_room(&*blobs, &options, &failed).await });
+    match made.await.unwrap_or_else(|error| Err(error.into())) {
         Ok(Some(report)) => info!(
             deleted = report.deleted,
             bytes = report.bytes_deleted,
@@ -500,7 +502,8 @@ pub async fn collect_unused(store: BlobRef, node_id: u32) {
     if !store.deletes() {
         return;
     }
-    match collect(&*store, &collect_options(node_id)).await {
+    let collected = apart(async move { collect(&*store, &collect_options(node_id)).await });
+    match collected.await.unwrap_or_else(|error| Err(error.into())) {
         Ok(report) if report.interrupted => warn!(
             deleted = report.deleted,
             "not all unused chunks were deleted: it took too long, or another broker started to do it; the next run deletes the rest"

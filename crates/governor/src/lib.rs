@@ -39,5 +39,5 @@ pub use class::stand_back;
 pub use pieces::{PIECE_BYTES, pieces, read_in_pieces, write_in_pieces};
 pub use turns::{Kind, Status, has_commands, status};
 pub use unsynced::Unsynced;
-pub use watch::{Governed, govern};
-pub use work::{Work, give_way, step_aside, take_turn, work, work_due, work_for};
+pub use watch::{Governed, govern, is_governed};
+pub use work::{Work, give_way, is_at_work, step_aside, take_turn, work, work_due, work_for};

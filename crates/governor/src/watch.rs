@@ -57,6 +57,11 @@ pub fn govern(commands: impl Fn() -> u64 + Send + 'static) -> io::Result<Governe
     Ok(Governed(number))
 }
 
+/// Whether background work is governed in this process, so that commands may limit it at any time.
+pub fn is_governed() -> bool {
+    nodes().thread.is_some()
+}
+
 impl Drop for Governed {
     fn drop(&mut self) {
         let mut nodes = nodes();

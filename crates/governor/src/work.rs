@@ -83,6 +83,11 @@ pub fn work_due(kind: Kind) -> Work {
     begin(kind, Some(Arc::new(Awaited::for_a_while())))
 }
 
+/// Whether this thread works in the background.
+pub fn is_at_work() -> bool {
+    SLICE_OF_THREAD.get().is_some()
+}
+
 /// Waits for a turn on behalf of other threads, which may then work for so much processor time.
 pub fn take_turn(kind: Kind, cost: Duration) {
     let _work = work(kind);

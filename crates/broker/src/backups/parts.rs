@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use skep_backup::{
     BackupError, BackupId, Base, Cancel, IndexFiles, LogOfCheckpoint, PartitionIdentity, RootHash,
-    UploadDraft, UploadOptions, UploadRequest, WriteNotes, complete_backup, hash_content, publish,
-    upload_chunks,
+    UploadDraft, UploadOptions, UploadRequest, WriteNotes, apart, apart_and_due, complete_backup,
+    hash_content, publish, upload_chunks,
 };
 use skep_partition::FrozenBackup;
 use skep_protocol::CheckpointId;
@@ -227,7 +227,9 @@ impl BackupParts {
                     log: self.log_of(backup).await,
                     cancel: cancel.clone(),
                 };
-                match upload_chunks(&self.settings.store, &request, &self.options()).await {
+                let (store, options) = (Arc::clone(&self.settings.store), self.options());
+                let upload = async move { upload_chunks(&store, &request, &options).await };
+                match apart(upload).await.unwrap_or_else(|e| Err(e.into())) {
                     Ok(draft) => {
                         if let Some(reason) = &draft.index_failure {
                             goes_without_index(backup, reason);
@@ -259,7 +261,13 @@ impl BackupParts {
 
     /// Writes the manifest of the uploaded content, and the cluster manifest if this was the last
     /// partition.
-    pub async fn publish(&self, id: CheckpointId) -> Result<(), PublishError> {
+    pub async fn publish(self: &Arc<Self>, id: CheckpointId) -> Result<(), PublishError> {
+        let this = Arc::clone(self);
+        let published = apart_and_due(async move { this.write_manifests(id).await });
+        published.await.map_err(BackupError::from)?
+    }
+
+    async fn write_manifests(&self, id: CheckpointId) -> Result<(), PublishError> {
         let (draft, cancel) = {
             let parts = lock(&self.parts);
             let part = parts.get(&id);
@@ -364,8 +372,9 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
     use futures::FutureExt;
+    use futures::future::BoxFuture;
     use skep_backup::Listings;
-    use skep_blob::LocalBlobStore;
+    use skep_blob::{BlobRef, Guard, GuardedStore, LocalBlobStore, MemoryBlobStore};
     use skep_config::{UploadFrom, UploadLimits};
     use skep_partition::LocalPosition;
     use skep_protocol::{Epoch, PartitionId, Position};
@@ -392,8 +401,12 @@ mod tests {
     }
 
     fn parts(store: &std::path::Path) -> Arc<BackupParts> {
+        parts_in(Arc::new(LocalBlobStore::open(store).unwrap()))
+    }
+
+    fn parts_in(store: BlobRef) -> Arc<BackupParts> {
         let settings = BackupSettings {
-            store: Arc::new(LocalBlobStore::open(store).unwrap()),
+            store,
             cluster_id: String::new(),
             partition_count: 1,
             message_partitions: None,
@@ -430,6 +443,29 @@ mod tests {
         comparison.send_replace(PartState::Failed("it was cancelled".to_owned()));
         assert!(matches!(comparing.await, PartState::Failed(_)));
         parts.publish(CheckpointId(7)).await.unwrap();
+    }
+
+    /// For each call of a store, whether it was background work.
+    #[derive(Debug, Default)]
+    struct Calls(Mutex<Vec<bool>>);
+
+    impl Guard for Calls {
+        fn admit(&self) -> BoxFuture<'_, skep_blob::Result<()>> {
+            lock(&self.0).push(skep_governor::is_at_work());
+            Box::pin(async { Ok(()) })
+        }
+    }
+
+    #[tokio::test]
+    async fn uploads_and_their_manifests_are_background_work() {
+        let _governed = skep_governor::govern(|| 0).unwrap();
+        let (store, calls) = (Arc::new(MemoryBlobStore::new()), Arc::<Calls>::default());
+        let parts = parts_in(Arc::new(GuardedStore::new(store, calls.clone())));
+        done(&parts, BackupTask::Store).await;
+        parts.publish(CheckpointId(7)).await.unwrap();
+        // The first call looks for the journal's timeline.
+        let calls = lock(&calls.0);
+        assert!(calls.len() > 5 && !calls[1..].contains(&false), "{calls:?}");
     }
 
     /// Repeats the request until the task has ended.

@@ -10,8 +10,8 @@ use std::time::Duration;
 use skep_backup::journal::read_segments;
 use skep_backup::{
     BackupError, BackupId, BackupState, BackupStatus, Damage, PARTS, PartsRead, ReadBack,
-    RetryPolicy, Verification, condemn_damaged, read_parts, record_verification, repair_backup,
-    repair_cluster_manifest, stored_bytes,
+    RetryPolicy, Verification, apart, condemn_damaged, read_parts, record_verification,
+    repair_backup, repair_cluster_manifest, stored_bytes,
 };
 use skep_blob::BlobRef;
 use tokio::sync::watch;
@@ -57,16 +57,20 @@ impl<C: Cluster> Reader<C> {
     /// Works until the broker stops.
     pub fn start(self, stopped: &watch::Receiver<bool>) -> JoinHandle<()> {
         let stopped = shutdown::requested(stopped.clone());
+        let this = Arc::new(self);
         tokio::spawn(shutdown::unless(stopped, async move {
             let mut told = None;
             loop {
                 sleep(PAUSE).await;
-                if !self.cluster.is_keeper() {
-                    self.shown.set_read(None);
+                if !this.cluster.is_keeper() {
+                    this.shown.set_read(None);
                     continue;
                 }
-                let failed = self.visit(now_ms()).await.err();
-                let failed = failed.map(|error| error.to_string());
+                let reader = Arc::clone(&this);
+                let failed = match apart(async move { reader.visit(now_ms()).await }).await {
+                    Ok(visited) => visited.err().map(|error| error.to_string()),
+                    Err(error) => Some(error.to_string()),
+                };
                 if let Some(error) = failed.as_ref().filter(|_| failed != told) {
                     warn!(error, "the backups could not be read back; trying again");
                 }
