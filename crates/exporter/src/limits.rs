@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-/// Bytes of log to read at once. It bounds memory, and the duration of a stop.
-pub const READ_BYTES: usize = 1 << 20;
+/// Bytes of log to read at once. It bounds memory, the duration of a stop, and how long an index that
+/// is behind keeps a processor from commands: about half a millisecond.
+pub const READ_BYTES: usize = 128 << 10;
 
 /// Bytes to collect before writing them: large enough that the cost of system calls does not
 /// matter.

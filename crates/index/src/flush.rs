@@ -1,5 +1,6 @@
 //! Writes the rows in memory as a part.
 
+use std::cmp::Ordering;
 use std::path::Path;
 
 use skep_governor::give_way;
@@ -19,13 +20,14 @@ pub fn write_part(path: &Path, snapshot: &Snapshot) -> Result<(), IndexError> {
         used: Vec::new(),
     };
     for entity in Entity::ALL {
-        let mut rows: Vec<&[i64]> = snapshot.tables[*entity as usize].rows().collect();
+        let rows = snapshot.tables[*entity as usize].rows();
+        let mut rows: Vec<&[i64]> = with_pauses(rows).collect();
         if rows.is_empty() {
             continue;
         }
         // They mostly are already.
-        if !rows.is_sorted_by_key(|cells| cells[0]) {
-            rows.sort_unstable_by_key(|cells| cells[0]);
+        if !with_pauses(rows.iter()).is_sorted_by_key(|cells| cells[0]) {
+            sort_with_pauses(&mut rows, |a, b| a[0].cmp(&b[0]));
         }
         let schema = entity.schema();
         let fields = schema.fields.iter().enumerate();
@@ -68,8 +70,32 @@ fn write_column(
     column.finish(part)
 }
 
-/// Rows whose texts are collected between two pauses for commands.
+/// Rows that are looked at or compared between two pauses for commands.
 const ROWS_AT_ONCE: usize = 1_024;
+
+fn with_pauses<T>(rows: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
+    let mut pause = pause_now_and_then();
+    rows.inspect(move |_| pause())
+}
+
+fn sort_with_pauses<T>(rows: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
+    let mut pause = pause_now_and_then();
+    rows.sort_unstable_by(|a, b| {
+        pause();
+        compare(a, b)
+    });
+}
+
+/// Gives way at one of [`ROWS_AT_ONCE`] calls.
+fn pause_now_and_then() -> impl FnMut() {
+    let mut calls = 0_usize;
+    move || {
+        if calls.is_multiple_of(ROWS_AT_ONCE) {
+            give_way();
+        }
+        calls += 1;
+    }
+}
 
 /// Marks a text that no row of the column has.
 const NEW: u32 = u32::MAX;
@@ -90,10 +116,7 @@ impl Dictionary<'_> {
         column: &mut ColumnWriter,
         values: impl Iterator<Item = i64>,
     ) -> Result<(), IndexError> {
-        for (row, value) in values.filter(|value| *value != NULL).enumerate() {
-            if row % ROWS_AT_ONCE == 0 {
-                give_way();
-            }
+        for value in with_pauses(values).filter(|value| *value != NULL) {
             let code = &mut self.codes[value as usize];
             if *code == NEW {
                 *code = 0;
@@ -102,8 +125,9 @@ impl Dictionary<'_> {
             }
         }
         let text = |number: u32| self.texts.get(i64::from(number));
-        self.used
-            .sort_unstable_by(|a, b| a.0.cmp(&b.0).then_with(|| text(a.1).cmp(text(b.1))));
+        sort_with_pauses(&mut self.used, |a, b| {
+            a.0.cmp(&b.0).then_with(|| text(a.1).cmp(text(b.1)))
+        });
         let mut last: Option<(&str, i64)> = None;
         for (_, number) in &self.used {
             let text = text(*number);
@@ -132,4 +156,30 @@ fn start_of(text: &str) -> u64 {
         *to = byte;
     }
     u64::from_be_bytes(start)
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+    use skep_governor::testkit::places_to_pause;
+
+    use super::*;
+    use crate::Rows;
+
+    #[test]
+    fn a_flush_can_pause_while_it_sorts() {
+        const ROWS: i64 = 4 * ROWS_AT_ONCE as i64;
+        let directory = tempfile::tempdir().unwrap();
+        let places = |step: i64| {
+            let mut rows = Rows::default();
+            for row in 0..ROWS {
+                rows.insert(Entity::Job, row * step % ROWS);
+            }
+            let write = || write_part(&directory.path().join("part"), &rows.snapshot());
+            places_to_pause(|| write().unwrap()).1
+        };
+        // A sort compares each row about a dozen times.
+        assert!(places(1_237) > places(1) + 4 * 8);
+    }
 }

@@ -18,7 +18,7 @@ pub const LEISURE_PART: u32 = 4;
 /// An index that fills sooner has no time to lose.
 pub const LEISURE_AFTER: Duration = Duration::from_secs(8);
 /// The longest such time. The next search has to wait for the records that come meanwhile.
-pub const LEISURE_MAX: Duration = Duration::from_secs(4);
+pub const LEISURE_MAX: Duration = Duration::from_secs(8);
 
 /// Who has looked at an index is expected to look again within this time.
 pub const WATCHED_FOR: Duration = Duration::from_secs(15);

@@ -106,12 +106,8 @@ impl Rows {
 
     /// Replaces the rows in memory by a part that has them.
     pub(crate) fn replace_memory(&mut self, part: Option<LivePart>) {
-        for (table, highest) in self.tables.iter_mut().zip(&mut self.highest) {
-            *highest = table
-                .view()
-                .rows()
-                .map(|cells| cells[0])
-                .fold(*highest, i64::max);
+        for (table, highest) in self.tables.iter().zip(&mut self.highest) {
+            *highest = table.highest().map_or(*highest, |key| key.max(*highest));
         }
         let mut parts = std::mem::take(&mut self.parts);
         parts.extend(part);

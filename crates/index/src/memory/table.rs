@@ -59,6 +59,11 @@ impl Table {
         self.places.len()
     }
 
+    /// The greatest key of these rows.
+    pub fn highest(&self) -> Option<i64> {
+        self.places.keys().copied().max()
+    }
+
     /// Bytes of memory in use, roughly.
     pub fn bytes(&self) -> usize {
         let cells = self.view.pieces.len() * PIECE * self.view.width;
