@@ -53,20 +53,6 @@ pub struct Broker {
     children: Vec<Child>,
 }
 
-/// Lets this process run on the second processor alone.
-pub fn move_clients() -> Result<(), Failure> {
-    let own = std::process::id().to_string();
-    let moved = Command::new("taskset").args(["-cp", "1", &own]).output();
-    let moved = moved.map_err(|error| Failure::io("run taskset", error))?;
-    match moved.status.success() {
-        true => Ok(()),
-        false => Err(Failure::Program(format!(
-            "taskset: {}",
-            String::from_utf8_lossy(&moved.stderr).trim()
-        ))),
-    }
-}
-
 fn free_port() -> Result<u16, Failure> {
     skep_ports::free_port().map_err(|error| Failure::io("find a free port", error))
 }

@@ -22,6 +22,7 @@ mod fill;
 mod journal;
 mod large;
 mod open_loop;
+mod pinned;
 mod report;
 mod rest;
 mod restore;
@@ -113,7 +114,7 @@ struct BrokerArguments {
     #[arg(long, value_name = "DIR", default_value = ".")]
     directory: PathBuf,
     /// Run the brokers on the first processor and the clients on the second, which makes latencies
-    /// steady (needs `taskset`)
+    /// steady (needs `taskset` and `chrt`)
     #[arg(long)]
     pinned: bool,
     /// Print one JSON object instead of a table
@@ -355,7 +356,7 @@ fn is_pinned(command: &Command) -> bool {
 fn run(command: Command) -> Result<Report, Failure> {
     if is_pinned(&command) {
         // Before there are other threads, which follow this one.
-        broker::move_clients()?;
+        pinned::move_clients()?;
     }
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
