@@ -482,7 +482,7 @@ mod tests {
         let store = LocalBlobStore::open(directory.path()).unwrap();
         for length in [0, PIECE_BYTES, PIECE_BYTES * 3 + 1] {
             let bytes: Vec<u8> = (0..length).map(|at| (at % 251) as u8).collect();
-            store.inner.put("object", &bytes, false).unwrap();
+            store.inner.put("object", &bytes, Pace::of_call()).unwrap();
             assert_eq!(fs::read(directory.path().join("object")).unwrap(), bytes);
         }
     }
