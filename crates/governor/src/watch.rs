@@ -152,9 +152,12 @@ fn watch(is_stopped: &AtomicBool) {
         };
         let wait = |nanoseconds: f64| Duration::from_nanos(nanoseconds as u64);
         TURNS.show(share, wait(beside), wait(alone));
-        let paused = Instant::now();
-        TURNS.pause(if is_active { TICK } else { TICK_AT_REST }, is_stopped);
-        if !is_active {
+        if is_active {
+            // Work that begins meanwhile must not shorten this: the controller counts ticks as time.
+            thread::sleep(TICK);
+        } else {
+            let paused = Instant::now();
+            TURNS.pause(TICK_AT_REST, is_stopped);
             controller.had_break(paused.elapsed());
         }
     }
