@@ -5,8 +5,8 @@
 #[path = "backups/support/mod.rs"]
 mod support;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::thread::{self, ThreadId};
 
 use futures::future::BoxFuture;
@@ -31,20 +31,22 @@ impl Guard for Elsewhere {
     }
 }
 
-/// This process has commands until the result is dropped.
-fn with_commands() -> Governed {
-    let commands = AtomicU64::new(0);
-    let governed = govern(move || commands.fetch_add(1_000_000, Ordering::Relaxed) + 1_000_000);
-    let governed = governed.unwrap();
+/// This process has commands from now on. All tests share one node: the end of another one would
+/// look like a moment without commands.
+fn with_commands() {
+    static NODE: OnceLock<Governed> = OnceLock::new();
+    NODE.get_or_init(|| {
+        let commands = AtomicU64::new(0);
+        govern(move || commands.fetch_add(1_000_000, Ordering::Relaxed) + 1_000_000).unwrap()
+    });
     while !has_commands() {
         thread::yield_now();
     }
-    governed
 }
 
 #[test]
 fn transfers_leave_blocking_threads_to_the_store() {
-    let _governed = with_commands();
+    with_commands();
     let directory = tempfile::tempdir().unwrap();
     let store: BlobRef = Arc::new(LocalBlobStore::open(directory.path()).unwrap());
     let mut runtime = tokio::runtime::Builder::new_current_thread();
@@ -64,7 +66,7 @@ fn transfers_leave_blocking_threads_to_the_store() {
 
 #[tokio::test]
 async fn chunks_are_not_moved_by_the_threads_that_serve_commands() {
-    let _governed = with_commands();
+    with_commands();
     let key = MasterKey::parse(&format!("{}=", "A".repeat(43))).unwrap();
     let sealed = SealedStore::new(Arc::new(MemoryBlobStore::new()), key);
     let calls = Arc::new(Elsewhere(thread::current().id(), AtomicUsize::new(0)));
@@ -81,7 +83,7 @@ async fn chunks_are_not_moved_by_the_threads_that_serve_commands() {
 
 #[tokio::test]
 async fn a_whole_task_is_background_work_on_a_thread_of_its_own() {
-    let _governed = with_commands();
+    with_commands();
     let place = || async {
         tokio::task::yield_now().await;
         (thread::current().id(), is_at_work())
@@ -97,7 +99,7 @@ async fn a_whole_task_is_background_work_on_a_thread_of_its_own() {
 
 #[tokio::test]
 async fn a_task_ends_when_its_caller_has_gone() {
-    let _governed = with_commands();
+    with_commands();
     let (held, released) = oneshot::channel::<()>();
     let mut caller = Box::pin(apart(async move {
         std::future::pending::<()>().await;
