@@ -27,7 +27,7 @@ use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
 use skep_governor::{PIECE_BYTES, give_way, read_in_pieces, step_aside, write_in_pieces};
 
-use crate::due::Pace;
+use crate::pace::Pace;
 use crate::{BlobError, BlobErrorKind, BlobMeta, BlobStore, PutOutcome, Result, Version, path};
 
 const STAGING: &str = ".staging";
