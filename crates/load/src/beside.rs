@@ -131,7 +131,7 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
         outcome.seconds.compare(&rounds, &mut report);
     } else {
         rounds.compare(&outcome.latencies, &mut report);
-        rounds.compare_undisturbed(&outcome.undisturbed, &mut report);
+        outcome.alike.compare(&rounds, &mut report);
     }
     stolen.report_since(&mut report)?;
     report.add("refused", outcome.refused as f64, "instances");

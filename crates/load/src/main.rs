@@ -9,6 +9,7 @@
 //! **Absent on purpose**: any knowledge of the broker's internals. It is observed through `/proc`,
 //! its metrics and its files.
 
+mod alike;
 mod backups;
 mod beside;
 mod bring_up;

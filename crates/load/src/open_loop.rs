@@ -9,12 +9,12 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::{MissedTickBehavior, interval};
 
+use crate::alike::Alike;
 use crate::clients::{Clients, Completed, Workers};
 use crate::content::TASK;
 use crate::failure::Failure;
 use crate::report::{Latencies, latencies};
 use crate::seconds::Seconds;
-use crate::stolen::Undisturbed;
 
 /// How often due instances are started.
 const TICK: Duration = Duration::from_millis(1);
@@ -42,15 +42,15 @@ pub struct OpenLoop {
 pub struct Outcome {
     /// Time from planned start to acknowledged completion, by phase.
     pub latencies: Vec<Latencies>,
-    /// The same for the times in which the machine's host has taken no processor time.
-    pub undisturbed: Vec<Latencies>,
+    /// The same by how much processor time the machine's host has taken.
+    pub alike: Alike,
     /// The same by the second of the clock.
     pub seconds: Seconds,
     /// Instances refused because of backpressure.
     pub refused: u64,
 }
 
-type Recorded = (Vec<Latencies>, Undisturbed, Seconds);
+type Recorded = (Vec<Latencies>, Alike, Seconds);
 
 struct Started {
     refused: u64,
@@ -92,7 +92,7 @@ impl OpenLoop {
         self.stop.store(1, Ordering::Relaxed);
         let ended = |_| Failure::Program("a client panicked".to_owned());
         let started = self.starter.await.map_err(ended)?;
-        let (latencies, undisturbed, seconds) = tokio::time::timeout(TAIL, self.recorder)
+        let (latencies, alike, seconds) = tokio::time::timeout(TAIL, self.recorder)
             .await
             .map_err(|_| {
                 let wait = TAIL.as_secs();
@@ -101,7 +101,7 @@ impl OpenLoop {
             .map_err(ended)?;
         Ok(Outcome {
             latencies,
-            undisturbed: undisturbed.latencies,
+            alike,
             seconds,
             refused: started.refused,
         })
@@ -155,7 +155,7 @@ async fn record(
     workers: Workers,
 ) -> Recorded {
     let mut histograms: Vec<_> = (0..phases).map(|_| latencies()).collect();
-    let mut undisturbed = Undisturbed::new(phases);
+    let mut alike = Alike::begin();
     let mut seconds = Seconds::default();
     let begun_at = (SystemTime::now() - begun.elapsed()).duration_since(UNIX_EPOCH);
     let begun_at = begun_at.unwrap_or_default();
@@ -172,12 +172,12 @@ async fn record(
         {
             let micros = now.saturating_sub(carried.planned);
             histogram.saturating_record(micros);
-            undisturbed.record(carried.phase as usize, micros);
+            alike.record(carried.phase as usize, micros);
             let planned = begun_at + Duration::from_micros(carried.planned);
             seconds.record(carried.phase as usize, planned, micros);
             done += 1;
         }
     }
     drop(workers);
-    (histograms, undisturbed, seconds)
+    (histograms, alike, seconds)
 }

@@ -51,25 +51,6 @@ impl Rounds {
         }
     }
 
-    /// Adds p99 of each kind in the times without stolen processor time, and its ratio to that
-    /// without. A single round may have no such time, so all are taken together.
-    pub fn compare_undisturbed(&self, latencies: &[Latencies], report: &mut Report) {
-        let without = p99_of(&self.of_all_rounds(latencies, WITHOUT));
-        for (kind, name) in self.kinds.iter().enumerate() {
-            let all = self.of_all_rounds(latencies, kind);
-            report.add(
-                format!("undisturbed, {name}"),
-                all.len() as f64,
-                "instances",
-            );
-            report.add(format!("undisturbed, p99 {name}"), p99_of(&all), "ms");
-            if kind != WITHOUT {
-                let name = format!("undisturbed, p99 {name}, to that without");
-                report.add(name, p99_of(&all) / without, "x");
-            }
-        }
-    }
-
     fn of_all_rounds(&self, latencies: &[Latencies], kind: usize) -> Latencies {
         let mut all = crate::report::latencies();
         (0..self.count).for_each(|round| all += &latencies[self.phase(round, kind)]);

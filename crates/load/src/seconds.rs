@@ -16,7 +16,7 @@ pub const EVEN_SECONDS: &str = "SKEP_BACKGROUND_IN_EVEN_SECONDS";
 const COUNTED: Range<u32> = 60..980;
 
 /// Instances that a second needs for a p99. The first and the last one of a phase may have fewer.
-const ENOUGH: usize = 100;
+pub const ENOUGH: usize = 100;
 
 /// Latencies in microseconds, by phase and by the second of their planned start.
 #[derive(Default)]
@@ -71,7 +71,11 @@ impl Seconds {
 
 /// Of one side of these pairs, in milliseconds.
 fn p99(pairs: &[Pair<'_>], side: usize) -> f64 {
-    let mut all: Vec<u64> = pairs.iter().flat_map(|pair| pair[side]).copied().collect();
+    p99_of(pairs.iter().flat_map(|pair| pair[side]).copied().collect())
+}
+
+/// Of latencies in microseconds, in milliseconds.
+pub fn p99_of(mut all: Vec<u64>) -> f64 {
     all.sort_unstable();
     let micros = all.get(all.len() * 99 / 100);
     micros.map_or(f64::NAN, |micros| *micros as f64 / 1e3)
