@@ -4,13 +4,19 @@
 //! for a few. If threads waited longer for a processor beside it than without it, the share shrinks
 //! by a factor, otherwise it grows by a step if it was used. So it finds the largest share that
 //! commands do not feel, on any machine, and follows when the load changes.
+//!
+//! The same cycles decide the commit delay, which rests too. It is wanted while commands use up the
+//! processors and background work gets little of its share.
+
+mod delay;
 
 use std::time::Duration;
 
+use self::delay::Delay;
 use crate::class::Class;
 use crate::limits::{
     BEHIND_AFTER, BEHIND_MAX, BREAK_COUNTS, CYCLES, GAIN, IDLE_CLASS_ENOUGH, MORE, PART_MORE,
-    REMAINS, SHARE_BEHIND, SHARE_MIN, TICK, TICKS_AT_REST, TICKS_AT_WORK, USED_MIN,
+    REMAINS, SHARE_BEHIND, SHARE_MIN, TICK, TICKS_AT_REST, TICKS_AT_WORK, USED_MIN, USED_UP,
 };
 
 /// Number of the first tick at rest in a cycle, and of all ticks.
@@ -24,6 +30,12 @@ pub struct Felt {
     pub runs: u64,
     /// How long they waited for it in sum, in nanoseconds.
     pub waited_ns: u64,
+    /// How long they had one in sum, in nanoseconds.
+    pub ran_ns: u64,
+    /// How many commands were answered.
+    pub commands: u64,
+    /// How long these took in sum, in nanoseconds.
+    pub took_ns: u64,
 }
 
 /// What background work may do until the next tick.
@@ -42,12 +54,15 @@ pub enum Allowed {
 pub struct Controller {
     processors: f64,
     share: f64,
+    delay: Delay,
     /// Ticks of the current cycle so far.
     ticks: u32,
     at_work: Felt,
     at_rest: Felt,
     /// What background work has taken of its share in the current cycle.
     used: Duration,
+    /// The part of it that threads of the idle class have taken.
+    used_idle: Duration,
     /// How long there has been background work without a break, and without enough time in the idle
     /// class.
     working: Duration,
@@ -62,10 +77,12 @@ impl Controller {
         Controller {
             processors: processors.max(1) as f64,
             share: SHARE_MIN,
+            delay: Delay::new(),
             ticks: 0,
             at_work: Felt::default(),
             at_rest: Felt::default(),
             used: Duration::ZERO,
+            used_idle: Duration::ZERO,
             working: Duration::ZERO,
             beside: None,
             alone: None,
@@ -77,6 +94,11 @@ impl Controller {
         self.share
     }
 
+    /// For how long partitions collect commands while background work has a share.
+    pub fn commit_delay(&self) -> Duration {
+        self.delay.length()
+    }
+
     /// The mean waits for a processor in nanoseconds: beside background work, and without it.
     pub fn waits(&self) -> (f64, f64) {
         (self.beside.unwrap_or(0.0), self.alone.unwrap_or(0.0))
@@ -86,6 +108,7 @@ impl Controller {
     pub fn used(&mut self, time: Duration, class: Class) {
         self.used += class.cost(time);
         if class == Class::Idle {
+            self.used_idle += class.cost(time);
             self.working = self.working.saturating_sub(time.div_f64(IDLE_CLASS_ENOUGH));
         }
     }
@@ -100,6 +123,7 @@ impl Controller {
         self.working = self.working.saturating_sub(time * BREAK_COUNTS);
         // The next work may be of a kind that commands feel more, and end before that is measured.
         self.share = (self.share * REMAINS.powf(time.as_secs_f64())).max(self.least());
+        self.delay.was_useless(time);
     }
 
     /// Takes what was felt since the last tick, or `None` if that cannot be measured here, and
@@ -111,6 +135,7 @@ impl Controller {
             // them. The share does, roughly.
             self.begin_cycle();
             (self.beside, self.alone) = (None, None);
+            self.delay = Delay::new();
             return Allowed::Everything;
         }
         let Some(felt) = felt else {
@@ -134,18 +159,21 @@ impl Controller {
     }
 
     fn begin_cycle(&mut self) {
-        (self.ticks, self.used) = (0, Duration::ZERO);
+        (self.ticks, self.used, self.used_idle) = (0, Duration::ZERO, Duration::ZERO);
         (self.at_work, self.at_rest) = (Felt::default(), Felt::default());
     }
 
     fn end_cycle(&mut self) {
         average(&mut self.beside, self.at_work);
         average(&mut self.alone, self.at_rest);
-        let allowed = (TICK * TICKS_AT_WORK).mul_f64(self.share);
-        let is_used = self.used >= allowed.mul_f64(USED_MIN);
+        let enough = (TICK * TICKS_AT_WORK).mul_f64(self.share * USED_MIN);
+        let is_used = self.used >= enough;
+        // A merge may use the share while the backup beside it starves.
+        let gets_little = !is_used || (!self.used_idle.is_zero() && self.used_idle < enough);
         // A stall during one rest raises the average for seconds, and anything would seem bearable.
         let last = self.at_work.mean().zip(self.at_rest.mean());
         let may_grow = is_used && last.is_some_and(|(beside, alone)| !is_felt(beside, alone));
+        self.decide_delay(gets_little);
         self.begin_cycle();
         let (Some(beside), Some(alone)) = (self.beside, self.alone) else {
             return;
@@ -156,6 +184,17 @@ impl Controller {
             false => self.share,
         };
         self.share = self.share.clamp(self.least(), self.processors);
+    }
+
+    fn decide_delay(&mut self, gets_little: bool) {
+        let rested = (TICK * (TICKS_AT_REST - 1)).mul_f64(self.processors);
+        let is_used_up = Duration::from_nanos(self.at_rest.ran_ns) >= rested.mul_f64(USED_UP);
+        match self.at_work.mean_took().zip(self.at_rest.mean_took()) {
+            Some((beside, alone)) if gets_little && is_used_up => {
+                self.delay.was_wanted(TICK * TICKS, beside, alone);
+            }
+            _ => self.delay.was_useless(TICK * TICKS),
+        }
     }
 
     fn least(&self) -> f64 {
@@ -170,6 +209,14 @@ impl Felt {
     fn add(&mut self, other: Felt) {
         self.runs += other.runs;
         self.waited_ns += other.waited_ns;
+        self.ran_ns += other.ran_ns;
+        self.commands += other.commands;
+        self.took_ns += other.took_ns;
+    }
+
+    fn mean_took(self) -> Option<Duration> {
+        let mean = self.took_ns.checked_div(self.commands);
+        mean.map(Duration::from_nanos)
     }
 
     fn mean(self) -> Option<f64> {

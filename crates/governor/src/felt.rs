@@ -53,6 +53,7 @@ impl Threads {
             Some(now) => {
                 felt.runs += now.runs.saturating_sub(thread.last.runs);
                 felt.waited_ns += now.waited_ns.saturating_sub(thread.last.waited_ns);
+                felt.ran_ns += now.ran_ns.saturating_sub(thread.last.ran_ns);
                 thread.last = now;
                 true
             }
@@ -86,7 +87,7 @@ impl Threads {
     }
 }
 
-/// Reads processor time, time waited and number of runs, and keeps the last two.
+/// Reads processor time, time waited and number of runs.
 fn read(file: &File) -> Option<Felt> {
     let mut text = [0; 96];
     let length = file.read_at(&mut text, 0).ok()?;
@@ -94,11 +95,13 @@ fn read(file: &File) -> Option<Felt> {
 }
 
 fn parse(text: &str) -> Option<Felt> {
-    let mut fields = text.split_ascii_whitespace().skip(1);
+    let mut fields = text.split_ascii_whitespace();
     let mut field = || fields.next()?.parse().ok();
     Some(Felt {
+        ran_ns: field()?,
         waited_ns: field()?,
         runs: field()?,
+        ..Felt::default()
     })
 }
 
@@ -111,6 +114,8 @@ mod tests {
         let felt = Felt {
             waited_ns: 5_271_790,
             runs: 12,
+            ran_ns: 403,
+            ..Felt::default()
         };
         assert_eq!(parse("403 5271790 12\n"), Some(felt));
         assert_eq!(parse("403 5271790\n"), None);

@@ -8,7 +8,8 @@
 //! long they wait while background work rests.
 //!
 //! Commands feel threads of the system's idle class less, so the same share gives those more
-//! processor time. Backups use them: see [`stand_back`] and [`step_aside`].
+//! processor time. Backups use them: see [`stand_back`] and [`step_aside`]. Where commands leave
+//! them no time, the governor asks partitions for larger batches: see [`commit_delay_ends`].
 //!
 //! **Invariants**
 //! - Background work always gets on: the share has a lower bound, and threads take turns. Work that
@@ -22,6 +23,7 @@
 
 mod awaited;
 mod class;
+mod commit_delay;
 mod controller;
 mod felt;
 mod limits;
@@ -36,6 +38,7 @@ mod work;
 
 pub use awaited::{Awaited, Hurry, Waiting};
 pub use class::stand_back;
+pub use commit_delay::{command_took, commit_delay_ends};
 pub use pieces::{PIECE_BYTES, pieces, read_in_pieces, write_in_pieces};
 pub use turns::{Kind, Status, has_commands, status};
 pub use unsynced::Unsynced;

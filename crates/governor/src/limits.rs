@@ -50,6 +50,33 @@ pub const PART_MORE: f64 = 0.03;
 /// See [`PART_MORE`].
 pub const MORE: Duration = Duration::from_micros(3);
 
+/// The part of the processors from which on commands count as using them up. The rest of a busy one
+/// goes to interrupts and to the system's threads.
+pub const USED_UP: f64 = 0.7;
+
+/// How long background work has to get little before commits are delayed: short work and single
+/// bursts of commands are no reason.
+pub const DELAY_AFTER: Duration = Duration::from_millis(1_400);
+
+/// The factor by which the commit delay may change in a cycle.
+pub const DELAY_STEP: f64 = 1.1;
+
+/// The longest commit delay. With so few batches, their fixed costs hardly count any more.
+pub const DELAY_MAX: Duration = Duration::from_millis(5);
+
+/// The part by which a commit delay may lengthen the mean time of commands. The slowest ones feel
+/// much less: they find more time idle. A delay that saves nothing adds a half.
+pub const DELAY_PART_MORE: f64 = 0.3;
+
+/// A command that takes longer has waited for something else than a commit delay, such as a listener.
+pub const COMMAND_TIME_MAX: Duration = Duration::from_millis(100);
+
+/// How long a commit delay that was of use lasts when it no longer is: a single cycle says little.
+pub const DELAY_CREDIT: Duration = Duration::from_secs(6);
+
+/// How long it takes until a commit delay is tried again that commands have felt.
+pub const DELAY_PAUSE: Duration = Duration::from_secs(30);
+
 /// How often the governor measures while there is background work.
 pub const TICK: Duration = Duration::from_millis(20);
 /// The same while there is none.

@@ -52,6 +52,8 @@ pub struct Status {
     pub wait_beside: Duration,
     /// The same while background work rests.
     pub wait_alone: Duration,
+    /// For how long partitions collect commands while background work runs.
+    pub commit_delay: Duration,
     /// The processor time of each kind of work since the process started.
     pub used: Vec<(&'static str, Duration)>,
 }
@@ -85,8 +87,16 @@ struct State {
     awaited: Line<Waiter>,
     /// The system's numbers of background threads, whose own waits do not count.
     threads: Vec<String>,
-    /// Share, and waits beside background work and without it.
-    shown: (f64, Duration, Duration),
+    shown: Shown,
+}
+
+/// The governor's part of a [`Status`].
+#[derive(Clone, Copy)]
+pub(crate) struct Shown {
+    pub share: f64,
+    /// Beside background work, and without it.
+    pub waits: (Duration, Duration),
+    pub commit_delay: Duration,
 }
 
 impl State {
@@ -119,7 +129,11 @@ impl Turns {
                 usual: Line::new(SHARE_MIN),
                 awaited: Line::new(SHARE_BEHIND),
                 threads: Vec::new(),
-                shown: (0.0, Duration::ZERO, Duration::ZERO),
+                shown: Shown {
+                    share: 0.0,
+                    waits: (Duration::ZERO, Duration::ZERO),
+                    commit_delay: Duration::ZERO,
+                },
             }),
             begun: Condvar::new(),
         }
@@ -170,13 +184,13 @@ impl Turns {
     }
 
     /// Sets what metrics show.
-    pub(crate) fn show(&self, share: f64, beside: Duration, alone: Duration) {
+    pub(crate) fn show(&self, shown: Shown) {
         let mut state = self.lock();
-        state.shown = (share, beside, alone);
+        state.shown = shown;
         state
             .lines()
             .into_iter()
-            .for_each(|line| line.set_usual(share));
+            .for_each(|line| line.set_usual(shown.share));
     }
 
     /// Waits for some time, or until background work begins or the governor is stopped.
@@ -275,15 +289,16 @@ pub fn has_commands() -> bool {
 
 /// What the governor of this process does at the moment.
 pub fn status() -> Status {
-    let (share, wait_beside, wait_alone) = TURNS.lock().shown;
+    let shown = TURNS.lock().shown;
     let used = Kind::ALL.iter().map(|(kind, name)| {
         let used = TURNS.used_ns[*kind as usize].load(Ordering::Relaxed);
         (*name, Duration::from_nanos(used))
     });
     Status {
-        share,
-        wait_beside,
-        wait_alone,
+        share: shown.share,
+        wait_beside: shown.waits.0,
+        wait_alone: shown.waits.1,
+        commit_delay: shown.commit_delay,
         used: used.collect(),
     }
 }

@@ -7,10 +7,11 @@ use std::thread::{self, JoinHandle, available_parallelism};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::class::Class;
-use crate::controller::{Allowed, Controller};
+use crate::commit_delay;
+use crate::controller::{Allowed, Controller, Felt};
 use crate::felt::Threads;
 use crate::limits::{BUSY_PER_SECOND, BUSY_WITHIN, TICK, TICK_AT_REST};
-use crate::turns::TURNS;
+use crate::turns::{Shown, TURNS};
 
 /// If this variable is set, background work rests in every odd second of the clock while there are
 /// commands. Benchmarks compare these seconds with the others.
@@ -106,8 +107,17 @@ struct Lift;
 
 impl Drop for Lift {
     fn drop(&mut self) {
-        TURNS.allow(Allowed::Everything);
+        allow(Allowed::Everything, Duration::ZERO);
     }
+}
+
+/// Commits are delayed only while background work has a share.
+fn allow(allowed: Allowed, commit_delay: Duration) {
+    TURNS.allow(allowed);
+    commit_delay::set(match allowed {
+        Allowed::Share(_) => commit_delay,
+        Allowed::Everything | Allowed::Nothing => Duration::ZERO,
+    });
 }
 
 fn is_odd_second() -> bool {
@@ -130,28 +140,41 @@ fn watch(is_stopped: &AtomicBool) {
         let used = [Class::Usual, Class::Idle].map(|class| (TURNS.take_used(class), class));
         let is_busy = activity.look();
         let is_active = TURNS.is_active();
-        if is_active {
+        let (commands, took_ns) = commit_delay::take_commands();
+        let mut commit_delay = Duration::ZERO;
+        let allowed = if is_active {
             let felt = is_busy.then(|| threads.felt(&TURNS.threads())).flatten();
+            let felt = felt.map(|felt| Felt {
+                commands,
+                took_ns,
+                ..felt
+            });
             for (time, class) in used {
                 controller.used(time, class);
             }
-            TURNS.allow(match is_compared && is_busy && is_odd_second() {
+            commit_delay = controller.commit_delay();
+            match is_compared && is_busy && is_odd_second() {
                 true => Allowed::Nothing,
                 false => controller.tick(felt, is_busy),
-            });
-        } else {
+            }
+        } else if is_busy {
             // What begins next finds what the break has left of the share.
-            let share = Allowed::Share(controller.share());
-            TURNS.allow(if is_busy { share } else { Allowed::Everything });
-        }
+            Allowed::Share(controller.share())
+        } else {
+            Allowed::Everything
+        };
+        allow(allowed, commit_delay);
         TURNS.set_behind(controller.is_behind());
         let (beside, alone) = controller.waits();
-        let share = match is_busy {
-            true => controller.share(),
-            false => processors as f64,
-        };
         let wait = |nanoseconds: f64| Duration::from_nanos(nanoseconds as u64);
-        TURNS.show(share, wait(beside), wait(alone));
+        TURNS.show(Shown {
+            share: match is_busy {
+                true => controller.share(),
+                false => processors as f64,
+            },
+            waits: (wait(beside), wait(alone)),
+            commit_delay,
+        });
         if is_active {
             // Work that begins meanwhile must not shorten this: the controller counts ticks as time.
             thread::sleep(TICK);

@@ -1,9 +1,8 @@
 //! A replica's event queue: bounded for clients, unbounded for answers that the replica itself has
 //! asked for.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::mpsc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::Instant;
 
 use skep_protocol::{CheckpointId, Command, Envelope, Intent, RequestId};
@@ -80,7 +79,6 @@ impl Default for FlowControl {
     }
 }
 
-#[derive(Debug)]
 struct Gauge {
     limits: FlowControl,
     /// The write rate; records that no client's command caused count as well.
@@ -88,6 +86,15 @@ struct Gauge {
     commands: AtomicUsize,
     disk_full: AtomicBool,
     closed: AtomicBool,
+    /// During a commit delay, the commands that wait for its end.
+    held: Mutex<Option<Vec<Event>>>,
+}
+
+impl Gauge {
+    fn held(&self) -> MutexGuard<'_, Option<Vec<Event>>> {
+        // Every change leaves the list valid.
+        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 /// Sends events to a replica. Clones share the queue.
@@ -100,6 +107,8 @@ pub struct Inbox {
 /// The receiving end, held by the replica.
 pub struct Receiver {
     events: mpsc::Receiver<Event>,
+    /// For commands that were held.
+    sender: mpsc::Sender<Event>,
     gauge: Arc<Gauge>,
 }
 
@@ -115,13 +124,18 @@ pub fn inbox(limits: FlowControl) -> (Inbox, Receiver) {
         commands: AtomicUsize::new(0),
         disk_full: AtomicBool::new(false),
         closed: AtomicBool::new(false),
+        held: Mutex::new(None),
     });
     (
         Inbox {
-            sender,
+            sender: sender.clone(),
             gauge: Arc::clone(&gauge),
         },
-        Receiver { events, gauge },
+        Receiver {
+            events,
+            sender,
+            gauge,
+        },
     )
 }
 
@@ -168,6 +182,10 @@ impl Inbox {
 
     /// Queues an event that counts as a waiting command.
     fn send_counted(&self, event: Event) -> Result<(), Refusal> {
+        if let Some(held) = &mut *self.gauge.held() {
+            held.push(event);
+            return Ok(());
+        }
         self.sender.send(event).map_err(|_| {
             self.gauge.commands.fetch_sub(1, Ordering::Relaxed);
             Refusal::NotLeader
@@ -230,6 +248,33 @@ impl Receiver {
         self.events.recv_timeout(wait).ok()
     }
 
+    /// From now on, clients' commands arrive only when they are released.
+    pub(crate) fn hold(&self) {
+        self.gauge.held().get_or_insert_default();
+    }
+
+    /// Lets the commands arrive that are held. Returns whether there were any.
+    pub(crate) fn release(&self) -> bool {
+        let mut held = self.gauge.held();
+        held.as_mut().is_some_and(|held| self.queue_all(held))
+    }
+
+    /// Lets the commands arrive that are held, and later ones at once.
+    pub(crate) fn stop_holding(&self) {
+        // The lock is kept meanwhile, so that no later command overtakes them.
+        let mut held = self.gauge.held();
+        self.queue_all(&mut held.take().unwrap_or_default());
+    }
+
+    fn queue_all(&self, events: &mut Vec<Event>) -> bool {
+        let has_any = !events.is_empty();
+        for event in events.drain(..) {
+            let sent = self.sender.send(event);
+            assert!(sent.is_ok(), "a receiver can send to itself");
+        }
+        has_any
+    }
+
     /// Notes that a client command has left the replica's queue.
     pub fn command_taken(&self) {
         self.gauge.commands.fetch_sub(1, Ordering::Relaxed);
@@ -247,6 +292,7 @@ impl Receiver {
     /// Refuses all further events.
     pub fn close(&self) {
         self.gauge.closed.store(true, Ordering::Release);
+        self.stop_holding();
     }
 }
 

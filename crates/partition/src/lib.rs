@@ -27,6 +27,7 @@ mod apply;
 mod backups;
 mod bookkeeping;
 mod clock;
+mod commit_delay;
 pub mod consensus;
 mod crash_marker;
 mod cuts;

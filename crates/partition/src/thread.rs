@@ -4,8 +4,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use skep_governor::commit_delay_ends;
 use tracing::{error, info};
 
+use crate::commit_delay::CommitDelay;
 use crate::process::panic_text;
 use crate::{Consensus, Effects, Event, Reading, Receiver, Replica, ReplicaError};
 
@@ -80,11 +82,15 @@ fn run<C: Consensus, E: Effects>(
         began: Instant::now(),
     };
     replica.go_by_clock();
+    let mut delay = CommitDelay::default();
     loop {
         let wait = replica.wake_in().map_or(IDLE_WAIT, |millis| {
             Duration::from_millis(millis.max(0) as u64).min(IDLE_WAIT)
         });
-        let mut next = receiver.next_within(wait);
+        let first = receiver.next_within(wait.min(delay.left(Instant::now())));
+        let woken = Instant::now();
+        delay.end_if_over(receiver, woken, commit_delay_ends(woken));
+        let mut next = first.or_else(|| receiver.try_next());
         let now = clocks.read();
         for _ in 0..EVENTS_PER_RUN {
             match next {
@@ -101,8 +107,12 @@ fn run<C: Consensus, E: Effects>(
             }
         }
         replica.run(now)?;
-        for _ in 0..replica.take_commands_taken() {
+        let taken = replica.take_commands_taken();
+        for _ in 0..taken {
             receiver.command_taken();
+        }
+        if taken > 0 {
+            delay.begin(receiver, commit_delay_ends(woken));
         }
         receiver.wrote(replica.take_records_written());
     }

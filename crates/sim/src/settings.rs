@@ -64,6 +64,12 @@ pub enum Plant {
     PaceIdleForGood,
     /// Work outside the idle class pays as little as that in it.
     PaceCheap,
+    /// Commits are not delayed, although a backup gets no processor.
+    DelayNever,
+    /// Commits are delayed while the governor measures how long commands take without that.
+    DelayRestless,
+    /// Commits are delayed although it is not commands that use up the processors.
+    DelayAnywhere,
     /// Members vote before their vote is durable. This and the following bugs need the real
     /// consensus.
     VoteUnsynced,
@@ -110,7 +116,7 @@ impl Plant {
     }
 
     /// All planted bugs.
-    pub const ALL: [Plant; 38] = [
+    pub const ALL: [Plant; 41] = [
         Plant::FenceOff,
         Plant::SyncOff,
         Plant::ManifestFirst,
@@ -139,6 +145,9 @@ impl Plant {
         Plant::PaceRemembers,
         Plant::PaceIdleForGood,
         Plant::PaceCheap,
+        Plant::DelayNever,
+        Plant::DelayRestless,
+        Plant::DelayAnywhere,
         Plant::VoteUnsynced,
         Plant::AppendUnsynced,
         Plant::LeaseIgnored,
@@ -182,6 +191,9 @@ impl Plant {
             Plant::PaceRemembers => "pace-remembers",
             Plant::PaceIdleForGood => "pace-idle-for-good",
             Plant::PaceCheap => "pace-cheap",
+            Plant::DelayNever => "pace-delay-never",
+            Plant::DelayRestless => "pace-delay-restless",
+            Plant::DelayAnywhere => "pace-delay-anywhere",
             Plant::VoteUnsynced => "vote-unsynced",
             Plant::AppendUnsynced => "append-unsynced",
             Plant::LeaseIgnored => "lease-ignored",

@@ -58,3 +58,14 @@ fn starved_work_in_the_idle_class_is_noticed() {
 fn work_that_pays_too_little_is_noticed() {
     assert_eq!(found_by(Plant::PaceCheap), "wait");
 }
+
+#[test]
+fn a_commit_delay_that_is_missing_or_too_long_is_noticed() {
+    assert_eq!(found_by(Plant::DelayNever), "delay");
+    assert_eq!(found_by(Plant::DelayRestless), "delay");
+}
+
+#[test]
+fn a_commit_delay_that_cannot_help_is_noticed() {
+    assert_eq!(found_by(Plant::DelayAnywhere), "vain");
+}

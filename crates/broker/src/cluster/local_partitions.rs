@@ -2,15 +2,19 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use skep_engine::tables::{backups, checkpoint};
 use skep_gateway::{BrokerError, QueryError};
+use skep_governor::command_took;
 use skep_partition::{DryRun, Refusal};
 use skep_protocol::node_message::{NodeAnswer, NodeRefusal, NodeRequest, UnfinishedBackup};
 use skep_protocol::preview::Preview;
-use skep_protocol::{CheckpointId, Command, PartitionId, Rejection, ResponseResult};
+use skep_protocol::{
+    CheckpointId, Command, Intent, JobBatchIntent, PartitionId, ProcessInstanceCreationIntent,
+    Rejection, ResponseResult,
+};
 use skep_query::{Answer, Question};
 use skep_raft::Rebalanced;
 use skep_state::StateError;
@@ -62,11 +66,17 @@ impl LocalPartitions {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         };
         let mut waiting = self.requests.begin(partition);
+        let begun = takes_one_commit(command.intent).then(Instant::now);
         let submitted = target.inbox.submit(command, Some(waiting.id));
         target.counters.submitted(submitted.as_ref().copied());
         submitted.map_err(|refusal| refused(partition, &refusal))?;
         match (&mut waiting.answer).await {
-            Ok(Ok(result)) => Ok(result),
+            Ok(Ok(result)) => {
+                if let Some(begun) = begun {
+                    command_took(begun.elapsed());
+                }
+                Ok(result)
+            }
             Ok(Err(refusal)) => Err(refused(partition, &refusal)),
             Err(_) => Err(BrokerError::ConnectionLost {
                 message: format!("partition {partition} stopped before it answered"),
@@ -188,6 +198,18 @@ impl LocalPartitions {
             }
         }
     }
+}
+
+/// Whether the time of such a command tells what a commit delay costs. A request for jobs may need no
+/// commit, and the result of an instance many.
+fn takes_one_commit(intent: Intent) -> bool {
+    !matches!(
+        intent,
+        Intent::JobBatch(JobBatchIntent::Activate)
+            | Intent::ProcessInstanceCreation(
+                ProcessInstanceCreationIntent::CreateWithAwaitingResult
+            )
+    )
 }
 
 async fn latest_checkpoint(target: &Partition) -> NodeAnswer {

@@ -29,6 +29,7 @@ struct Meanwhile {
 pub(crate) struct BackgroundMetrics {
     share: Seconds,
     waits: Family<Meanwhile, Seconds>,
+    commit_delay: Seconds,
     used: Family<OfWork, Counter<f64, AtomicU64>>,
 }
 
@@ -46,6 +47,11 @@ impl BackgroundMetrics {
                 "skep_processor_wait_seconds",
                 "Mean time that a thread waits for a processor while background work runs or rests",
             ),
+            commit_delay: register(
+                registry,
+                "skep_commit_delay_seconds",
+                "Time for which partitions collect commands, so that background work gets a processor",
+            ),
             used: register(
                 registry,
                 "skep_background_processor_seconds",
@@ -58,6 +64,7 @@ impl BackgroundMetrics {
     pub fn set(&self) {
         let status = status();
         self.share.set(status.share);
+        self.commit_delay.set(status.commit_delay.as_secs_f64());
         let waits = [("runs", status.wait_beside), ("rests", status.wait_alone)];
         for (background, wait) in waits {
             let wait = wait.as_secs_f64();

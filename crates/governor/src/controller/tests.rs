@@ -1,6 +1,7 @@
 //! The controller on a simulated machine.
 
 use super::*;
+use crate::limits::IDLE_CLASS_TIMES;
 
 /// Threads that wake up 1,000 times in a tick, on a machine where background work delays them in
 /// proportion to its share.
@@ -22,6 +23,7 @@ impl Machine {
         Felt {
             runs: 1_000,
             waited_ns: (mean * 1_000.0) as u64,
+            ..Felt::default()
         }
     }
 
@@ -100,7 +102,14 @@ fn a_stall_during_a_rest_does_not_raise_the_share() {
     machine.run(&mut controller, 20);
     for tick in 0..TICKS {
         let waited_ns = if tick < FIRST_AT_REST { 60 } else { 5_000 } * 1_000;
-        controller.tick(Some(Felt { runs: 1, waited_ns }), true);
+        controller.tick(
+            Some(Felt {
+                runs: 1,
+                waited_ns,
+                ..Felt::default()
+            }),
+            true,
+        );
     }
     let shares = machine.run(&mut controller, 20);
     assert!(shares.iter().all(|share| *share == SHARE_MIN), "{shares:?}");
@@ -155,6 +164,7 @@ fn a_share_that_is_not_used_does_not_grow() {
     let felt = Felt {
         runs: 1_000,
         waited_ns: 5_000_000,
+        ..Felt::default()
     };
     let mut controller = Controller::new(2);
     for _ in 0..200 * TICKS {
@@ -196,4 +206,43 @@ fn every_cycle_has_ticks_without_background_work() {
     let ticks = (0..cycle * 10).map(|_| controller.tick(Some(Felt::default()), true));
     let rests = ticks.filter(|allowed| *allowed == Allowed::Nothing).count();
     assert_eq!(rests, 10 * TICKS_AT_REST as usize);
+}
+
+/// A controller after a minute in which commands have used up its only processor and felt nothing,
+/// and a backup and a merge have had these parts of the share.
+fn after_a_busy_minute(backup: f64, merge: f64) -> Controller {
+    let felt = Felt {
+        ran_ns: TICK.as_nanos() as u64,
+        commands: 1,
+        took_ns: 1_000_000,
+        ..Felt::default()
+    };
+    let mut controller = Controller::new(1);
+    for _ in 0..Duration::from_secs(60).div_duration_f64(TICK) as u32 {
+        let share = TICK.mul_f64(controller.share());
+        controller.used(share.mul_f64(backup) * IDLE_CLASS_TIMES, Class::Idle);
+        controller.used(share.mul_f64(merge), Class::Usual);
+        controller.tick(Some(felt), true);
+    }
+    controller
+}
+
+#[test]
+fn commits_are_delayed_only_for_work_that_gets_little() {
+    let delay = |backup, merge| after_a_busy_minute(backup, merge).commit_delay();
+    assert_eq!(
+        [delay(0.1, 0.0), delay(0.1, 0.9)],
+        [Duration::from_millis(1); 2]
+    );
+    assert_eq!([delay(0.9, 0.0), delay(0.0, 0.9)], [Duration::ZERO; 2]);
+}
+
+#[test]
+fn the_commit_delay_is_forgotten_without_work_or_without_commands() {
+    let mut controller = after_a_busy_minute(0.0, 0.0);
+    controller.had_break(Duration::from_secs(60));
+    assert_eq!(controller.commit_delay(), Duration::ZERO);
+    let mut controller = after_a_busy_minute(0.0, 0.0);
+    controller.tick(None, false);
+    assert_eq!(controller.commit_delay(), Duration::ZERO);
 }

@@ -7,7 +7,10 @@
 //! - Threads of commands hardly wait longer for a processor than without it; where even the least
 //!   share is felt, not longer than with that.
 //! - Work does not begin with a share that has not been tried lately.
+//! - Where small batches use up a processor, a commit delay leaves some of it to a backup. Where
+//!   it makes commands slower it is given up, and where it cannot help there is none.
 
+mod batches;
 mod load;
 mod machine;
 
@@ -20,6 +23,7 @@ use skep_governor::testkit::{
 use crate::settings::Plant;
 use crate::violation::{Check, Violation};
 
+use batches::{Costs, back_up_beside};
 use load::{Load, Task};
 use machine::{Machine, Rule, Seen};
 
@@ -33,6 +37,9 @@ const LATE: f64 = 1.5;
 /// Mean wait for a processor, beyond the bearable one, that the search for the right share causes.
 const PROBING: f64 = 1.5;
 
+/// How many times as long commands may take on average, because of commit delays.
+const DELAYED: f64 = 1.1;
+
 /// The part of the time in which background work does not rest.
 const AT_WORK: f64 = TICKS_AT_WORK as f64 / (TICKS_AT_WORK + TICKS_AT_REST) as f64;
 
@@ -44,6 +51,7 @@ const SECOND: Duration = Duration::from_secs(1);
 /// Lets the governor pace the background work of a node, which follows from the seed.
 pub fn pace(seed: u64, plant: Option<Plant>) -> Check {
     let load = Load::of_seed(seed);
+    larger_batches_leave_time(seed, plant)?;
     work_ends_and_is_hardly_felt(&load, plant)?;
     if load.is_busy() {
         awaited_work_ends_soon(&load, plant)?;
@@ -173,6 +181,40 @@ fn new_work_begins_slowly(load: &Load, plant: Option<Plant>) -> Check {
             let detail = format!("new work has used {used:?} in its first second: {load:?}");
             return Err(Violation::new("begin", detail));
         }
+    }
+    Ok(())
+}
+
+/// Commands need about half of the only processor, and their batches the rest.
+fn larger_batches_leave_time(seed: u64, plant: Option<Plant>) -> Check {
+    let fast_disk = Costs {
+        commands: 0.45 + (seed % 16) as f64 / 100.0,
+        batch: Duration::from_micros(700),
+        sync: Duration::from_micros(500),
+        is_crowded: false,
+    };
+    let slow_disk = Costs {
+        batch: Duration::from_micros(100),
+        sync: Duration::from_millis(4),
+        ..fast_disk
+    };
+    for (costs, least) in [(fast_disk, SHARE_MIN), (slow_disk, 0.0)] {
+        let (alone, _) = costs.with(Duration::ZERO);
+        let shown = back_up_beside(seed, costs, plant);
+        if shown.backup < least || shown.took > alone.mul_f64(DELAYED) {
+            let detail = format!("{shown:?}, and {alone:?} without a commit delay: {costs:?}");
+            return Err(Violation::new("delay", detail));
+        }
+    }
+    let crowded = Costs {
+        commands: 0.1,
+        is_crowded: true,
+        ..fast_disk
+    };
+    let shown = back_up_beside(seed, crowded, plant);
+    if !shown.delay.is_zero() {
+        let detail = format!("commits are delayed in vain: {shown:?}: {crowded:?}");
+        return Err(Violation::new("vain", detail));
     }
     Ok(())
 }
