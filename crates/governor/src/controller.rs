@@ -190,7 +190,10 @@ impl Controller {
         let rested = (TICK * (TICKS_AT_REST - 1)).mul_f64(self.processors);
         let is_used_up = Duration::from_nanos(self.at_rest.ran_ns) >= rested.mul_f64(USED_UP);
         match self.at_work.mean_took().zip(self.at_rest.mean_took()) {
-            Some((beside, alone)) if gets_little && is_used_up => {
+            // Work that gets enough may owe that to a delay which commands feel.
+            Some((beside, alone))
+                if self.delay.is_felt(beside, alone) || (gets_little && is_used_up) =>
+            {
                 self.delay.was_wanted(TICK * TICKS, beside, alone);
             }
             _ => self.delay.was_useless(TICK * TICKS),

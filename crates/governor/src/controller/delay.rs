@@ -43,6 +43,11 @@ impl Delay {
         }
     }
 
+    /// Whether there is one, and commands take too much longer with it than without.
+    pub fn is_felt(&self, beside: Duration, alone: Duration) -> bool {
+        matches!(self.state, State::On(_)) && beside > alone.mul_f64(1.0 + DELAY_PART_MORE)
+    }
+
     /// Takes a time in which a delay would have been of no use.
     pub fn was_useless(&mut self, time: Duration) {
         self.state = match self.state {
@@ -52,14 +57,14 @@ impl Delay {
         };
     }
 
-    /// Takes a time in which a delay was wanted, with the mean time of commands while background work
-    /// ran, and while it rested.
+    /// Takes a time in which a delay was wanted or felt, with the mean time of commands while
+    /// background work ran, and while it rested.
     pub fn was_wanted(&mut self, time: Duration, beside: Duration, alone: Duration) {
         // By steps, so that a stall moves it no more than any other measurement.
         let usual = self.alone.unwrap_or(alone);
         let next = alone.clamp(usual.div_f64(DELAY_STEP), usual.mul_f64(DELAY_STEP));
         self.alone = Some(next.min(DELAY_MAX)).filter(|time| !time.is_zero());
-        let is_felt = beside > alone.mul_f64(1.0 + DELAY_PART_MORE);
+        let is_felt = self.is_felt(beside, alone);
         self.state = match self.state {
             State::Off(left) if left > time => State::Off(left - time),
             State::Off(_) => State::On(DELAY_CREDIT / 2),
