@@ -71,7 +71,7 @@ pub const DELAY_PART_MORE: f64 = 0.3;
 /// A command that takes longer has waited for something else than a commit delay, such as a listener.
 pub const COMMAND_TIME_MAX: Duration = Duration::from_millis(100);
 
-/// How long a commit delay that was of use lasts when it no longer is: a single cycle says little.
+/// The longest that a useless or felt commit delay goes on: a single cycle says little.
 pub const DELAY_CREDIT: Duration = Duration::from_secs(6);
 
 /// How long it takes until a commit delay is tried again that commands have felt.
