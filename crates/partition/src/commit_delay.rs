@@ -109,6 +109,20 @@ mod tests {
     }
 
     #[test]
+    fn a_delay_does_not_fill_the_inbox() {
+        let (inbox, receiver) = inbox(FlowControl {
+            waiting_max: 6,
+            ..FlowControl::default()
+        });
+        CommitDelay::default().begin(&receiver, Some(Instant::now() + DELAY));
+        submit(&inbox, 1);
+        submit(&inbox, 2);
+        assert_eq!(arrived(&receiver), [0; 0]);
+        submit(&inbox, 3);
+        assert_eq!(arrived(&receiver), [1, 2, 3]);
+    }
+
+    #[test]
     fn a_closed_inbox_holds_nothing() {
         let (inbox, receiver, ..) = delayed();
         submit(&inbox, 1);

@@ -79,7 +79,8 @@ impl Default for FlowControl {
     }
 }
 
-struct Gauge {
+/// What both ends of an inbox know.
+struct Shared {
     limits: FlowControl,
     /// The write rate; records that no client's command caused count as well.
     records: Option<Bucket>,
@@ -90,7 +91,7 @@ struct Gauge {
     held: Mutex<Option<Vec<Event>>>,
 }
 
-impl Gauge {
+impl Shared {
     fn held(&self) -> MutexGuard<'_, Option<Vec<Event>>> {
         // Every change leaves the list valid.
         self.held.lock().unwrap_or_else(PoisonError::into_inner)
@@ -101,7 +102,7 @@ impl Gauge {
 #[derive(Clone)]
 pub struct Inbox {
     sender: mpsc::Sender<Event>,
-    gauge: Arc<Gauge>,
+    shared: Arc<Shared>,
 }
 
 /// The receiving end, held by the replica.
@@ -109,7 +110,7 @@ pub struct Receiver {
     events: mpsc::Receiver<Event>,
     /// For commands that were held.
     sender: mpsc::Sender<Event>,
-    gauge: Arc<Gauge>,
+    shared: Arc<Shared>,
 }
 
 /// Creates an inbox.
@@ -118,7 +119,7 @@ pub fn inbox(limits: FlowControl) -> (Inbox, Receiver) {
     let records = limits
         .records_per_second
         .map(|rate| Bucket::new(Rate::new(rate, rate), Instant::now()));
-    let gauge = Arc::new(Gauge {
+    let shared = Arc::new(Shared {
         limits,
         records,
         commands: AtomicUsize::new(0),
@@ -129,12 +130,12 @@ pub fn inbox(limits: FlowControl) -> (Inbox, Receiver) {
     (
         Inbox {
             sender: sender.clone(),
-            gauge: Arc::clone(&gauge),
+            shared: Arc::clone(&shared),
         },
         Receiver {
             events,
             sender,
-            gauge,
+            shared,
         },
     )
 }
@@ -142,22 +143,22 @@ pub fn inbox(limits: FlowControl) -> (Inbox, Receiver) {
 impl Inbox {
     /// Submits a client's command, or refuses it at once.
     pub fn submit(&self, command: Command, request: Option<RequestId>) -> Result<(), Refusal> {
-        if self.gauge.closed.load(Ordering::Acquire) {
+        if self.shared.closed.load(Ordering::Acquire) {
             return Err(Refusal::NotLeader);
         }
         if self.is_disk_full() {
             return Err(Refusal::DiskFull);
         }
         let relieves = relieves(command.intent);
-        if let Some(records) = &self.gauge.records
+        if let Some(records) = &self.shared.records
             && !relieves
             && !records.has_one(Instant::now())
         {
             return Err(Refusal::WriteRate);
         }
-        let waiting = self.gauge.commands.fetch_add(1, Ordering::Relaxed);
-        if waiting >= self.gauge.limits.waiting_max as usize && !relieves {
-            self.gauge.commands.fetch_sub(1, Ordering::Relaxed);
+        let waiting = self.shared.commands.fetch_add(1, Ordering::Relaxed);
+        if waiting >= self.shared.limits.waiting_max as usize && !relieves {
+            self.shared.commands.fetch_sub(1, Ordering::Relaxed);
             return Err(Refusal::Busy);
         }
         self.send_counted(Event::Command {
@@ -169,12 +170,12 @@ impl Inbox {
 
     /// Submits a dry run, or refuses it at once. It waits like a command, but writes nothing.
     pub fn submit_dry_run(&self, dry_run: DryRun) -> Result<(), Refusal> {
-        if self.gauge.closed.load(Ordering::Acquire) {
+        if self.shared.closed.load(Ordering::Acquire) {
             return Err(Refusal::NotLeader);
         }
-        let waiting = self.gauge.commands.fetch_add(1, Ordering::Relaxed);
-        if waiting >= self.gauge.limits.waiting_max as usize {
-            self.gauge.commands.fetch_sub(1, Ordering::Relaxed);
+        let waiting = self.shared.commands.fetch_add(1, Ordering::Relaxed);
+        if waiting >= self.shared.limits.waiting_max as usize {
+            self.shared.commands.fetch_sub(1, Ordering::Relaxed);
             return Err(Refusal::Busy);
         }
         self.send_counted(Event::DryRun(dry_run))
@@ -182,12 +183,16 @@ impl Inbox {
 
     /// Queues an event that counts as a waiting command.
     fn send_counted(&self, event: Event) -> Result<(), Refusal> {
-        if let Some(held) = &mut *self.gauge.held() {
+        if let Some(held) = &mut *self.shared.held() {
             held.push(event);
+            // Held commands count as waiting, and a delay must not get any refused.
+            if self.waiting() * 2 >= self.shared.limits.waiting_max as usize {
+                queue_all(&self.sender, held);
+            }
             return Ok(());
         }
         self.sender.send(event).map_err(|_| {
-            self.gauge.commands.fetch_sub(1, Ordering::Relaxed);
+            self.shared.commands.fetch_sub(1, Ordering::Relaxed);
             Refusal::NotLeader
         })
     }
@@ -200,22 +205,22 @@ impl Inbox {
 
     /// Number of waiting client commands.
     pub fn waiting(&self) -> usize {
-        self.gauge.commands.load(Ordering::Relaxed)
+        self.shared.commands.load(Ordering::Relaxed)
     }
 
     /// The limits within which commands are accepted.
     pub fn limits(&self) -> FlowControl {
-        self.gauge.limits
+        self.shared.limits
     }
 
     /// Whether client commands are refused because the disk is full.
     pub fn is_disk_full(&self) -> bool {
-        self.gauge.disk_full.load(Ordering::Relaxed)
+        self.shared.disk_full.load(Ordering::Relaxed)
     }
 
     /// Refuses client commands while the disk is full.
     pub fn set_disk_full(&self, full: bool) {
-        self.gauge.disk_full.store(full, Ordering::Relaxed);
+        self.shared.disk_full.store(full, Ordering::Relaxed);
     }
 }
 
@@ -223,6 +228,16 @@ impl ConsensusEvents for Inbox {
     fn send(&self, event: ConsensusEvent) {
         self.push(Event::Consensus(event));
     }
+}
+
+/// Queues commands that were held. Returns whether there were any.
+fn queue_all(sender: &mpsc::Sender<Event>, held: &mut Vec<Event>) -> bool {
+    let has_any = !held.is_empty();
+    for event in held.drain(..) {
+        let sent = sender.send(event);
+        assert!(sent.is_ok(), "an inbox without a receiver holds nothing");
+    }
+    has_any
 }
 
 /// Accepts commands that free resources even above the limits, as Zeebe does. Refusing them would
@@ -250,39 +265,31 @@ impl Receiver {
 
     /// From now on, clients' commands arrive only when they are released.
     pub(crate) fn hold(&self) {
-        self.gauge.held().get_or_insert_default();
+        self.shared.held().get_or_insert_default();
     }
 
     /// Lets the commands arrive that are held. Returns whether there were any.
     pub(crate) fn release(&self) -> bool {
-        let mut held = self.gauge.held();
-        held.as_mut().is_some_and(|held| self.queue_all(held))
+        let mut held = self.shared.held();
+        held.as_mut()
+            .is_some_and(|held| queue_all(&self.sender, held))
     }
 
     /// Lets the commands arrive that are held, and later ones at once.
     pub(crate) fn stop_holding(&self) {
         // The lock is kept meanwhile, so that no later command overtakes them.
-        let mut held = self.gauge.held();
-        self.queue_all(&mut held.take().unwrap_or_default());
-    }
-
-    fn queue_all(&self, events: &mut Vec<Event>) -> bool {
-        let has_any = !events.is_empty();
-        for event in events.drain(..) {
-            let sent = self.sender.send(event);
-            assert!(sent.is_ok(), "a receiver can send to itself");
-        }
-        has_any
+        let mut held = self.shared.held();
+        queue_all(&self.sender, &mut held.take().unwrap_or_default());
     }
 
     /// Notes that a client command has left the replica's queue.
     pub fn command_taken(&self) {
-        self.gauge.commands.fetch_sub(1, Ordering::Relaxed);
+        self.shared.commands.fetch_sub(1, Ordering::Relaxed);
     }
 
     /// Counts written records towards the write rate, whatever caused them.
     pub fn wrote(&self, records: u64) {
-        if let Some(bucket) = &self.gauge.records
+        if let Some(bucket) = &self.shared.records
             && records > 0
         {
             bucket.charge(records, Instant::now());
@@ -291,7 +298,7 @@ impl Receiver {
 
     /// Refuses all further events.
     pub fn close(&self) {
-        self.gauge.closed.store(true, Ordering::Release);
+        self.shared.closed.store(true, Ordering::Release);
         self.stop_holding();
     }
 }
