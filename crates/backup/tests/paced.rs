@@ -5,7 +5,7 @@
 #[path = "backups/support/mod.rs"]
 mod support;
 
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::thread::{self, ThreadId};
 
@@ -14,7 +14,7 @@ use skep_backup::{apart, apart_and_due};
 use skep_blob::{
     BlobRef, Guard, GuardedStore, LocalBlobStore, MasterKey, MemoryBlobStore, SealedStore,
 };
-use skep_governor::{Governed, govern, has_commands, is_at_work};
+use skep_governor::{Commands, Governed, govern, has_commands, is_at_work};
 use tokio::sync::oneshot;
 
 use support::{back_up_one, content, pairs, request, restore};
@@ -31,14 +31,10 @@ impl Guard for Elsewhere {
     }
 }
 
-/// This process has commands from now on. All tests share one node: the end of another one would
-/// look like a moment without commands.
+/// This process has commands from now on.
 fn with_commands() {
     static NODE: OnceLock<Governed> = OnceLock::new();
-    NODE.get_or_init(|| {
-        let commands = AtomicU64::new(0);
-        govern(move || commands.fetch_add(1_000_000, Ordering::Relaxed) + 1_000_000).unwrap()
-    });
+    NODE.get_or_init(|| govern(|| Commands::WAITING).unwrap());
     while !has_commands() {
         thread::yield_now();
     }

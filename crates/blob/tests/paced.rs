@@ -2,21 +2,20 @@
 //! one of their own, and run one after the other.
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
 use skep_blob::{BlobErrorKind, BlobStore, LocalBlobStore, due, list_sorted};
-use skep_governor::{Kind, govern, has_commands, status, take_turn, work};
+use skep_governor::{Commands, Kind, govern, has_commands, take_turn, used, work};
 use tokio::sync::Mutex;
 
 static ALONE: Mutex<()> = Mutex::const_new(());
 
 /// Whether calls use processor time as background work.
 async fn is_paced<T>(calls: impl Future<Output = skep_blob::Result<T>>) -> bool {
-    let before = status().used;
+    let before = used(Kind::Backup);
     calls.await.unwrap();
-    status().used != before
+    used(Kind::Backup) > before
 }
 
 #[tokio::test]
@@ -39,9 +38,7 @@ async fn due_calls_do_not_wait_behind_those_of_a_backup() {
     let _alone = ALONE.lock().await;
     let directory = tempfile::tempdir().unwrap();
     let store = LocalBlobStore::open(directory.path()).unwrap();
-    let commands = AtomicU64::new(0);
-    let governed = govern(move || commands.fetch_add(1_000_000, Ordering::Relaxed) + 1_000_000);
-    let governed = governed.unwrap();
+    let governed = govern(|| Commands::WAITING).unwrap();
     while !has_commands() {
         tokio::task::yield_now().await;
     }

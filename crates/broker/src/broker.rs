@@ -8,7 +8,7 @@ use skep_backup::Listings;
 use skep_blob::BlobRef;
 use skep_config::BrokerConfig;
 use skep_gateway::CallStats;
-use skep_governor::Governed;
+use skep_governor::{Commands, Governed};
 use skep_log::{LogOptions, LogStatus, LogStore, RealFiles};
 use skep_management::{Api, Loggers};
 use skep_partition::Event;
@@ -363,7 +363,13 @@ fn open_log(config: &BrokerConfig, data: &DataDir) -> Result<LogStore, BrokerErr
 /// Lets background work give way to commands that are written to the log. Polls in vain are not.
 fn govern_by(log: &LogStore) -> Result<Governed, BrokerError> {
     let log = log.clone();
-    let commands = move || log.stats().frames;
+    let commands = move || {
+        let stats = log.stats();
+        Commands {
+            done: stats.frames,
+            are_waiting: stats.is_awaited,
+        }
+    };
     skep_governor::govern(commands).map_err(BrokerError::system("start the governor"))
 }
 

@@ -6,7 +6,7 @@
 //! commands do not feel, on any machine, and follows when the load changes.
 //!
 //! The same cycles decide the commit delay, which rests too. It is wanted while commands use up the
-//! processors and background work gets little of its share.
+//! processors, and work in the idle class gets little of a share that no other work takes.
 
 mod delay;
 
@@ -168,12 +168,14 @@ impl Controller {
         average(&mut self.alone, self.at_rest);
         let enough = (TICK * TICKS_AT_WORK).mul_f64(self.share * USED_MIN);
         let is_used = self.used >= enough;
-        // A merge may use the share while the backup beside it starves.
-        let gets_little = !is_used || (!self.used_idle.is_zero() && self.used_idle < enough);
+        // Only the idle class lives on idle time. Beside other work, commands would feel both.
+        let starves = !self.used_idle.is_zero()
+            && self.used_idle < enough
+            && self.used - self.used_idle < enough;
         // A stall during one rest raises the average for seconds, and anything would seem bearable.
         let last = self.at_work.mean().zip(self.at_rest.mean());
         let may_grow = is_used && last.is_some_and(|(beside, alone)| !is_felt(beside, alone));
-        self.decide_delay(gets_little);
+        self.decide_delay(starves);
         self.begin_cycle();
         let (Some(beside), Some(alone)) = (self.beside, self.alone) else {
             return;
@@ -186,13 +188,13 @@ impl Controller {
         self.share = self.share.clamp(self.least(), self.processors);
     }
 
-    fn decide_delay(&mut self, gets_little: bool) {
+    fn decide_delay(&mut self, starves: bool) {
         let rested = (TICK * (TICKS_AT_REST - 1)).mul_f64(self.processors);
         let is_used_up = Duration::from_nanos(self.at_rest.ran_ns) >= rested.mul_f64(USED_UP);
         match self.at_work.mean_took().zip(self.at_rest.mean_took()) {
             // Work that gets enough may owe that to a delay which commands feel.
             Some((beside, alone))
-                if self.delay.is_felt(beside, alone) || (gets_little && is_used_up) =>
+                if self.delay.is_felt(beside, alone) || (starves && is_used_up) =>
             {
                 self.delay.was_wanted(TICK * TICKS, beside, alone);
             }

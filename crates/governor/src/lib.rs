@@ -21,6 +21,7 @@
 //! **Absent on purpose**: priorities among kinds of work, limits of bandwidth, any knowledge of what
 //! the work is. There is one governor in a process, since its threads share the processors.
 
+mod activity;
 mod awaited;
 mod class;
 mod commit_delay;
@@ -36,11 +37,12 @@ mod unsynced;
 mod watch;
 mod work;
 
+pub use activity::Commands;
 pub use awaited::{Awaited, Hurry, Waiting};
 pub use class::stand_back;
 pub use commit_delay::{command_took, commit_delay_ends};
 pub use pieces::{PIECE_BYTES, pieces, read_in_pieces, write_in_pieces};
-pub use turns::{Kind, Status, has_commands, status};
+pub use turns::{Kind, Status, has_commands, status, used};
 pub use unsynced::Unsynced;
 pub use watch::{Governed, govern, is_governed};
 pub use work::{Work, give_way, is_at_work, step_aside, take_turn, work, work_due, work_for};

@@ -3,11 +3,12 @@
 
 use std::cell::Cell;
 
+pub use crate::activity::Activity;
 pub use crate::class::Class;
 pub use crate::controller::{Allowed, Controller, Felt};
 pub use crate::limits::{
-    BEHIND_AFTER, BUSY_PER_SECOND, BUSY_WITHIN, IDLE_CLASS_TIMES, MORE, PART_MORE, SHARE_BEHIND,
-    SHARE_MIN, SLEEP_MAX, SLICE, TICK, TICKS_AT_REST, TICKS_AT_WORK,
+    BEHIND_AFTER, BUSY_PER_SECOND, IDLE_CLASS_TIMES, MORE, PART_MORE, SHARE_BEHIND, SHARE_MIN,
+    SLEEP_MAX, SLICE, TICK, TICKS_AT_REST, TICKS_AT_WORK,
 };
 pub use crate::line::Line;
 

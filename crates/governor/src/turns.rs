@@ -43,7 +43,7 @@ impl Kind {
 }
 
 /// What the governor does at the moment, for metrics.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Status {
     /// The processors that background work may use outside the idle class; all of them while there
     /// are no commands.
@@ -54,8 +54,6 @@ pub struct Status {
     pub wait_alone: Duration,
     /// For how long partitions collect commands while background work runs.
     pub commit_delay: Duration,
-    /// The processor time of each kind of work since the process started.
-    pub used: Vec<(&'static str, Duration)>,
 }
 
 pub(crate) struct Turns {
@@ -87,16 +85,7 @@ struct State {
     awaited: Line<Waiter>,
     /// The system's numbers of background threads, whose own waits do not count.
     threads: Vec<String>,
-    shown: Shown,
-}
-
-/// The governor's part of a [`Status`].
-#[derive(Clone, Copy)]
-pub(crate) struct Shown {
-    pub share: f64,
-    /// Beside background work, and without it.
-    pub waits: (Duration, Duration),
-    pub commit_delay: Duration,
+    status: Status,
 }
 
 impl State {
@@ -129,9 +118,10 @@ impl Turns {
                 usual: Line::new(SHARE_MIN),
                 awaited: Line::new(SHARE_BEHIND),
                 threads: Vec::new(),
-                shown: Shown {
+                status: Status {
                     share: 0.0,
-                    waits: (Duration::ZERO, Duration::ZERO),
+                    wait_beside: Duration::ZERO,
+                    wait_alone: Duration::ZERO,
                     commit_delay: Duration::ZERO,
                 },
             }),
@@ -184,13 +174,13 @@ impl Turns {
     }
 
     /// Sets what metrics show.
-    pub(crate) fn show(&self, shown: Shown) {
+    pub(crate) fn show(&self, status: Status) {
         let mut state = self.lock();
-        state.shown = shown;
+        state.status = status;
         state
             .lines()
             .into_iter()
-            .for_each(|line| line.set_usual(shown.share));
+            .for_each(|line| line.set_usual(status.share));
     }
 
     /// Waits for some time, or until background work begins or the governor is stopped.
@@ -289,18 +279,12 @@ pub fn has_commands() -> bool {
 
 /// What the governor of this process does at the moment.
 pub fn status() -> Status {
-    let shown = TURNS.lock().shown;
-    let used = Kind::ALL.iter().map(|(kind, name)| {
-        let used = TURNS.used_ns[*kind as usize].load(Ordering::Relaxed);
-        (*name, Duration::from_nanos(used))
-    });
-    Status {
-        share: shown.share,
-        wait_beside: shown.waits.0,
-        wait_alone: shown.waits.1,
-        commit_delay: shown.commit_delay,
-        used: used.collect(),
-    }
+    TURNS.lock().status
+}
+
+/// The processor time that a kind of work has used since the process started.
+pub fn used(kind: Kind) -> Duration {
+    Duration::from_nanos(TURNS.used_ns[kind as usize].load(Ordering::Relaxed))
 }
 
 #[cfg(test)]

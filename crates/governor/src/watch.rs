@@ -6,24 +6,25 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle, available_parallelism};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use crate::activity::{Activity, Commands};
 use crate::class::Class;
 use crate::commit_delay;
 use crate::controller::{Allowed, Controller, Felt};
 use crate::felt::Threads;
-use crate::limits::{BUSY_PER_SECOND, BUSY_WITHIN, TICK, TICK_AT_REST};
-use crate::turns::{Shown, TURNS};
+use crate::limits::{TICK, TICK_AT_REST};
+use crate::turns::{Status, TURNS};
 
 /// If this variable is set, background work rests in every odd second of the clock while there are
 /// commands. Benchmarks compare these seconds with the others.
 const EVEN_SECONDS: &str = "SKEP_BACKGROUND_IN_EVEN_SECONDS";
 
-/// Counts something that happens with every command.
-type Commands = Box<dyn Fn() -> u64 + Send>;
+/// Asks a node for its commands.
+type Ask = Box<dyn Fn() -> Commands + Send>;
 
 /// The nodes in this process: one, apart from tests.
 struct Nodes {
     next: u64,
-    commands: Vec<(u64, Commands)>,
+    commands: Vec<(u64, Ask)>,
     thread: Option<(Arc<AtomicBool>, JoinHandle<()>)>,
 }
 
@@ -41,9 +42,8 @@ fn nodes() -> MutexGuard<'static, Nodes> {
 #[must_use]
 pub struct Governed(u64);
 
-/// Governs the background work of this process. `commands` counts something that happens with every
-/// command, and is called a few times a second.
-pub fn govern(commands: impl Fn() -> u64 + Send + 'static) -> io::Result<Governed> {
+/// Governs the background work of this process. `commands` is called a few times a second.
+pub fn govern(commands: impl Fn() -> Commands + Send + 'static) -> io::Result<Governed> {
     let mut nodes = nodes();
     if nodes.thread.is_none() {
         let is_stopped = Arc::new(AtomicBool::new(false));
@@ -81,25 +81,11 @@ impl Drop for Governed {
     }
 }
 
-/// Whether there are commands.
-struct Activity {
-    counted: u64,
-    at: Instant,
-    is_busy: bool,
-}
-
-impl Activity {
-    fn look(&mut self) -> bool {
-        let passed = self.at.elapsed();
-        if passed >= BUSY_WITHIN {
-            let counted = nodes().commands.iter().map(|(_, count)| count()).sum();
-            // It is less when a node has stopped.
-            let new: u64 = u64::saturating_sub(counted, self.counted);
-            self.is_busy = new as f64 > BUSY_PER_SECOND * passed.as_secs_f64();
-            (self.counted, self.at) = (counted, Instant::now());
-        }
-        self.is_busy
-    }
+/// The commands of all nodes.
+fn commands() -> Commands {
+    let nodes = nodes();
+    let each = nodes.commands.iter().map(|(_, ask)| ask());
+    each.fold(Commands::default(), Commands::and)
 }
 
 /// Lifts all limits when the thread ends, however it does.
@@ -130,15 +116,11 @@ fn watch(is_stopped: &AtomicBool) {
     let processors = available_parallelism().map_or(1, usize::from);
     let mut controller = Controller::new(processors);
     let mut threads = Threads::default();
-    let mut activity = Activity {
-        counted: 0,
-        at: Instant::now(),
-        is_busy: false,
-    };
+    let mut activity = Activity::new(Instant::now());
     let is_compared = std::env::var_os(EVEN_SECONDS).is_some();
     while !is_stopped.load(Ordering::Relaxed) {
         let used = [Class::Usual, Class::Idle].map(|class| (TURNS.take_used(class), class));
-        let is_busy = activity.look();
+        let is_busy = activity.look(Instant::now(), commands);
         let is_active = TURNS.is_active();
         let (commands, took_ns) = commit_delay::take_commands();
         let mut commit_delay = Duration::ZERO;
@@ -167,12 +149,13 @@ fn watch(is_stopped: &AtomicBool) {
         TURNS.set_behind(controller.is_behind());
         let (beside, alone) = controller.waits();
         let wait = |nanoseconds: f64| Duration::from_nanos(nanoseconds as u64);
-        TURNS.show(Shown {
+        TURNS.show(Status {
             share: match is_busy {
                 true => controller.share(),
                 false => processors as f64,
             },
-            waits: (wait(beside), wait(alone)),
+            wait_beside: wait(beside),
+            wait_alone: wait(alone),
             commit_delay,
         });
         if is_active {

@@ -3,10 +3,9 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 
-use skep_governor::{Kind, Work, govern, has_commands, step_aside, work, work_due};
+use skep_governor::{Commands, Kind, Work, govern, has_commands, step_aside, work, work_due};
 
 /// What the system says about this thread.
 fn is_in_idle_class() -> bool {
@@ -23,9 +22,7 @@ fn steps_aside(_within: Option<Work>) -> bool {
 #[test]
 fn only_steps_of_a_backup_beside_commands_enter_it() {
     assert!(!steps_aside(Some(work(Kind::Backup))));
-    let commands = AtomicU64::new(0);
-    let governed = govern(move || commands.fetch_add(1_000_000, Ordering::Relaxed) + 1_000_000);
-    let _governed = governed.unwrap();
+    let _governed = govern(|| Commands::WAITING).unwrap();
     while !has_commands() {
         thread::yield_now();
     }

@@ -55,7 +55,8 @@ pub struct LogStats {
     /// Bytes written since the log was opened, including headers and padding.
     pub written: u64,
     pub frames: u64,
-    pub queued_frames: usize,
+    /// Whether a caller waits for a write or a sync, and not for space.
+    pub is_awaited: bool,
     /// The durations of the syncs.
     pub sync_times: Seen,
     /// The groups that need the oldest segment, if there are other segments than the current one.
@@ -105,6 +106,8 @@ pub(crate) struct State {
     pub queue: VecDeque<Pending>,
     /// Number of queued frames with a waiting caller; purges are written together with others.
     pub urgent: usize,
+    /// Whether frames have left the queue and are not durable yet.
+    pub is_writing: bool,
     next_ticket: u64,
     pub prepared: Option<Segment>,
     /// The number of the segment to prepare.
@@ -370,7 +373,7 @@ impl LogStore {
             syncs: state.syncs,
             written: state.written,
             frames: state.frames,
-            queued_frames: state.queue.len(),
+            is_awaited: (state.urgent > 0 || state.is_writing) && state.full.is_none(),
             sync_times: self.inner.shared.sync_times.seen(),
             oldest,
         }
@@ -448,6 +451,7 @@ impl State {
                 .collect(),
             queue: VecDeque::new(),
             urgent: 0,
+            is_writing: false,
             next_ticket: 1,
             prepared: recovered.prepared,
             wanted,

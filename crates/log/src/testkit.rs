@@ -65,6 +65,16 @@ struct Disk {
     life: u64,
     /// Incremented by each power failure.
     boot: u128,
+    before_sync: Option<Hook>,
+}
+
+/// What a test does in the middle of an operation.
+struct Hook(Box<dyn FnOnce() + Send>);
+
+impl std::fmt::Debug for Hook {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str("Hook")
+    }
 }
 
 /// Faults to inject.
@@ -100,6 +110,11 @@ pub struct MemFiles {
 impl MemFiles {
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// Runs something once, when the next sync of a file begins.
+    pub fn before_next_sync(&self, run: impl FnOnce() + Send + 'static) {
+        self.disk().before_sync = Some(Hook(Box::new(run)));
     }
 
     fn disk(&self) -> MutexGuard<'_, Disk> {
@@ -406,6 +421,10 @@ impl File for MemFile {
     }
 
     fn sync(&self) -> io::Result<()> {
+        let hook = self.disk()?.before_sync.take();
+        if let Some(Hook(run)) = hook {
+            run();
+        }
         let mut disk = self.disk()?;
         let full = disk.faults.sync_is_full;
         let fails = disk.faults.fail_sync || full;

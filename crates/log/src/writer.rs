@@ -149,6 +149,7 @@ impl Writer {
             self.shared.keeper_wake.notify_one();
             return Next::NewSegment;
         }
+        state.is_writing = true;
         Next::Frames(frames)
     }
 
@@ -259,6 +260,7 @@ impl Writer {
         let shared = Arc::clone(&self.shared);
         let mut guard = shared.lock();
         let state = &mut *guard;
+        state.is_writing = false;
         state.syncs += 1;
         state.written += bytes;
         state.frames += frames.len() as u64;
@@ -418,7 +420,7 @@ impl Writer {
     fn refuse_all(&mut self, mut callbacks: Vec<OnDurable>) -> Step {
         let (error, queued) = {
             let mut state = self.shared.lock();
-            state.urgent = 0;
+            (state.urgent, state.is_writing) = (0, false);
             let full = state.full.clone().map(LogError::Full);
             let refusal = Shared::refusal(&state);
             let error = match refusal {

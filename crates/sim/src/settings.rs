@@ -48,7 +48,7 @@ pub enum Plant {
     /// Cluster variables get another value on the way to other partitions.
     VariableChanged,
     /// Background work goes on while the governor measures what commands feel without it. This and
-    /// the next seven bugs are found by [`crate::pace`].
+    /// the next eleven bugs are found by [`crate::pace`].
     PaceRestless,
     /// Background work waits until there are no commands.
     PaceYields,
@@ -64,6 +64,8 @@ pub enum Plant {
     PaceIdleForGood,
     /// Work outside the idle class pays as little as that in it.
     PaceCheap,
+    /// Commands count as absent while they wait for the disk.
+    PaceStallIsRest,
     /// Commits are not delayed, although a backup gets no processor.
     DelayNever,
     /// Commits are delayed while the governor measures how long commands take without that.
@@ -116,7 +118,7 @@ impl Plant {
     }
 
     /// All planted bugs.
-    pub const ALL: [Plant; 41] = [
+    pub const ALL: [Plant; 42] = [
         Plant::FenceOff,
         Plant::SyncOff,
         Plant::ManifestFirst,
@@ -145,6 +147,7 @@ impl Plant {
         Plant::PaceRemembers,
         Plant::PaceIdleForGood,
         Plant::PaceCheap,
+        Plant::PaceStallIsRest,
         Plant::DelayNever,
         Plant::DelayRestless,
         Plant::DelayAnywhere,
@@ -191,6 +194,7 @@ impl Plant {
             Plant::PaceRemembers => "pace-remembers",
             Plant::PaceIdleForGood => "pace-idle-for-good",
             Plant::PaceCheap => "pace-cheap",
+            Plant::PaceStallIsRest => "pace-stall-is-rest",
             Plant::DelayNever => "pace-delay-never",
             Plant::DelayRestless => "pace-delay-restless",
             Plant::DelayAnywhere => "pace-delay-anywhere",

@@ -60,6 +60,11 @@ fn work_that_pays_too_little_is_noticed() {
 }
 
 #[test]
+fn work_that_speeds_up_while_the_disk_stalls_is_noticed() {
+    assert_eq!(found_by(Plant::PaceStallIsRest), "stall");
+}
+
+#[test]
 fn a_commit_delay_that_is_missing_or_too_long_is_noticed() {
     assert_eq!(found_by(Plant::DelayNever), "delay");
     assert_eq!(found_by(Plant::DelayRestless), "delay");

@@ -458,7 +458,7 @@ mod tests {
 
     #[tokio::test]
     async fn uploads_and_their_manifests_are_background_work() {
-        let _governed = skep_governor::govern(|| 0).unwrap();
+        let _governed = skep_governor::govern(skep_governor::Commands::default).unwrap();
         let (store, calls) = (Arc::new(MemoryBlobStore::new()), Arc::<Calls>::default());
         let parts = parts_in(Arc::new(GuardedStore::new(store, calls.clone())));
         done(&parts, BackupTask::Store).await;

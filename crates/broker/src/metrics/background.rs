@@ -7,7 +7,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
-use skep_governor::status;
+use skep_governor::{Kind, status, used};
 
 use crate::metrics::labels::register;
 
@@ -72,9 +72,9 @@ impl BackgroundMetrics {
                 .get_or_create(&Meanwhile { background })
                 .set(wait);
         }
-        for (work, used) in status.used {
+        for (kind, work) in Kind::ALL {
             let counter = self.used.get_or_create(&OfWork { work });
-            let bits = used.as_secs_f64().to_bits();
+            let bits = used(kind).as_secs_f64().to_bits();
             counter.inner().store(bits, Ordering::Relaxed);
         }
     }

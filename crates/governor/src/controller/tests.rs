@@ -228,21 +228,23 @@ fn after_a_busy_minute(backup: f64, merge: f64) -> Controller {
 }
 
 #[test]
-fn commits_are_delayed_only_for_work_that_gets_little() {
+fn commits_are_delayed_only_for_a_backup_that_gets_little() {
     let delay = |backup, merge| after_a_busy_minute(backup, merge).commit_delay();
     assert_eq!(
-        [delay(0.1, 0.0), delay(0.1, 0.9)],
+        [delay(0.1, 0.0), delay(0.3, 0.3)],
         [Duration::from_millis(1); 2]
     );
-    assert_eq!([delay(0.9, 0.0), delay(0.0, 0.9)], [Duration::ZERO; 2]);
+    assert_eq!(delay(0.9, 0.0), Duration::ZERO);
+    let other_work = [delay(0.0, 0.1), delay(0.0, 0.9), delay(0.1, 0.9)];
+    assert_eq!(other_work, [Duration::ZERO; 3]);
 }
 
 #[test]
 fn the_commit_delay_is_forgotten_without_work_or_without_commands() {
-    let mut controller = after_a_busy_minute(0.0, 0.0);
+    let mut controller = after_a_busy_minute(0.1, 0.0);
     controller.had_break(Duration::from_secs(60));
     assert_eq!(controller.commit_delay(), Duration::ZERO);
-    let mut controller = after_a_busy_minute(0.0, 0.0);
+    let mut controller = after_a_busy_minute(0.1, 0.0);
     controller.tick(None, false);
     assert_eq!(controller.commit_delay(), Duration::ZERO);
 }

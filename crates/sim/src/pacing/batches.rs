@@ -16,6 +16,9 @@ const TICKS: u32 = 15_000;
 /// In so many of a thousand ticks, commands seem to take five times as long.
 const STALLS: u64 = 20;
 
+/// The part of a busy processor that even the lowest priority gets.
+const CRUMBS: f64 = 0.003;
+
 /// What commands cost.
 #[derive(Debug, Clone, Copy)]
 pub struct Costs {
@@ -57,8 +60,9 @@ pub struct Shown {
     pub delay: Duration,
 }
 
-/// Runs a backup that does not end beside commands, with a planted bug.
-pub fn back_up_beside(seed: u64, costs: Costs, plant: Option<Plant>) -> Shown {
+/// Runs work that does not end beside commands, with a planted bug. In the idle class it is a backup;
+/// other work mostly waits for the disk.
+pub fn work_beside(seed: u64, costs: Costs, class: Class, plant: Option<Plant>) -> Shown {
     let (mut random, mut controller) = (Random::new(seed), Controller::new(1));
     let (mut works, mut shown) = (false, Shown::default());
     for _ in 0..TICKS {
@@ -68,8 +72,9 @@ pub fn back_up_beside(seed: u64, costs: Costs, plant: Option<Plant>) -> Shown {
             _ => Duration::ZERO,
         };
         let (took, used) = costs.with(delay);
-        let backup = match works && !costs.is_crowded {
-            true => 1.0 - used,
+        let backup = match works {
+            true if class == Class::Usual || costs.is_crowded => CRUMBS,
+            true => CRUMBS.max(1.0 - used),
             false => 0.0,
         };
         shown.took += took / TICKS;
@@ -90,7 +95,7 @@ pub fn back_up_beside(seed: u64, costs: Costs, plant: Option<Plant>) -> Shown {
             took_ns: took.as_nanos() as u64,
             ..Felt::default()
         };
-        controller.used(TICK.mul_f64(backup), Class::Idle);
+        controller.used(TICK.mul_f64(backup), class);
         works = controller.tick(Some(felt), true) != Allowed::Nothing;
     }
     shown

@@ -1,5 +1,6 @@
 //! The threads of a simulated node.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use skep_governor::testkit::BUSY_PER_SECOND;
@@ -24,6 +25,8 @@ pub struct Load {
     pub long_steps: (u64, Duration),
     /// Whether another program takes all time that threads outside the idle class leave.
     pub is_crowded: bool,
+    /// When the disk stalls, so that no command gets done.
+    pub stall: Range<Duration>,
 }
 
 /// The work of a background thread.
@@ -80,6 +83,7 @@ impl Load {
                 Duration::from_millis(random.between(1, 5) as u64),
             ),
             is_crowded: false,
+            stall: Range::default(),
         }
     }
 

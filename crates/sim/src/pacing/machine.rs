@@ -7,9 +7,10 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 use std::time::{Duration, Instant};
 
+use skep_governor::Commands;
 use skep_governor::testkit::{
-    Allowed, BUSY_PER_SECOND, BUSY_WITHIN, Class, Controller, Felt, Line, SHARE_BEHIND, SHARE_MIN,
-    SLEEP_MAX, SLICE, TICK,
+    Activity, Allowed, Class, Controller, Felt, Line, SHARE_BEHIND, SHARE_MIN, SLEEP_MAX, SLICE,
+    TICK,
 };
 
 use super::load::{Load, Task};
@@ -99,8 +100,9 @@ pub struct Machine<'a> {
     is_limited: bool,
     controller: Controller,
     felt: Felt,
-    /// Commands since the last look, and when that was.
-    arrived: (u32, Duration),
+    /// Commands that have reached the disk.
+    done: u64,
+    activity: Activity,
     is_busy: bool,
     /// All waits that count.
     total: Felt,
@@ -120,11 +122,12 @@ impl<'a> Machine<'a> {
             Rule::Alone => Vec::new(),
             Rule::Least | Rule::Governor(_) => workers.collect(),
         };
+        let start = Instant::now();
         Machine {
             load,
             rule,
             random: Random::new(load.seed),
-            start: Instant::now(),
+            start,
             now: Duration::ZERO,
             events: BinaryHeap::new(),
             numbered: 0,
@@ -136,8 +139,9 @@ impl<'a> Machine<'a> {
             is_limited: false,
             controller: Controller::new(load.processors),
             felt: Felt::default(),
-            arrived: (0, Duration::ZERO),
-            is_busy: load.is_busy(),
+            done: 0,
+            activity: Activity::new(start),
+            is_busy: false,
             total: Felt::default(),
         }
     }
@@ -178,8 +182,9 @@ impl<'a> Machine<'a> {
 
     fn take(&mut self, event: Event) {
         match event {
+            Event::Arrival if self.load.stall.contains(&self.now) => self.arrive(),
             Event::Arrival => {
-                self.arrived.0 += 1;
+                self.done += 1;
                 self.commands.push_back((self.now, self.load.wakes - 1));
                 self.arrive();
             }
@@ -353,12 +358,12 @@ impl<'a> Machine<'a> {
 
     /// Does what the governor's thread does at each tick.
     fn govern(&mut self) {
-        let (arrived, since) = self.arrived;
-        let passed = self.now.saturating_sub(since);
-        if passed >= BUSY_WITHIN {
-            self.is_busy = f64::from(arrived) > BUSY_PER_SECOND * passed.as_secs_f64();
-            self.arrived = (0, self.now);
-        }
+        let overlooks = self.rule == Rule::Governor(Some(Plant::PaceStallIsRest));
+        let commands = Commands {
+            done: self.done,
+            are_waiting: self.load.stall.contains(&self.now) && !overlooks,
+        };
+        self.is_busy = self.activity.look(self.start + self.now, || commands);
         let felt = std::mem::take(&mut self.felt);
         let allowed = match self.rule {
             Rule::Alone | Rule::Least => Allowed::Share(SHARE_MIN),

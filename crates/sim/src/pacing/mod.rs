@@ -6,7 +6,8 @@
 //!   on for very long, ends as with a quarter of a processor, even where the idle class gets no time.
 //! - Threads of commands hardly wait longer for a processor than without it; where even the least
 //!   share is felt, not longer than with that.
-//! - Work does not begin with a share that has not been tried lately.
+//! - Work does not begin with a share that has not been tried lately, and does not speed up while
+//!   commands wait for the disk.
 //! - Where small batches use up a processor, a commit delay leaves some of it to a backup. Where
 //!   it makes commands slower it is given up, and where it cannot help there is none.
 
@@ -17,13 +18,13 @@ mod machine;
 use std::time::Duration;
 
 use skep_governor::testkit::{
-    BEHIND_AFTER, MORE, PART_MORE, SHARE_BEHIND, SHARE_MIN, TICKS_AT_REST, TICKS_AT_WORK,
+    BEHIND_AFTER, Class, MORE, PART_MORE, SHARE_BEHIND, SHARE_MIN, TICKS_AT_REST, TICKS_AT_WORK,
 };
 
 use crate::settings::Plant;
 use crate::violation::{Check, Violation};
 
-use batches::{Costs, back_up_beside};
+use batches::{Costs, work_beside};
 use load::{Load, Task};
 use machine::{Machine, Rule, Seen};
 
@@ -56,6 +57,7 @@ pub fn pace(seed: u64, plant: Option<Plant>) -> Check {
     if load.is_busy() {
         awaited_work_ends_soon(&load, plant)?;
         new_work_begins_slowly(&load, plant)?;
+        a_stall_is_no_rest(&load, plant)?;
     }
     if seed.is_multiple_of(ENDLESS_EVERY) {
         endless_work_gets_more(&load, plant)?;
@@ -185,6 +187,26 @@ fn new_work_begins_slowly(load: &Load, plant: Option<Plant>) -> Check {
     Ok(())
 }
 
+/// The disk stalls, and work begins meanwhile.
+fn a_stall_is_no_rest(load: &Load, plant: Option<Plant>) -> Check {
+    let task = Task {
+        begin: SECOND * 2,
+        ..Task::of(SECOND * 10)
+    };
+    let load = Load {
+        background: vec![task],
+        stall: SECOND..SECOND * 4,
+        ..load.clone()
+    };
+    let left = governed(&load, plant, task.begin + SECOND).left[0];
+    let used = task.needs.saturating_sub(left);
+    if used > SECOND.mul_f64(SHARE_MIN * 2.0) {
+        let detail = format!("work has used {used:?} in a second of a stall: {load:?}");
+        return Err(Violation::new("stall", detail));
+    }
+    Ok(())
+}
+
 /// Commands need about half of the only processor, and their batches the rest.
 fn larger_batches_leave_time(seed: u64, plant: Option<Plant>) -> Check {
     let fast_disk = Costs {
@@ -200,7 +222,7 @@ fn larger_batches_leave_time(seed: u64, plant: Option<Plant>) -> Check {
     };
     for (costs, least) in [(fast_disk, SHARE_MIN), (slow_disk, 0.0)] {
         let (alone, _) = costs.with(Duration::ZERO);
-        let shown = back_up_beside(seed, costs, plant);
+        let shown = work_beside(seed, costs, Class::Idle, plant);
         if shown.backup < least || shown.took > alone.mul_f64(DELAYED) {
             let detail = format!("{shown:?}, and {alone:?} without a commit delay: {costs:?}");
             return Err(Violation::new("delay", detail));
@@ -211,10 +233,12 @@ fn larger_batches_leave_time(seed: u64, plant: Option<Plant>) -> Check {
         is_crowded: true,
         ..fast_disk
     };
-    let shown = back_up_beside(seed, crowded, plant);
-    if !shown.delay.is_zero() {
-        let detail = format!("commits are delayed in vain: {shown:?}: {crowded:?}");
-        return Err(Violation::new("vain", detail));
+    for (costs, class) in [(crowded, Class::Idle), (fast_disk, Class::Usual)] {
+        let shown = work_beside(seed, costs, class, plant);
+        if !shown.delay.is_zero() {
+            let detail = format!("commits are delayed in vain: {shown:?}: {class:?}, {costs:?}");
+            return Err(Violation::new("vain", detail));
+        }
     }
     Ok(())
 }

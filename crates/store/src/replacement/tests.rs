@@ -143,7 +143,7 @@ fn compaction_does_not_wait_for_a_replacement() {
 fn a_replacement_is_background_work() {
     let directory = tempfile::tempdir().unwrap();
     let store = PartitionStore::open(directory.path(), &StoreOptions::default()).unwrap();
-    let used = || skep_governor::status().used[Kind::CatchUp as usize].1;
+    let used = || skep_governor::used(Kind::CatchUp);
     let before = used();
     let mut replacement = store.replace().unwrap();
     let mut pairs = [(b"a1".as_slice(), b"one".as_slice())].into_iter();
