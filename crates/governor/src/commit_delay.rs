@@ -1,4 +1,4 @@
-//! The commit delay: for how long partitions collect commands, so that background work gets a
+//! The commit delay: for how long partitions collect commands, so that a backup gets a
 //! processor. [`crate::controller`] decides its length. Here it is told to partitions, and the
 //! times of commands are told to the governor.
 //!

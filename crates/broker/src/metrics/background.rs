@@ -50,7 +50,7 @@ impl BackgroundMetrics {
             commit_delay: register(
                 registry,
                 "skep_commit_delay_seconds",
-                "Time for which partitions collect commands, so that background work gets a processor",
+                "Time for which partitions collect commands, so that a backup gets a processor",
             ),
             used: register(
                 registry,
