@@ -109,7 +109,7 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
     running.enter(rounds.other());
     sleep(WARM_UP).await;
     for round in 0..count {
-        loaded.window(round, WITHOUT).await;
+        loaded.window(round).await?;
         if arguments.verification {
             loaded.verification(round, &mut report).await?;
         } else if arguments.next_backups {
@@ -159,10 +159,17 @@ async fn without_load(
 }
 
 impl Loaded<'_> {
-    async fn window(&self, round: usize, kind: usize) {
-        self.running.enter(self.rounds.phase(round, kind));
-        sleep(WINDOW).await;
+    /// Measures without background work. Beside it, the broker is asked whether it has ended, which
+    /// takes a processor for a millisecond each time. So it is asked as often here.
+    async fn window(&self, round: usize) -> Result<(), Failure> {
+        self.running.enter(self.rounds.phase(round, WITHOUT));
+        let begun = Instant::now();
+        while begun.elapsed() < WINDOW {
+            sleep(self.look_every).await;
+            self.used(USED_FOR_BACKUPS)?;
+        }
         self.running.enter(self.rounds.other());
+        Ok(())
     }
 
     fn backup(&self, round: usize, kind: usize, report: &mut Report) -> Result<(), Failure> {
@@ -178,7 +185,7 @@ impl Loaded<'_> {
             self.backup(round, kind, report)?;
             sleep(PAUSE).await;
             // The machine changes within minutes, so it is measured on both sides of each backup.
-            self.window(round, WITHOUT).await;
+            self.window(round).await?;
         }
         Ok(())
     }
