@@ -54,7 +54,7 @@ pub const MORE: Duration = Duration::from_micros(3);
 /// goes to interrupts and to the system's threads.
 pub const USED_UP: f64 = 0.7;
 
-/// How long background work has to get little before commits are delayed: short work and single
+/// How long a backup has to get little before commits are delayed: short work and single
 /// bursts of commands are no reason.
 pub const DELAY_AFTER: Duration = Duration::from_millis(1_400);
 
