@@ -25,7 +25,7 @@ use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
-use skep_governor::{PIECE_BYTES, give_way, read_in_pieces, step_aside, write_in_pieces};
+use skep_governor::{PIECE_BYTES, Work, give_way, read_in_pieces, step_aside, write_in_pieces};
 
 use crate::pace::Pace;
 use crate::{BlobError, BlobErrorKind, BlobMeta, BlobStore, PutOutcome, Result, Version, path};
@@ -185,6 +185,7 @@ impl Inner {
     }
 
     fn put(&self, path: &str, bytes: &[u8], pace: Pace) -> io::Result<()> {
+        let _work = turn_of_small(bytes, pace);
         let file = self.file(path);
         let staged = self.stage(bytes, pace)?;
         let placed = create_parent(&file).and_then(|()| fs::rename(&staged, &file));
@@ -195,6 +196,7 @@ impl Inner {
     }
 
     fn put_if_absent(&self, path: &str, bytes: &[u8], pace: Pace) -> io::Result<PutOutcome> {
+        let _work = turn_of_small(bytes, pace);
         let file = self.file(path);
         let staged = self.stage(bytes, pace)?;
         let placed = create_parent(&file)
@@ -388,6 +390,12 @@ impl BlobStore for LocalBlobStore {
         };
         self.blocking(first, delete_all).await
     }
+}
+
+/// Background work writes small objects by the thousand, such as the marks of unused chunks. Each
+/// takes two syncs, so each waits for a turn.
+fn turn_of_small(bytes: &[u8], pace: Pace) -> Option<Work> {
+    (bytes.len() <= PIECE_BYTES).then(|| pace.of_many_objects())?
 }
 
 /// Writes and syncs an object, a large one as background work: the directory may be on the disk of

@@ -39,7 +39,8 @@ impl Pace {
         }
     }
 
-    /// Listing or deleting is background work if the caller is: otherwise a person waits for it.
+    /// Listing, deleting or writing little is background work if the caller is: otherwise a person
+    /// waits for it.
     pub(crate) fn of_many_objects(self) -> Option<Work> {
         self.is_background.then(|| self.of_large_object())
     }

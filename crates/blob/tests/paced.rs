@@ -19,17 +19,18 @@ async fn is_paced<T>(calls: impl Future<Output = skep_blob::Result<T>>) -> bool 
 }
 
 #[tokio::test]
-async fn listings_and_deletions_are_paced_only_for_background_work() {
+async fn small_calls_are_paced_only_for_background_work() {
     let _alone = ALONE.lock().await;
     let directory = tempfile::tempdir().unwrap();
     let store = LocalBlobStore::open(directory.path()).unwrap();
     let paths = ["chunks/one".to_owned()];
     for is_background in [false, true] {
-        store.put(&paths[0], Bytes::new()).await.unwrap();
         let _work = is_background.then(|| work(Kind::Compaction));
+        let created = is_paced(store.put_if_absent(&paths[0], Bytes::new())).await;
+        let replaced = is_paced(store.put(&paths[0], Bytes::new())).await;
         let listed = is_paced(list_sorted(&store, "chunks", 9)).await;
         let deleted = is_paced(store.delete(&paths)).await;
-        assert_eq!([listed, deleted], [is_background; 2]);
+        assert_eq!([created, replaced, listed, deleted], [is_background; 4]);
     }
 }
 
