@@ -32,13 +32,14 @@ use crate::exporters::Exporters;
 use crate::in_place::{InPlace, startup};
 use crate::index::Indexes;
 use crate::keeper::settings::KeeperSettings;
-use crate::management::{ManagedNode, collect_unused};
+use crate::management::ManagedNode;
 use crate::metrics::Metrics;
 use crate::partition::Partitions;
 use crate::replicas::Shared;
 use crate::replicas::startup::start_replicas;
 use crate::servers::{exposure, serve_clients, serve_management};
 use crate::shutdown::{every, unless};
+use crate::unused_chunks::UnusedChunks;
 use crate::{
     BrokerError, batch_operations, cluster, global_listeners, keeper, now_ms,
     open_configured_store, shutdown, time_zone,
@@ -292,6 +293,7 @@ fn managed(
         partitions: Arc::clone(&router.local.partitions),
         router: Arc::clone(router),
         store,
+        unused_chunks: UnusedChunks::new(config.node_id),
         keeper: Arc::clone(keeper),
         backups_enabled: config.backup.enabled,
         metrics: Arc::clone(metrics),
@@ -299,7 +301,6 @@ fn managed(
         log: shared.log.clone(),
         data: shared.data.path().to_owned(),
         started_at_ms: now_ms(),
-        node_id: config.node_id,
         cluster: config.cluster.clone(),
         in_place: InPlace::start(config, router),
     })
@@ -449,7 +450,8 @@ fn maintain_store(
 ) -> [JoinHandle<()>; 4] {
     let kept = (&store.blobs, &node.keeper, &node.metrics.kept);
     let [keeping, reading] = keeper::start(node, kept, stopped);
-    let collecting = collect_now_and_then(store.blobs.clone(), node.node_id, stopped.clone());
+    let chunks = node.unused_chunks.clone();
+    let collecting = collect_now_and_then(chunks, store.blobs.clone(), stopped.clone());
     let looking = unless(shutdown::requested(stopped.clone()), look_after(store));
     let [looking, collecting] = [tokio::spawn(looking), tokio::spawn(collecting)];
     [keeping, reading, looking, collecting]
@@ -457,7 +459,11 @@ fn maintain_store(
 
 /// Collects unused chunks until the broker stops. A running collection is then abandoned, as in a
 /// crash; the next one continues it.
-async fn collect_now_and_then(store: BlobRef, node_id: u32, stopped: watch::Receiver<bool>) {
-    let collect = || collect_unused(store.clone(), node_id);
+async fn collect_now_and_then(
+    chunks: UnusedChunks,
+    store: BlobRef,
+    stopped: watch::Receiver<bool>,
+) {
+    let collect = || chunks.collect(store.clone());
     every(COLLECT_INTERVAL, collect, shutdown::requested(stopped)).await;
 }

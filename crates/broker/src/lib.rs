@@ -42,6 +42,7 @@ mod restore;
 mod servers;
 mod shutdown;
 mod time_zone;
+mod unused_chunks;
 
 pub use blob::{
     Purpose, check_store_owner, open_blob_store, open_configured_store, open_keys, open_store,

@@ -9,10 +9,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, join, join_all};
-use skep_backup::{
-    BackupError, BackupId, BackupStatus, CollectOptions, RetryPolicy, apart, apart_and_due,
-    collect, delete_backup, read_status,
-};
+use skep_backup::{BackupError, BackupId, BackupStatus, RetryPolicy, delete_backup, read_status};
 use skep_blob::BlobRef;
 use skep_config::ClusterConfig;
 use skep_exporter::Phase;
@@ -27,10 +24,8 @@ use skep_protocol::{
     CheckpointIntent, Command, Intent, Key, PartitionId, Position, RecordValue, values,
 };
 use tokio::time::{Instant, timeout};
-use tracing::{info, warn};
 
 use crate::blob::StoreOfBroker;
-use crate::clock::process_nonce;
 use crate::cluster::router::{self, Router};
 use crate::exporters::Exporters;
 use crate::in_place::InPlace;
@@ -39,9 +34,7 @@ use crate::keeper::settings::KeeperSettings;
 use crate::metrics::Metrics;
 use crate::now_ms;
 use crate::partition::{Partition, Partitions};
-
-/// How long unreferenced chunks are kept: longer than any upload takes.
-const COLLECT_GRACE: std::time::Duration = std::time::Duration::from_secs(12 * 60 * 60);
+use crate::unused_chunks::UnusedChunks;
 
 /// How long the deletion of a backup waits until its space is free.
 const ROOM_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);
@@ -60,6 +53,8 @@ pub struct ManagedNode {
     pub router: Arc<Router>,
     /// The backup store.
     pub store: Option<StoreOfBroker>,
+    /// Deletes what no backup needs from it.
+    pub unused_chunks: UnusedChunks,
     /// What happens to the backups by itself.
     pub keeper: Arc<KeeperSettings>,
     /// Whether backups are enabled.
@@ -74,8 +69,6 @@ pub struct ManagedNode {
     pub data: PathBuf,
     /// When the broker was started, in epoch milliseconds.
     pub started_at_ms: u64,
-    /// The id of this node.
-    pub node_id: u32,
     /// The cluster's configuration.
     pub cluster: ClusterConfig,
     /// Takes part when the cluster goes back to a backup while it runs.
@@ -298,7 +291,7 @@ impl Node for ManagedNode {
                 .await
                 .map_err(|error| failed(&error))?;
             let failed = self.failed_backups().await;
-            let freed = tokio::spawn(make_room(store.clone(), self.node_id, failed));
+            let freed = tokio::spawn(self.unused_chunks.clone().make_room(store.clone(), failed));
             // If it takes longer, it continues in the background.
             let _ = timeout(ROOM_TIMEOUT, freed).await;
             Ok(())
@@ -467,55 +460,5 @@ async fn status(partition: &Partition, exporters: &Exporters) -> PartitionReport
         exported_position: exporting.exported.map(|position| position.0),
         exporter_failure: exporting.failure,
         failure,
-    }
-}
-
-fn collect_options(node_id: u32) -> CollectOptions {
-    CollectOptions {
-        holder: format!("node-{node_id}-{:016x}-{}", process_nonce(), now_ms()),
-        grace: COLLECT_GRACE,
-        retry: RetryPolicy::default(),
-        cancel: skep_backup::Cancel::new(),
-    }
-}
-
-/// Deletes unreferenced chunks: immediately if no upload is running.
-async fn make_room(store: BlobRef, node_id: u32, failed: BTreeSet<BackupId>) {
-    let (blobs, options) = (Arc::clone(&store), collect_options(node_id));
-    let made = apart_and_due(async move { collect::make_room(&*blobs, &options, &failed).await });
-    match made.await.unwrap_or_else(|error| Err(error.into())) {
-        Ok(Some(report)) => info!(
-            deleted = report.deleted,
-            bytes = report.bytes_deleted,
-            "deleted unused chunks"
-        ),
-        Ok(None) => {
-            info!("an upload may be running: unused chunks are deleted later");
-            collect_unused(store, node_id).await;
-        }
-        Err(error) => warn!(%error, "unused chunks could not be deleted; the next run tries again"),
-    }
-}
-
-/// Deletes chunks that have been unreferenced for a long time.
-pub async fn collect_unused(store: BlobRef, node_id: u32) {
-    if !store.deletes() {
-        return;
-    }
-    let collected = apart(async move { collect(&*store, &collect_options(node_id)).await });
-    match collected.await.unwrap_or_else(|error| Err(error.into())) {
-        Ok(report) if report.interrupted => warn!(
-            deleted = report.deleted,
-            "not all unused chunks were deleted: it took too long, or another broker started to do it; the next run deletes the rest"
-        ),
-        Ok(report) => info!(
-            condemned = report.condemned,
-            deleted = report.deleted,
-            bytes = report.bytes_deleted,
-            "collected unused chunks"
-        ),
-        Err(error) => {
-            warn!(%error, "unused chunks could not be collected; the next run tries again")
-        }
     }
 }
