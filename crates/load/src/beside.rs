@@ -1,5 +1,5 @@
 //! What commands feel of background work: their latencies without any, and beside a first backup, a
-//! next one, the compaction of changed state, and verification, in turn.
+//! next one, their deletion, the compaction of changed state, and verification, in turn.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -31,11 +31,13 @@ const KINDS: &[&str] = &[
     "without background work",
     "beside a first backup",
     "beside the next backup",
+    "beside their deletion",
     "beside compaction",
 ];
 const FIRST: usize = 1;
 const NEXT: usize = 2;
-const COMPACTION: usize = 3;
+const DELETION: usize = 3;
+const COMPACTION: usize = 4;
 /// What is compared with `--verification`.
 const KINDS_OF_VERIFICATION: &[&str] = &["without background work", "beside verification"];
 /// What is compared with `--next-backups`.
@@ -45,7 +47,7 @@ const ONLY: usize = 1;
 /// The time within which all is read back then: so short that there is always something to read, as
 /// fast as the governor allows.
 const VERIFY_WITHIN: &str = "PT10S";
-/// Grows while a broker reads backups back.
+/// Grows while a broker reads backups back, or deletes chunks.
 const USED_FOR_BACKUPS: &str = r#"skep_background_processor_seconds_total{work="backup"}"#;
 /// Grows while a broker compacts.
 const USED_FOR_COMPACTION: &str = r#"skep_background_processor_seconds_total{work="compaction"}"#;
@@ -116,7 +118,7 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
             loaded.backup(round, ONLY, &mut report)?;
         } else {
             loaded.backups(round, &mut report).await?;
-            loaded.delete_backups(round)?;
+            loaded.deletion(round, &mut report).await?;
             let changed: Vec<i64> = instances.iter().copied().step_by(CHANGED).collect();
             let bytes = arguments.document_bytes as usize;
             let other_noise = |instance| noise(instance as u64 + round as u64, bytes);
@@ -190,11 +192,17 @@ impl Loaded<'_> {
         Ok(())
     }
 
-    /// Without an older backup in the store, the next one is a first one again.
-    fn delete_backups(&self, round: usize) -> Result<(), Failure> {
+    /// Measures until all chunks are deleted. The next backup is then a first one again.
+    async fn deletion(&self, round: usize, report: &mut Report) -> Result<(), Failure> {
+        let (begun, phase) = (Instant::now(), self.rounds.phase(round, DELETION));
+        self.running.enter(phase);
         for kind in [FIRST, NEXT] {
-            run(self.place, &["backup", "delete", &id(round, kind)])?;
+            let path = format!("{BACKUPS}/{}", id(round, kind));
+            tokio::task::block_in_place(|| self.place.manage("DELETE", &path, ""))?;
         }
+        self.while_growing(USED_FOR_BACKUPS, phase).await?;
+        report.add_time("deletion, it took", begun.elapsed());
+        sleep(PAUSE).await;
         Ok(())
     }
 

@@ -79,7 +79,7 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
     for round in 0..rounds.count {
         tokio::time::sleep(PAUSE).await;
         running.enter(rounds.phase(round, WITHOUT));
-        tokio::time::sleep(WINDOW).await;
+        window(&place).await?;
         running.enter(rounds.other());
         tokio::time::sleep(PAUSE / 4).await;
         if arguments.by_log {
@@ -109,19 +109,32 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
     Ok(report)
 }
 
+/// Lets the time without a catch-up pass. The brokers are asked as often as beside one, since that
+/// takes processor time.
+async fn window(place: &Place) -> Result<(), Failure> {
+    let begun = Instant::now();
+    while begun.elapsed() < WINDOW {
+        has_caught_up(place, &mut 0.0).await?;
+    }
+    Ok(())
+}
+
+/// Whether the broker has, after a moment, what is committed now, and fetches nothing any more.
+/// `used` is the processor time that it has used for that.
+async fn has_caught_up(place: &Place, used: &mut f64) -> Result<bool, Failure> {
+    let read = |broker: usize, name: &str| block_in_place(|| place.metric_of(broker, name));
+    let wanted = read(0, COMMITTED)?;
+    tokio::time::sleep(LOOK_EVERY).await;
+    let before = std::mem::replace(used, read(VICTIM, USED)?);
+    Ok(read(VICTIM, COMMITTED)? >= wanted && *used == before)
+}
+
 /// Waits until the broker has caught up. If that was by the log, no content is reported.
 async fn catch_up(place: &Place, report: &mut Report) -> Result<(), Failure> {
     let begun = Instant::now();
-    let read = |broker: usize, name: &str| block_in_place(|| place.metric_of(broker, name));
-    let metric = |name: &str| read(VICTIM, name);
+    let metric = |name: &str| block_in_place(|| place.metric_of(VICTIM, name));
     let mut used = 0.0;
-    loop {
-        let wanted = read(0, COMMITTED)?;
-        tokio::time::sleep(LOOK_EVERY).await;
-        let before = std::mem::replace(&mut used, metric(USED)?);
-        if metric(COMMITTED)? >= wanted && used == before {
-            break;
-        }
+    while !has_caught_up(place, &mut used).await? {
         if begun.elapsed() > WITHIN {
             return Err(Failure::Program("the broker is not brought up".to_owned()));
         }

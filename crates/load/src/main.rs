@@ -80,7 +80,7 @@ enum Command {
     /// Backup of a large state without load, then its loss and its restore.
     Restore(RestoreArguments),
     /// What commands feel of background work: their latencies without it, and beside a first backup,
-    /// the next one, compaction, or verification.
+    /// the next one, their deletion, compaction, or verification.
     Beside(BesideArguments),
     /// The continuous backup: what it stores for an instance, how much work would be lost with all
     /// brokers, and the restore of its log.
