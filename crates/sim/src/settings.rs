@@ -72,6 +72,8 @@ pub enum Plant {
     DelayRestless,
     /// Commits are delayed although it is not commands that use up the processors.
     DelayAnywhere,
+    /// Commits are delayed for work outside the idle class too.
+    DelayForAll,
     /// Members vote before their vote is durable. This and the following bugs need the real
     /// consensus.
     VoteUnsynced,
@@ -118,7 +120,7 @@ impl Plant {
     }
 
     /// All planted bugs.
-    pub const ALL: [Plant; 42] = [
+    pub const ALL: [Plant; 43] = [
         Plant::FenceOff,
         Plant::SyncOff,
         Plant::ManifestFirst,
@@ -151,6 +153,7 @@ impl Plant {
         Plant::DelayNever,
         Plant::DelayRestless,
         Plant::DelayAnywhere,
+        Plant::DelayForAll,
         Plant::VoteUnsynced,
         Plant::AppendUnsynced,
         Plant::LeaseIgnored,
@@ -198,6 +201,7 @@ impl Plant {
             Plant::DelayNever => "pace-delay-never",
             Plant::DelayRestless => "pace-delay-restless",
             Plant::DelayAnywhere => "pace-delay-anywhere",
+            Plant::DelayForAll => "pace-delay-for-all",
             Plant::VoteUnsynced => "vote-unsynced",
             Plant::AppendUnsynced => "append-unsynced",
             Plant::LeaseIgnored => "lease-ignored",

@@ -73,4 +73,5 @@ fn a_commit_delay_that_is_missing_or_too_long_is_noticed() {
 #[test]
 fn a_commit_delay_that_cannot_help_is_noticed() {
     assert_eq!(found_by(Plant::DelayAnywhere), "vain");
+    assert_eq!(found_by(Plant::DelayForAll), "vain");
 }

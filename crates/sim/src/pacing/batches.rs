@@ -95,7 +95,11 @@ pub fn work_beside(seed: u64, costs: Costs, class: Class, plant: Option<Plant>) 
             took_ns: took.as_nanos() as u64,
             ..Felt::default()
         };
-        controller.used(TICK.mul_f64(backup), class);
+        let told = match plant {
+            Some(Plant::DelayForAll) => Class::Idle,
+            _ => class,
+        };
+        controller.used(TICK.mul_f64(backup), told);
         works = controller.tick(Some(felt), true) != Allowed::Nothing;
     }
     shown

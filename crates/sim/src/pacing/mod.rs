@@ -177,12 +177,19 @@ fn new_work_begins_slowly(load: &Load, plant: Option<Plant>) -> Check {
             long_steps: (0, Duration::ZERO),
             ..load.clone()
         };
-        let left = governed(&load, plant, new.begin + SECOND).left[0];
-        let used = new.needs.saturating_sub(left);
-        if used > SECOND.mul_f64(SHARE_MIN * 2.0) {
-            let detail = format!("new work has used {used:?} in its first second: {load:?}");
-            return Err(Violation::new("begin", detail));
-        }
+        first_work_begins_slowly("begin", &load, plant)?;
+    }
+    Ok(())
+}
+
+/// Checks that the first of the background tasks gets about the least share in its first second.
+fn first_work_begins_slowly(invariant: &'static str, load: &Load, plant: Option<Plant>) -> Check {
+    let task = load.background[0];
+    let left = governed(load, plant, task.begin + SECOND).left[0];
+    let used = task.needs.saturating_sub(left);
+    if used > SECOND.mul_f64(SHARE_MIN * 2.0) {
+        let detail = format!("new work has used {used:?} in its first second: {load:?}");
+        return Err(Violation::new(invariant, detail));
     }
     Ok(())
 }
@@ -198,13 +205,7 @@ fn a_stall_is_no_rest(load: &Load, plant: Option<Plant>) -> Check {
         stall: SECOND..SECOND * 4,
         ..load.clone()
     };
-    let left = governed(&load, plant, task.begin + SECOND).left[0];
-    let used = task.needs.saturating_sub(left);
-    if used > SECOND.mul_f64(SHARE_MIN * 2.0) {
-        let detail = format!("work has used {used:?} in a second of a stall: {load:?}");
-        return Err(Violation::new("stall", detail));
-    }
-    Ok(())
+    first_work_begins_slowly("stall", &load, plant)
 }
 
 /// Commands need about half of the only processor, and their batches the rest.
