@@ -43,6 +43,7 @@ mod proxy;
 mod reason;
 mod s3;
 mod s3_client;
+mod s3_signature;
 mod sealed;
 #[cfg(feature = "testkit")]
 pub mod testkit;
