@@ -30,6 +30,7 @@ mod connect;
 mod credentials;
 mod error;
 mod gcs;
+mod gradual;
 mod guarded;
 mod local;
 mod memory;
