@@ -35,7 +35,6 @@ use rustls::{ClientConfig, RootCertStore};
 use skep_governor::{pieces, step_aside};
 
 use crate::answers;
-use crate::gradual::Gradual;
 use crate::object_lock::LockedWrites;
 use crate::proxy::ProxyConnector;
 
@@ -53,7 +52,7 @@ pub(crate) enum Checksum {
 /// The connections of a store, shared by all its clients.
 #[derive(Clone, Debug)]
 pub(crate) struct Connector {
-    client: Client<HttpsConnector<ProxyConnector>, Gradual<HttpRequestBody>>,
+    client: Client<HttpsConnector<ProxyConnector>, HttpRequestBody>,
     proxies: ProxyConnector,
     attempt_timeout: Duration,
     checksum: Checksum,
@@ -142,13 +141,11 @@ impl HttpService for Connector {
         if method == Method::PUT && self.checksum == Checksum::Md5 {
             add_checksum(&mut request).await?;
         }
-        let request = request.map(Gradual::new);
         let answer = tokio::time::timeout(self.attempt_timeout, self.client.request(request));
         match answer.await {
             Ok(Ok(response)) => {
                 let (head, body) = response.into_parts();
-                let body = Gradual::new(body).map_err(|e| http_error(kind_of(&e), e));
-                let body = HttpResponseBody::new(body);
+                let body = HttpResponseBody::new(body.map_err(|e| http_error(kind_of(&e), e)));
                 understood(&method, HttpResponse::from_parts(head, body)).await
             }
             // Retrying does not make the certificate trusted; this kind of error is not retried.

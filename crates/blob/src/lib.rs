@@ -30,7 +30,6 @@ mod connect;
 mod credentials;
 mod error;
 mod gcs;
-mod gradual;
 mod guarded;
 mod local;
 mod memory;
@@ -44,7 +43,6 @@ mod proxy;
 mod reason;
 mod s3;
 mod s3_client;
-mod s3_signature;
 mod sealed;
 #[cfg(feature = "testkit")]
 pub mod testkit;

@@ -18,7 +18,6 @@ use crate::credentials::Asked;
 use crate::object_lock::LockedWrites;
 use crate::profile::{Identity, ProfileError, Profiles};
 use crate::s3::{Credentials, S3Config, S3Encryption};
-use crate::s3_signature::PacedHashes;
 
 /// The client for this process, and a second one that deletes one object per request. They share
 /// their connections.
@@ -111,7 +110,6 @@ fn builder(config: &S3Config, environment: AmazonS3Builder) -> AmazonS3Builder {
     let mut builder = environment
         .with_bucket_name(&config.bucket)
         .with_allow_http(true)
-        .with_crypto_provider(Arc::new(PacedHashes))
         .with_retry(retries(config.api_call_timeout, config.retries_max));
     if let Some(encryption) = &config.encryption {
         builder = encrypted(builder, encryption);
@@ -214,14 +212,11 @@ mod tests {
     use std::sync::Mutex;
 
     use async_trait::async_trait;
-    use futures::FutureExt;
     use object_store::client::{
         HttpClient, HttpConnector, HttpError, HttpRequest, HttpResponse, HttpService,
     };
     use object_store::path::Path;
     use object_store::{ClientOptions, ObjectStoreExt};
-    use skep_governor::PIECE_BYTES;
-    use skep_governor::testkit::places_to_pause;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
 
@@ -319,21 +314,6 @@ mod tests {
             let sent = put(&config, AmazonS3Builder::new()).await;
             assert_eq!(sent.url, expected, "{endpoint}, path style {path_style}");
         }
-    }
-
-    #[tokio::test]
-    async fn the_signature_of_a_large_object_can_pause() {
-        const PIECES: usize = 40;
-        let config = config(true, Some("http://127.0.0.1:9000"));
-        let client = builder(&config, AmazonS3Builder::new())
-            .with_http_connector(Network::default())
-            .build()
-            .unwrap();
-        let path = Path::from("chunk");
-        let put = client.put(&path, vec![7; PIECES * PIECE_BYTES].into());
-        let (answer, places) = places_to_pause(|| put.now_or_never());
-        answer.expect("this network answers at once").unwrap();
-        assert_eq!(places, PIECES);
     }
 
     #[tokio::test]
