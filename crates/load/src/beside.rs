@@ -16,6 +16,7 @@ use crate::fill::{fill_with, settle};
 use crate::open_loop::OpenLoop;
 use crate::report::Report;
 use crate::rounds::{Rounds, WITHOUT};
+use crate::s3;
 use crate::seconds::EVEN_SECONDS;
 use crate::stolen::Stolen;
 
@@ -84,6 +85,9 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
         (false, false) => (KINDS, "none"),
     };
     place.set("ZEEBE_BROKER_DATA_BACKUP_VERIFYWITHIN", within);
+    if arguments.s3 {
+        s3::serve(&mut place)?;
+    }
     let mut look_every = LOOK_EVERY;
     if arguments.every_other_second {
         place.set(EVEN_SECONDS, "true");

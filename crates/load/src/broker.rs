@@ -111,6 +111,11 @@ impl Place {
         }
     }
 
+    /// The path for a file that is deleted with this place.
+    pub fn file(&self, name: &str) -> PathBuf {
+        self.directory.path().join(name)
+    }
+
     /// The address of the first broker's gateway.
     pub fn gateway(&self) -> String {
         self.gateway_of(0)

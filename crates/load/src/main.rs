@@ -28,6 +28,7 @@ mod report;
 mod rest;
 mod restore;
 mod rounds;
+mod s3;
 mod seconds;
 mod shapes;
 mod startup;
@@ -250,6 +251,10 @@ struct BesideArguments {
     /// Keep the filled state in this directory, and begin with it the next time
     #[arg(long, value_name = "DIR")]
     state: Option<PathBuf>,
+    /// Back up with encryption and over TLS to an S3 server in this program, which keeps the objects
+    /// in memory and takes hardly any processor time (needs `chrt`)
+    #[arg(long)]
+    s3: bool,
     /// Measure beside the reading back of backups, in place of the other kinds of work
     #[arg(long)]
     verification: bool,

@@ -13,7 +13,7 @@ pub fn move_clients() -> Result<(), Failure> {
     let (tell, told) = mpsc::channel();
     thread::spawn(move || {
         // In the idle class, this thread takes no time from the clients.
-        let entered = own_thread().and_then(|own| run("chrt", &["--idle", "--pid", "0", &own]));
+        let entered = enter_idle_class();
         let is_idle = entered.is_ok();
         let _ = tell.send(entered);
         // Without a hint of spinning, which tells the host to run something else.
@@ -21,6 +21,11 @@ pub fn move_clients() -> Result<(), Failure> {
     });
     let ended = |_| Failure::Program("a thread has panicked".to_owned());
     told.recv().map_err(ended)?
+}
+
+/// Lets this thread run only when no other one wants to.
+pub fn enter_idle_class() -> Result<(), Failure> {
+    run("chrt", &["--idle", "--pid", "0", &own_thread()?])
 }
 
 fn own_thread() -> Result<String, Failure> {
