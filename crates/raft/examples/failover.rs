@@ -2,7 +2,7 @@
 //! committed again. Three members run in one process, without a network, and sync their logs on one
 //! disk. `cargo run --release -p skep-raft --example failover -- DIR`
 
-#[path = "../tests/support/mod.rs"]
+#[path = "../tests/consensus/support.rs"]
 mod support;
 
 use std::collections::VecDeque;

@@ -1,17 +1,14 @@
 //! Members that are behind while the leader's node has commands: they get the log in turns, unless
 //! they would never catch up, or somebody waits for them.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod support;
-
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
 use skep_partition::consensus::Consensus;
 use skep_raft::Rebalanced;
-use support::{Cluster, runtime, until};
+
+use crate::support::{Cluster, runtime, until};
 
 /// So long that even on a busy machine, nobody starts a needless election.
 const QUIET: Duration = Duration::from_secs(20);

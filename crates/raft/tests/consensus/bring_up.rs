@@ -1,10 +1,6 @@
 //! Members that are too far behind for the log, or have lost it: they get a snapshot, and vote only
 //! when that is safe.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod support;
-
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -13,7 +9,8 @@ use skep_log::testkit::MemFiles;
 use skep_partition::consensus::Consensus;
 use skep_protocol::Index;
 use skep_raft::{RaftHandle, RaftOptions};
-use support::{Cluster, Disk, runtime, until};
+
+use crate::support::{Cluster, Disk, runtime, until};
 
 /// So long that even on a busy machine, members rarely start needless elections.
 const QUIET: Duration = Duration::from_secs(5);

@@ -1,8 +1,6 @@
 //! A single member on real files: delivers every entry exactly once and in order, over restarts and
 //! compaction.
 
-#![allow(clippy::unwrap_used, reason = "helpers of tests are tests")]
-
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

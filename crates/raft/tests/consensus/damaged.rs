@@ -1,14 +1,11 @@
 //! Members whose logs were truncated after a sync: they catch up from the others, and do not help
 //! to elect a leader that lacks entries.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod support;
-
 use std::time::Duration;
 
 use skep_raft::RaftHandle;
-use support::{Cluster, runtime};
+
+use crate::support::{Cluster, runtime};
 
 const QUICK: Duration = Duration::from_millis(400);
 

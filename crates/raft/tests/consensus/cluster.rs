@@ -1,17 +1,14 @@
 //! Three members: elections, a leader that crashes or is isolated, members that come back,
 //! compaction, leadership transfer.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod support;
-
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use skep_log::testkit::Random;
 use skep_partition::consensus::{Consensus, ConsensusEvent, Unproposed};
 use skep_raft::{RaftError, Rebalanced};
-use support::{Cluster, proposal, runtime, until};
+
+use crate::support::{Cluster, proposal, runtime, until};
 
 /// So long that even on a busy machine, members rarely start needless elections.
 const QUIET: Duration = Duration::from_secs(5);
