@@ -62,6 +62,7 @@ Examples:
   skep-load shapes                             processes of other shapes: many tasks, calls, decisions, messages
   skep-load large                              very large requests and processes, and how long others wait
   skep-load beside                             how long commands take beside backups and compaction
+  skep-load beside --s3                        the same with encrypted backups to S3 over TLS
   skep-load journal --instances 600000         the continuous backup, and the restore of its log
   skep-load startup                            time from start to ready, memory of an idle broker
   skep-load throughput --brokers 3             the same with three replicas of every partition
