@@ -29,6 +29,9 @@ use tokio::runtime::{Handle, Runtime};
 const BACKUPS: u64 = 20;
 /// Deliveries between two backups, so that their cuts differ in more than a few orders.
 const DELIVERIES_BETWEEN: usize = 40;
+/// Deliveries beside a backup, at most. A backup gives way to commands, so on a busy machine the load
+/// would go on for minutes.
+const DELIVERIES_BESIDE: usize = 300;
 /// The test does not wait for one in this many backups, so that two run at the same time.
 const OVERLAPPING_EVERY: u64 = 3;
 const SIZE: Size = Size {
@@ -92,7 +95,9 @@ fn take_backups_under_load(runtime: &Runtime, place: &Place, ledger: &Arc<Ledger
             answered,
         });
         if !backup.is_multiple_of(OVERLAPPING_EVERY) {
-            place.skep(&["backup", "wait", &backup.to_string()]);
+            load.beside(DELIVERIES_BESIDE, || {
+                place.skep(&["backup", "wait", &backup.to_string()]);
+            });
         }
     }
     runtime.block_on(load.finish());

@@ -48,6 +48,8 @@ struct Shared {
     size: Size,
     window: Semaphore,
     delivered: AtomicUsize,
+    /// No orders are created while so many are delivered.
+    rests_from: AtomicUsize,
     no_more_orders: AtomicBool,
     end: AtomicBool,
 }
@@ -60,6 +62,7 @@ impl Load {
             size,
             window: Semaphore::new(size.window),
             delivered: AtomicUsize::new(0),
+            rests_from: AtomicUsize::new(usize::MAX),
             no_more_orders: AtomicBool::new(false),
             end: AtomicBool::new(false),
         });
@@ -96,6 +99,15 @@ impl Load {
         }
     }
 
+    /// Goes on beside `wait` until `count` more orders are delivered, and then rests until it ends.
+    pub fn beside(&self, count: usize, wait: impl FnOnce()) {
+        let (shared, order) = (&self.shared, Ordering::Relaxed);
+        let rests_from = shared.delivered.load(order) + count;
+        shared.rests_from.store(rests_from, order);
+        wait();
+        shared.rests_from.store(usize::MAX, order);
+    }
+
     /// Stops creating orders, waits until all existing ones are delivered, and ends the load.
     pub async fn finish(self) {
         self.shared.no_more_orders.store(true, Ordering::Relaxed);
@@ -119,6 +131,10 @@ impl Load {
 
 async fn create(shared: Arc<Shared>) {
     while !shared.no_more_orders.load(Ordering::Relaxed) {
+        if shared.delivered.load(Ordering::Relaxed) >= shared.rests_from.load(Ordering::Relaxed) {
+            tokio::time::sleep(PAUSE).await;
+            continue;
+        }
         shared.window.acquire().await.unwrap().forget();
         let order = shared.ledger.begin();
         let instance = shared.client.create(order, is_kept(order)).await;
