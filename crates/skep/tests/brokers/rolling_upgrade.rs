@@ -96,7 +96,9 @@ impl Mixed {
         let place = &self.cluster.places[backup as usize % BROKERS];
         place.begin_backup(backup);
         let answered = self.ledger.now();
-        place.insist(&["backup", "wait", &backup.to_string()]);
+        self.load.beside(|| {
+            place.insist(&["backup", "wait", &backup.to_string()]);
+        });
         self.cuts.push(Cut {
             backup,
             asked,

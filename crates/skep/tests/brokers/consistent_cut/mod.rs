@@ -29,9 +29,6 @@ use tokio::runtime::{Handle, Runtime};
 const BACKUPS: u64 = 20;
 /// Deliveries between two backups, so that their cuts differ in more than a few orders.
 const DELIVERIES_BETWEEN: usize = 40;
-/// Deliveries beside a backup, at most. A backup gives way to commands, so on a busy machine the load
-/// would go on for minutes.
-const DELIVERIES_BESIDE: usize = 300;
 /// The test does not wait for one in this many backups, so that two run at the same time.
 const OVERLAPPING_EVERY: u64 = 3;
 const SIZE: Size = Size {
@@ -95,7 +92,7 @@ fn take_backups_under_load(runtime: &Runtime, place: &Place, ledger: &Arc<Ledger
             answered,
         });
         if !backup.is_multiple_of(OVERLAPPING_EVERY) {
-            load.beside(DELIVERIES_BESIDE, || {
+            load.beside(|| {
                 place.skep(&["backup", "wait", &backup.to_string()]);
             });
         }

@@ -21,6 +21,8 @@ const JOBS_PER_CALL: i32 = 32;
 /// Timeout of activated jobs: short, so that a restored broker soon makes those of the load's
 /// workers available again, but long enough that no worker is ever late.
 const JOB_TIMEOUT_MS: i64 = 20_000;
+/// Deliveries after which the load rests beside a backup.
+const DELIVERIES_BESIDE: usize = 300;
 /// Interval between two checks.
 const PAUSE: Duration = Duration::from_millis(2);
 /// The value that the load's workers write into the variables of an order.
@@ -99,10 +101,11 @@ impl Load {
         }
     }
 
-    /// Goes on beside `wait` until `count` more orders are delivered, and then rests until it ends.
-    pub fn beside(&self, count: usize, wait: impl FnOnce()) {
+    /// Goes on for a while beside `wait`, and then rests until it ends. A backup gives way to commands,
+    /// so on a busy machine it would take minutes otherwise.
+    pub fn beside(&self, wait: impl FnOnce()) {
         let (shared, order) = (&self.shared, Ordering::Relaxed);
-        let rests_from = shared.delivered.load(order) + count;
+        let rests_from = shared.delivered.load(order) + DELIVERIES_BESIDE;
         shared.rests_from.store(rests_from, order);
         wait();
         shared.rests_from.store(usize::MAX, order);
