@@ -1,6 +1,7 @@
 //! Interprets the errors of cloud stores, and selects what a message may contain.
 
 use object_store::client::{HttpError, HttpErrorKind};
+use quick_xml::escape::unescape;
 
 use crate::BlobErrorKind;
 use crate::connect::refused_certificate;
@@ -242,6 +243,8 @@ fn is_server_error(e: &object_store::Error) -> bool {
 pub(crate) fn element(text: &str, name: &str) -> Option<String> {
     let (_, rest) = text.split_once(&format!("<{name}>"))?;
     let (content, _) = rest.split_once("</")?;
+    // Not every server escapes what it should.
+    let content = unescape(content).unwrap_or(content.into());
     Some(
         content
             .chars()
@@ -272,6 +275,19 @@ mod tests {
             Answer::of(Provider::S3, &e).text(),
             "SignatureDoesNotMatch: Not yours."
         );
+    }
+
+    #[test]
+    fn escaped_characters_are_shown_as_such_and_control_nothing() {
+        for (sent, shown) in [
+            ("not &#34;a&#34; or &apos;b&apos;", "not \"a\" or 'b'"),
+            ("&lt;/b&gt; &amp;amp;", "</b> &amp;"),
+            ("a&#x1b;[2J&#10;b", "a[2Jb"),
+            ("this & that", "this & that"),
+        ] {
+            let text = format!("<Error><Message>{sent}</Message></Error>");
+            assert_eq!(element(&text, "Message").as_deref(), Some(shown));
+        }
     }
 
     #[test]

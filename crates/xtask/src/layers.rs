@@ -61,7 +61,7 @@ const OWNERS: &[(&str, &[&str])] = &[
     ("object_store", &["blob"]),
     ("axum", &["management", "gateway", "tls"]),
     ("tonic", &["gateway", "skep", "load"]),
-    ("quick-xml", &["xml", "bpmn"]),
+    ("quick-xml", &["xml", "bpmn", "blob"]),
 ];
 
 /// Finds violations.
