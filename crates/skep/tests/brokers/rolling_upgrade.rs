@@ -96,9 +96,7 @@ impl Mixed {
         let place = &self.cluster.places[backup as usize % BROKERS];
         place.begin_backup(backup);
         let answered = self.ledger.now();
-        self.load.beside(|| {
-            place.insist(&["backup", "wait", &backup.to_string()]);
-        });
+        place.insist(&["backup", "wait", &backup.to_string()]);
         self.cuts.push(Cut {
             backup,
             asked,
