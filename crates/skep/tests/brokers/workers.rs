@@ -181,7 +181,7 @@ fn start_page_works() {
 fn drill_restores_and_leaves_the_store_to_its_cluster() {
     let page = repository().join("docs/guides/backup-and-restore.md");
     let page = std::fs::read_to_string(page).unwrap();
-    let (_, section) = page.split_once("\n## A drill\n").unwrap();
+    let (_, section) = page.split_once("\n## Manual restore testing\n").unwrap();
     let mut blocks = section.split("```sh\n").skip(1);
     let mut block = || blocks.next().unwrap().split_once("```").unwrap().0;
     let (restore, run) = (block(), block());
