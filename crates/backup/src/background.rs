@@ -149,9 +149,7 @@ async fn on_own_thread<T: Send + 'static>(
 }
 
 fn lower_priority() {
-    // On Linux this changes this thread only. If the system refuses, the work runs with normal
-    // priority.
-    let _ = rustix::process::nice(NICENESS);
+    skep_governor::lower_thread_priority(NICENESS);
 }
 
 #[cfg(test)]
@@ -167,7 +165,11 @@ mod tests {
     #[tokio::test]
     async fn work_has_low_priority_and_its_caller_keeps_its_own() {
         let before = niceness();
-        assert_eq!(run(niceness).await.unwrap(), (before + NICENESS).min(19));
+        let lowered = match cfg!(target_os = "linux") {
+            true => (before + NICENESS).min(19),
+            false => before,
+        };
+        assert_eq!(run(niceness).await.unwrap(), lowered);
         assert_eq!(niceness(), before);
     }
 

@@ -21,7 +21,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use skep_config::{BrokerConfig, IndexConfig};
 use skep_gateway::QueryError;
 use skep_index::{Index, Retention, RetentionRule, Settings, limits};
@@ -107,10 +106,6 @@ impl Indexes {
             warn!(directory = %index.directory.display(), %error, "the index's directory cannot be used; searches fail until it can");
             u64::MAX
         });
-        // Indexes keep their files open. If this is refused, the limit stays as it is.
-        let files = getrlimit(Resource::Nofile);
-        let current = files.maximum;
-        let _ = setrlimit(Resource::Nofile, Rlimit { current, ..files });
         let bytes = index.bytes.unwrap_or(BYTES.min(disk / PART_OF_DISK));
         let distribution = &config.cluster.distribution;
         let here = (1..=config.partitions_count)

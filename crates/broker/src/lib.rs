@@ -34,6 +34,7 @@ mod journal;
 mod keeper;
 mod management;
 mod metrics;
+mod open_files;
 mod operations;
 mod partition;
 mod rehearsal;
@@ -54,6 +55,7 @@ pub use error::{BrokerError, OwnerError};
 pub use gateway::Gateway;
 pub use in_place::startup::settle as settle_data;
 pub use keeper::retention::{Decided, RetentionError, clean_store};
+pub use open_files::raise_open_file_limit;
 pub use rehearsal::{RehearsalError, Rehearsed, rehearse};
 pub use restore::{Outcome, Place, RestoreRequest, Restored, WantedPoint, restore};
 

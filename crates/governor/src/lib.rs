@@ -30,6 +30,7 @@ mod felt;
 mod limits;
 mod line;
 mod pieces;
+mod priority;
 #[cfg(feature = "testkit")]
 pub mod testkit;
 mod turns;
@@ -42,6 +43,7 @@ pub use awaited::{Awaited, Hurry, Waiting};
 pub use class::stand_back;
 pub use commit_delay::{command_took, commit_delay_ends};
 pub use pieces::{PIECE_BYTES, pieces, read_in_pieces, write_in_pieces};
+pub use priority::lower_thread_priority;
 pub use turns::{Kind, Status, has_commands, status, used};
 pub use unsynced::Unsynced;
 pub use watch::{Governed, govern, is_governed};

@@ -168,6 +168,8 @@ pub fn give_way() {
     let Some(slice) = SLICE_OF_THREAD.get() else {
         return;
     };
+    #[cfg(feature = "testkit")]
+    crate::testkit::count_pause_point(slice.kind);
     if slice.begun.elapsed() < SLICE {
         return;
     }

@@ -55,8 +55,7 @@ impl Upkeep {
         let its_own = Arc::clone(&shared);
         let thread = std::thread::Builder::new().name("index-upkeep".to_owned());
         let thread = thread.spawn(move || {
-            // If this is refused, the thread works as others do.
-            let _ = rustix::process::nice(NICENESS);
+            skep_governor::lower_thread_priority(NICENESS);
             let mut expired_at = None;
             while its_own.check_open().is_ok() {
                 let working = skep_governor::work(Kind::Index);

@@ -12,13 +12,13 @@ use std::process::Command;
 
 use crate::failure::{Code, Failure};
 
-/// This program, even if its file has been replaced since it was started.
+/// On Linux: this program, even if its file has been replaced since it was started.
 const THIS_PROGRAM: &str = "/proc/self/exe";
 
 /// Starts again with the same arguments. Returns only if that fails.
 pub fn start_again() -> Result<Infallible, Failure> {
     let program = match env::current_exe() {
-        Ok(path) if path.exists() => path,
+        Ok(path) if path.exists() || !cfg!(target_os = "linux") => path,
         _ => PathBuf::from(THIS_PROGRAM),
     };
     let mut arguments = env::args_os();

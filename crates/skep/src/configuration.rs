@@ -124,6 +124,8 @@ fn default_path() -> PathBuf {
 /// The directory above `bin/` that contains this program.
 fn distribution() -> Option<PathBuf> {
     let program = std::env::current_exe().ok()?;
+    // macOS reports the symbolic link through which the program was started.
+    let program = program.canonicalize().unwrap_or(program);
     let bin = program.parent()?;
     bin.ends_with("bin")
         .then(|| bin.parent().map(Path::to_owned))?

@@ -50,6 +50,7 @@ use crate::failure::{Code, Failure};
 
 fn main() -> ExitCode {
     let cli = Cli::parse();
+    skep_broker::raise_open_file_limit();
     match run(cli) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {

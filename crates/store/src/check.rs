@@ -51,8 +51,7 @@ pub(crate) fn read_beside(engine: &Arc<Engine>, tables: Vec<TableEntry>) {
 }
 
 fn read_all(engine: &Weak<Engine>, tables: &[TableEntry]) {
-    // On Linux, this affects only the current thread. If it fails, the work is done anyway.
-    let _ = rustix::process::nice(NICENESS);
+    skep_governor::lower_thread_priority(NICENESS);
     for table in tables {
         // Without an engine, the store is closed.
         while let Some(engine) = engine.upgrade() {

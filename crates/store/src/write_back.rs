@@ -267,8 +267,7 @@ impl Shared {
     }
 
     fn compact_all(&self) {
-        // On Linux, this affects only the current thread. If it fails, the work is done anyway.
-        let _ = rustix::process::nice(COMPACTION_NICENESS);
+        skep_governor::lower_thread_priority(COMPACTION_NICENESS);
         while let Some(store) = self.next_due() {
             match store.compact() {
                 Ok(true) => self.lock().add_due(&store),

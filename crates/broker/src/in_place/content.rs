@@ -48,8 +48,7 @@ pub async fn fill(
         };
         // Somebody waits for the answer of a dry run, which does next to nothing.
         if !dry_run {
-            // On Linux this changes this thread and those that it starts.
-            let _ = rustix::process::nice(NICENESS);
+            skep_governor::lower_thread_priority(NICENESS);
         }
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()

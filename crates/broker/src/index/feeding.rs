@@ -103,8 +103,7 @@ impl Feeding {
     }
 
     fn run(&self) {
-        // On Linux this changes this thread only.
-        let _ = rustix::process::nice(NICENESS);
+        skep_governor::lower_thread_priority(NICENESS);
         let mut pause = RETRY_MIN;
         let mut anew = false;
         loop {

@@ -53,7 +53,7 @@ impl Searchers {
             let waiting = Arc::clone(&waiting);
             let thread = std::thread::Builder::new().name(format!("search-{number}"));
             thread.spawn(move || {
-                let _ = rustix::process::nice(NICENESS);
+                skep_governor::lower_thread_priority(NICENESS);
                 while let Some(work) = next(&waiting) {
                     // The client is told, and the hook for panics has logged it.
                     let _ = catch_unwind(AssertUnwindSafe(work));

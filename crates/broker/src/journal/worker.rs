@@ -134,8 +134,7 @@ impl Worker {
     }
 
     fn run(&self) {
-        // On Linux this changes this thread only.
-        let _ = rustix::process::nice(NICENESS);
+        skep_governor::lower_thread_priority(NICENESS);
         let runtime = &self.settings.runtime;
         let mut pause = PAUSE_MIN;
         let mut reached = None;

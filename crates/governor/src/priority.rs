@@ -1,0 +1,12 @@
+//! The scheduling priority of background threads.
+
+/// Adds `niceness` to the nice value of this thread and of the threads that it starts later.
+///
+/// Does nothing outside Linux: there the nice value belongs to the process, so a change would slow
+/// down commands as well.
+pub fn lower_thread_priority(niceness: i32) {
+    if cfg!(target_os = "linux") {
+        // If the system refuses, the work runs at normal priority.
+        let _ = rustix::process::nice(niceness);
+    }
+}
