@@ -1,12 +1,17 @@
 # An image of one broker, or of a restore. Build it from the repository's root:
 #   docker build --file deploy/docker/Dockerfile --tag skep .
-FROM rust:1.95-bookworm AS build
+
+# Its glibc must be at least as new as that of the machine or image that built the program.
+ARG BASE=debian:trixie-slim
+
+FROM rust:1.95-trixie AS build
 WORKDIR /source
 COPY . .
-# Statically linked, so that the image below needs nothing of this one.
+# Shown by `skep --version`. The build context has no git history.
+ARG SKEP_COMMIT
 RUN ./distribution && mkdir /out && tar -xzf dist/skep-distribution-*.tar.gz --strip-components=1 -C /out
 
-FROM debian:bookworm-slim
+FROM ${BASE}
 # Certificates to trust an S3 server by.
 RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates \
@@ -15,6 +20,8 @@ RUN apt-get update \
     && mkdir -p /usr/local/skep/data \
     && chown skep /usr/local/skep/data
 COPY --from=build /out /usr/local/skep
+# If the base is too old for the program, the build fails here.
+RUN /usr/local/skep/bin/skep --version
 WORKDIR /usr/local/skep
 USER 1000
 ENV PATH="/usr/local/skep/bin:${PATH}" \

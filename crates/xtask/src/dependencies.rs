@@ -3,7 +3,7 @@
 //! **Absent on purpose**: advisories. Their database is not part of the repository; cargo-deny
 //! checks them in the public workflow.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde::Deserialize;
@@ -31,13 +31,16 @@ struct Metadata {
     packages: Vec<Package>,
 }
 
-#[derive(Deserialize)]
-struct Package {
-    name: String,
-    version: String,
-    license: Option<String>,
+/// A crate, as `cargo metadata` describes it.
+#[derive(Default, Deserialize)]
+pub struct Package {
+    pub name: String,
+    pub version: String,
+    pub license: Option<String>,
     /// `None` for the crates of this repository.
-    source: Option<String>,
+    pub source: Option<String>,
+    pub authors: Vec<String>,
+    pub manifest_path: PathBuf,
 }
 
 /// Finds packages that the rules do not allow.
@@ -62,17 +65,24 @@ pub fn problems(root: &Path) -> Result<Vec<String>, String> {
     Ok(problems.collect())
 }
 
-fn packages(root: &Path) -> Result<Vec<Package>, String> {
+/// All crates of the lock file.
+pub fn packages(root: &Path) -> Result<Vec<Package>, String> {
+    let output = cargo(root, "metadata --format-version=1 --locked")?;
+    let metadata: Metadata =
+        serde_json::from_str(&output).map_err(|error| format!("cargo metadata: {error}"))?;
+    Ok(metadata.packages)
+}
+
+/// Runs Cargo with space-separated arguments, and returns its output.
+pub fn cargo(root: &Path, arguments: &str) -> Result<String, String> {
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["metadata", "--format-version=1", "--locked"]);
+    cargo.arg("--color=never").args(arguments.split(' '));
     let output = cargo.current_dir(root).output();
-    let output = output.map_err(|error| format!("cargo metadata: {error}"))?;
+    let output = output.map_err(|error| format!("cargo {arguments}: {error}"))?;
     if !output.status.success() {
         return Err(String::from_utf8_lossy(&output.stderr).into_owned());
     }
-    let metadata: Metadata = serde_json::from_slice(&output.stdout)
-        .map_err(|error| format!("cargo metadata: {error}"))?;
-    Ok(metadata.packages)
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
 fn wrong_licence(package: &Package, allowed: &[Licensee]) -> Option<String> {
@@ -109,6 +119,7 @@ mod tests {
             version: "1.0.0".to_owned(),
             license: (!license.is_empty()).then(|| license.to_owned()),
             source: Some(source.to_owned()),
+            ..Package::default()
         }
     }
 

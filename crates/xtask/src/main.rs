@@ -6,27 +6,31 @@ mod dependencies;
 mod documents;
 mod layers;
 mod modules;
+mod notices;
 mod purity;
 mod repository;
 mod sizes;
 
+use std::path::Path;
 use std::process::ExitCode;
 
 use crate::repository::Repository;
 
 const HELP: &str = "\
-Usage: cargo run --package xtask -- tidy
+Usage: cargo run --package xtask -- tidy|notices
 
   tidy    checks the layers of the crates and of the engine's modules, modules that use each other
           in a circle, who may name which library, licences and sources of libraries, what pure
           crates must not use, sizes of files, what the documents claim about tests, their links and
           the length of their lines
+  notices prints the third-party notices that ./distribution packs
 
 Exit codes: 0 in order, 1 something is not, 2 wrong arguments.";
 
 fn main() -> ExitCode {
     match std::env::args().nth(1).as_deref() {
         Some("tidy") => tidy(),
+        Some("notices") => notices(),
         Some("--help") => {
             println!("{HELP}");
             ExitCode::SUCCESS
@@ -34,6 +38,19 @@ fn main() -> ExitCode {
         _ => {
             eprintln!("{HELP}");
             ExitCode::from(2)
+        }
+    }
+}
+
+fn notices() -> ExitCode {
+    match notices::generate(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")) {
+        Ok(notices) => {
+            print!("{notices}");
+            ExitCode::SUCCESS
+        }
+        Err(error) => {
+            eprintln!("error: {error}");
+            ExitCode::FAILURE
         }
     }
 }
