@@ -19,7 +19,7 @@ use crate::ids::{BackupId, PartitionId};
 use crate::verification::Verification;
 
 pub(crate) const BACKUPS: &str = "backups";
-pub(crate) const CHUNKS: &str = "chunks";
+pub(crate) const CHUNKS: &str = skep_blob::CHUNKS;
 pub(crate) const CATALOGUE: &str = "catalogue";
 pub(crate) const MARKS: &str = "gc/marks";
 pub(crate) const LEASES: &str = "gc/lease";

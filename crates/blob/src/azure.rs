@@ -124,6 +124,7 @@ impl CloudBlobStore {
         let clients = Clients {
             client: Arc::new(client.map_err(refused)?),
             single: None,
+            s3_writer: None,
         };
         let limits = Limits {
             call_timeout: config.api_call_timeout,

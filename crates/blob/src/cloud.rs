@@ -16,16 +16,19 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt};
+use http::HeaderMap;
 use object_store::path::Path;
 use object_store::{
-    Attributes, GetOptions, GetRange, ObjectMeta, ObjectStore, ObjectStoreExt, PutMode, PutOptions,
+    Attribute, GetOptions, GetRange, ObjectMeta, ObjectStore, ObjectStoreExt, PutMode, PutOptions,
     UpdateVersion,
 };
 use tokio::sync::Semaphore;
 
 use crate::azure_container::Container;
+use crate::connect::ResponseHeaders;
 use crate::provider::Provider;
 use crate::reason::{Answer, status};
+use crate::s3_writer::S3Writer;
 use crate::{
     BasePath, BlobError, BlobErrorKind, BlobMeta, BlobStore, PutOutcome, Result, Version, path,
 };
@@ -51,6 +54,7 @@ pub(crate) struct Clients {
     /// A client that deletes with one request for each object, if the other one deletes several at
     /// once, which not every S3 server can.
     pub(crate) single: Option<Arc<dyn ObjectStore>>,
+    pub(crate) s3_writer: Option<Arc<S3Writer>>,
 }
 
 /// A bucket, or a prefix in a bucket.
@@ -61,8 +65,7 @@ pub struct CloudBlobStore {
     single: Arc<dyn ObjectStore>,
     /// Whether the store has turned out not to support deleting several objects at once.
     deletes_singly: Arc<AtomicBool>,
-    /// What every write says about the object.
-    attributes: Attributes,
+    s3_writer: Option<Arc<S3Writer>>,
     base: BasePath,
     location: String,
     call_timeout: Duration,
@@ -100,7 +103,7 @@ impl CloudBlobStore {
                 .unwrap_or_else(|| Arc::clone(&clients.client)),
             client: clients.client,
             deletes_singly: Arc::new(AtomicBool::new(deletes_singly)),
-            attributes: Attributes::new(),
+            s3_writer: clients.s3_writer,
             base,
             location: format!("{place}{prefix}{server}"),
             call_timeout: limits.call_timeout,
@@ -109,9 +112,25 @@ impl CloudBlobStore {
         }
     }
 
-    /// Adds something that every write says about the object.
-    pub(crate) fn with_attributes(self, attributes: Attributes) -> Self {
-        Self { attributes, ..self }
+    pub(crate) fn provider(&self) -> Provider {
+        self.provider
+    }
+
+    pub(crate) fn s3_writer(&self) -> Option<&S3Writer> {
+        self.s3_writer.as_deref()
+    }
+
+    /// The response headers of a HEAD request. The client does not expose those about encryption
+    /// and retention.
+    pub(crate) async fn response_headers(&self, path: &str) -> Result<HeaderMap> {
+        let (key, headers) = (self.key(path)?, ResponseHeaders::default());
+        let mut options = GetOptions {
+            head: true,
+            ..GetOptions::default()
+        };
+        options.extensions.insert(headers.clone());
+        self.call(path, self.client.get_opts(&key, options)).await?;
+        Ok(headers.0.get().cloned().unwrap_or_default())
     }
 
     /// Creates the container before the first call if it is missing.
@@ -194,14 +213,20 @@ impl CloudBlobStore {
 
     async fn put_with(&self, path: &str, bytes: Bytes, mode: PutMode) -> Result<()> {
         let key = self.key(path)?;
-        let options = PutOptions {
-            mode,
-            attributes: self.attributes.clone(),
-            ..PutOptions::default()
+        let put = async {
+            let mut options = PutOptions::from(mode);
+            if let Some(writer) = &self.s3_writer {
+                if let Some(class) = writer.storage_class(path, bytes.len()) {
+                    let class = class.to_owned().into();
+                    options.attributes.insert(Attribute::StorageClass, class);
+                }
+                if let Some(client) = writer.client(&bytes)? {
+                    return client.put_opts(&key, bytes.into(), options).await;
+                }
+            }
+            self.client.put_opts(&key, bytes.into(), options).await
         };
-        self.call(path, self.client.put_opts(&key, bytes.into(), options))
-            .await
-            .map(drop)
+        self.call(path, put).await.map(drop)
     }
 }
 

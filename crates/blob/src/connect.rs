@@ -11,14 +11,14 @@
 
 use std::error::Error;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use http::header::{CONTENT_LENGTH, PROXY_AUTHORIZATION};
-use http::{HeaderName, HeaderValue, Method};
+use http::{HeaderMap, HeaderName, HeaderValue, Method};
 use http_body_util::BodyExt;
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
@@ -35,19 +35,24 @@ use rustls::{ClientConfig, RootCertStore};
 use skep_governor::{pieces, step_aside};
 
 use crate::answers;
-use crate::object_lock::LockedWrites;
 use crate::proxy::ProxyConnector;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The checksum that goes with every write.
+pub(crate) const CONTENT_MD5: HeaderName = HeaderName::from_static("content-md5");
+
+/// The checksum that the connector adds to every write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Checksum {
-    /// `Content-MD5`.
+    /// `Content-MD5`. Only for requests with a bearer token (Google), which have no signature.
     Md5,
-    /// None: Azure's signature covers `Content-MD5`, and is made before.
+    /// None: requests to S3 and Azure are already signed, and must not be changed.
     None,
 }
+
+/// A request extension that receives the headers of the successful response.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ResponseHeaders(pub(crate) Arc<OnceLock<HeaderMap>>);
 
 /// The connections of a store, shared by all its clients.
 #[derive(Clone, Debug)]
@@ -56,7 +61,6 @@ pub(crate) struct Connector {
     proxies: ProxyConnector,
     attempt_timeout: Duration,
     checksum: Checksum,
-    locked: Option<LockedWrites>,
 }
 
 /// When the client tries again. Even if it starts after the longest pause, the last attempt ends
@@ -108,13 +112,7 @@ impl Connector {
             proxies,
             attempt_timeout,
             checksum,
-            locked: None,
         })
-    }
-
-    /// The same connections, on which writes get a retention.
-    pub(crate) fn locking(self, locked: Option<LockedWrites>) -> Self {
-        Self { locked, ..self }
     }
 }
 
@@ -132,19 +130,20 @@ impl HttpService for Connector {
             let headers = request.headers_mut();
             headers.insert(PROXY_AUTHORIZATION, authorization);
         }
-        if method == Method::PUT
-            && let Some(locked) = &self.locked
-        {
-            let signed = locked.lock(&mut request).await;
-            signed.map_err(|e| http_error(HttpErrorKind::Unknown, e))?;
-        }
         if method == Method::PUT && self.checksum == Checksum::Md5 {
-            add_checksum(&mut request).await?;
+            let body = request.body().clone().collect().await?.to_bytes();
+            request
+                .headers_mut()
+                .insert(CONTENT_MD5, content_md5(&body));
         }
+        let wanted = request.extensions_mut().remove::<ResponseHeaders>();
         let answer = tokio::time::timeout(self.attempt_timeout, self.client.request(request));
         match answer.await {
             Ok(Ok(response)) => {
                 let (head, body) = response.into_parts();
+                if let Some(wanted) = wanted.filter(|_| head.status.is_success()) {
+                    wanted.0.get_or_init(|| head.headers.clone());
+                }
                 let body = HttpResponseBody::new(body.map_err(|e| http_error(kind_of(&e), e)));
                 understood(&method, HttpResponse::from_parts(head, body)).await
             }
@@ -157,22 +156,10 @@ impl HttpService for Connector {
     }
 }
 
-/// Adds the MD5 of the body unless the request has another checksum: S3 requires one for objects
-/// with a retention period (Object Lock). Of all checksums, every store accepts this one, except
-/// those of a single zone (S3 Express).
-async fn add_checksum(request: &mut HttpRequest) -> Result<(), HttpError> {
-    let has_other = |name: &HeaderName| {
-        name.as_str().starts_with("x-amz-checksum-") || name == "x-amz-s3session-token"
-    };
-    if request.headers().keys().any(has_other) {
-        return Ok(());
-    }
-    let body = request.body().clone().collect().await?.to_bytes();
-    let sum = step_aside(|| pieces(&body).fold(Md5::new(), Md5::chain_update).finalize());
-    let sum = BASE64_STANDARD.encode(sum);
-    let sum = HeaderValue::from_str(&sum).expect("Base64 is text");
-    request.headers_mut().insert("content-md5", sum);
-    Ok(())
+/// The value of `Content-MD5` for this body.
+pub(crate) fn content_md5(body: &[u8]) -> HeaderValue {
+    let sum = step_aside(|| pieces(body).fold(Md5::new(), Md5::chain_update).finalize());
+    HeaderValue::from_str(&BASE64_STANDARD.encode(sum)).expect("Base64 is text")
 }
 
 /// Translates the response for the client.

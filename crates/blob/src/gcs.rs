@@ -62,7 +62,7 @@ pub enum GcsConfigError {
     /// The file with the credentials is missing, or of a kind that is not supported. The client's
     /// own message may quote the file.
     #[error(
-        "the credentials in {file} cannot be used: set {CREDENTIALS_FILE} to the JSON key of a service account, or to what 'gcloud auth application-default login' writes"
+        "the credentials in {file} cannot be used: set {CREDENTIALS_FILE} to the JSON key of a service account, or to what 'gcloud auth application-default login' writes. Files of type external_account (workload identity federation) and impersonated_service_account are not supported"
     )]
     Credentials {
         /// The file.
@@ -112,6 +112,7 @@ impl CloudBlobStore {
         let clients = Clients {
             client: Arc::new(client),
             single: None,
+            s3_writer: None,
         };
         let place = format!("Google Cloud Storage bucket {}", config.bucket);
         let server = config.host.as_deref().map(server).unwrap_or_default();
@@ -139,7 +140,11 @@ mod tests {
     fn credentials_of_another_kind_are_refused_without_quoting_them() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("key.json");
-        std::fs::write(&file, r#"{"type": "hushhush", "private_key": "hushhush"}"#).unwrap();
+        std::fs::write(
+            &file,
+            r#"{"type": "external_account", "private_key": "hushhush"}"#,
+        )
+        .unwrap();
         let file = file.to_str().unwrap().to_owned();
         let config = GcsConfig {
             host: Some("http://127.0.0.1:9".to_owned()),
@@ -148,5 +153,6 @@ mod tests {
         let refused = CloudBlobStore::gcs_with(&config, Some(file.clone())).unwrap_err();
         let shown = format!("{refused} {refused:?}");
         assert!(shown.contains(&file) && !shown.contains("hush"), "{shown}");
+        assert!(shown.contains("workload identity federation"), "{shown}");
     }
 }

@@ -23,6 +23,7 @@ mod answers;
 mod append_only;
 mod azure;
 mod azure_container;
+mod check;
 mod cloud;
 #[cfg(feature = "testkit")]
 mod conformance;
@@ -42,7 +43,10 @@ mod provider;
 mod proxy;
 mod reason;
 mod s3;
+#[cfg(feature = "testkit")]
+mod s3_checker;
 mod s3_client;
+mod s3_writer;
 mod sealed;
 #[cfg(feature = "testkit")]
 pub mod testkit;
@@ -59,6 +63,7 @@ use futures::stream::{BoxStream, StreamExt};
 
 pub use append_only::AppendOnlyStore;
 pub use azure::{AzureConfig, AzureConfigError, AzureCredentials};
+pub use check::{CheckOutcome, CheckReport, CheckStep, StoreCheck};
 pub use cloud::CloudBlobStore;
 pub use error::{BlobError, BlobErrorKind};
 pub use gcs::{GcsConfig, GcsConfigError};
@@ -75,6 +80,10 @@ pub use sealed::{
     InvalidKey, KeyId, MasterKey, SealedStore, add_key, key_ids, refuse_if_sealed, remove_key,
 };
 pub use unusable::UnusableStore;
+
+/// The name of directories with large, long-lived objects. Only these get a configured storage
+/// class.
+pub const CHUNKS: &str = "chunks";
 
 /// The result of every call in this crate.
 pub type Result<T> = std::result::Result<T, BlobError>;

@@ -1,14 +1,9 @@
 //! Object Lock: a retention for each object that is written to S3.
-//!
-//! The client has no setting for it, and its headers must be signed. So a write is signed once more
-//! with them, right before it is sent: the end of the retention then counts from that attempt.
 
 use std::time::{Duration, SystemTime};
 
 use http::{HeaderName, HeaderValue};
 use jiff::Timestamp;
-use object_store::aws::{AwsAuthorizer, AwsCredentialProvider};
-use object_store::client::HttpRequest;
 
 /// Who may end a retention early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,8 +24,7 @@ pub struct ObjectLock {
 }
 
 const MODE: HeaderName = HeaderName::from_static("x-amz-object-lock-mode");
-const UNTIL: HeaderName = HeaderName::from_static("x-amz-object-lock-retain-until-date");
-const CONTENT_HASH: &str = "x-amz-content-sha256";
+pub(crate) const UNTIL: HeaderName = HeaderName::from_static("x-amz-object-lock-retain-until-date");
 
 impl ObjectLock {
     /// The end of a retention that begins at `now`, in the form of the header.
@@ -41,41 +35,16 @@ impl ObjectLock {
         let end = Timestamp::from_second(i64::try_from(seconds).unwrap_or(i64::MAX));
         end.unwrap_or(Timestamp::MAX).to_string()
     }
-}
 
-/// Locks the objects of all writes.
-#[derive(Clone, Debug)]
-pub(crate) struct LockedWrites {
-    pub(crate) lock: ObjectLock,
-    pub(crate) credentials: AwsCredentialProvider,
-    pub(crate) region: String,
-}
-
-impl LockedWrites {
-    /// Adds the retention to a signed write.
-    pub(crate) async fn lock(&self, request: &mut HttpRequest) -> object_store::Result<()> {
-        let mode = match self.lock.mode {
+    /// The headers of an object that is written at `now`.
+    pub(crate) fn headers(&self, now: SystemTime) -> [(HeaderName, HeaderValue); 2] {
+        let mode = match self.mode {
             LockMode::Governance => "GOVERNANCE",
             LockMode::Compliance => "COMPLIANCE",
         };
-        let until = HeaderValue::from_str(&self.lock.until(SystemTime::now()));
-        let headers = request.headers_mut();
-        headers.insert(MODE, HeaderValue::from_static(mode));
-        headers.insert(UNTIL, until.expect("a time is text"));
-        let hash = headers.get(CONTENT_HASH).and_then(bytes_of);
-        let credentials = self.credentials.get_credential().await?;
-        AwsAuthorizer::new(&credentials, "s3", &self.region)
-            .with_sign_payload(hash.is_some())
-            .try_authorize(request, hash.as_deref())
+        let until = HeaderValue::from_str(&self.until(now)).expect("a time is text");
+        [(MODE, HeaderValue::from_static(mode)), (UNTIL, until)]
     }
-}
-
-/// The bytes of a hash in hexadecimal; `None` if the body is not signed.
-fn bytes_of(hash: &HeaderValue) -> Option<Vec<u8>> {
-    let hash = hash.to_str().ok()?;
-    let digits = hash.as_bytes().chunks(2);
-    let byte = |digits: &[u8]| u8::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok();
-    digits.map(byte).collect()
 }
 
 #[cfg(test)]

@@ -52,10 +52,8 @@ async fn probe_at(store: &dyn BlobStore, path: &str, nonce: &str) -> Result<Capa
     probe_list(store, path).await?;
     let deletion = match store.deletes() {
         false => None,
-        true => match store.delete(&[path.to_owned()]).await {
-            Err(e) if e.is_transient() => return Err(e),
-            deleted => Some(deleted.is_ok()),
-        },
+        // Even a server error here does not prevent backups.
+        true => Some(store.delete(&[path.to_owned()]).await.is_ok()),
     };
     Ok(Capabilities {
         conditional_put,

@@ -108,6 +108,10 @@ impl Answer {
         let code = self.code.as_deref().unwrap_or_default();
         let message = self.message.as_deref().unwrap_or_default();
         let message = message.to_ascii_lowercase();
+        // A request or bucket that lacks something for Object Lock will not succeed later.
+        if message.contains("is missing") || message.contains("is required") {
+            return false;
+        }
         let by_code = ["Immutable", "RetentionPolicy", "ObjectUnderActiveHold"];
         by_code.iter().any(|part| code.contains(part))
             || [
@@ -379,6 +383,14 @@ mod tests {
                 "{text}"
             );
         }
+    }
+
+    #[test]
+    fn a_bucket_without_object_lock_is_not_reported_as_locked() {
+        let e = generic(
+            "<Code>InvalidRequest</Code><Message>Bucket is missing Object Lock Configuration</Message>",
+        );
+        assert_eq!(Answer::of(Provider::S3, &e).kind(&e), BlobErrorKind::Other);
     }
 
     #[test]

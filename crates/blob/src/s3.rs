@@ -3,8 +3,6 @@
 use std::fmt;
 use std::time::Duration;
 
-use object_store::{Attribute, AttributeValue, Attributes};
-
 use crate::cloud::Limits;
 use crate::object_lock::ObjectLock;
 use crate::profile::{ProfileError, Profiles};
@@ -88,7 +86,7 @@ pub struct S3Config {
     pub retries_max: usize,
     /// How the server encrypts what it stores; `None` for the bucket's own rule.
     pub encryption: Option<S3Encryption>,
-    /// The storage class of new objects; `None` for the bucket's own.
+    /// The storage class of new chunks; `None` for the bucket's own.
     pub storage_class: Option<String>,
     /// The retention of new objects; `None` for the bucket's own.
     pub lock: Option<ObjectLock>,
@@ -168,14 +166,13 @@ impl CloudBlobStore {
             call_timeout: config.api_call_timeout,
             connections_max: config.connections_max,
         };
-        let store = Self::new(Provider::S3, clients, base, (&place, &server), &limits);
-        Ok(match &config.storage_class {
-            Some(class) => {
-                let class = (Attribute::StorageClass, AttributeValue::from(class.clone()));
-                store.with_attributes(Attributes::from_iter([class]))
-            }
-            None => store,
-        })
+        Ok(Self::new(
+            Provider::S3,
+            clients,
+            base,
+            (&place, &server),
+            &limits,
+        ))
     }
 }
 

@@ -15,9 +15,9 @@ use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, AwsCredential, AwsCr
 use crate::cloud::Clients;
 use crate::connect::{Checksum, Connector, retries};
 use crate::credentials::Asked;
-use crate::object_lock::LockedWrites;
 use crate::profile::{Identity, ProfileError, Profiles};
 use crate::s3::{Credentials, S3Config, S3Encryption};
+use crate::s3_writer::S3Writer;
 
 /// The client for this process, and a second one that deletes one object per request. They share
 /// their connections.
@@ -26,7 +26,7 @@ pub(crate) fn clients(
     profiles: &Profiles,
 ) -> Result<object_store::Result<Clients>, ProfileError> {
     let environment = with_profile(config, AmazonS3Builder::from_env(), profiles)?;
-    let connector = Connector::of_store(config.api_call_timeout, Checksum::Md5);
+    let connector = Connector::of_store(config.api_call_timeout, Checksum::None);
     Ok(connector.and_then(|connector| clients_with(config, environment, connector)))
 }
 
@@ -35,22 +35,14 @@ fn clients_with(
     environment: AmazonS3Builder,
     connector: Connector,
 ) -> object_store::Result<Clients> {
-    let builder = builder(config, environment);
-    let region = builder.get_config_value(&AmazonS3ConfigKey::Region);
-    let plain = builder.clone().with_http_connector(connector.clone());
-    let credentials: AwsCredentialProvider = Asked::new(plain.build()?.credentials());
-    let locked = config.lock.map(|lock| LockedWrites {
-        lock,
-        credentials: Arc::clone(&credentials),
-        region: region.unwrap_or_else(|| "us-east-1".to_owned()),
-    });
-    let builder = builder
-        .with_credentials(credentials)
-        .with_http_connector(connector.locking(locked));
+    let builder = builder(config, environment).with_http_connector(connector);
+    let credentials: AwsCredentialProvider = Asked::new(builder.clone().build()?.credentials());
+    let builder = builder.with_credentials(credentials);
     let single = builder.clone().with_disable_bulk_delete(true).build()?;
     Ok(Clients {
-        client: Arc::new(builder.build()?),
+        client: Arc::new(builder.clone().build()?),
         single: Some(Arc::new(single)),
+        s3_writer: Some(Arc::new(S3Writer::new(config, builder))),
     })
 }
 
@@ -221,6 +213,7 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
+    use crate::testkit::S3Checker;
 
     /// A network that records every request and answers it with success.
     #[derive(Debug, Clone, Default)]
@@ -401,6 +394,18 @@ mod tests {
         }
     }
 
+    #[test]
+    fn md5_is_left_out_for_another_checksum_and_for_s3_express() {
+        let config = config(true, Some("http://127.0.0.1"));
+        for environment in [
+            AmazonS3Builder::new().with_config(AmazonS3ConfigKey::Checksum, "SHA256"),
+            AmazonS3Builder::new().with_config(AmazonS3ConfigKey::S3Express, "TRUE"),
+        ] {
+            let writer = S3Writer::new(&config, builder(&config, environment));
+            assert!(writer.client(b"x").unwrap().is_none());
+        }
+    }
+
     /// Answers as the security token service and as S3; returns its address and the heads of all
     /// requests.
     async fn token_service() -> (String, Arc<Mutex<Vec<String>>>) {
@@ -440,13 +445,15 @@ mod tests {
     #[tokio::test]
     async fn a_web_identity_is_exchanged_for_keys() {
         let (address, heads) = token_service().await;
+        let port = address.rsplit(':').next().unwrap().parse().unwrap();
+        let checker = S3Checker::start(port).unwrap();
         let directory = tempfile::tempdir().unwrap();
         let token = directory.path().join("token");
         std::fs::write(&token, "the-token").unwrap();
         let token = token.to_str().unwrap();
         let config = S3Config {
             credentials: Credentials::Environment,
-            ..config(true, Some(&address))
+            ..config(true, Some(&checker.endpoint()))
         };
         let service = AmazonS3Builder::new().with_config(AmazonS3ConfigKey::StsEndpoint, &address);
         let variables = service
@@ -463,12 +470,16 @@ mod tests {
         };
         for environment in [variables, service] {
             let environment = with_profile(&config, environment, &profiles).unwrap();
-            let connector = Connector::of_store(config.api_call_timeout, Checksum::Md5);
+            let connector = Connector::of_store(config.api_call_timeout, Checksum::None);
             let clients = clients_with(&config, environment, connector.unwrap()).unwrap();
-            let put = clients.client.put(&Path::from("a"), "x".into()).await;
-            put.unwrap();
+            // The clients of all writes share the temporary keys.
+            let writer = clients.s3_writer.unwrap();
+            for path in ["a", "b"] {
+                let client = writer.client(b"x").unwrap().unwrap();
+                client.put(&Path::from(path), "x".into()).await.unwrap();
+            }
             let heads = std::mem::take(&mut *heads.lock().unwrap());
-            let [asked, written] = &heads[..] else {
+            let [asked, _, written] = &heads[..] else {
                 panic!("{heads:?}");
             };
             assert!(asked.contains("WebIdentityToken=the-token"), "{asked}");

@@ -28,10 +28,11 @@ use tokio::sync::OnceCell;
 use crate::{BlobError, BlobErrorKind, BlobMeta, BlobRef, BlobStore, PutOutcome, Result, Version};
 use cipher::{DataKey, OVERHEAD};
 
+pub(crate) use keys::has_data_key;
 pub use keys::{InvalidKey, KeyId, MasterKey, add_key, key_ids, refuse_if_sealed, remove_key};
 
 /// Directory of everything that is encrypted.
-const SEALED: &str = "sealed";
+pub(crate) const SEALED: &str = "sealed";
 
 /// A longer object is none of ours: it limits the memory that a forged one can take.
 const OBJECT_BYTES_MAX: u64 = 512 * 1024 * 1024;

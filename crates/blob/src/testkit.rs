@@ -1,5 +1,5 @@
-//! For tests: the guarantees of every store, a store with planned failures, and one that records
-//! its calls.
+//! For tests: the guarantees of every store, a store with planned failures, one that records its
+//! calls, and the checker of AWS's rules.
 //!
 //! Deterministic: the failures depend only on the plan and on the order of the calls.
 
@@ -14,6 +14,7 @@ use futures::future;
 use futures::stream::{self, BoxStream, StreamExt};
 
 pub use crate::conformance::conforms;
+pub use crate::s3_checker::{S3Checker, Transport};
 use crate::{BlobError, BlobErrorKind, BlobMeta, BlobRef, BlobStore, PutOutcome, Result, Version};
 
 /// The kind of a call.

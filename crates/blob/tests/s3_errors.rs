@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use skep_blob::testkit::S3Checker;
 use skep_blob::*;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
@@ -11,9 +12,9 @@ use tokio::net::TcpListener;
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A store whose server gives this response to every request; without one, it never responds.
-async fn store(answer: Option<(&'static str, &'static str)>) -> CloudBlobStore {
+async fn store(answer: Option<(&'static str, &'static str)>) -> (CloudBlobStore, S3Checker) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let endpoint = format!("http://{}", listener.local_addr().unwrap());
+    let checker = S3Checker::start(listener.local_addr().unwrap().port()).unwrap();
     tokio::spawn(async move {
         loop {
             let (mut connection, _) = listener.accept().await.unwrap();
@@ -34,7 +35,7 @@ async fn store(answer: Option<(&'static str, &'static str)>) -> CloudBlobStore {
             });
         }
     });
-    connect(endpoint)
+    (connect(checker.endpoint()), checker)
 }
 
 fn connect(endpoint: String) -> CloudBlobStore {
@@ -93,11 +94,8 @@ async fn answers_become_errors_with_the_right_reaction() {
         ),
         ("500 Internal Server Error", "", Unreachable),
     ] {
-        let e = store(Some((status, body)))
-            .await
-            .get("a/b")
-            .await
-            .unwrap_err();
+        let (store, _checker) = store(Some((status, body))).await;
+        let e = store.get("a/b").await.unwrap_err();
         // Server errors are retried and reported before the time limit, unless the machine is too
         // busy.
         let late = expected == Unreachable && e.kind() == Timeout;
@@ -110,7 +108,8 @@ async fn answers_become_errors_with_the_right_reaction() {
 
 #[tokio::test]
 async fn silent_or_unreachable_server_fails_within_the_timeout() {
-    let e = store(None).await.put("a", "x".into()).await.unwrap_err();
+    let (store, _checker) = store(None).await;
+    let e = store.put("a", "x".into()).await.unwrap_err();
     assert!(e.is_transient(), "{e:?}");
     let nobody = TcpListener::bind("127.0.0.1:0")
         .await
@@ -130,13 +129,14 @@ async fn of_an_object_that_ends_before_the_range_nothing_is_read() {
         "416 Range Not Satisfiable",
         "<Error><Code>InvalidRange</Code></Error>",
     );
-    let store = store(Some(answer)).await;
+    let (store, _checker) = store(Some(answer)).await;
     assert_eq!(store.get_range("a", 0..10).await.unwrap(), "");
 }
 
 #[tokio::test]
 async fn probe_advises_to_create_a_missing_bucket() {
     let no_bucket = Some(("404 Not Found", "<Error><Code>NoSuchBucket</Code></Error>"));
-    let e = probe(&store(no_bucket).await, "n").await.unwrap_err();
+    let (store, _checker) = store(no_bucket).await;
+    let e = probe(&store, "n").await.unwrap_err();
     assert!(e.to_string().contains("create the bucket"), "{e}");
 }

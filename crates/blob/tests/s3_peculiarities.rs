@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use skep_blob::testkit::{S3Checker, Transport};
 use skep_blob::*;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -19,10 +20,13 @@ type Answer = (&'static str, String);
 struct Server(Arc<Mutex<Vec<Asked>>>);
 
 impl Server {
-    async fn start(answer: impl Fn(&Asked) -> Answer + Send + Sync + 'static) -> (Server, String) {
+    async fn start(
+        answer: impl Fn(&Asked) -> Answer + Send + Sync + 'static,
+    ) -> (Server, S3Checker) {
         let server = Server::default();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let endpoint = format!("http://{}", listener.local_addr().unwrap());
+        let port = listener.local_addr().unwrap().port();
+        let checker = S3Checker::start_on(0, port, Transport::AssumedHttps).unwrap();
         let (asked, answer) = (server.clone(), Arc::new(answer));
         tokio::spawn(async move {
             loop {
@@ -30,7 +34,7 @@ impl Server {
                 tokio::spawn(serve(connection, asked.clone(), Arc::clone(&answer)));
             }
         });
-        (server, endpoint)
+        (server, checker)
     }
 
     fn heads(&self) -> Vec<String> {
@@ -72,17 +76,17 @@ async fn serve<F: Fn(&Asked) -> Answer>(mut connection: TcpStream, server: Serve
     }
 }
 
-fn connect(endpoint: &str) -> CloudBlobStore {
-    CloudBlobStore::s3(&config(endpoint)).unwrap()
+fn connect(checker: &S3Checker) -> CloudBlobStore {
+    CloudBlobStore::s3(&config(checker)).unwrap()
 }
 
-fn config(endpoint: &str) -> S3Config {
+fn config(checker: &S3Checker) -> S3Config {
     let credentials = Credentials::Given {
         access_key: "key".into(),
         secret_key: "secret".into(),
     };
     S3Config {
-        endpoint: Some(endpoint.to_owned()),
+        endpoint: Some(checker.endpoint()),
         region: Some("us-east-1".into()),
         credentials,
         api_call_timeout: Duration::from_secs(60),
@@ -103,12 +107,12 @@ async fn a_store_that_cannot_delete_several_deletes_one_by_one() {
         ("403 Forbidden", "AccessDenied"),
         ("404 Not Found", "NoSuchKey"),
     ] {
-        let (server, endpoint) = Server::start(move |(head, _)| match head.starts_with("post") {
+        let (server, checker) = Server::start(move |(head, _)| match head.starts_with("post") {
             true => (status, error(code)),
             false => ("204 No Content", String::new()),
         })
         .await;
-        let store = connect(&endpoint);
+        let store = connect(&checker);
         let paths: Vec<String> = (0..3).map(|number| format!("a/{number}")).collect();
         store.delete(&paths).await.unwrap();
         store.delete(&paths).await.unwrap();
@@ -124,8 +128,8 @@ async fn a_store_that_cannot_delete_several_deletes_one_by_one() {
 
 #[tokio::test]
 async fn every_object_is_sent_with_a_checksum() {
-    let (server, endpoint) = Server::start(|_| ("200 OK", String::new())).await;
-    let store = connect(&endpoint);
+    let (server, checker) = Server::start(|_| ("200 OK", String::new())).await;
+    let store = connect(&checker);
     store.put("a", "".into()).await.unwrap();
     store.put_if_absent("b", "hello".into()).await.unwrap();
     let heads = server.heads();
@@ -137,6 +141,31 @@ async fn every_object_is_sent_with_a_checksum() {
         heads[1].contains("content-md5: xufakrxlkna5cz2rebffkg=="),
         "{heads:?}"
     );
+    // Not every S3-compatible server accepts the newer checksums.
+    assert!(!heads.concat().contains("x-amz-checksum"), "{heads:?}");
+}
+
+#[tokio::test]
+async fn storage_class_applies_only_where_it_saves_money() {
+    let (server, checker) = Server::start(|_| ("200 OK", String::new())).await;
+    for (class, path, kib, applies) in [
+        ("GLACIER_IR", "chunks/00/a", 128, true),
+        ("GLACIER_IR", "sealed/chunks/00/a", 128, true),
+        ("GLACIER_IR", "chunks/00/a", 127, false),
+        ("GLACIER_IR", "journal/a", 128, false),
+        ("INTELLIGENT_TIERING", "chunks/00/a", 1, true),
+        ("INTELLIGENT_TIERING", "backups/1/manifest.json", 1, false),
+    ] {
+        let config = S3Config {
+            storage_class: Some(class.into()),
+            base_path: "chunks".into(),
+            ..config(&checker)
+        };
+        let store = CloudBlobStore::s3(&config).unwrap();
+        store.put(path, vec![0; kib * 1024].into()).await.unwrap();
+        let head = server.heads().pop().unwrap();
+        assert_eq!(head.contains("x-amz-storage-class"), applies, "{head}");
+    }
 }
 
 #[tokio::test]
@@ -146,7 +175,7 @@ async fn retriable_conflict_is_not_mistaken_for_an_existing_object() {
         ("400 Bad Request", "RequestTimeout"),
     ] {
         let refused = Mutex::new(BTreeSet::new());
-        let (server, endpoint) = Server::start(move |(head, _)| {
+        let (server, checker) = Server::start(move |(head, _)| {
             let path = head.split(' ').nth(1).unwrap().to_owned();
             match refused.lock().unwrap().insert(path) {
                 true => (status, error(code)),
@@ -154,7 +183,7 @@ async fn retriable_conflict_is_not_mistaken_for_an_existing_object() {
             }
         })
         .await;
-        let store = connect(&endpoint);
+        let store = connect(&checker);
         let created = store.put_if_absent("a", "x".into()).await.unwrap();
         assert_eq!(created, PutOutcome::Created, "{code}");
         store.put("b", "x".into()).await.unwrap();
@@ -164,12 +193,12 @@ async fn retriable_conflict_is_not_mistaken_for_an_existing_object() {
 
 #[tokio::test]
 async fn bucket_in_another_region_is_reported_with_its_region() {
-    let (_, endpoint) = Server::start(|_| {
+    let (_, checker) = Server::start(|_| {
         let place = "<Endpoint>bucket.s3.eu-north-1.amazonaws.com</Endpoint>";
         ("301 Moved Permanently", error("PermanentRedirect") + place)
     })
     .await;
-    let store = connect(&endpoint);
+    let store = connect(&checker);
     let e = store.put("a", "x".into()).await.unwrap_err();
     assert!(e.blames_configuration());
     assert!(e.to_string().contains("the region 'eu-north-1'"), "{e}");
@@ -190,7 +219,7 @@ fn signed<'a>(head: &'a str, name: &str) -> &'a str {
 
 #[tokio::test]
 async fn objects_are_written_as_configured() {
-    let (server, endpoint) = Server::start(|_| ("200 OK", String::new())).await;
+    let (server, checker) = Server::start(|_| ("200 OK", String::new())).await;
     let store = CloudBlobStore::s3(&S3Config {
         encryption: Some(S3Encryption::Kms {
             key_id: Some("the-key".into()),
@@ -201,11 +230,12 @@ async fn objects_are_written_as_configured() {
             mode: LockMode::Compliance,
             days: 30,
         }),
-        ..config(&endpoint)
+        ..config(&checker)
     })
     .unwrap();
-    store.put("a", "x".into()).await.unwrap();
-    store.put_if_absent("b", "x".into()).await.unwrap();
+    let chunk = || vec![0; 128 * 1024].into();
+    store.put("chunks/a", chunk()).await.unwrap();
+    store.put_if_absent("chunks/b", chunk()).await.unwrap();
     store.get("a").await.unwrap();
     let heads = server.heads();
     for head in &heads[..2] {
@@ -219,18 +249,18 @@ async fn objects_are_written_as_configured() {
         }
         let until = signed(head, "x-amz-object-lock-retain-until-date");
         assert!(until.starts_with("20") && until.ends_with('z'), "{until}");
-        assert!(head.contains("content-md5: "), "{head}");
+        assert_eq!(signed(head, "content-md5").len(), 24);
     }
     assert!(!heads[2].contains("object-lock"), "{}", heads[2]);
 }
 
 #[tokio::test]
 async fn the_customers_key_goes_with_reads_and_writes() {
-    let (server, endpoint) = Server::start(|_| ("200 OK", String::new())).await;
+    let (server, checker) = Server::start(|_| ("200 OK", String::new())).await;
     let key = "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE=";
     let store = CloudBlobStore::s3(&S3Config {
         encryption: Some(S3Encryption::Customer(key.into())),
-        ..config(&endpoint)
+        ..config(&checker)
     })
     .unwrap();
     store.put("a", "x".into()).await.unwrap();
@@ -245,20 +275,20 @@ async fn the_customers_key_goes_with_reads_and_writes() {
 
 #[tokio::test]
 async fn an_object_that_may_not_be_replaced_counts_as_existing() {
-    let (_, endpoint) = Server::start(|(head, _)| match head.starts_with("put") {
+    let (_, checker) = Server::start(|(head, _)| match head.starts_with("put") {
         true => ("403 Forbidden", error("AccessDenied")),
         false => ("200 OK", String::new()),
     })
     .await;
-    let store = connect(&endpoint);
+    let store = connect(&checker);
     let outcome = store.put_if_absent("a", "x".into()).await.unwrap();
     assert_eq!(outcome, PutOutcome::AlreadyExists);
 }
 
 #[tokio::test]
 async fn nothing_is_deleted_in_a_store_that_only_grows() {
-    let (server, endpoint) = Server::start(|_| ("200 OK", String::new())).await;
-    let store = AppendOnlyStore::new(Arc::new(connect(&endpoint)));
+    let (server, checker) = Server::start(|_| ("200 OK", String::new())).await;
+    let store = AppendOnlyStore::new(Arc::new(connect(&checker)));
     let refused = store.delete(&["a".to_owned()]).await.unwrap_err();
     assert_eq!(refused.kind(), BlobErrorKind::AppendOnly);
     assert!(refused.to_string().contains("appendOnly"), "{refused}");

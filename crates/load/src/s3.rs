@@ -126,7 +126,7 @@ async fn answer_all(
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
-    use skep_blob::testkit::conforms;
+    use skep_blob::testkit::{S3Checker, conforms};
     use skep_blob::{CloudBlobStore, Credentials, S3Config};
 
     use super::*;
@@ -134,8 +134,9 @@ mod tests {
     #[tokio::test]
     #[cfg(target_os = "linux")]
     async fn it_gives_the_guarantees_of_every_store() {
+        let checker = S3Checker::start(start(None).unwrap()).unwrap();
         let config = S3Config {
-            endpoint: Some(format!("http://127.0.0.1:{}", start(None).unwrap())),
+            endpoint: Some(checker.endpoint()),
             region: Some("us-east-1".to_owned()),
             credentials: Credentials::Given {
                 access_key: "any-key".to_owned(),

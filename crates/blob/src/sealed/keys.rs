@@ -74,16 +74,30 @@ fn decode_hexadecimal(text: &str) -> Option<Vec<u8>> {
 
 /// The data key of a store. The first one to use a store makes it.
 pub async fn data_key(store: &dyn BlobStore, master: &MasterKey) -> Result<DataKey> {
+    if let Some(key) = stored_data_key(store, master).await? {
+        return Ok(key);
+    }
+    let (path, key) = (master.path(), master.first_data_key());
+    store.put(&path, master.0.seal(&path, key.bytes())).await?;
+    Ok(key)
+}
+
+/// Whether the store has a data key yet; fails if `master` does not open it. Writes nothing.
+pub async fn has_data_key(store: &dyn BlobStore, master: &MasterKey) -> Result<bool> {
+    Ok(stored_data_key(store, master).await?.is_some())
+}
+
+async fn stored_data_key(store: &dyn BlobStore, master: &MasterKey) -> Result<Option<DataKey>> {
     let path = master.path();
     match store.get(&path).await {
-        Ok(sealed) => return open(store, master, &path, &sealed),
+        Ok(sealed) => return open(store, master, &path, &sealed).map(Some),
         Err(error) if error.kind() == BlobErrorKind::NotFound => {}
         Err(error) => return Err(error),
     }
     let others = key_ids(store).await?;
     if others.contains(&master.id()) {
         // Another broker has stored it meanwhile.
-        return open(store, master, &path, &store.get(&path).await?);
+        return open(store, master, &path, &store.get(&path).await?).map(Some);
     }
     if !others.is_empty() {
         let detail = format!(
@@ -95,9 +109,7 @@ pub async fn data_key(store: &dyn BlobStore, master: &MasterKey) -> Result<DataK
         let error = BlobError::new(BlobErrorKind::WrongKey, &store.location(), &path, detail);
         return Err(error.of_configuration());
     }
-    let key = master.first_data_key();
-    store.put(&path, master.0.seal(&path, key.bytes())).await?;
-    Ok(key)
+    Ok(None)
 }
 
 fn open(store: &dyn BlobStore, master: &MasterKey, path: &str, sealed: &[u8]) -> Result<DataKey> {

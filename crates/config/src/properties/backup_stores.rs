@@ -75,7 +75,7 @@ pub(super) const PROPERTIES: &[Property] = &[
     key(
         "zeebe.broker.data.backup.s3.storageClass",
         "",
-        "S3: storage class of new objects, such as STANDARD_IA; the bucket's default if not given. Archives are refused.",
+        "S3: storage class of backup chunks, such as STANDARD_IA. Other objects, and chunks below the minimum billable size of the class, get the bucket's default. Archives are refused.",
     ),
     key(
         "zeebe.broker.data.backup.s3.objectLockDays",
