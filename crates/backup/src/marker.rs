@@ -63,8 +63,16 @@ pub(crate) async fn mark_started(
     let bytes = document::encode(STARTED_FORMAT, started);
     retry.run(|| store.put(&path, bytes.clone())).await?;
     // After a new attempt, perhaps on another node, an earlier failure is no longer relevant.
-    let failed = [failed];
-    match retry.run(|| store.delete(&failed)).await {
+    // The marker rarely exists. Deleting it regardless would make every backup depend on deletions,
+    // and leave a delete marker in a versioned bucket.
+    let removed = match document::exists(store, &failed, retry).await {
+        Ok(true) => {
+            let failed = [failed];
+            retry.run(|| store.delete(&failed)).await
+        }
+        other => other.map(drop),
+    };
+    match removed {
         Err(e) if e.is_transient() => Err(e),
         // Credentials without permission to delete are enough to take a backup.
         _ => Ok(()),

@@ -320,3 +320,15 @@ async fn keys_that_may_only_add_are_enough_to_take_a_backup() {
     let shown = status(&adds, 1, 2_000).await;
     assert_eq!(shown.state, BackupState::Completed, "it is not hidden");
 }
+
+#[tokio::test]
+async fn server_errors_on_deletion_fail_no_backup() {
+    let fault = Fault::Refuse(skep_blob::BlobErrorKind::Unreachable);
+    let memory = Arc::new(MemoryBlobStore::new());
+    let store: BlobRef = Arc::new(FaultyBlobStore::new(memory, Plan::Every(Op::Delete, fault)));
+    let probed = skep_blob::probe(store.as_ref(), "nonce").await.unwrap();
+    assert_eq!(probed.deletion, Some(false));
+    let parts = [content(pairs(1, 9)), content(Pairs::new())];
+    back_up(&store, 1, &parts).await.unwrap();
+    assert!(verify(&store, 1).await.unwrap().is_sound());
+}
