@@ -1,5 +1,6 @@
 //! Opens and monitors the configured backup store.
 
+mod check;
 pub mod key;
 mod open;
 mod owner;
@@ -20,6 +21,7 @@ use crate::{BrokerError, now_ms};
 use open::open_for_broker;
 use owner::OwnedStore;
 
+pub use check::check_store;
 pub use key::read_key;
 pub use open::{Purpose, open_blob_store, open_keys, open_store};
 
@@ -145,7 +147,7 @@ pub async fn look_after(store: StoreOfBroker) {
                 match capabilities.deletion {
                     Some(true) => {}
                     Some(false) => warn!(
-                        "the backup store does not allow deleting objects: backups can be taken, but not deleted. If that is intended, set zeebe.broker.data.backup.appendOnly to true; otherwise grant s3:DeleteObject, or what it is called there"
+                        "the backup store does not allow deleting objects: backups can be taken, but not deleted. If that is intended, set zeebe.broker.data.backup.appendOnly to true; otherwise 'skep backup check-store' names the cause"
                     ),
                     None => info!(
                         "nothing is deleted in the backup store, since zeebe.broker.data.backup.appendOnly is true"

@@ -46,8 +46,8 @@ mod time_zone;
 mod unused_chunks;
 
 pub use blob::{
-    Purpose, check_store_owner, open_blob_store, open_configured_store, open_keys, open_store,
-    read_key,
+    Purpose, check_store, check_store_owner, open_blob_store, open_configured_store, open_keys,
+    open_store, read_key,
 };
 pub use broker::{Broker, Listening};
 pub use clock::now_ms;

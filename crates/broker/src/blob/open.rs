@@ -5,7 +5,7 @@ use std::sync::Arc;
 use skep_blob::{
     AppendOnlyStore, AzureConfig, AzureCredentials, BlobRef, CloudBlobStore, Credentials,
     GcsConfig, LocalBlobStore, LockMode, MasterKey, ObjectLock, S3Config, S3Encryption,
-    SealedStore, UnusableStore,
+    SealedStore, StoreCheck, UnusableStore,
 };
 use skep_config::{
     AzureKeys, AzureStoreConfig, BackupStoreConfig, GcsStoreConfig, S3StoreConfig,
@@ -33,14 +33,47 @@ pub fn open_blob_store(config: &BackupStoreConfig) -> Result<BlobRef, BrokerErro
 
 /// Opens the store without sending any request.
 pub fn open_store(config: &BackupStoreConfig, purpose: Purpose) -> Result<BlobRef, BrokerError> {
+    let Layers { store, key, .. } = open_layers(config, purpose)?;
+    Ok(match key {
+        Some(key) => Arc::new(SealedStore::new(store, key)),
+        None => store,
+    })
+}
+
+/// Opens the store as a broker would, for a check.
+pub(super) fn open_for_check(
+    config: &BackupStoreConfig,
+    append_only: bool,
+) -> Result<StoreCheck, BrokerError> {
+    let Layers { store, cloud, key } = open_layers(config, Purpose::Write)?;
+    Ok(StoreCheck {
+        store,
+        cloud,
+        key,
+        append_only,
+    })
+}
+
+/// A store without client-side encryption, and the key for that.
+struct Layers {
+    store: BlobRef,
+    cloud: Option<CloudBlobStore>,
+    key: Option<MasterKey>,
+}
+
+fn open_layers(config: &BackupStoreConfig, purpose: Purpose) -> Result<Layers, BrokerError> {
     let refused = |reason: String| BrokerError::BackupStore {
         kind: kind(config),
         reason,
     };
-    let store = match config {
+    let cloud = match config {
         BackupStoreConfig::Filesystem(path) => {
             let opened = LocalBlobStore::open(path).map_err(BrokerError::blob("FILESYSTEM"))?;
-            return Ok(Arc::new(opened));
+            return Ok(Layers {
+                store: Arc::new(opened),
+                cloud: None,
+                key: None,
+            });
         }
         BackupStoreConfig::S3(s3) => {
             let config = s3_config(s3, purpose);
@@ -55,12 +88,18 @@ pub fn open_store(config: &BackupStoreConfig, purpose: Purpose) -> Result<BlobRe
             CloudBlobStore::azure(&config).map_err(|error| refused(error.to_string()))?
         }
         BackupStoreConfig::Sealed(store, key) => {
-            let master = read_key(key).map_err(refused)?;
-            let sealed = SealedStore::new(open_store(store, purpose)?, master);
-            return Ok(Arc::new(sealed));
+            let key = Some(read_key(key).map_err(refused)?);
+            return Ok(Layers {
+                key,
+                ..open_layers(store, purpose)?
+            });
         }
     };
-    Ok(Arc::new(store))
+    Ok(Layers {
+        store: Arc::new(cloud.clone()),
+        cloud: Some(cloud),
+        key: None,
+    })
 }
 
 /// The store of a broker, in which it deletes nothing if `append_only`.

@@ -55,6 +55,15 @@ Damaged chunks are condemned: the next backup uploads them again. --repair also 
 backup from other objects in the store. If these are not enough, it takes a new backup to get the
 content from the running cluster, unless you add --store.";
 
+const CHECK_STORE_HELP: &str = "\
+Examples:
+  skep backup check-store
+  skep backup check-store --store=copies.yaml
+
+It needs the broker's configuration but no broker, and is safe while the cluster runs. It writes
+three test objects (4 MiB) and deletes them, or lists those that remain. The exit code is 3 if a
+permission or feature is missing, and 4 if the store is unavailable.";
+
 const COPY_HELP: &str = "\
 Example:
   skep backup copy latest --to copies.yaml
@@ -132,6 +141,9 @@ pub enum BackupCommand {
         #[arg(long)]
         repair: bool,
     },
+    /// Check that the backup store and its credentials support everything that Skep needs.
+    #[command(after_help = CHECK_STORE_HELP)]
+    CheckStore,
     /// Copy a backup to another store, as a second copy elsewhere.
     #[command(after_help = COPY_HELP)]
     Copy {

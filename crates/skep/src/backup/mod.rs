@@ -2,6 +2,7 @@
 
 mod api;
 mod arguments;
+mod check_store;
 mod copy;
 pub mod find;
 mod keys;
@@ -131,6 +132,7 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
             let cluster = source.store.is_none().then_some(cluster);
             verification.run(&store, cluster).await?;
         }
+        BackupCommand::CheckStore => check_store::run(&source).await?,
         BackupCommand::Copy { id, to } => copy::run(&source, id, &to).await?,
         BackupCommand::Rehearse { id, directory } => {
             let store = Store::open(&source)?;

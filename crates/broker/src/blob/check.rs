@@ -1,0 +1,35 @@
+//! Connects the store check to the settings of a store and to its owner document.
+
+use std::sync::Arc;
+
+use skep_backup::DataDirState;
+use skep_blob::{CheckOutcome, CheckReport, CheckStep, SealedStore};
+use skep_config::{BackupStoreConfig, BrokerConfig};
+
+use crate::BrokerError;
+use crate::blob::open::open_for_check;
+use crate::blob::owner::OwnedStore;
+use crate::clock::process_nonce;
+
+/// Checks a store. If it is the store of `broker`, that broker's `appendOnly` applies, and the
+/// store must not belong to another cluster.
+pub async fn check_store(
+    store: &BackupStoreConfig,
+    broker: Option<&BrokerConfig>,
+) -> Result<CheckReport, BrokerError> {
+    let append_only = broker.is_some_and(|broker| broker.backup.append_only);
+    let check = open_for_check(store, append_only)?;
+    let mut report = check.run(&format!("{:016x}", process_nonce())).await;
+    if let Some(broker) = broker.filter(|_| report.readable) {
+        let mut store = check.store;
+        if let Some(key) = check.key {
+            store = Arc::new(SealedStore::new(store, key));
+        }
+        let cluster = (broker.cluster_name.as_str(), true);
+        let owned = OwnedStore::new(store, cluster, &broker.data.directory, &DataDirState::Empty);
+        let checked = owned.check_name().await;
+        let outcome = checked.map_or_else(CheckOutcome::from, |()| CheckOutcome::Passed);
+        report.steps.push((CheckStep::Ownership, outcome));
+    }
+    Ok(report)
+}
