@@ -1,12 +1,13 @@
-# The same command as everywhere, and what needs a database from elsewhere.
+# The full test suite on Linux x86-64, smoke tests of the other platforms and of the image, and weekly long campaigns.
 name: ci
 on:
   push:
     branches: [main]
   pull_request:
   schedule:
-    # Advisories come without a change of ours.
+    # New advisories and fresh seeds need no change of ours.
     - cron: "17 5 * * 1"
+  workflow_dispatch:
 permissions:
   contents: read
 
@@ -17,9 +18,53 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # One test runs an earlier build beside this one.
+          # The rolling-upgrade test builds the previous release.
           fetch-depth: 0
+      - uses: ./.github/actions/test-setup
       - run: .ci/run
+
+  campaign:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: ./.github/actions/test-setup
+      - run: ./test campaign
+
+  platform:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-15, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup toolchain install
+      - uses: Swatinem/rust-cache@v2
+      # On macOS, /bin/bash is version 3.2.
+      - name: Build
+        run: /bin/bash run --version
+      - name: Pack and unpack
+        run: |
+          SKEP_PROGRAM=target/release/skep /bin/bash distribution
+          tar -xzf dist/skep-distribution-*.tar.gz -C "$RUNNER_TEMP"
+      - name: Smoke test
+        run: /bin/bash tools/smoke-test "$RUNNER_TEMP"/skep-distribution-*/bin/skep
+
+  image:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - run: docker build --file deploy/docker/Dockerfile --build-arg SKEP_COMMIT="${GITHUB_SHA::9}" --tag skep .
+      - name: Third-party notices
+        run: docker run --rm --entrypoint grep skep -q Zstandard THIRD-PARTY-NOTICES
+      - name: Smoke test
+        run: docker run --rm --volume "$PWD:/source:ro" --entrypoint /source/tools/smoke-test skep bin/skep
 
   dependencies:
     runs-on: ubuntu-24.04
