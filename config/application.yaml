@@ -96,7 +96,7 @@ zeebe:
           oidc:
             # OIDC: the issuer that tokens must name, such as https://id.example.com/realms/camunda.
             issuer:
-            # OIDC: the audience that tokens must name, such as zeebe-api.
+            # OIDC: the audience that tokens must name, such as zeebe-api. Of several, separated by commas, one is enough.
             audience:
             # OIDC: address or file of the issuer's keys (a JWK set). If not given, the issuer is asked where they are.
             jwkSet:
@@ -150,7 +150,7 @@ zeebe:
           kmsKeyId:
           # S3: key for SSE-C, 256 bits as Base64. Without it nobody can read the backups, a restore neither.
           ssecKey:
-          # S3: storage class of new objects, such as STANDARD_IA; the bucket's default if not given. Archives are refused.
+          # S3: storage class of backup chunks, such as STANDARD_IA. Other objects, and chunks below the minimum billable size of the class, get the bucket's default. Archives are refused.
           storageClass:
           # S3: how many days Object Lock keeps each new object; 0 for the bucket's own retention.
           objectLockDays: 0
@@ -332,7 +332,7 @@ zeebe:
         oidc:
           # OIDC: the issuer that tokens must name, such as https://id.example.com/realms/camunda.
           issuer:
-          # OIDC: the audience that tokens must name, such as zeebe-api.
+          # OIDC: the audience that tokens must name, such as zeebe-api. Of several, separated by commas, one is enough.
           audience:
           # OIDC: address or file of the issuer's keys (a JWK set). If not given, the issuer is asked where they are.
           jwkSet:
@@ -352,16 +352,34 @@ management:
     backups:
       # Whether /actuator/backups is served (Zeebe 8.1's switch; there its default is false).
       enabled: true
+    health:
+      # Whether health responses list the node's problems: always or never. when-authorized means never.
+      showDetails: always
   endpoints:
+    # false serves only the endpoints that have management.endpoint.ID.enabled or .access.
+    enabledByDefault: true
+    access:
+      # Access to endpoints without management.endpoint.ID.access: none, read-only or unrestricted.
+      default: unrestricted
+      # Upper limit for the access to every endpoint.
+      maxPermitted: unrestricted
     web:
       exposure:
         # Endpoints that are served, separated by commas: backups, health, prometheus, partitions, exporting, rebalance, cluster, loggers, clock; * for all.
         include: "*"
+        # Endpoints that are not served even if they are included; * for all.
+        exclude:
   server:
     # Port of the management API (HTTP).
     port: 9600
     # Address that the management API listens on.
     address: 0.0.0.0
+    authentication:
+      # BASIC makes the management API require credentials, except for health probes and metrics. Set it on every broker and gateway.
+      mode: NONE
+      basic:
+        # BASIC: the operators with their passwords, such as admin:secret,cron:other.
+        users:
     ssl:
       # Whether the management API uses TLS if it has a certificate.
       enabled: true
@@ -371,11 +389,15 @@ management:
       certificatePrivateKey:
       # PEM file with the certificates of authorities. Clients must show a certificate that one of them has signed. If not given, they need none.
       trustCertificate:
+      # need or want makes trustCertificate mandatory. With trustCertificate, client certificates are always required.
+      clientAuth:
 server:
-  # Port of the REST API. If it is given and management.server.port is not, the management API is served there as well, as in Zeebe 8.1.
+  # Port of the REST API. If it is given and management.server.port is not, the management API is served there as well, as in Zeebe 8.1, unless authentication is on.
   port: 8080
   # Address that the REST API listens on.
   address: 0.0.0.0
+  # Host names that the REST API and the management API accept besides localhost and IP addresses, such as skep.example.com or *.example.com; * for all. If not given, only loopback listeners without TLS check the Host header.
+  allowedHosts:
   ssl:
     # Whether the REST API uses TLS if it has a certificate.
     enabled: true
@@ -385,6 +407,8 @@ server:
     certificatePrivateKey:
     # PEM file with the certificates of authorities. Clients must show a certificate that one of them has signed. If not given, they need none.
     trustCertificate:
+    # need or want makes trustCertificate mandatory. With trustCertificate, client certificates are always required.
+    clientAuth:
 camunda:
   rest:
     # Whether the gateway serves the REST API. If the default port is taken, the broker starts without it.
@@ -392,6 +416,18 @@ camunda:
     console:
       # Whether the port of the REST API serves the web console, too. docs/guides/console.md explains it.
       enabled: true
+  security:
+    authentication:
+      # How clients of brokers and standalone gateways authenticate: basic, oidc or none. docs/guides/security.md lists the supported keys below camunda.security.
+      method:
+      # true serves clients without credentials whatever the method; false requires them.
+      unprotectedApi:
+    authorizations:
+      # Only false is supported: every authenticated client has full access. Settings for roles are then ignored instead of refused.
+      enabled:
+    initialization:
+      # Users of the method basic: a list such as [{username: demo, password: secret}].
+      users:
   processing:
     # Whether the correlation key of a boundary event is evaluated with the input mappings of its activity. false as up to Zeebe 8.9. The same on all brokers.
     evaluateBoundaryEventCorrelationKeyInActivityScope: true

@@ -244,7 +244,8 @@ impl CodeFlow {
             ])
             .await?;
         let id_token = tokens.id_token.as_deref().unwrap_or_default();
-        let claims = provider.claims::<IdClaims>(id_token.as_bytes(), &self.options.id);
+        let claims = provider
+            .claims::<IdClaims>(id_token.as_bytes(), std::slice::from_ref(&self.options.id));
         let claims = claims.map_err(SignInError::Token)?;
         if claims.nonce.as_ref() != Some(&attempt.nonce) {
             return Err(SignInError::Expired);

@@ -18,6 +18,7 @@
 //! Deliberately absent: authorization. Every authenticated client may do everything.
 
 mod basic;
+mod browser;
 mod code_flow;
 mod fetch;
 mod oidc;
@@ -35,6 +36,7 @@ use base64::prelude::BASE64_STANDARD;
 use thiserror::Error;
 
 pub use basic::User;
+pub use browser::{AllowedHosts, is_cross_site};
 pub use code_flow::{Begun, ClientOptions, Ended, SIGN_IN_SECONDS, SignInError};
 pub use oidc::{KeySource, OidcOptions};
 pub use peer::Peer;

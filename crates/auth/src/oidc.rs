@@ -49,7 +49,7 @@ pub struct OidcOptions {
     /// Required `iss` of tokens. The provider's keys are found through
     /// `/.well-known/openid-configuration` below it, unless `keys` is set.
     pub issuer: String,
-    /// Required entry in the `aud` of tokens.
+    /// Audiences, separated by commas; the `aud` of a token must contain one.
     pub audience: String,
     /// Where to read the keys, if not through the issuer.
     pub keys: Option<KeySource>,
@@ -70,7 +70,7 @@ pub enum KeySource {
 pub(crate) struct Provider {
     keys: Arc<Keys>,
     issuer: String,
-    audience: String,
+    audiences: Vec<String>,
     refreshing: JoinHandle<()>,
 }
 
@@ -112,7 +112,13 @@ impl Provider {
         Ok(Provider {
             keys,
             issuer: options.issuer,
-            audience: options.audience,
+            audiences: options
+                .audience
+                .split(',')
+                .map(str::trim)
+                .filter(|one| !one.is_empty())
+                .map(str::to_owned)
+                .collect(),
             refreshing,
         })
     }
@@ -123,14 +129,14 @@ impl Provider {
 
     /// Checks a token.
     pub(crate) fn check(&self, token: &[u8]) -> Result<(), Denied> {
-        self.claims(token, &self.audience).map(|Claims {}| ())
+        self.claims(token, &self.audiences).map(|Claims {}| ())
     }
 
-    /// The claims of a token for this audience, once it is checked.
+    /// The claims of a token for one of these audiences, once it is checked.
     pub(crate) fn claims<C: DeserializeOwned>(
         &self,
         token: &[u8],
-        audience: &str,
+        audiences: &[String],
     ) -> Result<C, Denied> {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(Denied::Token);
@@ -148,7 +154,7 @@ impl Provider {
         validation.leeway = LEEWAY_SECONDS;
         validation.validate_nbf = true;
         validation.set_issuer(&[&self.issuer]);
-        validation.set_audience(&[audience]);
+        validation.set_audience(audiences);
         validation.set_required_spec_claims(&["exp", "iss", "aud"]);
         let mut denied = Denied::Token;
         for key in candidates {

@@ -98,7 +98,7 @@ fn peer() -> Peer {
 async fn authenticator(issuer: &str) -> Authenticator {
     let options = OidcOptions {
         issuer: issuer.to_owned(),
-        audience: "zeebe-api".to_owned(),
+        audience: "console-api, zeebe-api".to_owned(),
         keys: None,
         client: None,
     };

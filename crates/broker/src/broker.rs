@@ -341,8 +341,14 @@ async fn serve(
     };
     if let Some(clients) = &config.gateway {
         let counted = (calls, &**certificates);
-        let (gateway, rest) =
-            serve_clients(clients, (router, &api), counted, stopped, servers).await?;
+        let (gateway, rest) = serve_clients(
+            (clients, &config.management),
+            (router, &api),
+            counted,
+            stopped,
+            servers,
+        )
+        .await?;
         (listening.gateway, listening.rest) = (Some(gateway), rest);
     }
     let watched = Arc::clone(certificates).watch(stopped.clone());

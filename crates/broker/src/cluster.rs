@@ -32,7 +32,7 @@ use crate::cluster::topology::ClusterView;
 use crate::exporters::Exporters;
 use crate::metrics::request_stats::RequestStats;
 use crate::partition::{Partition, Partitions};
-use crate::servers::{listen, node_security};
+use crate::servers::{listen, node_security, report};
 
 fn shape(config: &BrokerConfig) -> Shape {
     let ClusterConfig {
@@ -148,6 +148,7 @@ pub fn join(
     };
     let contacts = &internal.contacts;
     let security = node_security(internal.tls.as_ref(), certificates)?;
+    report::port("internal API", bound, internal.tls.as_ref(), None);
     let handler = Arc::new(handler);
     let transport = Transport::start(identity, security, Some(listener), contacts, handler)
         .map_err(BrokerError::system("join the cluster"))?;

@@ -63,7 +63,7 @@ impl Gateway {
         .await?;
         let brokers = Arc::clone(&router);
         let clients = serve_clients(
-            &config.clients,
+            (&config.clients, &config.management),
             (brokers, &api),
             (calls, &certificates),
             &stopped,

@@ -1,12 +1,16 @@
 //! The servers of a node: gateway, REST API, management API.
 
+pub mod report;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use skep_auth::{AuthError, Authenticator, ClientOptions, KeySource, OidcOptions, User};
+use skep_auth::{
+    AllowedHosts, AuthError, Authenticator, ClientOptions, KeySource, OidcOptions, User,
+};
 use skep_config::{
-    AuthenticationConfig, GatewayListenConfig, HttpConfig, ManagementConfig, SecretStoreConfig,
-    TlsConfig,
+    Access, AuthenticationConfig, GatewayListenConfig, HttpConfig, ManagementConfig,
+    SecretStoreConfig, ServerPort, TlsConfig,
 };
 use skep_gateway::{CallStats, Client, GatewayConfig, LongPollingConfig, SecretStore, rest_routes};
 use skep_management::{Api, Endpoint, Exposure};
@@ -75,7 +79,7 @@ pub fn node_security(
     opened.map_err(|source| BrokerError::Tls { what, source })
 }
 
-/// Authenticates the clients of the gateway.
+/// Authenticates the clients of the gateway, or operators.
 async fn authenticator(
     config: Option<&AuthenticationConfig>,
 ) -> Result<Option<Arc<Authenticator>>, AuthError> {
@@ -115,22 +119,48 @@ async fn authenticator(
     Ok(Some(Arc::new(authenticator)))
 }
 
+/// The host names that a listener accepts; `None` for all. With TLS, the certificate already keeps
+/// a browser from using a foreign name.
+fn allowed_hosts(
+    names: &[String],
+    (address, tls): (SocketAddr, Option<&TlsConfig>),
+    is_authenticated: bool,
+) -> Option<AllowedHosts> {
+    let is_checked =
+        !names.is_empty() || address.ip().to_canonical().is_loopback() && tls.is_none();
+    is_checked.then(|| AllowedHosts {
+        names: names.to_vec(),
+        is_authenticated,
+    })
+}
+
 async fn listen_to_operators(
+    config: &ManagementConfig,
     (address, tls): (SocketAddr, Option<&TlsConfig>),
     certificates: &Certificates,
 ) -> Result<(Listener, SocketAddr), BrokerError> {
     let (what, variable) = ("management API", "MANAGEMENT_SERVER_PORT");
     let (listener, bound) = listen(address, what, variable).await?;
     let listener = secured(listener, what, (tls, certificates), MANAGEMENT)?;
-    Ok((listener, bound))
+    let is_read_only = |one: &Endpoint| config.endpoints.access(one.name()) == Access::ReadOnly;
+    let guard = Api::guard(
+        allowed_hosts(
+            &config.allowed_hosts,
+            (bound, tls),
+            config.authentication.is_some(),
+        ),
+        authenticator(config.authentication.as_ref()).await?,
+        exposure(config),
+        Endpoint::ALL.into_iter().filter(is_read_only).collect(),
+    );
+    let with_rest = config.server_port == ServerPort::Shared && address == config.address;
+    report::management(config, (bound, tls), with_rest);
+    Ok((listener.filtered(guard), bound))
 }
 
 /// The enabled endpoints of the management API.
 pub fn exposure(config: &ManagementConfig) -> Exposure {
-    Exposure::of(|endpoint| {
-        let is_on = endpoint != Endpoint::Backups || config.backups_enabled;
-        is_on && config.exposes(endpoint.name())
-    })
+    Exposure::of(|endpoint| config.endpoints.access(endpoint.name()) != Access::None)
 }
 
 /// Serves the management API. If only `server.port` is configured, it is served on that port and on
@@ -142,6 +172,10 @@ pub async fn serve_management(
     stopped: &watch::Receiver<bool>,
     servers: &mut Vec<JoinHandle<()>>,
 ) -> Result<SocketAddr, BrokerError> {
+    let api = match config.endpoints.health_details {
+        true => api,
+        false => api.without_health_details(),
+    };
     let mut serve = |listener, api: Api| {
         let serving = skep_management::serve(
             listener,
@@ -151,12 +185,15 @@ pub async fn serve_management(
         );
         servers.push(tokio::spawn(serving));
     };
+    if config.server_port == ServerPort::SharingRefused {
+        warn!(management = %config.address, "the management API does not share server.port with the REST API, because authentication is on. Set management.server.port to choose its port");
+    }
     let given = (config.address, config.tls.as_ref());
-    let (listener, bound) = listen_to_operators(given, certificates).await?;
+    let (listener, bound) = listen_to_operators(config, given, certificates).await?;
     serve(listener, api.clone());
     if let Some(HttpConfig { address, tls }) = &config.also {
-        match listen_to_operators((*address, tls.as_ref()), certificates).await {
-            Ok((listener, _)) => serve(listener, api),
+        match listen_to_operators(config, (*address, tls.as_ref()), certificates).await {
+            Ok((listener, _)) => serve(listener, api.alone()),
             Err(BrokerError::Listen { .. }) => {
                 info!(%address, "another program uses the default port of the management API")
             }
@@ -169,7 +206,7 @@ pub async fn serve_management(
 /// Serves gRPC and REST; the latter also on the management port if configured. Returns both
 /// addresses.
 pub async fn serve_clients(
-    gateway: &GatewayListenConfig,
+    (gateway, of_management): (&GatewayListenConfig, &ManagementConfig),
     (brokers, management): (Arc<Router>, &Api),
     (calls, certificates): (Arc<CallStats>, &Certificates),
     stopped: &watch::Receiver<bool>,
@@ -195,6 +232,7 @@ pub async fn serve_clients(
     }
     let rest = serve_rest(
         (gateway, certificates),
+        of_management,
         served_as.clone(),
         brokers.clone(),
         stopped,
@@ -231,6 +269,12 @@ async fn serve_gateway(
         (config.tls.as_ref(), certificates),
         GATEWAY,
     )?;
+    report::port(
+        "gRPC API",
+        bound,
+        config.tls.as_ref(),
+        config.authentication.as_ref(),
+    );
     let stopped = shutdown::requested(stopped.clone());
     servers.push(tokio::spawn(async move {
         if let Err(error) = skep_gateway::serve(listener, gateway, brokers, stopped).await {
@@ -272,6 +316,7 @@ fn gateway_config(
 /// Only a configured port must be free.
 async fn serve_rest(
     (config, certificates): (&GatewayListenConfig, &Certificates),
+    management: &ManagementConfig,
     gateway: GatewayConfig,
     brokers: Arc<Router>,
     stopped: &watch::Receiver<bool>,
@@ -295,6 +340,16 @@ async fn serve_rest(
         (rest.tls.as_ref(), certificates),
         REST,
     )?;
+    let (tls, clients) = (rest.tls.as_ref(), config.authentication.as_ref());
+    report::port("REST API", bound, tls, clients);
+    let operators = management
+        .authentication
+        .as_ref()
+        .filter(|_| clients.is_none());
+    let listener = listener.filtered(Api::guard_of_rest(
+        allowed_hosts(&management.allowed_hosts, (bound, tls), clients.is_some()),
+        authenticator(operators).await?,
+    ));
     let stopped = shutdown::requested(stopped.clone());
     servers.push(tokio::spawn(async move {
         skep_gateway::serve_rest(listener, gateway, brokers, stopped).await;

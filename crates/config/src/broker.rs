@@ -1,9 +1,10 @@
 //! A broker's configuration.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::http::{self, ManagementConfig, RestConfig, address};
 use crate::tls::{TlsConfig, TlsKeys};
 use crate::{
     AuthenticationConfig, BackupConfig, ClusterConfig, ConfigError, ExporterConfig,
@@ -85,32 +86,6 @@ pub struct GatewayListenConfig {
     pub rest: Option<RestConfig>,
 }
 
-/// Settings of the REST API.
-#[derive(Debug, Clone)]
-pub struct RestConfig {
-    /// Address to listen on.
-    pub address: SocketAddr,
-    /// Its certificate; `None` without TLS.
-    pub tls: Option<TlsConfig>,
-    /// Whether the user chose a port other than the default. If another process uses the default
-    /// port, the broker starts without the REST API. A default in the file does not count as
-    /// chosen, since the distributed file contains all defaults.
-    pub chosen: bool,
-    /// Whether the management API's port serves the REST API too.
-    pub with_management: bool,
-    /// Whether the web console is served beside it.
-    pub console: bool,
-}
-
-/// Settings of an HTTP server.
-#[derive(Debug, Clone)]
-pub struct HttpConfig {
-    /// Address to listen on.
-    pub address: SocketAddr,
-    /// Its certificate; `None` without TLS.
-    pub tls: Option<TlsConfig>,
-}
-
 /// Long polling for jobs.
 #[derive(Debug, Clone, Copy)]
 pub struct LongPolling {
@@ -124,37 +99,11 @@ pub struct LongPolling {
     pub min_empty_responses: u32,
 }
 
-/// Settings of the management API.
-#[derive(Debug, Clone)]
-pub struct ManagementConfig {
-    /// Address to listen on.
-    pub address: SocketAddr,
-    /// Its certificate; `None` without TLS.
-    pub tls: Option<TlsConfig>,
-    /// A second server for the API, started if its port is free.
-    pub also: Option<HttpConfig>,
-    /// Whether `/actuator/backups` is served.
-    pub backups_enabled: bool,
-    /// Enabled endpoints; `None` for all.
-    pub exposed: Option<Vec<String>>,
-}
-
-impl ManagementConfig {
-    /// Whether an endpoint is enabled.
-    pub fn exposes(&self, endpoint: &str) -> bool {
-        self.exposed
-            .as_ref()
-            .is_none_or(|names| names.iter().any(|name| name == endpoint))
-    }
-}
-
-/// Default port of the REST API.
-const REST_PORT: u16 = 8080;
-
 impl BrokerConfig {
     /// Reads and checks all settings.
     pub fn from_source(source: &Source) -> Result<BrokerConfig, ConfigError> {
         let source = &source.of_program("broker")?;
+        source.check_protection()?;
         let (cluster, node_id, partitions_count) = ClusterConfig::from_source(source)?;
         let directory: PathBuf = source.text("zeebe.broker.data.directory")?.into();
         let index = IndexConfig::from_source(source, &directory)?;
@@ -189,8 +138,8 @@ impl BrokerConfig {
             exporters: ExporterConfig::from_source(source)?,
             global_listeners: GlobalListenerConfig::from_source(source)?,
             index,
+            management: http::management(source, gateway.as_mut())?,
             gateway,
-            management: management(source)?,
         })
     }
 }
@@ -220,24 +169,6 @@ fn segment_bytes(source: &Source) -> Result<u64, ConfigError> {
         ));
     }
     Ok(bytes)
-}
-
-pub(crate) fn address(
-    source: &Source,
-    host_key: &str,
-    host: &str,
-    port_key: &str,
-) -> Result<SocketAddr, ConfigError> {
-    let ip: IpAddr = match host {
-        "localhost" => IpAddr::from([127, 0, 0, 1]),
-        host => host.parse().map_err(|_| {
-            source.wrong(host_key, host, "an IP address such as 0.0.0.0 or 127.0.0.1")
-        })?,
-    };
-    Ok(SocketAddr::new(
-        ip,
-        source.number(port_key, 0, 65_535)? as u16,
-    ))
 }
 
 fn gateway(source: &Source) -> Result<Option<GatewayListenConfig>, ConfigError> {
@@ -288,65 +219,6 @@ pub(crate) fn gateway_at(
         authentication: AuthenticationConfig::from_source(source, keys)?,
         documents: None,
         secrets: SecretStoreConfig::from_source(source)?,
-        rest: rest(source)?,
-    })
-}
-
-/// In Zeebe 8.1, `server.port` was the port of the management API; later it became the REST API's,
-/// and management moved to 9600. If only `server.port` is set, either may be meant, so it serves
-/// both.
-fn server_port_is_shared(source: &Source) -> Result<bool, ConfigError> {
-    Ok(source.is_chosen("server.port")? && !source.is_chosen("management.server.port")?)
-}
-
-fn rest(source: &Source) -> Result<Option<RestConfig>, ConfigError> {
-    if !source.boolean("camunda.rest.enabled")? {
-        return Ok(None);
-    }
-    let host_key = "server.address";
-    let mut address = address(source, host_key, &source.text(host_key)?, "server.port")?;
-    let with_management = server_port_is_shared(source)?;
-    if with_management {
-        address.set_port(REST_PORT);
-    }
-    let chosen = address.port() != REST_PORT;
-    Ok(Some(RestConfig {
-        address,
-        tls: TlsConfig::from_source(source, &TlsKeys::of_http("server"))?,
-        chosen,
-        with_management,
-        console: source.boolean("camunda.rest.console.enabled")?,
-    }))
-}
-
-pub(crate) fn management(source: &Source) -> Result<ManagementConfig, ConfigError> {
-    let host_key = "management.server.address";
-    let exposed = source.text("management.endpoints.web.exposure.include")?;
-    let names: Vec<String> = exposed
-        .split(',')
-        .map(|name| name.trim().to_owned())
-        .filter(|name| !name.is_empty())
-        .collect();
-    let host = source.text(host_key)?;
-    let mut own = HttpConfig {
-        address: address(source, host_key, &host, "management.server.port")?,
-        tls: TlsConfig::from_source(source, &TlsKeys::of_http("management.server"))?,
-    };
-    let mut also = None;
-    if server_port_is_shared(source)? {
-        let tls = TlsConfig::from_source(source, &TlsKeys::of_http("server"))?;
-        let shared = HttpConfig {
-            address: address(source, host_key, &host, "server.port")?,
-            tls: tls.or_else(|| own.tls.clone()),
-        };
-        let usual = std::mem::replace(&mut own, shared);
-        also = Some(usual).filter(|usual| usual.address != own.address);
-    }
-    Ok(ManagementConfig {
-        address: own.address,
-        tls: own.tls,
-        also,
-        backups_enabled: source.boolean("management.endpoint.backups.enabled")?,
-        exposed: (!names.iter().any(|name| name == "*")).then_some(names),
+        rest: http::rest(source)?,
     })
 }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::broker::address;
+use crate::http::address;
 use crate::partitioning::{Distribution, distribution};
 use crate::tls::{TlsConfig, TlsKeys};
 use crate::{ConfigError, Source};

@@ -45,6 +45,9 @@ pub enum ConfigError {
         /// What is missing, and what to do.
         reason: String,
     },
+    /// Settings ask for protection, or for an exporter, and would have no effect.
+    #[error("these settings cannot be ignored safely; correct or remove them: {}", .0.join(" "))]
+    Unprotected(Vec<String>),
     /// A setting is missing, or settings contradict each other.
     #[error("{0}")]
     Incomplete(String),

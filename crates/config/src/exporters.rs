@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::names::{relaxed, variable_of};
+use crate::patterns::EXPORTERS;
 use crate::source::ExporterValues;
 use crate::{ConfigError, Source, units};
 
@@ -46,8 +47,21 @@ impl ExporterConfig {
     /// Reads and checks the settings of all exporters.
     pub fn from_source(source: &Source) -> Result<Vec<ExporterConfig>, ConfigError> {
         let mut exporters: Vec<ExporterConfig> = Vec::new();
-        for (id, values) in source.exporters()? {
-            let exporter = one(&id, &values)?;
+        let mut all = Vec::new();
+        for prefix in EXPORTERS {
+            for (id, values) in source.exporters(prefix)? {
+                all.push(one(&format!("{prefix}{id}"), &id, &values)?);
+            }
+        }
+        all.sort_by(|a, b| a.id.cmp(&b.id));
+        for exporter in all {
+            let id = &exporter.id;
+            if exporters.iter().any(|other| other.id == *id) {
+                let [older, newer] = EXPORTERS;
+                return Err(ConfigError::Incomplete(format!(
+                    "{older}{id} and {newer}{id} have the same id. Remove or rename one."
+                )));
+            }
             if let Some(other) = exporters
                 .iter()
                 .find(|one| one.directory == exporter.directory)
@@ -64,12 +78,12 @@ impl ExporterConfig {
     }
 }
 
-fn key(id: &str, name: &str) -> String {
-    format!("zeebe.broker.exporters.{id}.{name}")
+fn key(section: &str, name: &str) -> String {
+    format!("{section}.{name}")
 }
 
-fn wrong(id: &str, name: &str, value: &str, expected: &str) -> ConfigError {
-    let key = key(id, name);
+fn wrong(section: &str, name: &str, value: &str, expected: &str) -> ConfigError {
+    let key = key(section, name);
     ConfigError::Value {
         variable: variable_of(&key),
         key,
@@ -78,14 +92,14 @@ fn wrong(id: &str, name: &str, value: &str, expected: &str) -> ConfigError {
     }
 }
 
-fn one(id: &str, values: &ExporterValues) -> Result<ExporterConfig, ConfigError> {
+fn one(section: &str, id: &str, values: &ExporterValues) -> Result<ExporterConfig, ConfigError> {
     let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
     if id.is_empty() || id.len() > 32 || !id.chars().all(is_plain) {
         return Err(ConfigError::Incomplete(format!(
             "'{id}' is no id of an exporter: use 1 to 32 letters and digits."
         )));
     }
-    check_names(id, values)?;
+    check_names(section, id, values)?;
     let argument = |name: &str| {
         values
             .get(&format!("args.{}", relaxed(name)))
@@ -93,7 +107,7 @@ fn one(id: &str, values: &ExporterValues) -> Result<ExporterConfig, ConfigError>
     };
     let parsed = |name: &'static str, default: &'static str| argument(name).unwrap_or(default);
     let Some(directory) = argument("directory") else {
-        let key = key(id, "args.directory");
+        let key = key(section, "args.directory");
         return Err(ConfigError::Incomplete(format!(
             "the exporter '{id}' has no directory for its files: set {key} ({}).",
             variable_of(&key)
@@ -115,7 +129,7 @@ fn one(id: &str, values: &ExporterValues) -> Result<ExporterConfig, ConfigError>
             .filter(|bytes| *bytes >= FILE_BYTES_MIN)
             .ok_or_else(|| {
                 wrong(
-                    id,
+                    section,
                     "args.maxFileSize",
                     size,
                     "a size of at least 64KB, such as 16MB",
@@ -126,7 +140,7 @@ fn one(id: &str, values: &ExporterValues) -> Result<ExporterConfig, ConfigError>
             Ok(count) if count >= 2 => Some(count),
             _ => {
                 return Err(wrong(
-                    id,
+                    section,
                     "args.maxFiles",
                     files,
                     "2 or more files, or 0 for all",
@@ -137,7 +151,7 @@ fn one(id: &str, values: &ExporterValues) -> Result<ExporterConfig, ConfigError>
             .filter(|interval| (1..=60_000).contains(&interval.as_millis()))
             .ok_or_else(|| {
                 wrong(
-                    id,
+                    section,
                     "args.flushInterval",
                     interval,
                     "a duration from 1ms to 60s",
@@ -149,16 +163,16 @@ fn one(id: &str, values: &ExporterValues) -> Result<ExporterConfig, ConfigError>
 }
 
 /// Refuses unknown settings and classes.
-fn check_names(id: &str, values: &ExporterValues) -> Result<(), ConfigError> {
+fn check_names(section: &str, id: &str, values: &ExporterValues) -> Result<(), ConfigError> {
     match values.get("classname") {
         Some(class) if class.trim() == CLASS => {}
         Some(class) => {
             let expected =
                 format!("{CLASS}: Zeebe's exporters are Java classes, which are not run here");
-            return Err(wrong(id, "className", class, &expected));
+            return Err(wrong(section, "className", class, &expected));
         }
         None => {
-            let key = key(id, "className");
+            let key = key(section, "className");
             return Err(ConfigError::Incomplete(format!(
                 "the exporter '{id}' has no class: set {key} ({}) to {CLASS}.",
                 variable_of(&key)
@@ -174,7 +188,7 @@ fn check_names(id: &str, values: &ExporterValues) -> Result<(), ConfigError> {
                 "left out: an exporter has className and args with {}",
                 ARGUMENTS.join(", ")
             );
-            return Err(wrong(id, name, value, &expected));
+            return Err(wrong(section, name, value, &expected));
         }
     }
     Ok(())

@@ -1,7 +1,8 @@
 //! Configuration of a standalone gateway.
 
-use crate::broker::{address, gateway_at, management};
+use crate::broker::gateway_at;
 use crate::cluster::contacts;
+use crate::http::{address, management};
 use crate::tls::{TlsConfig, TlsKeys};
 use crate::{ConfigError, GatewayListenConfig, ManagementConfig, Source};
 
@@ -24,19 +25,19 @@ impl GatewayConfig {
     /// Reads and checks all settings.
     pub fn from_source(source: &Source) -> Result<GatewayConfig, ConfigError> {
         let source = &source.of_program("gateway")?;
+        source.check_protection()?;
         let host_key = "zeebe.gateway.network.host";
         let host = source.text(host_key)?;
         let address = address(source, host_key, &host, "zeebe.gateway.network.port")?;
         let documents = source.optional_text("zeebe.gateway.documents.directory")?;
+        let mut clients = gateway_at(source, "zeebe.gateway", address)?;
+        clients.documents = documents.map(Into::into);
         Ok(GatewayConfig {
             cluster_name: source.text("zeebe.gateway.cluster.clusterName")?,
             contacts: contacts(source, "zeebe.gateway.cluster.initialContactPoints")?,
             tls: TlsConfig::from_source(source, &TlsKeys::of_zeebe("zeebe.gateway.cluster"))?,
-            clients: GatewayListenConfig {
-                documents: documents.map(Into::into),
-                ..gateway_at(source, "zeebe.gateway", address)?
-            },
-            management: management(source)?,
+            management: management(source, Some(&mut clients))?,
+            clients,
         })
     }
 }

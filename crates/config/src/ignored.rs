@@ -2,7 +2,8 @@
 
 use strsim::damerau_levenshtein;
 
-use crate::names::{is_of_service, known, relaxed, variable_of, variables_of};
+use crate::names::{is_of_service, known, relaxed, squashed, variable_of, variables_of};
+use crate::patterns::is_read_by_pattern;
 use crate::properties::PROPERTIES;
 
 /// Variables that other parts of the program read.
@@ -73,7 +74,7 @@ const OF_CLIENTS: [&str; 23] = [
 ];
 
 /// Variables with options of a JVM.
-const OF_JAVA: [&str; 3] = ["JAVA_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"];
+pub(crate) const OF_JAVA: [&str; 3] = ["JAVA_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"];
 
 /// Keys or prefixes of other Zeebe versions, and the corresponding ones of Skep.
 const ELSEWHERE: &[(&str, &str)] = &[
@@ -162,7 +163,7 @@ fn hint(likely: Option<String>) -> String {
 
 fn is_read(variable: &str) -> bool {
     READ_ELSEWHERE.contains(&variable)
-        || variable.starts_with("ZEEBE_BROKER_EXPORTERS_")
+        || is_read_by_pattern(variable)
         || PROPERTIES.iter().any(|property| {
             variables_of(property).any(|own| {
                 let element = variable.strip_prefix(&own);
@@ -208,7 +209,7 @@ fn of_java(variable: &str, options: &str) -> Vec<String> {
 
 /// The key that was probably meant: named differently by another version, misspelt, or without its
 /// parent keys.
-fn likely(words: &[String]) -> Option<&'static str> {
+pub(crate) fn likely(words: &[String]) -> Option<&'static str> {
     let name = words.concat();
     let own: Vec<(&'static str, String)> = PROPERTIES
         .iter()
@@ -239,10 +240,6 @@ fn likely(words: &[String]) -> Option<&'static str> {
     };
     let found = of_others.or_else(misspelt).or_else(incomplete);
     found.map(|(key, _)| *key)
-}
-
-fn squashed(key: &str) -> String {
-    relaxed(key).replace('.', "")
 }
 
 /// Whether the words occur in the key in this order, up to its end. The key's own words may be

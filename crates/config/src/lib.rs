@@ -5,6 +5,7 @@
 //! - Every key is in [`properties::PROPERTIES`] with its default and meaning. A key or variable
 //!   that is missing there, but would configure Zeebe, is reported and never silently ignored.
 //!   `config/application.yaml` is generated from that list, and a test checks this.
+//! - A setting that asks for protection takes effect or is an error.
 //! - The environment overrides the file, and later documents of the file override earlier ones.
 //! - Placeholders in values are resolved as Spring does it, or refused by name.
 //! - A [`Secret`] is never printed.
@@ -19,42 +20,46 @@ mod cluster;
 mod continuous;
 mod documents;
 mod encoding;
+mod endpoints;
 mod error;
 mod exporters;
 mod flow_control;
 mod gateway;
 mod global_listeners;
+mod http;
 mod ignored;
 mod index;
 mod keeper;
 mod names;
 mod partitioning;
+mod patterns;
 mod placeholders;
 mod profiles;
 pub mod properties;
+mod protection;
 mod secret;
 mod secret_store;
 mod source;
 mod tls;
 mod units;
+mod users;
 
-pub use authentication::{AuthenticationConfig, OidcClientConfig, UserConfig};
+pub use authentication::{AuthenticationConfig, OidcClientConfig};
 pub use backup::{BackupConfig, UploadFrom, UploadLimits};
 pub use backup_store::{
     AzureKeys, AzureStoreConfig, BackupKeyConfig, BackupStoreConfig, GcsStoreConfig,
     ObjectLockConfig, S3StoreConfig, ServerSideEncryption,
 };
-pub use broker::{
-    BrokerConfig, DataConfig, GatewayListenConfig, HttpConfig, LongPolling, ManagementConfig,
-    RestConfig,
-};
+pub use broker::{BrokerConfig, DataConfig, GatewayListenConfig, LongPolling};
 pub use cluster::{ClusterConfig, ElectionConfig, InternalConfig, PARTITIONS_MAX};
 pub use continuous::ContinuousConfig;
+pub use endpoints::{Access, EndpointsConfig};
 pub use error::ConfigError;
 pub use exporters::ExporterConfig;
 pub use flow_control::FlowControlConfig;
 pub use gateway::GatewayConfig;
 pub use global_listeners::GlobalListenerConfig;
+pub use http::{HttpConfig, ManagementConfig, RestConfig, ServerPort};
 pub use index::{IndexConfig, RetentionRule};
 pub use keeper::{BackupRetention, KeeperConfig, Recurrence};
 pub use names::variable_of;
@@ -63,3 +68,4 @@ pub use secret::Secret;
 pub use secret_store::SecretStoreConfig;
 pub use source::Source;
 pub use tls::TlsConfig;
+pub use users::UserConfig;

@@ -16,6 +16,18 @@ pub(crate) fn relaxed(name: &str) -> String {
         .collect()
 }
 
+/// The letters and digits of a name in lower case: the same for a key and all its variables.
+pub(crate) fn squashed(name: &str) -> String {
+    let kept = name.chars().filter(|c| c.is_alphanumeric());
+    kept.map(|c| c.to_ascii_lowercase()).collect()
+}
+
+/// A key with its variable and its name in newer versions of Zeebe, for messages.
+pub(crate) fn with_variable(key: &str) -> String {
+    let newer = renamed(key).map(|name| format!(", or {name}"));
+    format!("{key} ({}{})", variable_of(key), newer.unwrap_or_default())
+}
+
 /// The environment variable of a key. A variable may also have the key itself as its name.
 pub fn variable_of(key: &str) -> String {
     key.chars()
@@ -97,6 +109,18 @@ const OF_BROKERS: &[(&str, &str)] = &[
         "network.internalApi.advertisedPort",
         "camunda.cluster.network.internalApi.advertisedPort",
     ),
+    (
+        "network.security.enabled",
+        "camunda.security.transportLayerSecurity.cluster.enabled",
+    ),
+    (
+        "network.security.certificateChainPath",
+        "camunda.security.transportLayerSecurity.cluster.certificateChainPath",
+    ),
+    (
+        "network.security.privateKeyPath",
+        "camunda.security.transportLayerSecurity.cluster.certificatePrivateKeyPath",
+    ),
     ("data.directory", "camunda.data.primaryStorage.directory"),
     (
         "data.logSegmentSize",
@@ -126,6 +150,46 @@ const OF_GATEWAYS: &[(&str, &str)] = &[
         "security.privateKeyPath",
         "camunda.api.grpc.ssl.certificatePrivateKey",
     ),
+    (
+        "cluster.security.enabled",
+        "camunda.security.transportLayerSecurity.cluster.enabled",
+    ),
+    (
+        "cluster.security.certificateChainPath",
+        "camunda.security.transportLayerSecurity.cluster.certificateChainPath",
+    ),
+    (
+        "cluster.security.privateKeyPath",
+        "camunda.security.transportLayerSecurity.cluster.certificatePrivateKeyPath",
+    ),
+    (
+        "security.authentication.oidc.issuer",
+        "camunda.security.authentication.oidc.issuerUri",
+    ),
+    (
+        "security.authentication.oidc.audience",
+        "camunda.security.authentication.oidc.audiences",
+    ),
+    (
+        "security.authentication.oidc.jwkSet",
+        "camunda.security.authentication.oidc.jwkSetUri",
+    ),
+    (
+        "security.authentication.oidc.clientId",
+        "camunda.security.authentication.oidc.clientId",
+    ),
+    (
+        "security.authentication.oidc.clientSecret",
+        "camunda.security.authentication.oidc.clientSecret",
+    ),
+    (
+        "security.authentication.oidc.redirectUri",
+        "camunda.security.authentication.oidc.redirectUri",
+    ),
+    (
+        "security.authentication.oidc.scope",
+        "camunda.security.authentication.oidc.scope",
+    ),
     ("longPolling.enabled", "camunda.api.longPolling.enabled"),
     ("longPolling.timeout", "camunda.api.longPolling.timeout"),
     (
@@ -137,6 +201,17 @@ const OF_GATEWAYS: &[(&str, &str)] = &[
         "camunda.api.longPolling.minEmptyResponses",
     ),
 ];
+
+/// The section of a standalone gateway that corresponds to a broker's, and the other way round.
+pub(crate) fn other_role(section: &str) -> Option<&'static str> {
+    match section {
+        "zeebe.broker.gateway" => Some("zeebe.gateway"),
+        "zeebe.gateway" => Some("zeebe.broker.gateway"),
+        "zeebe.broker.network" => Some("zeebe.gateway.cluster"),
+        "zeebe.gateway.cluster" => Some("zeebe.broker.network"),
+        _ => None,
+    }
+}
 
 /// What such a key is called, apart from backups.
 fn renamed(key: &str) -> Option<&'static str> {

@@ -3,6 +3,7 @@
 
 mod backup_stores;
 mod backups;
+mod http;
 mod processes;
 mod yaml;
 
@@ -69,6 +70,7 @@ const PARTS: &[&[Property]] = &[
     backup_stores::PROPERTIES,
     backups::PROPERTIES,
     AFTER_BACKUPS,
+    http::PROPERTIES,
     processes::PROPERTIES,
 ];
 
@@ -300,11 +302,11 @@ const BEFORE_BACKUPS: &[Property] = &[
         "",
         "OIDC: the issuer that tokens must name, such as https://id.example.com/realms/camunda.",
     ),
-    key(
+    list(key(
         "zeebe.broker.gateway.security.authentication.oidc.audience",
         "",
-        "OIDC: the audience that tokens must name, such as zeebe-api.",
-    ),
+        "OIDC: the audience that tokens must name, such as zeebe-api. Of several, separated by commas, one is enough.",
+    )),
     key(
         "zeebe.broker.gateway.security.authentication.oidc.jwkSet",
         "",
@@ -324,11 +326,11 @@ const BEFORE_BACKUPS: &[Property] = &[
         "",
         "OIDC: where the issuer sends people back to, such as https://skep.example.com/sign-in/back. The issuer has to know it.",
     ),
-    key(
+    list(key(
         "zeebe.broker.gateway.security.authentication.oidc.scope",
         "openid",
         "OIDC: what the console asks for, separated by spaces.",
-    ),
+    )),
     key(
         "zeebe.broker.data.directory",
         "data",
@@ -533,11 +535,11 @@ const AFTER_BACKUPS: &[Property] = &[
         "",
         "OIDC: the issuer that tokens must name, such as https://id.example.com/realms/camunda.",
     ),
-    key(
+    list(key(
         "zeebe.gateway.security.authentication.oidc.audience",
         "",
-        "OIDC: the audience that tokens must name, such as zeebe-api.",
-    ),
+        "OIDC: the audience that tokens must name, such as zeebe-api. Of several, separated by commas, one is enough.",
+    )),
     key(
         "zeebe.gateway.security.authentication.oidc.jwkSet",
         "",
@@ -557,97 +559,14 @@ const AFTER_BACKUPS: &[Property] = &[
         "",
         "OIDC: where the issuer sends people back to, such as https://skep.example.com/sign-in/back. The issuer has to know it.",
     ),
-    key(
+    list(key(
         "zeebe.gateway.security.authentication.oidc.scope",
         "openid",
         "OIDC: what the console asks for, separated by spaces.",
-    ),
+    )),
     key(
         "zeebe.restore.validateConfig",
         "true",
         "Whether a restore refuses a backup with partitions that the cluster lacks.",
-    ),
-    also(
-        key(
-            "management.endpoint.backups.enabled",
-            "true",
-            "Whether /actuator/backups is served (Zeebe 8.1's switch; there its default is false).",
-        ),
-        &["MANAGEMENT_ENDPOINTS_BACKUPS_ENABLED"],
-    ),
-    list(key(
-        "management.endpoints.web.exposure.include",
-        "*",
-        "Endpoints that are served, separated by commas: backups, health, prometheus, partitions, exporting, rebalance, cluster, loggers, clock; * for all.",
-    )),
-    key(
-        "management.server.port",
-        "9600",
-        "Port of the management API (HTTP).",
-    ),
-    key(
-        "management.server.address",
-        "0.0.0.0",
-        "Address that the management API listens on.",
-    ),
-    key(
-        "management.server.ssl.enabled",
-        "true",
-        "Whether the management API uses TLS if it has a certificate.",
-    ),
-    key(
-        "management.server.ssl.certificate",
-        "",
-        "PEM file with the certificate of the management API, and those of authorities between it and a root.",
-    ),
-    key(
-        "management.server.ssl.certificatePrivateKey",
-        "",
-        "PEM file with the key of that certificate.",
-    ),
-    key(
-        "management.server.ssl.trustCertificate",
-        "",
-        "PEM file with the certificates of authorities. Clients must show a certificate that one of them has signed. If not given, they need none.",
-    ),
-    key(
-        "server.port",
-        "8080",
-        "Port of the REST API. If it is given and management.server.port is not, the management API is served there as well, as in Zeebe 8.1.",
-    ),
-    key(
-        "server.address",
-        "0.0.0.0",
-        "Address that the REST API listens on.",
-    ),
-    key(
-        "server.ssl.enabled",
-        "true",
-        "Whether the REST API uses TLS if it has a certificate.",
-    ),
-    key(
-        "server.ssl.certificate",
-        "",
-        "PEM file with the certificate of the REST API, and those of authorities between it and a root.",
-    ),
-    key(
-        "server.ssl.certificatePrivateKey",
-        "",
-        "PEM file with the key of that certificate.",
-    ),
-    key(
-        "server.ssl.trustCertificate",
-        "",
-        "PEM file with the certificates of authorities. Clients must show a certificate that one of them has signed. If not given, they need none.",
-    ),
-    key(
-        "camunda.rest.enabled",
-        "true",
-        "Whether the gateway serves the REST API. If the default port is taken, the broker starts without it.",
-    ),
-    key(
-        "camunda.rest.console.enabled",
-        "true",
-        "Whether the port of the REST API serves the web console, too. docs/guides/console.md explains it.",
     ),
 ];

@@ -1,11 +1,15 @@
 //! Reads values: from the environment, else from the file, else the default.
 
+mod settings;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+pub(crate) use self::settings::{Origin, Setting};
 use crate::documents::{Document, documents, lists};
 use crate::names::{is_address_of_service, known, newer_names, relaxed, variable_of, variables_of};
+use crate::patterns::{is_of_exporter, is_read_by_pattern};
 use crate::placeholders::{self, Unresolved};
 use crate::properties::{PROPERTIES, Property};
 use crate::{ConfigError, encoding, ignored, units};
@@ -17,15 +21,13 @@ pub struct Source {
     documents: Vec<Document>,
     /// Values from the documents that apply.
     file: BTreeMap<String, String>,
+    /// The keys that only repeat their defaults, if the file is a copy of the distributed one.
+    template: BTreeSet<String>,
     environment: BTreeMap<String, String>,
     /// Other configuration files in the same directory, which Spring would read too.
     ignored_files: Vec<PathBuf>,
 }
 
-/// The settings of each exporter are below this key, under an id that the user chooses.
-const EXPORTERS: &str = "zeebe.broker.exporters.";
-/// The same prefix in the environment.
-const EXPORTERS_VARIABLE: &str = "ZEEBE_BROKER_EXPORTERS_";
 /// Keys that list the active profiles.
 const PROFILES: [&str; 2] = ["spring.profiles.active", "spring.profiles.include"];
 
@@ -97,22 +99,22 @@ impl Source {
     /// Joins lists in the environment whose elements have their own variables.
     fn join_lists(&mut self) -> Result<(), ConfigError> {
         let mut elements = Vec::new();
-        for property in PROPERTIES.iter().filter(|property| property.list) {
-            for list in variables_of(property).collect::<BTreeSet<_>>() {
-                let whole = self.environment.get(&list);
-                if whole.is_some_and(|whole| !whole.trim().is_empty()) {
-                    continue;
-                }
-                for (index, value) in self.variables_below(&format!("{list}_")) {
-                    if let Ok(index) = index.trim_end_matches('_').parse() {
-                        elements.push((list.clone(), index, value.to_owned()));
-                    }
+        // Broker and gateway share some variables, whose elements must be collected once.
+        let properties = PROPERTIES.iter().filter(|property| property.list);
+        for list in properties.flat_map(variables_of).collect::<BTreeSet<_>>() {
+            let whole = self.environment.get(&list);
+            if whole.is_some_and(|whole| !whole.trim().is_empty()) {
+                continue;
+            }
+            for (index, value) in self.variables_below(&format!("{list}_")) {
+                if let Ok(index) = index.trim_end_matches('_').parse() {
+                    elements.push((list.clone(), index, value.to_owned()));
                 }
             }
         }
         let of_exporters = |name: &str| {
             let (list, index) = name.trim_end_matches('_').rsplit_once('_')?;
-            let is_argument = list.starts_with(EXPORTERS_VARIABLE) && list.contains("_ARGS_");
+            let is_argument = is_of_exporter(list) && list.contains("_ARGS_");
             let index: u32 = index.parse().ok().filter(|_| is_argument)?;
             Some((list.to_owned(), index))
         };
@@ -151,11 +153,12 @@ impl Source {
             }
         }
         self.file = merged(counting);
+        self.template = self.template_defaults();
         Ok(())
     }
 
     /// The active profiles.
-    fn profiles(&self, program: &str) -> Result<BTreeSet<String>, ConfigError> {
+    pub(crate) fn profiles(&self, program: &str) -> Result<BTreeSet<String>, ConfigError> {
         let mut active = BTreeSet::new();
         for key in PROFILES {
             let variable = self.environment.get(&variable_of(key));
@@ -187,7 +190,7 @@ impl Source {
         let values = self.documents.iter().flat_map(|document| &document.values);
         let unknown = values.filter(|(key, value)| {
             let is_read = known(key.split('[').next().unwrap_or(key)).is_some()
-                || key.starts_with(EXPORTERS)
+                || is_read_by_pattern(key)
                 || PROFILES.contains(&key.as_str())
                 || referred.contains(*key);
             !is_read && !value.trim().is_empty()
@@ -261,7 +264,7 @@ impl Source {
     }
 
     /// Resolves the placeholders in the value of a key.
-    fn resolve(&self, key: &str, text: &str) -> Result<String, ConfigError> {
+    pub(crate) fn resolve(&self, key: &str, text: &str) -> Result<String, ConfigError> {
         let is_secret = known(&relaxed(key)).is_some_and(|property| property.secret);
         let failed = |reason: String| ConfigError::Placeholder {
             key: key.to_owned(),
@@ -320,11 +323,15 @@ impl Source {
         found.or_else(given).or_else(of_java).or_else(default)
     }
 
-    /// Settings of each exporter, by its relaxed id.
-    pub(crate) fn exporters(&self) -> Result<BTreeMap<String, ExporterValues>, ConfigError> {
+    /// Settings of each exporter below a prefix, by its relaxed id.
+    pub(crate) fn exporters(
+        &self,
+        prefix: &str,
+    ) -> Result<BTreeMap<String, ExporterValues>, ConfigError> {
+        let variables = variable_of(prefix);
         let mut exporters: BTreeMap<String, ExporterValues> = BTreeMap::new();
         for (key, value) in &self.file {
-            let Some(rest) = key.strip_prefix(EXPORTERS) else {
+            let Some(rest) = key.strip_prefix(prefix) else {
                 continue;
             };
             let (id, name) = rest.split_once('.').unwrap_or((rest, ""));
@@ -332,12 +339,12 @@ impl Source {
             values.insert(name.to_owned(), value.clone());
         }
         for (variable, value) in &self.environment {
-            let Some(rest) = variable.strip_prefix(EXPORTERS_VARIABLE) else {
+            let Some(rest) = variable.strip_prefix(&variables) else {
                 continue;
             };
             let (id, name) = exporter_variable(rest).ok_or_else(|| {
                 ConfigError::Incomplete(format!(
-                    "{variable} is no setting of an exporter: use {EXPORTERS_VARIABLE}<ID>_CLASSNAME and {EXPORTERS_VARIABLE}<ID>_ARGS_<NAME>."
+                    "{variable} is no setting of an exporter: use {variables}<ID>_CLASSNAME and {variables}<ID>_ARGS_<NAME>."
                 ))
             })?;
             let values = exporters.entry(id).or_default();
@@ -345,7 +352,7 @@ impl Source {
         }
         for (id, values) in &mut exporters {
             for (name, value) in values.iter_mut() {
-                *value = self.resolve(&format!("{EXPORTERS}{id}.{name}"), value)?;
+                *value = self.resolve(&format!("{prefix}{id}.{name}"), value)?;
             }
             values.retain(|_, value| !value.trim().is_empty());
         }
@@ -487,10 +494,9 @@ impl Source {
 fn exporter_variable(rest: &str) -> Option<(String, String)> {
     let (id, name) = match rest.split_once("_ARGS_") {
         Some((id, argument)) => (id, format!("args.{}", relaxed(argument))),
-        None => rest
-            .rsplit_once('_')
-            .filter(|(_, name)| ["CLASSNAME", "JARPATH"].contains(name))
-            .map(|(id, name)| (id, relaxed(name)))?,
+        None => ["_CLASSNAME", "_CLASS_NAME", "_JARPATH", "_JAR_PATH"]
+            .iter()
+            .find_map(|name| Some((rest.strip_suffix(name)?, relaxed(name))))?,
     };
     Some((relaxed(id), name))
 }

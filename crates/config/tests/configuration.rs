@@ -69,13 +69,8 @@ fn both_spellings_of_the_endpoint_switch_work() {
         "MANAGEMENT_ENDPOINTS_BACKUPS_ENABLED",
         "MANAGEMENT_ENDPOINT_BACKUPS_ENABLED",
     ] {
-        assert!(
-            !config("", &[(name, "false")])
-                .unwrap()
-                .management
-                .backups_enabled,
-            "{name}"
-        );
+        let endpoints = config("", &[(name, "false")]).unwrap().management.endpoints;
+        assert_eq!(endpoints.access("backups"), skep_config::Access::None);
     }
 }
 
@@ -392,7 +387,7 @@ fn tls_needs_a_certificate_and_its_key() {
     let gateway = |environment: &[(&str, &str)]| {
         config("", environment).map(|config| config.gateway.unwrap().tls)
     };
-    assert_eq!(gateway(&files).unwrap(), None, "it is not enabled");
+    assert!(gateway(&files).unwrap_err().to_string().contains(enabled));
     let with = [
         (enabled, "true"),
         files[0],

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `POST /sign-in` | with user and password, as JSON or as a form |
 //! | `GET /sign-in/start?then=PATH` | leads to the identity provider |
-//! | `GET /sign-in/back` | the provider leads back to it |
+//! | `GET /sign-in/back`, or Camunda's `/sso-callback` | the provider leads back to it |
 //! | `POST /sign-out` | forgets the session |
 //!
 //! **Invariants**
@@ -87,7 +87,9 @@ impl SignIn {
         let answered = match (request.method(), &*path, self.way) {
             (&Method::POST, "/sign-in", SignInWay::Basic) => self.sign_in(request).await,
             (&Method::GET, "/sign-in/start", SignInWay::Oidc) => Ok(self.start(request).await),
-            (&Method::GET, "/sign-in/back", SignInWay::Oidc) => Ok(self.back(request).await),
+            (&Method::GET, "/sign-in/back" | "/sso-callback", SignInWay::Oidc) => {
+                Ok(self.back(request).await)
+            }
             (&Method::POST, "/sign-out", _) => sign_out(request.headers()),
             _ => return Err(request),
         };

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use axum::{Extension, Router};
 use serde_json::{Map, Value, json};
 
 use crate::Health;
@@ -22,13 +22,19 @@ fn up(health: &Health, probe: &str) -> Option<bool> {
     })
 }
 
-fn report(up: bool, problems: &[String]) -> Response {
+/// Marks requests whose response must not list problems.
+#[derive(Clone, Copy)]
+pub struct HideDetails;
+
+type Hidden = Option<Extension<HideDetails>>;
+
+fn report(up: bool, problems: &[String], hidden: Hidden) -> Response {
     let (status, word) = if up {
         (StatusCode::OK, "UP")
     } else {
         (StatusCode::SERVICE_UNAVAILABLE, "DOWN")
     };
-    let body = match problems.is_empty() {
+    let body = match problems.is_empty() || hidden.is_some() {
         true => json!({"status": word}),
         false => json!({"status": word, "details": {"problems": problems}}),
     };
@@ -43,16 +49,16 @@ pub type HealthNow = Arc<dyn Fn() -> (Health, Vec<String>) + Send + Sync>;
 pub fn routes(now: &HealthNow) -> Router {
     let mut router = Router::new();
     let health = Arc::clone(now);
-    let status = move || async move {
+    let status = move |hidden: Hidden| async move {
         let (health, problems) = health();
-        report(up(&health, "health").unwrap_or(false), &problems)
+        report(up(&health, "health").unwrap_or(false), &problems, hidden)
     };
     router = router.route("/actuator/health", get(status));
     let health = Arc::clone(now);
-    let probe = move |Path(probe): Path<String>| async move {
+    let probe = move |Path(probe): Path<String>, hidden: Hidden| async move {
         let (health, problems) = health();
         match up(&health, &probe) {
-            Some(up) => report(up, &problems),
+            Some(up) => report(up, &problems, hidden),
             None => StatusCode::NOT_FOUND.into_response(),
         }
     };

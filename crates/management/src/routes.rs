@@ -1,15 +1,17 @@
 //! The paths of the management API, and their limits.
 
+mod guard;
+
 use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::http::{StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
+use axum::{Extension, Router};
 use serde_json::{Value, json};
 use skep_rate::{Bucket, Rate};
 use skep_tls::Listener;
@@ -110,6 +112,17 @@ impl Api {
     /// Serves these paths too from now on. Only the first call has an effect.
     pub fn serve_beside(&self, router: Router) {
         let _ = self.beside.set(router);
+    }
+
+    /// The same API without the further paths, for a port that must not serve them.
+    pub fn alone(&self) -> Api {
+        Api::new(self.router.clone(), self.clients.clone())
+    }
+
+    /// Leaves the node's problems out of health responses.
+    pub fn without_health_details(mut self) -> Api {
+        self.router = self.router.layer(Extension(health::HideDetails));
+        self
     }
 
     /// Answers a request that another node has forwarded.

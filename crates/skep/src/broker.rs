@@ -255,7 +255,10 @@ fn open_to_others(config: &BrokerConfig, listening: Listening) -> String {
     let clients = [listening.gateway, listening.rest].into_iter().flatten();
     let gateway =
         config.gateway.as_ref().is_some_and(lets_everybody_in) && clients.into_iter().any(is_open);
-    let what = match (gateway, is_open(listening.management)) {
+    let management = &config.management;
+    let is_protected = management.authentication.is_some()
+        || management.tls.as_ref().is_some_and(|tls| tls.is_mutual());
+    let what = match (gateway, is_open(listening.management) && !is_protected) {
         (true, true) => "gateway and the management API",
         (true, false) => "gateway",
         (false, true) => "management API",
@@ -264,7 +267,8 @@ fn open_to_others(config: &BrokerConfig, listening: Listening) -> String {
     format!(
         "\n  Anybody on the network can use the {what} without a password.\n  \
          ZEEBE_BROKER_NETWORK_HOST, SERVER_ADDRESS and MANAGEMENT_SERVER_ADDRESS set to 127.0.0.1 keep\n  \
-         them to this machine; zeebe.broker.gateway.security.authentication asks clients who they are.\n"
+         them to this machine; camunda.security.authentication.method and\n  \
+         management.server.authentication.mode require credentials.\n"
     )
 }
 

@@ -18,6 +18,9 @@ const OF_STORES: [&str; 3] = [
     "CAMUNDA_DATA_PRIMARYSTORAGE_BACKUP_",
 ];
 
+/// Prefixes of the variables that must not be skipped if their value cannot be decoded.
+const OF_SETTINGS: [&str; 5] = ["ZEEBE_", "AWS_", "CAMUNDA_", "MANAGEMENT_", "SERVER_"];
+
 /// A configuration, and the warnings to log once logging has started.
 pub struct Configuration<T> {
     /// The configuration.
@@ -83,6 +86,7 @@ pub fn of_store(file: &Path) -> Result<BackupStoreConfig, Failure> {
         !OF_STORES.iter().any(|prefix| name.starts_with(prefix))
     });
     let source = Source::read(file, true, environment)?;
+    source.check_protection()?;
     for warning in source.warnings() {
         eprintln!("warning: {warning}");
     }
@@ -136,7 +140,7 @@ fn environment() -> Result<Vec<(String, String)>, Failure> {
     for (name, value) in std::env::vars_os() {
         match (name.into_string(), value.into_string()) {
             (Ok(name), Ok(value)) => variables.push((name, value)),
-            (Ok(name), Err(_)) if name.starts_with("ZEEBE_") || name.starts_with("AWS_") => {
+            (Ok(name), Err(_)) if OF_SETTINGS.iter().any(|prefix| name.starts_with(prefix)) => {
                 return Err(Failure::new(
                     Code::Usage,
                     format!("the environment variable {name} is not valid UTF-8"),

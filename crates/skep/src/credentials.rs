@@ -37,11 +37,36 @@ pub async fn authorization(
         } => {
             let password = given.password.as_ref();
             let password = password.ok_or_else(|| usage("--username needs a --password"))?;
-            let pair = BASE64_STANDARD.encode(format!("{name}:{password}"));
-            Ok(Some(format!("Basic {pair}")))
+            Ok(Some(basic(name, password)))
         }
         _ => Ok(None),
     }
+}
+
+/// The variable with the user name for the management API.
+pub const OPERATOR_NAME: &str = "SKEP_MANAGEMENT_USERNAME";
+/// The variable with that user's password.
+pub const OPERATOR_PASSWORD: &str = "SKEP_MANAGEMENT_PASSWORD";
+
+/// The `authorization` header for the management API. A client's credentials are never sent there,
+/// since that port has its own users and may lack the gateway's TLS.
+pub fn of_operator() -> Result<Option<String>, Failure> {
+    let variable = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
+    match (variable(OPERATOR_NAME), variable(OPERATOR_PASSWORD)) {
+        (Some(name), Some(password)) => Ok(Some(basic(&name, &password))),
+        (None, None) => Ok(None),
+        _ => Err(Failure::new(
+            Code::Usage,
+            format!("set both {OPERATOR_NAME} and {OPERATOR_PASSWORD}, or neither"),
+        )),
+    }
+}
+
+fn basic(name: &str, password: &str) -> String {
+    format!(
+        "Basic {}",
+        BASE64_STANDARD.encode(format!("{name}:{password}"))
+    )
 }
 
 /// Requests a token from an identity provider (RFC 6749, client credentials).

@@ -10,6 +10,7 @@ use hyper_util::rt::TokioExecutor;
 use skep_tls::Protocol;
 
 use crate::cli::TlsArguments;
+use crate::credentials::{self, OPERATOR_NAME, OPERATOR_PASSWORD};
 use crate::dialler::Dialler;
 use crate::failure::{Code, Failure};
 
@@ -31,7 +32,10 @@ impl Management {
             option: hint,
             example: "http://127.0.0.1:9600",
         };
-        Caller::new(address, server, tls).map(Management)
+        let caller = Caller::new(address, server, tls)?;
+        caller
+            .authorized(credentials::of_operator()?)
+            .map(Management)
     }
 
     /// Sends a request; returns the status and body of the response.
@@ -42,7 +46,19 @@ impl Management {
         body: Option<String>,
     ) -> Result<(StatusCode, Bytes), Failure> {
         let body = body.map(|body| ("application/json", body));
-        self.0.call(method, path, body).await
+        let (status, body) = self.0.call(method, path, body).await?;
+        if status == StatusCode::UNAUTHORIZED {
+            let problem = match self.0.authorization {
+                Some(_) => "rejected the credentials",
+                None => "requires credentials",
+            };
+            let address = &self.0.address;
+            let text = format!(
+                "the management API at {address} {problem}: set {OPERATOR_NAME} and {OPERATOR_PASSWORD} to a user of management.server.authentication.basic.users"
+            );
+            return Err(Failure::new(Code::Refused, text));
+        }
+        Ok((status, body))
     }
 }
 

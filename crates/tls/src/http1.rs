@@ -3,6 +3,7 @@
 mod unread;
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
@@ -17,7 +18,7 @@ use tower_service::Service;
 use tracing::{debug, error, warn};
 
 use self::unread::WholeBody;
-use crate::listener::{Accepted, Listener};
+use crate::listener::{Accepted, Listener, RequestFilter};
 
 /// Time limits of connections.
 #[derive(Clone, Copy)]
@@ -68,7 +69,8 @@ async fn serve<C: Clone + Send + Sync + 'static>(
         let (router, stopped) = (router.clone(), stopped.clone());
         connections.spawn(converse(
             timeouts,
-            connection,
+            (connection, from),
+            listener.filter.clone(),
             router,
             client(from),
             stopped,
@@ -95,14 +97,25 @@ fn tell(ended: Result<(), JoinError>) {
 
 async fn converse<C: Clone + Send + Sync + 'static>(
     timeouts: Timeouts,
-    connection: Accepted,
+    (connection, from): (Accepted, SocketAddr),
+    filter: Option<Arc<dyn RequestFilter>>,
     router: Router,
     client: C,
     mut stopped: watch::Receiver<bool>,
 ) {
     let answer = service_fn(move |mut request: hyper::Request<Incoming>| {
         request.extensions_mut().insert(client.clone());
-        router.clone().call(request.map(WholeBody::new))
+        let (head, body) = request.map(WholeBody::new).into_parts();
+        let refusal = filter
+            .as_ref()
+            .and_then(|filter| filter.refusal(&head, from));
+        let mut router = router.clone();
+        async move {
+            match refusal {
+                Some(response) => Ok(response),
+                None => router.call(hyper::Request::from_parts(head, body)).await,
+            }
+        }
     });
     let serving = Builder::new()
         .timer(TokioTimer::new())

@@ -7,6 +7,8 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
+use axum::http::request::Parts;
+use axum::response::Response;
 use skep_rate::Rate;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -59,6 +61,12 @@ const LIMITS: Limits = Limits {
     turn: HANDSHAKE_TURN,
 };
 
+/// Checks every HTTP/1.1 request of a listener before it is routed.
+pub trait RequestFilter: Send + Sync {
+    /// The response to a request that is refused; `None` lets it pass.
+    fn refusal(&self, head: &Parts, from: SocketAddr) -> Option<Response>;
+}
+
 /// Accepts connections, with or without TLS, up to a maximum number at a time.
 pub struct Listener {
     address: SocketAddr,
@@ -67,6 +75,7 @@ pub struct Listener {
     places: Arc<Semaphore>,
     /// Whether a warning was logged that the maximum is reached.
     told: bool,
+    pub(crate) filter: Option<Arc<dyn RequestFilter>>,
 }
 
 /// A connection whose client has sent its first bytes.
@@ -116,7 +125,14 @@ impl Listener {
             accepting,
             places: Arc::new(Semaphore::new(connections_max)),
             told: false,
+            filter: None,
         })
+    }
+
+    /// Has [`serve_http1`](crate::serve_http1) pass every request through a filter.
+    pub fn filtered(mut self, filter: Arc<dyn RequestFilter>) -> Listener {
+        self.filter = Some(filter);
+        self
     }
 
     /// Returns the next connection whose client has sent its first bytes, and its address. Failures

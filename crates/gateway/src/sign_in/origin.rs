@@ -9,8 +9,6 @@ use crate::rest::{Problem, media_type};
 /// does.
 pub const OWN: HeaderName = HeaderName::from_static("x-skep-request");
 
-const SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
-const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 const FORWARDED_PROTOCOL: HeaderName = HeaderName::from_static("x-forwarded-proto");
 
 fn text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
@@ -19,18 +17,7 @@ fn text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
 
 /// Refuses requests of which the browser says that another site has made them.
 pub fn check(headers: &HeaderMap) -> Result<(), Problem> {
-    let is_own = match (text(headers, SITE), headers.get(header::ORIGIN)) {
-        // With "none" the user has made it, not a page.
-        (Some(site), _) => ["same-origin", "none"].contains(&site),
-        (None, Some(origin)) => {
-            let origin = origin.to_str().unwrap_or_default();
-            let host = origin.split_once("://").map(|(_, host)| host);
-            let known = [text(headers, header::HOST), text(headers, FORWARDED_HOST)];
-            host.is_some() && known.contains(&host)
-        }
-        // It is no browser.
-        (None, None) => true,
-    };
+    let is_own = !skep_auth::is_cross_site(headers);
     is_own.then_some(()).ok_or_else(|| {
         Problem::forbidden(
             "Another site has made this request. If it was the console's own page, have the proxy before it keep the Host header",

@@ -1,6 +1,8 @@
 //! Brokers with TLS and authenticated clients.
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
+mod management;
+
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 

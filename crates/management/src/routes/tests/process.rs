@@ -98,7 +98,8 @@ impl GatewayNode for FakeGateway {
         }
     }
     fn problems(&self) -> Vec<String> {
-        Vec::new()
+        let alone = self.0.is_none().then(|| "no broker".to_owned());
+        alone.into_iter().collect()
     }
     fn metrics(&self) -> String {
         String::new()
@@ -168,4 +169,21 @@ async fn standalone_gateway_relays_only_broker_requests() {
         body: b"{}".to_vec(),
     };
     assert_eq!(broker.answer(asked).await.status, 404, "a node is its own");
+}
+
+#[tokio::test]
+async fn health_details_can_be_hidden() {
+    let (node, loggers) = (Arc::new(FakeGateway(None)), Arc::<FakeLoggers>::default());
+    let api = Api::of_gateway(node, loggers, &everything(), Duration::from_secs(60));
+    for (api, is_shown) in [(api.clone(), true), (api.without_health_details(), false)] {
+        for path in ["/actuator/health", "/actuator/health/liveness"] {
+            let request = Request::get(path).body(Body::empty()).unwrap();
+            let response = api.router.clone().oneshot(request).await.unwrap();
+            let body = response.into_body().collect().await.unwrap().to_bytes();
+            assert_eq!(
+                String::from_utf8_lossy(&body).contains("no broker"),
+                is_shown
+            );
+        }
+    }
 }

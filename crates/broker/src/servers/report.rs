@@ -1,0 +1,47 @@
+//! The start-up log of a node's ports: address, protection, and warnings.
+
+use std::net::SocketAddr;
+
+use skep_config::{AuthenticationConfig, ManagementConfig, TlsConfig};
+use tracing::{info, warn};
+
+/// Logs a port with its protection.
+pub fn port(
+    name: &str,
+    address: SocketAddr,
+    tls: Option<&TlsConfig>,
+    authentication: Option<&AuthenticationConfig>,
+) {
+    let tls = match tls {
+        None => "off",
+        Some(tls) if tls.is_mutual() => "mutual",
+        Some(_) => "on",
+    };
+    let authentication = match authentication {
+        None => "none",
+        Some(AuthenticationConfig::Basic(_)) => "basic",
+        Some(AuthenticationConfig::Oidc { .. }) => "oidc",
+    };
+    info!(%address, %tls, %authentication, "listening: {name}");
+}
+
+/// Logs a port of the management API, and warns if it is open to more than local operators.
+pub fn management(
+    config: &ManagementConfig,
+    (address, tls): (SocketAddr, Option<&TlsConfig>),
+    with_rest: bool,
+) {
+    let name = if with_rest {
+        "management API and REST API"
+    } else {
+        "management API"
+    };
+    port(name, address, tls, config.authentication.as_ref());
+    if with_rest {
+        warn!(%address, "the management API is unprotected on the clients' port: every REST client can delete backups and restore the cluster. Set management.server.port to separate the two");
+    }
+    let is_protected = config.authentication.is_some() || tls.is_some_and(TlsConfig::is_mutual);
+    if !is_protected && !address.ip().to_canonical().is_loopback() {
+        warn!(%address, "the management API is unprotected on a public address: any host that reaches it can delete backups and restore the cluster. Set management.server.authentication.mode=BASIC, or management.server.address=127.0.0.1");
+    }
+}

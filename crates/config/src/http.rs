@@ -1,0 +1,206 @@
+//! The HTTP ports of a node: the REST API, the management API, and when they share a port.
+
+use std::net::{IpAddr, SocketAddr};
+
+use crate::tls::{TlsConfig, TlsKeys};
+use crate::{AuthenticationConfig, ConfigError, EndpointsConfig, GatewayListenConfig, Source};
+
+/// Default port of the REST API.
+const REST_PORT: u16 = 8080;
+
+/// Settings of the REST API.
+#[derive(Debug, Clone)]
+pub struct RestConfig {
+    /// Address to listen on.
+    pub address: SocketAddr,
+    /// Its certificate; `None` without TLS.
+    pub tls: Option<TlsConfig>,
+    /// Whether the user chose a port other than the default. If another process uses the default
+    /// port, the broker starts without the REST API. A default in the file does not count as
+    /// chosen, since the distributed file contains all defaults.
+    pub chosen: bool,
+    /// Whether the management API's port serves the REST API too.
+    pub with_management: bool,
+    /// Whether the web console is served beside it.
+    pub console: bool,
+}
+
+/// Settings of an HTTP server.
+#[derive(Debug, Clone)]
+pub struct HttpConfig {
+    /// Address to listen on.
+    pub address: SocketAddr,
+    /// Its certificate; `None` without TLS.
+    pub tls: Option<TlsConfig>,
+}
+
+/// Settings of the management API.
+#[derive(Debug, Clone)]
+pub struct ManagementConfig {
+    /// Address to listen on.
+    pub address: SocketAddr,
+    /// Its certificate; `None` without TLS.
+    pub tls: Option<TlsConfig>,
+    /// A second server for the API, started if its port is free.
+    pub also: Option<HttpConfig>,
+    /// What each endpoint permits.
+    pub endpoints: EndpointsConfig,
+    /// How operators authenticate; `None` if they need not.
+    pub authentication: Option<AuthenticationConfig>,
+    /// Host names that it and the REST API accept, in lower case.
+    pub allowed_hosts: Vec<String>,
+    /// Whether it shares `server.port` with the REST API.
+    pub server_port: ServerPort,
+}
+
+/// In Zeebe 8.1, `server.port` was the port of the management API; later it became the REST API's,
+/// and management moved to 9600. If only `server.port` is set, either may be meant.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ServerPort {
+    /// Each API has its own listener.
+    Separate,
+    /// One listener serves both APIs.
+    Shared,
+    /// Either may be meant, but sharing would bypass authentication.
+    SharingRefused,
+}
+
+pub(crate) fn address(
+    source: &Source,
+    host_key: &str,
+    host: &str,
+    port_key: &str,
+) -> Result<SocketAddr, ConfigError> {
+    let ip: IpAddr = match host {
+        "localhost" => IpAddr::from([127, 0, 0, 1]),
+        host => host.parse().map_err(|_| {
+            source.wrong(host_key, host, "an IP address such as 0.0.0.0 or 127.0.0.1")
+        })?,
+    };
+    Ok(SocketAddr::new(
+        ip,
+        source.number(port_key, 0, 65_535)? as u16,
+    ))
+}
+
+fn server(source: &Source, below: &str) -> Result<HttpConfig, ConfigError> {
+    let host_key = format!("{below}.address");
+    Ok(HttpConfig {
+        address: address(
+            source,
+            &host_key,
+            &source.text(&host_key)?,
+            &format!("{below}.port"),
+        )?,
+        tls: TlsConfig::from_source(source, &TlsKeys::of_http(below))?,
+    })
+}
+
+pub(crate) fn rest(source: &Source) -> Result<Option<RestConfig>, ConfigError> {
+    if !source.boolean("camunda.rest.enabled")? {
+        return Ok(None);
+    }
+    let HttpConfig { address, tls } = server(source, "server")?;
+    Ok(Some(RestConfig {
+        address,
+        tls,
+        chosen: address.port() != REST_PORT,
+        with_management: false,
+        console: source.boolean("camunda.rest.console.enabled")?,
+    }))
+}
+
+/// Reads the settings of the management API. If it takes `server.port`, the REST API's own listener
+/// moves to the default port.
+pub(crate) fn management(
+    source: &Source,
+    gateway: Option<&mut GatewayListenConfig>,
+) -> Result<ManagementConfig, ConfigError> {
+    let HttpConfig { address, tls } = server(source, "management.server")?;
+    let mut config = ManagementConfig {
+        address,
+        tls,
+        also: None,
+        endpoints: EndpointsConfig::from_source(source)?,
+        authentication: AuthenticationConfig::of_management(source)?,
+        allowed_hosts: allowed_hosts(source)?,
+        server_port: ServerPort::Separate,
+    };
+    if source.is_chosen("server.port")? && !source.is_chosen("management.server.port")? {
+        config.assign_server_port(server(source, "server")?, gateway);
+    }
+    Ok(config)
+}
+
+impl ManagementConfig {
+    fn assign_server_port(
+        &mut self,
+        server: HttpConfig,
+        gateway: Option<&mut GatewayListenConfig>,
+    ) {
+        let authenticates = self.authentication.is_some()
+            || gateway
+                .as_ref()
+                .is_some_and(|it| it.authentication.is_some());
+        let rest = gateway.and_then(|gateway| gateway.rest.as_mut());
+        let tls = server.tls.or_else(|| self.tls.clone());
+        let authorities = |tls: &Option<TlsConfig>| tls.clone()?.client_authorities;
+        let loses_mtls = authorities(&self.tls).is_some_and(|own| Some(own) != authorities(&tls));
+        let (port, rest_ip) = (server.address.port(), server.address.ip());
+        if loses_mtls || authenticates && rest.is_some() {
+            self.server_port = ServerPort::SharingRefused;
+            match rest {
+                Some(rest) if port == self.address.port() => rest.use_default_port(),
+                // The port keeps the TLS that it would have if it were shared.
+                Some(rest) => rest.tls = tls,
+                None => {}
+            }
+            return;
+        }
+        let usual = HttpConfig {
+            address: self.address,
+            tls: std::mem::replace(&mut self.tls, tls),
+        };
+        self.also = Some(usual).filter(|usual| usual.address.port() != port);
+        // Neither API becomes reachable from further away than its own address allows.
+        let ip = if self.address.ip().is_unspecified() && !rest_ip.is_unspecified() {
+            rest_ip
+        } else {
+            self.address.ip()
+        };
+        self.address = SocketAddr::new(ip, port);
+        let Some(rest) = rest else { return };
+        let overlaps = rest_ip == ip || rest_ip.is_unspecified();
+        if overlaps {
+            rest.use_default_port();
+        }
+        if overlaps || ip.is_loopback() {
+            rest.with_management = true;
+            self.server_port = ServerPort::Shared;
+        }
+    }
+}
+
+impl RestConfig {
+    fn use_default_port(&mut self) {
+        self.address.set_port(REST_PORT);
+        self.chosen = false;
+    }
+}
+
+fn allowed_hosts(source: &Source) -> Result<Vec<String>, ConfigError> {
+    let key = "server.allowedHosts";
+    let check = |name: String| {
+        let plain = name.strip_prefix("*.").unwrap_or(&name);
+        let is_part = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
+        match name == "*" || !plain.is_empty() && plain.chars().all(is_part) {
+            true => Ok(name.to_ascii_lowercase()),
+            false => Err(source.wrong(
+                key,
+                &name,
+                "host names without scheme and port, such as skep.example.com or *.example.com",
+            )),
+        }
+    };
+    source.list(key)?.into_iter().map(check).collect()
+}

@@ -1,0 +1,57 @@
+//! Keys that contain an id or an index: those of exporters, users and management endpoints.
+
+use crate::names::{squashed, variable_of};
+
+/// The settings of each exporter are below one of these keys, under an id that the user chooses.
+pub(crate) const EXPORTERS: [&str; 2] = ["zeebe.broker.exporters.", "camunda.data.exporters."];
+/// Camunda's list of users.
+pub(crate) const INITIAL_USERS: &str = "camunda.security.initialization.users";
+/// Skep's endpoints.
+pub(crate) const ENDPOINTS: [&str; 9] = [
+    "backups",
+    "health",
+    "prometheus",
+    "partitions",
+    "exporting",
+    "rebalance",
+    "cluster",
+    "loggers",
+    "clock",
+];
+
+/// Whether a key or variable is read although no property has its name, since that contains an id
+/// or an index.
+pub(crate) fn is_read_by_pattern(name: &str) -> bool {
+    let id = squashed(name);
+    is_of_exporter(name) || switched_by(&id).is_some() || id.starts_with(&squashed(INITIAL_USERS))
+}
+
+/// Whether a relaxed key or a variable belongs to an exporter.
+pub(crate) fn is_of_exporter(name: &str) -> bool {
+    EXPORTERS
+        .iter()
+        .any(|prefix| name.starts_with(prefix) || name.starts_with(&variable_of(prefix)))
+}
+
+/// The endpoint with this id.
+pub(crate) fn endpoint(id: &str) -> Option<&'static str> {
+    // Camunda's newer name for the same operations.
+    let id = if id == "backupruntime" { "backups" } else { id };
+    ENDPOINTS.into_iter().find(|own| *own == id)
+}
+
+/// The rest of an id; Zeebe's manual uses the singular and the plural.
+pub(crate) fn below_endpoints(id: &str) -> impl Iterator<Item = &str> {
+    let prefixes = ["managementendpoint", "managementendpoints"].into_iter();
+    prefixes.filter_map(|prefix| id.strip_prefix(prefix))
+}
+
+/// The endpoint whose `enabled` or `access` setting has this id.
+pub(crate) fn switched_by(id: &str) -> Option<&'static str> {
+    below_endpoints(id).find_map(|rest| {
+        endpoint(
+            rest.strip_suffix("enabled")
+                .or_else(|| rest.strip_suffix("access"))?,
+        )
+    })
+}

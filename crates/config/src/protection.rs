@@ -1,0 +1,288 @@
+//! Fails closed: a setting in a protective namespace is read, is known to ask for no protection,
+//! or is an error.
+//!
+//! Names are compared by their letters and digits, so the rule holds in every spelling. Error
+//! messages never contain a value, since that of an unknown key may be a password.
+//!
+//! **Absent on purpose**: incomplete combinations of known keys, which their readers refuse.
+
+use strsim::damerau_levenshtein;
+
+use crate::authentication::{AUTHORIZATIONS, METHOD, UNPROTECTED};
+use crate::names::{relaxed, squashed, with_variable};
+use crate::patterns::is_read_by_pattern;
+use crate::properties::Property;
+use crate::source::{Origin, Setting};
+use crate::{ConfigError, Source, endpoints, ignored, placeholders, units, users};
+
+const AUTHENTICATION: &str =
+    "Authentication is configured with camunda.security.authentication.method (basic or oidc)";
+const ROLES: &str = "Skep has no roles or authorizations: to give every authenticated client full access, set camunda.security.authorizations.enabled=false";
+const TENANTS: &str =
+    "Skep has no multi-tenancy: run one cluster for each tenant, and set this to false";
+const PLUGINS: &str = "Skep runs no Java interceptors or filters; authentication is configured with camunda.security.authentication.method";
+const BACKUPS: &str =
+    "Backups are encrypted with zeebe.broker.data.backup.encryption.key, .keyFile or .keyCommand";
+const EXPORTERS: &str =
+    "An exporter is configured with camunda.data.exporters.<id>.className and .args";
+
+/// The protective namespaces, each with what to use there. The first match applies.
+#[rustfmt::skip]
+const NAMESPACES: &[(&str, &str)] = &[
+    ("camunda.security.authorizations", ROLES),
+    ("camunda.security.initialization", ROLES),
+    ("camunda.security.multiTenancy", TENANTS),
+    ("camunda.security.httpHeaders", "Skep's response headers are fixed: set others in a reverse proxy"),
+    ("camunda.security.transportLayerSecurity", "TLS uses PEM files: camunda.security.transportLayerSecurity.cluster.certificateChainPath and .certificatePrivateKeyPath"),
+    ("camunda.security.authentication.oidc", "OIDC is configured with camunda.security.authentication.oidc.issuerUri, .audiences and .jwkSetUri"),
+    ("camunda.security", AUTHENTICATION),
+    ("camunda.identity", AUTHENTICATION),
+    ("spring.security", AUTHENTICATION),
+    ("camunda.api.grpc.ssl", "TLS uses PEM files: camunda.api.grpc.ssl.certificate and .certificatePrivateKey"),
+    ("camunda.api.rest.ssl", "TLS uses PEM files: server.ssl.certificate and .certificatePrivateKey"),
+    ("server.ssl", "TLS uses PEM files: server.ssl.certificate, .certificatePrivateKey and .trustCertificate"),
+    ("server.allowedHosts", "Host names are listed in server.allowedHosts"),
+    ("management.server.ssl", "TLS uses PEM files: management.server.ssl.certificate, .certificatePrivateKey and .trustCertificate"),
+    ("management.server.auth", "Credentials are required with management.server.authentication.mode and .basic.users"),
+    ("management.security", "Credentials are required with management.server.authentication.mode and .basic.users"),
+    ("management.endpoint", "Endpoints are restricted with management.endpoints.web.exposure.exclude or management.endpoint.<id>.access"),
+    ("zeebe.broker.gateway.security.authentication", AUTHENTICATION),
+    ("zeebe.gateway.security.authentication", AUTHENTICATION),
+    ("zeebe.broker.gateway.security", "TLS uses PEM files: zeebe.broker.gateway.security.certificateChainPath and .privateKeyPath"),
+    ("zeebe.broker.network.security", "TLS uses PEM files: zeebe.broker.network.security.certificateChainPath and .privateKeyPath"),
+    ("zeebe.gateway.security", "TLS uses PEM files: zeebe.gateway.security.certificateChainPath and .privateKeyPath"),
+    ("zeebe.gateway.cluster.security", "TLS uses PEM files: zeebe.gateway.cluster.security.certificateChainPath and .privateKeyPath"),
+    ("zeebe.broker.gateway.multiTenancy", TENANTS),
+    ("zeebe.gateway.multiTenancy", TENANTS),
+    ("zeebe.broker.gateway.interceptors", PLUGINS),
+    ("zeebe.broker.gateway.filters", PLUGINS),
+    ("zeebe.gateway.interceptors", PLUGINS),
+    ("zeebe.gateway.filters", PLUGINS),
+    ("camunda.api.grpc.interceptors", PLUGINS),
+    ("camunda.api.rest.filters", PLUGINS),
+    ("zeebe.broker.index.hiddenVariables", "Variables are hidden with zeebe.broker.index.hiddenVariables"),
+    ("zeebe.broker.exporters", EXPORTERS),
+    ("camunda.data.exporters", EXPORTERS),
+];
+
+/// Roots below which one of these words makes a name protective, wherever it stands.
+#[rustfmt::skip]
+const WORDS: &[(&[&str], &[&str], &str)] = &[
+    (
+        &["zeebebroker", "zeebegateway", "zeebesecurity", "camundacluster", "camundaapi"],
+        &["security", "authentication", "authorization"],
+        "Clients are configured below zeebe.broker.gateway.security, and connections between nodes below zeebe.broker.network.security",
+    ),
+    (
+        &["zeebebrokerdatabackup", "camundadatabackup", "camundadataprimarystoragebackup"],
+        &["encrypt", "sseckey", "kmskey", "objectlock", "appendonly"],
+        BACKUPS,
+    ),
+];
+
+/// Keys that restrict nothing, or ask for what Skep always does.
+const HARMLESS: [&str; 4] = [
+    "camunda.security.csrf.enabled",
+    "camunda.security.multiTenancy.apiEnabled",
+    "camunda.security.authentication.authenticationRefreshInterval",
+    "camunda.security.idValidationPattern",
+];
+
+/// Shorter prefixes with a typing error would match variables of other programs.
+const FUZZY_PREFIX_MIN: usize = 12;
+
+impl Source {
+    /// Refuses the settings that ask for protection and would have no effect.
+    pub fn check_protection(&self) -> Result<(), ConfigError> {
+        let mut all = self.settings();
+        all.extend(self.unsupported_settings()?);
+        let mut problems = Vec::new();
+        for setting in &all {
+            if let Some(advice) = advice(&setting.id) {
+                problems.extend(problem(self, &all, setting, advice)?);
+            }
+        }
+        if self.switch(AUTHORIZATIONS)? == Some(true) {
+            problems.push(format!(
+                "{} is true. {ROLES}.",
+                with_variable(AUTHORIZATIONS)
+            ));
+        }
+        match problems.is_empty() {
+            true => Ok(()),
+            false => Err(ConfigError::Unprotected(problems)),
+        }
+    }
+}
+
+/// What to use in the namespace of a name; `None` if the name is in no protective one.
+fn advice(id: &str) -> Option<&'static str> {
+    if is_of_roles(id) {
+        return Some(ROLES);
+    }
+    let by_prefix = NAMESPACES.iter().find(|(prefix, _)| {
+        let prefix = squashed(prefix);
+        id.starts_with(&prefix) || prefix.len() >= FUZZY_PREFIX_MIN && starts_nearly(id, &prefix)
+    });
+    let by_word = || {
+        let has = |word: &&str| {
+            id.char_indices()
+                .any(|(at, _)| starts_nearly(&id[at..], word))
+        };
+        let found = WORDS.iter().find(|(roots, words, _)| {
+            roots.iter().any(|root| id.starts_with(root)) && words.iter().any(has)
+        });
+        found.map(|(_, _, advice)| *advice)
+    };
+    by_prefix.map(|(_, advice)| *advice).or_else(by_word)
+}
+
+/// Whether a text starts with a prefix, allowing one typing error after the first letter.
+fn starts_nearly(text: &str, prefix: &str) -> bool {
+    let mut starts = (prefix.len() - 1..=prefix.len() + 1).filter_map(|end| text.get(..end));
+    text.get(..1) == prefix.get(..1) && starts.any(|start| damerau_levenshtein(start, prefix) <= 1)
+}
+
+fn problem(
+    source: &Source,
+    all: &[Setting],
+    setting: &Setting,
+    advice: &str,
+) -> Result<Option<String>, ConfigError> {
+    let Setting {
+        name, id, origin, ..
+    } = setting;
+    if asks_for_nothing(setting) {
+        return Ok(None);
+    }
+    if let Some(property) = setting.property() {
+        return Ok(overridden(source, setting, property));
+    }
+    if is_switched_off(source, all, setting)? {
+        return Ok(None);
+    }
+    if let Origin::Unsupported(place) = origin {
+        return Ok(Some(not_read(name, place)));
+    }
+    let is_read = |one: &Setting| is_read_by_pattern(&one.name) || one.property().is_some();
+    let refers_to_it = |other: &Setting| {
+        placeholders::names(&other.raw).any(|referred| squashed(referred) == *id) && is_read(other)
+    };
+    if is_read(setting) || all.iter().any(refers_to_it) {
+        return Ok(None);
+    }
+    let words: Vec<String> = name.split(['.', '_']).map(relaxed).collect();
+    Ok(Some(match ignored::likely(&words) {
+        Some(key) => format!(
+            "{name} is not supported; the nearest setting is {}. {advice}.",
+            with_variable(key)
+        ),
+        None => format!("{name} is not supported. {advice}."),
+    }))
+}
+
+fn not_read(name: &str, place: &str) -> String {
+    format!(
+        "{name} is set in {place}, which Skep does not read: move it to application.yaml or to an environment variable."
+    )
+}
+
+/// The problem of a known key whose value is not the effective one.
+fn overridden(source: &Source, setting: &Setting, property: &Property) -> Option<String> {
+    // If this role needs the key, its reader reports an unresolved placeholder.
+    let effective = source.text(property.key).ok()?;
+    let effective = effective.trim();
+    let value = &setting.value;
+    let is_effective = effective.eq_ignore_ascii_case(value)
+        || property.list && effective.contains(value)
+        || units::boolean(value).is_some_and(|value| units::boolean(effective) == Some(value));
+    let is_replaced = setting.origin != source.origin(property.key)
+        && !effective.is_empty()
+        && units::boolean(effective) != Some(false);
+    match &setting.origin {
+        Origin::Unsupported(_) if is_effective && source.is_explicit(property.key) == Ok(true) => {
+            None
+        }
+        Origin::Unsupported(place) => Some(not_read(&setting.name, place)),
+        _ if is_effective || is_replaced || value == property.default => None,
+        _ => Some(format!(
+            "{} is overridden by another name of the same setting: set only {}.",
+            setting.name,
+            with_variable(property.key)
+        )),
+    }
+}
+
+fn asks_for_nothing(setting: &Setting) -> bool {
+    // For endpoints, "off" is the protective value.
+    if starts_nearly(&setting.id, "managementendpoint") {
+        return endpoints::restricts_nothing(setting);
+    }
+    disabled_section(setting).is_some() || HARMLESS.iter().any(|key| squashed(key) == setting.id)
+}
+
+/// The section that a setting switches off, if it is such a switch.
+fn disabled_section(setting: &Setting) -> Option<&str> {
+    let switches: &[&str] = match units::boolean(&setting.value) {
+        Some(false) => &["enabled", "enable", "enableauthorization"],
+        Some(true) => &["disabled", "unprotectedapi"],
+        None if setting.value.eq_ignore_ascii_case("none") => &["mode", "method"],
+        None => &[],
+    };
+    switches
+        .iter()
+        .find_map(|switch| setting.id.strip_suffix(switch))
+}
+
+/// Whether a name only matters to authorizations: roles, their members, and claims that name them.
+fn is_of_roles(id: &str) -> bool {
+    let entities = [
+        "defaultroles",
+        "roles",
+        "groups",
+        "mapping",
+        "tenants",
+        "authorizations",
+    ];
+    let entity = id.strip_prefix("camundasecurityinitialization");
+    let claims = [
+        "usernameclaim",
+        "clientidclaim",
+        "groupsclaim",
+        "preferusernameclaim",
+    ];
+    let claim = id.strip_prefix("camundasecurityauthenticationoidc");
+    entity.is_some_and(|rest| entities.iter().any(|entity| rest.starts_with(entity)))
+        || claim.is_some_and(|claim| claims.contains(&claim))
+}
+
+/// Whether the user has switched off the feature that a setting belongs to.
+fn is_switched_off(
+    source: &Source,
+    all: &[Setting],
+    setting: &Setting,
+) -> Result<bool, ConfigError> {
+    let id = &setting.id;
+    if is_of_roles(id) {
+        return Ok(source.switch(AUTHORIZATIONS)? == Some(false)
+            || source.switch(UNPROTECTED)? == Some(true)
+            || id.starts_with(users::ADMINISTRATORS)
+                && !source.text(METHOD)?.trim().eq_ignore_ascii_case("oidc")
+                && users::are_all_administrators(source)?);
+    }
+    if id.starts_with("camundaidentity") {
+        // Only the mode `identity` uses these, and it is refused.
+        let has_mode = all
+            .iter()
+            .any(|one| one.id.ends_with("securityauthenticationmode"));
+        return Ok(has_mode || source.is_explicit(METHOD)? || source.is_explicit(UNPROTECTED)?);
+    }
+    let mut sections = all.iter().filter_map(disabled_section);
+    Ok(sections.any(|section| {
+        // Zeebe's `security.enabled` is the switch of TLS only, not of authentication.
+        let covers = |rest: &str| !section.ends_with("security") || rest.starts_with("keystore");
+        id.strip_prefix(section).is_some_and(covers)
+            && advice(section).is_some()
+            && !section.starts_with("managementendpoint")
+    }))
+}

@@ -1,0 +1,196 @@
+//! Lists everything that the user has set, whether or not Skep has a key for it.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::{Source, property, text_of};
+use crate::ConfigError;
+use crate::documents::documents;
+use crate::ignored::OF_JAVA;
+use crate::names::{is_of_service, known, relaxed, squashed, variables_of};
+use crate::properties::{PROPERTIES, Property};
+
+/// A file that repeats this many defaults is a copy of the distributed one. That of every release
+/// has far more, and a hand-written one far fewer.
+const TEMPLATE_DEFAULTS_MIN: usize = 50;
+
+/// Where a setting was found.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum Origin {
+    File,
+    Environment,
+    /// A place that Spring reads and Skep does not.
+    Unsupported(String),
+}
+
+/// A name with a value that is not empty.
+pub(crate) struct Setting {
+    /// The relaxed key, or the variable.
+    pub name: String,
+    /// The letters and digits of the name, which are the same in every spelling.
+    pub id: String,
+    /// The value with its placeholders.
+    pub raw: String,
+    /// The value, trimmed, with its placeholders resolved if that is possible.
+    pub value: String,
+    pub origin: Origin,
+}
+
+impl Setting {
+    /// The property that it sets as a whole, or of which it sets a list element.
+    pub fn property(&self) -> Option<&'static Property> {
+        if self.origin != Origin::Environment {
+            return known(&relaxed(&self.name));
+        }
+        let element = self.name.trim_end_matches('_').rsplit_once('_');
+        let list = element.filter(|(_, index)| index.parse::<u32>().is_ok());
+        PROPERTIES.iter().find(|property| {
+            variables_of(property).any(|own| {
+                own == self.name || property.list && list.is_some_and(|(list, _)| list == own)
+            })
+        })
+    }
+}
+
+impl Source {
+    /// Whether the user has set a key, if only to its default. The defaults in a copy of the
+    /// distributed file are not the user's decision.
+    pub(crate) fn is_explicit(&self, key: &str) -> Result<bool, ConfigError> {
+        Ok(self.is_chosen(key)? || self.given(key)?.is_some() && self.template.is_empty())
+    }
+
+    /// The value of a switch that the user has set.
+    pub(crate) fn switch(&self, key: &str) -> Result<Option<bool>, ConfigError> {
+        self.is_explicit(key)?
+            .then(|| self.boolean(key))
+            .transpose()
+    }
+
+    /// The elements of a list.
+    pub(crate) fn list(&self, key: &str) -> Result<Vec<String>, ConfigError> {
+        let text = self.text(key)?;
+        let elements = text.split(',').map(str::trim);
+        Ok(elements
+            .filter(|one| !one.is_empty())
+            .map(str::to_owned)
+            .collect())
+    }
+
+    /// Where the value of a key comes from.
+    pub(crate) fn origin(&self, key: &str) -> Origin {
+        match self.of_environment(property(key)) {
+            Some(_) => Origin::Environment,
+            None => Origin::File,
+        }
+    }
+
+    pub(super) fn template_defaults(&self) -> BTreeSet<String> {
+        let repeated = PROPERTIES.iter().filter_map(|property| {
+            let key = relaxed(property.key);
+            (self.file.get(&key)?.trim() == property.default).then_some(key)
+        });
+        let repeated: BTreeSet<String> = repeated.collect();
+        match repeated.len() >= TEMPLATE_DEFAULTS_MIN {
+            true => repeated,
+            false => BTreeSet::new(),
+        }
+    }
+
+    /// The explicit settings of the environment, and those of the file that it does not override.
+    pub(crate) fn settings(&self) -> Vec<Setting> {
+        let mut hidden: BTreeSet<String> = self.environment.keys().map(|it| squashed(it)).collect();
+        hidden.extend(self.template.iter().map(|key| squashed(key)));
+        let mut settings = Vec::new();
+        for (key, value) in self.file.iter().flat_map(|(key, value)| fields(key, value)) {
+            if !hidden.contains(&squashed(&key)) {
+                settings.extend(self.setting(&key, &value, Origin::File));
+            }
+        }
+        for (name, value) in &self.environment {
+            if !is_of_service(name, value) {
+                settings.extend(self.setting(name, value, Origin::Environment));
+            }
+        }
+        settings
+    }
+
+    /// The settings in JVM options, `SPRING_APPLICATION_JSON` and `.properties` files.
+    pub(crate) fn unsupported_settings(&self) -> Result<Vec<Setting>, ConfigError> {
+        let mut settings = Vec::new();
+        let mut add = |place: &str, (key, value): (&str, &str)| {
+            let origin = Origin::Unsupported(place.to_owned());
+            settings.extend(self.setting(key.trim(), value, origin));
+        };
+        for variable in OF_JAVA {
+            let options = self
+                .variable(variable)
+                .unwrap_or_default()
+                .replace(['"', '\''], "");
+            let options = options.split_whitespace();
+            let pairs = options.filter_map(|option| option.strip_prefix("-D")?.split_once('='));
+            pairs.for_each(|pair| add(variable, pair));
+        }
+        let variable = "SPRING_APPLICATION_JSON";
+        if let Some(json) = self.variable(variable) {
+            // The parser's message would quote the text, which may contain passwords.
+            let invalid =
+                |_| ConfigError::Incomplete(format!("{variable} is not valid JSON: remove it."));
+            for document in documents(variable, json).map_err(invalid)? {
+                document
+                    .values
+                    .iter()
+                    .for_each(|(key, value)| add(variable, (key, value)));
+            }
+        }
+        for path in &self.ignored_files {
+            let text = text_of(path)?;
+            let lines = text
+                .lines()
+                .map(str::trim)
+                .filter(|line| !line.starts_with(['#', '!']));
+            let separators = ['=', ':', ' ', '\t'];
+            for (key, value) in lines.filter_map(|line| line.split_once(separators)) {
+                add(
+                    &path.display().to_string(),
+                    (key, value.trim_start_matches(separators)),
+                );
+            }
+        }
+        Ok(settings)
+    }
+
+    fn setting(&self, name: &str, raw: &str, origin: Origin) -> Option<Setting> {
+        let resolved = raw
+            .contains("${")
+            .then(|| self.resolve(name, raw).ok())
+            .flatten();
+        let value = resolved.as_deref().unwrap_or(raw).trim();
+        (!value.is_empty()).then(|| Setting {
+            name: name.to_owned(),
+            id: squashed(name),
+            raw: raw.to_owned(),
+            value: value.to_owned(),
+            origin,
+        })
+    }
+}
+
+/// Splits a list of objects into `key[0].field` and so on. Any other value stays as it is.
+fn fields(key: &str, value: &str) -> Vec<(String, String)> {
+    let objects: Vec<serde_json::Map<String, Value>> =
+        match serde_json::from_str(&format!("[{value}]")) {
+            Ok(objects) => objects,
+            Err(_) => return vec![(key.to_owned(), value.to_owned())],
+        };
+    let mut fields = Vec::new();
+    for (index, object) in objects.iter().enumerate() {
+        for (field, value) in object.iter().filter(|(_, value)| !value.is_null()) {
+            let text = value
+                .as_str()
+                .map_or_else(|| value.to_string(), str::to_owned);
+            fields.push((format!("{key}[{index}].{}", relaxed(field)), text));
+        }
+    }
+    fields
+}

@@ -1,0 +1,301 @@
+//! A setting that asks for protection takes effect or is refused.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
+
+use skep_config::{
+    Access, AuthenticationConfig, BrokerConfig, GatewayConfig, ServerPort, Source, properties,
+};
+
+const USER: &str = "camunda.security.initialization.users[0].username=demo camunda.security.initialization.users[0].password=s3cret";
+
+/// `key=value` pairs in every spelling: in the file, and as variables with joined and with parted
+/// words, the latter beside the distributed file.
+fn spellings(settings: &str) -> [Source; 3] {
+    let pairs = || {
+        settings
+            .split_whitespace()
+            .map(|one| one.split_once('=').unwrap())
+    };
+    let yaml: Vec<String> = pairs()
+        .map(|(key, value)| format!("{key}: '{value}'"))
+        .collect();
+    let variables = |dash: &'static str| {
+        pairs().map(move |(key, value)| {
+            let name = key
+                .replace(['.', '['], "_")
+                .replace(']', "")
+                .replace('-', dash);
+            (name.to_uppercase(), value.to_owned())
+        })
+    };
+    [
+        Source::new("", &yaml.join("\n"), []),
+        Source::new("", "", variables("")),
+        Source::new("", &properties::application_yaml(), variables("_")),
+    ]
+    .map(Result::unwrap)
+}
+
+fn broker(settings: &str) -> BrokerConfig {
+    let [first, others @ ..] = spellings(settings).map(|source| {
+        BrokerConfig::from_source(&source).unwrap_or_else(|error| panic!("{settings}: {error}"))
+    });
+    for other in others {
+        assert_eq!(format!("{first:?}"), format!("{other:?}"), "{settings}");
+    }
+    first
+}
+
+#[track_caller]
+fn refused(settings: &str, named: &str) {
+    for source in spellings(settings) {
+        let error = BrokerConfig::from_source(&source)
+            .expect_err(settings)
+            .to_string();
+        assert!(
+            error.contains(named) && !error.contains("s3cret"),
+            "{settings}: {error}"
+        );
+    }
+}
+
+/// Settings, and what the error names.
+const REFUSED: &str = "\
+camunda.security.authentication.method=basic > initialization.users
+camunda.security.authentication.method=oidc > oidc.issuerUri
+camunda.security.authentication.methd=basic > authentication.method
+camunda.securty.authentication.method=basic > authentication.method
+camunda.security.authentication.unprotected-api=false > initialization.users
+camunda.security.authentication.oidc.issuer-uri=https://id.example > authentication.mode
+camunda.security.initialization.users[0].password=s3cret > username
+camunda.security.initialization.roles[0].role-id=reader > authorizations.enabled=false
+camunda.security.authorizations.enabled=true > authorizations.enabled=false
+camunda.security.multi-tenancy.checks-enabled=true > multi-tenancy
+camunda.security.http-headers.hsts.disabled=false > reverse proxy
+camunda.api.grpc.ssl.certificate=a > camunda.api.grpc.ssl.enabled
+camunda.api.grpc.ssl.key-store.password=s3cret > camunda.api.grpc.ssl.certificate
+server.ssl.enabled=true > server.ssl.certificate
+server.ssl.key-store-password=s3cret > server.ssl.certificate
+server.ssl.certificate=a server.ssl.certificate-private-key=b server.ssl.client-auth=need > trustCertificate
+server.ssl.certificate=a server.ssl.certificate-private-key=-----BEGINs3cret > PEM file
+server.allowed-hosts=https://skep.example > without scheme
+management.server.ssl.bundle=a > management.server.ssl.certificate
+management.server.authentication.mode=BASIC > basic.users
+management.server.authentication.basic.users=a:s3cret > authentication.mode
+management.endpoints.web.exposure.exclude=backup > backups
+management.endpoints.web.exposure.exlude=backups > exposure.exclude
+management.endpoint.logers.enabled=false > exposure.exclude
+management.endpoint.loggers.access=read > read-only
+spring.security.user.password=s3cret > authentication.method
+spring.profiles.active=identity-auth > authentication.method
+zeebe.broker.gateway.security.authentication.basic.users=a:s3cret > authentication.mode
+zeebe.gateway.security.authentication.mode=BASIC > zeebe.broker.gateway.security.authentication.mode
+zeebe.gateway.security.enabled=true > zeebe.broker.gateway.security.enabled
+zeebe.gateway.security.enabled=false zeebe.gateway.security.auth.mode=BASIC > not supported
+zeebe.broker.security.enabled=true > zeebe.broker.gateway.security
+zeebe.broker.gateway.multi-tenancy.enabled=true > multi-tenancy
+zeebe.broker.gateway.interceptors[0].class-name=Auth > interceptors
+zeebe.broker.data.backup.encrytion.key=s3cret > encryption.key
+camunda.data.backup.encryption.key=s3cret > encryption.key
+camunda.data.exporter.search.class-name=Elastic > camunda.data.exporters";
+
+#[test]
+fn protection_without_effect_is_refused_by_both_roles() {
+    for (settings, named) in REFUSED.lines().map(|line| line.split_once(" > ").unwrap()) {
+        refused(settings, named);
+        for source in spellings(settings) {
+            assert!(GatewayConfig::from_source(&source).is_err(), "{settings}");
+        }
+    }
+}
+
+#[test]
+fn values_that_ask_for_no_protection_are_accepted() {
+    for settings in [
+        "camunda.security.authorizations.enabled=false camunda.security.multi-tenancy.checks-enabled=false",
+        &format!(
+            "{USER} camunda.security.authentication.method=basic camunda.security.authentication.unprotected-api=true"
+        ),
+        "camunda.security.csrf.enabled=true camunda.secure-connection=true",
+        "server.ssl.enabled=false server.ssl.key-store=a server.ssl.client-auth=need",
+        "zeebe.broker.gateway.security.enabled=false zeebe.broker.gateway.security.private-key-path=a",
+        "zeebe.gateway.security.authentication.mode=BASIC zeebe.broker.gateway.security.authentication.mode=none",
+        "zeebe.gateway.security.authentication.mode=none zeebe.gateway.security.authentication.identity.audience=a",
+        "management.endpoint.configprops.show-values=always management.endpoint.health.probes.enabled=true",
+        "management.endpoint.shutdown.enabled=false management.endpoints.web.exposure.exclude=env,heapdump",
+    ] {
+        let gateway = broker(settings).gateway.unwrap();
+        assert!(
+            gateway.authentication.is_none() && gateway.tls.is_none(),
+            "{settings}"
+        );
+    }
+}
+
+#[test]
+fn protection_is_not_lost_to_another_name_or_place() {
+    let none = "zeebe.broker.gateway.security.authentication.mode=NONE";
+    refused(
+        &format!("{USER} {none} camunda.security.authentication.method=basic"),
+        "contradicts",
+    );
+    for (name, value, named) in [
+        ("CAMUNDA_API_GRPC_SSL_ENABLED", "true", "overridden"),
+        (
+            "JAVA_OPTS",
+            "-Xmx1g -Dcamunda.security.authentication.method=basic",
+            "JAVA_OPTS",
+        ),
+        ("JAVA_OPTS", "-Dserver.ssl.enabled=true", "JAVA_OPTS"),
+        (
+            "SPRING_APPLICATION_JSON",
+            r#"{"server": {"ssl.key-store": "a"}}"#,
+            "does not read",
+        ),
+    ] {
+        let variables = [
+            (name, value),
+            ("ZEEBE_BROKER_GATEWAY_SECURITY_ENABLED", "false"),
+        ];
+        let source = Source::new("", "", variables.map(|(a, b)| (a.to_owned(), b.to_owned())));
+        let error = source.unwrap().check_protection().expect_err(value);
+        assert!(error.to_string().contains(named), "{error}");
+    }
+}
+
+#[test]
+fn camundas_users_are_read_with_their_passwords_unchanged() {
+    let yaml = "camunda.security.initialization:\n  users:\n    - {username: demo, password: '${P}', name: Demo}\n  default-roles.admin.users: [demo]";
+    let password = r#"a,b:"c"#;
+    let source = Source::new("", yaml, [("P".to_owned(), password.to_owned())]).unwrap();
+    let standalone = GatewayConfig::from_source(&source).unwrap().clients;
+    for (gateway, password) in [
+        (standalone, password),
+        (broker(USER).gateway.unwrap(), "s3cret"),
+    ] {
+        let Some(AuthenticationConfig::Basic(users)) = gateway.authentication else {
+            panic!("{password}")
+        };
+        assert_eq!(
+            (&*users[0].name, users[0].password.reveal()),
+            ("demo", password)
+        );
+    }
+    let limited =
+        format!("{USER} camunda.security.initialization.default-roles.admin.users[0]=other");
+    refused(&limited, "authorizations.enabled=false");
+    let accepted = broker(&format!(
+        "{limited} camunda.security.authorizations.enabled=false"
+    ));
+    assert!(accepted.gateway.unwrap().authentication.is_some());
+}
+
+#[test]
+fn camundas_oidc_and_cluster_tls_are_read() {
+    let oidc = "@method=oidc @oidc.issuer-uri=https://id.example @oidc.audiences[0]=a @oidc.audiences[1]=b @oidc.client-id=c @oidc.redirect-uri=https://skep.example/sso-callback";
+    let read = broker(&oidc.replace('@', "camunda.security.authentication."));
+    assert!(
+        matches!(read.gateway.unwrap().authentication, Some(AuthenticationConfig::Oidc { audience, client: Some(_), .. }) if audience == "a,b")
+    );
+    let tls = "zeebe.broker.gateway.enable=false @enabled=true @certificate-chain-path=file:/a @certificate-private-key-path=b";
+    let tls = tls.replace('@', "camunda.security.transport-layer-security.cluster.");
+    let read = broker(&tls).cluster.internal.unwrap().tls.unwrap();
+    assert_eq!(read.certificate_chain.to_str(), Some("/a"));
+    refused(
+        &format!("{tls} zeebe.gateway.cluster.security.client-authorities-path=c"),
+        "zeebe.broker.network.security.clientAuthoritiesPath",
+    );
+}
+
+#[test]
+fn endpoints_follow_exposure_and_access() {
+    use Access::{None, ReadOnly, Unrestricted};
+    for (settings, expected) in [
+        (
+            "@s.web.exposure.exclude[0]=backupRuntime",
+            [None, Unrestricted],
+        ),
+        ("@s.web.exposure.exclude=*", [None, None]),
+        (
+            "@.loggers.enabled=false @.backups.access=read-only",
+            [ReadOnly, None],
+        ),
+        (
+            "@s.enabled-by-default=false @.loggers.enabled=true",
+            [None, Unrestricted],
+        ),
+        (
+            "@s.access.default=none @s.access.max-permitted=READ_ONLY @.backups.enabled=true",
+            [ReadOnly, None],
+        ),
+    ] {
+        let endpoints = broker(&settings.replace('@', "management.endpoint"))
+            .management
+            .endpoints;
+        assert_eq!(
+            ["backups", "loggers"].map(|name| endpoints.access(name)),
+            expected,
+            "{settings}"
+        );
+    }
+}
+
+#[test]
+fn exporters_below_camunda_data_run_or_are_refused() {
+    let file = "camunda.data.exporters.file.class-name=JsonLinesExporter camunda.data.exporters.file.args.directory=a";
+    assert_eq!(broker(file).exporters[0].id, "file");
+    refused(
+        "camunda.data.exporters.es.class-name=Elastic",
+        "camunda.data.exporters.es.className",
+    );
+    refused(
+        &format!("{file} {}", file.replace("camunda.data", "zeebe.broker")),
+        "same id",
+    );
+}
+
+#[test]
+fn server_port_is_shared_only_where_it_bypasses_nothing() {
+    use ServerPort::{Separate, Shared, SharingRefused};
+    let operators = "management.server.authentication.mode=BASIC management.server.authentication.basic.users=a:b";
+    let mtls = "@certificate=a @certificate-private-key=b management.@certificate=a management.@certificate-private-key=b management.@trust-certificate=c";
+    for (settings, sharing, management, rest) in [
+        (USER, SharingRefused, "0.0.0.0:9600", 9700),
+        (operators, SharingRefused, "0.0.0.0:9600", 9700),
+        (
+            &mtls.replace('@', "server.ssl."),
+            SharingRefused,
+            "0.0.0.0:9600",
+            9700,
+        ),
+        ("server.address=127.0.0.1", Shared, "127.0.0.1:9700", 8080),
+        (
+            "management.server.address=127.0.0.1",
+            Shared,
+            "127.0.0.1:9700",
+            8080,
+        ),
+        (
+            "server.address=127.0.0.1 management.server.address=192.0.2.1",
+            Separate,
+            "192.0.2.1:9700",
+            9700,
+        ),
+    ] {
+        let config = broker(&format!("server.port=9700 {settings}"));
+        assert_eq!(config.management.server_port, sharing, "{settings}");
+        assert_eq!(config.management.address.to_string(), management);
+        let found = config.gateway.unwrap().rest.unwrap();
+        assert_eq!(
+            (found.address.port(), found.with_management),
+            (rest, sharing == Shared)
+        );
+    }
+}
+
+#[test]
+fn server_port_keeps_its_tls_when_it_is_not_shared() {
+    let tls = "management.server.ssl.certificate=a management.server.ssl.certificate-private-key=b";
+    let config = broker(&format!("server.port=9700 {USER} {tls}"));
+    assert!(config.gateway.unwrap().rest.unwrap().tls.is_some());
+}

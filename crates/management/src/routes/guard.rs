@@ -1,0 +1,176 @@
+//! Decides which HTTP requests reach the management API: host, origin, credentials and access.
+//!
+//! **Invariant**: if credentials are required, every path needs them unless it is a probe or the
+//! metrics, so a new route is protected without being listed here.
+//!
+//! **Absent on purpose**: requests forwarded by other nodes, which the receiving node has checked.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use axum::http::request::Parts;
+use axum::http::{HeaderValue, Method, StatusCode, header};
+use axum::response::Response;
+use serde_json::json;
+use skep_auth::{AllowedHosts, Authenticator, Denied, Peer, is_cross_site};
+use skep_tls::RequestFilter;
+
+use crate::endpoints::{Endpoint, Exposure, ROUTES};
+use crate::routes::{Api, json_response};
+
+/// Paths that every node answers itself.
+const OF_PROCESS: [(&str, Endpoint); 7] = [
+    ("/actuator/health", Endpoint::Health),
+    ("/health", Endpoint::Health),
+    ("/ready", Endpoint::Health),
+    ("/startup", Endpoint::Health),
+    ("/actuator/prometheus", Endpoint::Prometheus),
+    ("/metrics", Endpoint::Prometheus),
+    ("/actuator/loggers", Endpoint::Loggers),
+];
+
+/// Paths of the REST API that offer the operations of an endpoint.
+const OF_REST: [(&str, Endpoint); 4] = [
+    ("/cluster/v2/exporting", Endpoint::Exporting),
+    ("/v2/backups", Endpoint::Backups),
+    ("/v2/clock", Endpoint::Clock),
+    ("/v2/exporting", Endpoint::Exporting),
+];
+
+/// The checks of one HTTP port.
+struct Guard {
+    /// Accepted host names; `None` for all.
+    hosts: Option<AllowedHosts>,
+    /// Checks the credentials of operators; `None` if none are required.
+    operators: Option<Arc<Authenticator>>,
+    /// The endpoints on this port; `None` if it serves only the REST API.
+    exposure: Option<Exposure>,
+    /// Endpoints that accept only requests that change nothing.
+    read_only: Vec<Endpoint>,
+}
+
+impl Api {
+    /// The filter for a port that serves the management API.
+    pub fn guard(
+        hosts: Option<AllowedHosts>,
+        operators: Option<Arc<Authenticator>>,
+        exposure: Exposure,
+        read_only: Vec<Endpoint>,
+    ) -> Arc<dyn RequestFilter> {
+        Arc::new(Guard {
+            hosts,
+            operators,
+            exposure: Some(exposure),
+            read_only,
+        })
+    }
+
+    /// The filter for the REST API's own port. With `operators`, only they may delete backups.
+    pub fn guard_of_rest(
+        hosts: Option<AllowedHosts>,
+        operators: Option<Arc<Authenticator>>,
+    ) -> Arc<dyn RequestFilter> {
+        Arc::new(Guard {
+            hosts,
+            operators,
+            exposure: None,
+            read_only: Vec::new(),
+        })
+    }
+}
+
+impl RequestFilter for Guard {
+    fn refusal(&self, head: &Parts, from: SocketAddr) -> Option<Response> {
+        if self
+            .hosts
+            .as_ref()
+            .is_some_and(|hosts| !hosts.admit(&head.headers))
+        {
+            let text = "The Host header is not allowed (DNS rebinding protection). Use localhost or an IP address, or add the name to server.allowedHosts";
+            return Some(refuse(StatusCode::FORBIDDEN, text));
+        }
+        let path = head.uri.path();
+        let of_rest = find(&OF_REST, path);
+        let Some(exposure) = &self.exposure else {
+            // An open REST API must not be a way to destroy what the credentials protect.
+            let deletes = of_rest == Some(Endpoint::Backups) && head.method == Method::DELETE;
+            return deletes.then(|| self.unauthenticated(head, from)).flatten();
+        };
+        let route = ROUTES.iter().find(|route| route.matches(path));
+        let own = route
+            .and_then(|route| route.endpoint)
+            .or_else(|| find(&OF_PROCESS, path));
+        if (own.is_some() || path.starts_with("/actuator")) && is_forged(head) {
+            let text = "The management API refuses cross-site browser requests (CSRF protection)";
+            return Some(refuse(StatusCode::FORBIDDEN, text));
+        }
+        if matches!(own, Some(Endpoint::Health | Endpoint::Prometheus)) {
+            return None;
+        }
+        self.unauthenticated(head, from)
+            .or_else(|| self.restricted(exposure, own.or(of_rest)?, &head.method))
+    }
+}
+
+impl Guard {
+    fn unauthenticated(&self, head: &Parts, from: SocketAddr) -> Option<Response> {
+        let operators = self.operators.as_ref()?;
+        let given = head
+            .headers
+            .get(header::AUTHORIZATION)
+            .map(HeaderValue::as_bytes);
+        let denied = operators.check(given, &Peer::new(from.ip())).err()?;
+        if denied == Denied::TooOften {
+            return Some(refuse(StatusCode::TOO_MANY_REQUESTS, &denied.to_string()));
+        }
+        let text = format!(
+            "{denied}. This request needs a user of management.server.authentication.basic.users"
+        );
+        let mut response = refuse(StatusCode::UNAUTHORIZED, &text);
+        let challenge = HeaderValue::from_static(operators.challenge());
+        response
+            .headers_mut()
+            .insert(header::WWW_AUTHENTICATE, challenge);
+        Some(response)
+    }
+
+    fn restricted(
+        &self,
+        exposure: &Exposure,
+        endpoint: Endpoint,
+        method: &Method,
+    ) -> Option<Response> {
+        if !exposure.has(endpoint) {
+            return Some(refuse(
+                StatusCode::NOT_FOUND,
+                "There is nothing at this path",
+            ));
+        }
+        (self.read_only.contains(&endpoint) && !method.is_safe()).then(|| {
+            let name = endpoint.name();
+            let text = format!("The endpoint is read-only; see management.endpoint.{name}.access");
+            refuse(StatusCode::METHOD_NOT_ALLOWED, &text)
+        })
+    }
+}
+
+/// Following a link, say from a dashboard, changes nothing and shows the other site nothing.
+fn is_forged(head: &Parts) -> bool {
+    let destination = head.headers.get("sec-fetch-dest");
+    let is_link = head.method == Method::GET && destination.is_some_and(|it| it == "document");
+    is_cross_site(&head.headers) && !is_link
+}
+
+fn find(paths: &[(&str, Endpoint)], path: &str) -> Option<Endpoint> {
+    paths.iter().find_map(|(prefix, endpoint)| {
+        let rest = path.strip_prefix(prefix)?;
+        (rest.is_empty() || rest.starts_with('/')).then_some(*endpoint)
+    })
+}
+
+/// Clients of the management API read `message`, those of the REST API `title` and `detail`.
+fn refuse(status: StatusCode, text: &str) -> Response {
+    let title = status.canonical_reason();
+    let body = json!({"message": text, "status": status.as_u16(), "title": title, "detail": text});
+    json_response(status, &body)
+}
