@@ -1,5 +1,6 @@
 # Three brokers on one machine, every partition on all three, with an S3 server for their backups:
 #   docker build --file deploy/docker/Dockerfile --tag skep .
+#   export SKEP_MANAGEMENT_USERNAME=admin SKEP_MANAGEMENT_PASSWORD=$(openssl rand -hex 24)
 #   docker compose --file deploy/docker/compose.yaml up
 # Clients connect to 127.0.0.1:26500. Backups: skep backup take 1 --management http://127.0.0.1:9600
 # To restore: docker compose down, remove the volumes data-0 to data-2, and
@@ -26,6 +27,10 @@ x-broker: &broker
     ZEEBE_BROKER_DATA_BACKUP_S3_SECRETKEY: ${S3_SECRET:-change-this}
     ZEEBE_BROKER_DATA_BACKUP_S3_FORCEPATHSTYLEACCESS: "true"
     MANAGEMENT_ENDPOINTS_WEB_EXPOSURE_INCLUDE: "*"
+    MANAGEMENT_SERVER_AUTHENTICATION_MODE: BASIC
+    MANAGEMENT_SERVER_AUTHENTICATION_BASIC_USERS: "${SKEP_MANAGEMENT_USERNAME:-admin}:${SKEP_MANAGEMENT_PASSWORD:?choose a password for the management API}"
+    # Against DNS rebinding: a broker cannot see that its ports are published on loopback.
+    SERVER_ALLOWEDHOSTS: broker-0,broker-1,broker-2
     ZEEBE_RESTORE: ${ZEEBE_RESTORE:-false}
     ZEEBE_RESTORE_FROM_BACKUP_ID: ${ZEEBE_RESTORE_FROM_BACKUP_ID:-}
     ZEEBE_RESTORE_TO_TIMESTAMP: ${ZEEBE_RESTORE_TO_TIMESTAMP:-}
@@ -54,7 +59,7 @@ services:
       ZEEBE_BROKER_NETWORK_ADVERTISEDHOST: broker-2
     volumes: ["data-2:/usr/local/skep/data"]
   s3:
-    image: versity/versitygw:latest
+    image: versity/versitygw:v1.8.0
     environment:
       ROOT_ACCESS_KEY: skep
       ROOT_SECRET_KEY: ${S3_SECRET:-change-this}

@@ -55,6 +55,11 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: {app: skep}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: {app: skep}
       containers:
         - name: broker
           image: skep
@@ -62,6 +67,7 @@ spec:
           envFrom:
             - configMapRef: {name: skep}
             - secretRef: {name: skep-s3}
+            - secretRef: {name: skep-clients, optional: true}
           env:
             - name: POD_NAME
               valueFrom:
@@ -71,6 +77,10 @@ spec:
               value: $(POD_NAME)
             - name: ZEEBE_BROKER_NETWORK_ADVERTISEDHOST
               value: $(POD_NAME).skep
+            - {name: MANAGEMENT_SERVER_AUTHENTICATION_MODE, value: BASIC}
+            - name: MANAGEMENT_SERVER_AUTHENTICATION_BASIC_USERS
+              valueFrom:
+                secretKeyRef: {name: skep-management, key: users}
           ports:
             - {name: gateway, containerPort: 26500}
             - {name: rest, containerPort: 8080}

@@ -1,4 +1,4 @@
-# What all brokers share, and the restore as well: it is configured exactly as the broker is.
+# Settings of the brokers, the gateways and the restore jobs.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -16,14 +16,18 @@ data:
   ZEEBE_BROKER_DATA_BACKUP_S3_FORCEPATHSTYLEACCESS: "true"
   MANAGEMENT_ENDPOINTS_WEB_EXPOSURE_INCLUDE: "*"
   ZEEBE_LOG_APPENDER: stackdriver
-  # Let only brokers and gateways reach port 26502 (a network policy), or have them show each other certificates: a secret of three files, mounted
-  # in the brokers at /tls. The certificate names each broker as it is dialled: skep-0.skep, skep-1.skep, skep-2.skep. *.skep is refused: behind
-  # the asterisk there must be two names at least. Gateways (zeebe.gateway.cluster.security) may have the same one, or any that the authority has
-  # signed: nobody dials them. docs/guides/security.md explains it.
+  # Client authentication, for brokers and gateways alike. The users belong in the Secret skep-clients: see docs/guides/deployment.md.
+  # CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+  # Inter-node mTLS (docs/guides/security.md): mount a Secret with these three files at /tls in brokers and gateways. The certificate must name
+  # skep-0.skep, skep-1.skep and skep-2.skep; *.skep is refused, since a wildcard needs at least two further labels.
   # ZEEBE_BROKER_NETWORK_SECURITY_ENABLED: "true"
   # ZEEBE_BROKER_NETWORK_SECURITY_CERTIFICATECHAINPATH: /tls/tls.crt
   # ZEEBE_BROKER_NETWORK_SECURITY_PRIVATEKEYPATH: /tls/tls.key
   # ZEEBE_BROKER_NETWORK_SECURITY_CLIENTAUTHORITIESPATH: /tls/ca.crt
+  # ZEEBE_GATEWAY_CLUSTER_SECURITY_ENABLED: "true"
+  # ZEEBE_GATEWAY_CLUSTER_SECURITY_CERTIFICATECHAINPATH: /tls/tls.crt
+  # ZEEBE_GATEWAY_CLUSTER_SECURITY_PRIVATEKEYPATH: /tls/tls.key
+  # ZEEBE_GATEWAY_CLUSTER_SECURITY_CLIENTAUTHORITIESPATH: /tls/ca.crt
 ---
 # The keys to the bucket. Make it by other means in earnest: what is in a file is seldom a secret for long.
 apiVersion: v1

@@ -29,9 +29,16 @@ spec:
         - name: gateway
           image: skep
           args: [gateway]
+          envFrom:
+            - configMapRef: {name: skep}
+            - secretRef: {name: skep-clients, optional: true}
           env:
             - name: ZEEBE_GATEWAY_CLUSTER_INITIALCONTACTPOINTS
               value: skep-0.skep:26502,skep-1.skep:26502,skep-2.skep:26502
+            - {name: MANAGEMENT_SERVER_AUTHENTICATION_MODE, value: BASIC}
+            - name: MANAGEMENT_SERVER_AUTHENTICATION_BASIC_USERS
+              valueFrom:
+                secretKeyRef: {name: skep-management, key: users}
           ports:
             - {name: gateway, containerPort: 26500}
             - {name: rest, containerPort: 8080}

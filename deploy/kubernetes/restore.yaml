@@ -1,13 +1,16 @@
 # Rebuilds the data of all brokers from a backup, one job for each. Not part of the kustomization: it is run when all is lost.
+# First run restore-check.yaml with the same backup or time, and continue only if it succeeds.
 #   kubectl --namespace skep scale statefulset skep --replicas=0     (and wait until no pod is left)
 #   kubectl --namespace skep delete pvc data-skep-0 data-skep-1 data-skep-2
 #   sed 's/BACKUP_ID/7/' deploy/kubernetes/restore.yaml | kubectl --namespace skep apply --filename -
 # or for the state at a time
 #   sed 's/backupId=BACKUP_ID/to=2026-12-18T13:03:07Z/' deploy/kubernetes/restore.yaml | kubectl --namespace skep apply --filename -
 #   kubectl --namespace skep wait --for=condition=complete --timeout=1h job --selector=app=skep-restore
+#   kubectl --namespace skep get pods --selector=app=skep-restore --output=wide     (expect three different nodes)
 #   kubectl --namespace skep delete job --selector=app=skep-restore
 #   kubectl --namespace skep scale statefulset skep --replicas=3
 # A job that fails is tried again, and says why in its log. One that runs twice changes nothing.
+# A volume may be bound to the node or zone of its first pod, so the jobs are spread like the brokers.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -35,6 +38,19 @@ spec:
         runAsUser: 1000
         runAsNonRoot: true
         fsGroup: 1000
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: skep-restore}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: {app: skep-restore}
       containers:
         - name: restore
           image: skep
@@ -42,6 +58,7 @@ spec:
           envFrom:
             - configMapRef: {name: skep}
             - secretRef: {name: skep-s3}
+            - secretRef: {name: skep-clients, optional: true}
           env:
             - {name: ZEEBE_BROKER_CLUSTER_NODEID, value: "0"}
           volumeMounts:
@@ -77,6 +94,19 @@ spec:
         runAsUser: 1000
         runAsNonRoot: true
         fsGroup: 1000
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: skep-restore}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: {app: skep-restore}
       containers:
         - name: restore
           image: skep
@@ -84,6 +114,7 @@ spec:
           envFrom:
             - configMapRef: {name: skep}
             - secretRef: {name: skep-s3}
+            - secretRef: {name: skep-clients, optional: true}
           env:
             - {name: ZEEBE_BROKER_CLUSTER_NODEID, value: "1"}
           volumeMounts:
@@ -119,6 +150,19 @@ spec:
         runAsUser: 1000
         runAsNonRoot: true
         fsGroup: 1000
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: skep-restore}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: {app: skep-restore}
       containers:
         - name: restore
           image: skep
@@ -126,6 +170,7 @@ spec:
           envFrom:
             - configMapRef: {name: skep}
             - secretRef: {name: skep-s3}
+            - secretRef: {name: skep-clients, optional: true}
           env:
             - {name: ZEEBE_BROKER_CLUSTER_NODEID, value: "2"}
           volumeMounts:

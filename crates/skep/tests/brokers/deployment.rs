@@ -10,7 +10,10 @@ use crate::common::{Place, repository};
 use skep_config::properties::PROPERTIES;
 
 /// Variables that `skep` itself and the S3 server of the compose file use.
-const OTHERS: [&str; 9] = [
+const OTHERS: [&str; 12] = [
+    "SKEP_COMMIT",
+    "SKEP_MANAGEMENT_USERNAME",
+    "SKEP_MANAGEMENT_PASSWORD",
     "ZEEBE_RESTORE",
     "ZEEBE_RESTORE_FROM_BACKUP_ID",
     "ZEEBE_RESTORE_TO_TIMESTAMP",
@@ -171,4 +174,19 @@ fn brokers_are_started_again_and_given_time_to_stop() {
     for setting in ["\n  restart: on-failure\n", "\n  stop_grace_period: 60s\n"] {
         assert!(of_brokers.contains(setting), "{setting}");
     }
+}
+
+#[test]
+fn the_systemd_unit_needs_a_management_password() {
+    let text = fs::read_to_string(repository().join("deploy/systemd/broker.env")).unwrap();
+    let read = |text: &str| {
+        let lines = text.lines().filter(|line| !line.starts_with('#'));
+        let pairs = lines.filter_map(|line| line.split_once('='));
+        let variables = pairs.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        skep_config::BrokerConfig::from_source(&skep_config::Source::new("", "", variables)?)
+    };
+    let error = read(&text).unwrap_err().to_string();
+    assert!(error.contains("AUTHENTICATION_BASIC_USERS"), "{error}");
+    let config = read(&text.replace("_USERS=", "_USERS=admin:sesame")).unwrap();
+    assert!(config.management.authentication.is_some());
 }

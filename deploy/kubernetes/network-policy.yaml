@@ -1,0 +1,31 @@
+# Takes effect only with a network plugin that enforces policies. The kubelet's probes are not affected.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: skep
+spec:
+  podSelector:
+    matchExpressions:
+      - {key: app, operator: In, values: [skep, skep-gateway]}
+  policyTypes: [Ingress]
+  ingress:
+    # Clients, from anywhere.
+    - ports:
+        - {port: 26500}
+        - {port: 8080}
+    # Replication and forwarded requests, which carry no credentials: brokers and gateways only.
+    - from:
+        - podSelector:
+            matchExpressions:
+              - {key: app, operator: In, values: [skep, skep-gateway]}
+      ports:
+        - {port: 26502}
+    # The management API and metrics: labelled pods of this namespace, and labelled namespaces.
+    #   kubectl label namespace monitoring skep-management=allowed
+    - from:
+        - podSelector:
+            matchLabels: {skep-management: allowed}
+        - namespaceSelector:
+            matchLabels: {skep-management: allowed}
+      ports:
+        - {port: 9600}
