@@ -10,6 +10,11 @@ use serde::{Deserialize, Serialize};
 #[serde(transparent)]
 pub struct BackupId(pub u64);
 
+impl BackupId {
+    /// The highest id: requests and checkpoints hold signed 64-bit numbers.
+    pub const MAX: BackupId = BackupId(i64::MAX as u64);
+}
+
 /// Number of a partition, from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]

@@ -67,6 +67,7 @@ mod plan;
 mod presence;
 mod read_back;
 mod repair;
+mod reserved;
 mod restore;
 mod restore_error;
 mod retention;
@@ -112,6 +113,7 @@ pub use plan::{Emit, PlanStats, PlannedChunk, PlannedContent, plan_chunks, root_
 pub use presence::Listings;
 pub use read_back::{PARTS, PartsRead, ReadBack, read_parts, stored_bytes};
 pub use repair::{Mended, RepairReport, repair_backup, repair_cluster_manifest};
+pub use reserved::first_unreserved;
 pub use restore::{
     Progress, RestorableBackup, RestoreOptions, RestoreSink, SinkError, find_restorable,
     restore_partition,

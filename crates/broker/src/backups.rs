@@ -223,6 +223,7 @@ impl Replicas for Upload {
         let request = NodeRequest::Backup {
             partition: self.backup.partition,
             checkpoint: self.backup.checkpoint_id,
+            generation: self.backup.generation,
             step,
         };
         let router = Arc::clone(&self.router);

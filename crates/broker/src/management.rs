@@ -9,7 +9,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, join, join_all};
-use skep_backup::{BackupError, BackupId, BackupStatus, RetryPolicy, delete_backup, read_status};
+use skep_backup::{
+    BackupError, BackupId, BackupStatus, RetryPolicy, delete_backup, first_unreserved,
+    forget_scheduled, list_scheduled, read_status,
+};
 use skep_blob::BlobRef;
 use skep_config::ClusterConfig;
 use skep_exporter::Phase;
@@ -17,13 +20,16 @@ use skep_gateway::{BrokerError, Brokers as _, change_clock};
 use skep_log::LogStore;
 use skep_management::{
     Answered, Asked, BackupSchedule, BrokerReport, CheckpointAnswer, ClockChange, ClusterBroker,
-    ClusterPartition, ExportingChange, Health, KnownBackup, Node, PartitionReport, RequestError,
+    ClusterPartition, ExportingChange, Health, KnownBackup, LatestCheckpoint, Node,
+    PartitionReport, RequestError,
 };
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
 use skep_protocol::{
-    CheckpointIntent, Command, Intent, Key, PartitionId, Position, RecordValue, values,
+    CheckpointId, CheckpointIntent, Command, Intent, Key, NodeId, PartitionId, Position,
+    RecordValue, values,
 };
 use tokio::time::{Instant, timeout};
+use tracing::info;
 
 use crate::blob::StoreOfBroker;
 use crate::cluster::router::{self, Router};
@@ -33,6 +39,7 @@ use crate::keeper::requests::report_schedule;
 use crate::keeper::settings::KeeperSettings;
 use crate::metrics::Metrics;
 use crate::now_ms;
+use crate::operations::report_of;
 use crate::partition::{Partition, Partitions};
 use crate::unused_chunks::UnusedChunks;
 
@@ -118,14 +125,17 @@ impl ManagedNode {
     async fn checkpoint(
         &self,
         partition: u32,
-        id: BackupId,
+        intent: CheckpointIntent,
+        id: CheckpointId,
+        generation: u64,
     ) -> Result<CheckpointAnswer, RequestError> {
         let value = values::Checkpoint {
-            checkpoint_id: id.0 as i64,
+            checkpoint_id: id.0,
             checkpoint_position: Position::NONE.0,
             failure_reason: String::new(),
+            generation,
         };
-        let command = Command::new(Key::NONE, CheckpointIntent::Create, value);
+        let command = Command::new(Key::NONE, intent, value);
         let execute = || self.router.execute(PartitionId(partition), &command);
         match self.with_leader(partition, execute, has_no_leader).await? {
             Ok(event) => Ok(answer(&event)),
@@ -133,7 +143,7 @@ impl ManagedNode {
         }
     }
 
-    async fn latest(&self, partition: u32) -> Result<Option<u64>, RequestError> {
+    async fn latest(&self, partition: u32) -> Result<LatestCheckpoint, RequestError> {
         let id = PartitionId(partition);
         let ask = || async move {
             match self
@@ -141,12 +151,14 @@ impl ManagedNode {
                 .ask(id, NodeRequest::LatestCheckpoint(id))
                 .await?
             {
-                NodeAnswer::LatestCheckpoint(latest) => Ok(latest),
+                NodeAnswer::LatestCheckpoint(id, generation) => Ok(LatestCheckpoint {
+                    generation,
+                    id: u64::try_from(id.0).ok(),
+                }),
                 answer => Err(router::unanswered_question(id, answer)),
             }
         };
-        let latest = self.with_leader(partition, ask, is_leader_away).await?;
-        Ok(u64::try_from(latest.0).ok())
+        self.with_leader(partition, ask, is_leader_away).await
     }
 
     /// The backups that a partition has recorded as failed.
@@ -235,14 +247,64 @@ impl Node for ManagedNode {
         &self,
         partition: u32,
         id: BackupId,
+        generation: u64,
     ) -> BoxFuture<'_, Result<CheckpointAnswer, RequestError>> {
-        Box::pin(self.checkpoint(partition, id))
+        let id = CheckpointId(id.0 as i64);
+        Box::pin(self.checkpoint(partition, CheckpointIntent::Create, id, generation))
+    }
+
+    fn begin_generation(
+        &self,
+        partition: u32,
+        generation: u64,
+    ) -> BoxFuture<'_, Result<(), RequestError>> {
+        let intent = CheckpointIntent::ClearState;
+        let cleared = self.checkpoint(partition, intent, CheckpointId::NONE, generation);
+        Box::pin(async move {
+            cleared.await?;
+            info!(partition, generation, "the backup state was reset");
+            Ok(())
+        })
+    }
+
+    fn supports_generations(&self, broker: u32) -> BoxFuture<'_, Result<bool, RequestError>> {
+        Box::pin(async move {
+            if NodeId(broker) == self.router.own {
+                return Ok(true);
+            }
+            let report = report_of(&self.router, NodeId(broker), LEADER_TIMEOUT).await?;
+            Ok(report["supportsGenerations"] == true)
+        })
+    }
+
+    fn first_unreserved(
+        &self,
+        from: BackupId,
+    ) -> BoxFuture<'_, Result<Option<BackupId>, RequestError>> {
+        Box::pin(async move {
+            let found = first_unreserved(&**self.store()?, from, &RetryPolicy::default()).await;
+            found.map_err(|error| failed(&error))
+        })
+    }
+
+    fn forget_scheduled_above(&self, id: BackupId) -> BoxFuture<'_, Result<(), RequestError>> {
+        Box::pin(async move {
+            let (store, retry) = (&**self.store()?, RetryPolicy::default());
+            if !store.deletes() {
+                return Ok(());
+            }
+            let records = list_scheduled(store, &retry).await;
+            let mut records = records.map_err(|error| failed(&error))?;
+            records.retain(|record| record.backup_id > id);
+            let forgotten = forget_scheduled(store, &records, &retry).await;
+            forgotten.map_err(|error| failed(&error))
+        })
     }
 
     fn latest_checkpoint(
         &self,
         partition: u32,
-    ) -> BoxFuture<'_, Result<Option<u64>, RequestError>> {
+    ) -> BoxFuture<'_, Result<LatestCheckpoint, RequestError>> {
         Box::pin(self.latest(partition))
     }
 

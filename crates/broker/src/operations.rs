@@ -53,6 +53,21 @@ impl Operations for Operators {
     }
 }
 
+/// Another broker's report about itself. It lacks the fields that its release does not know.
+pub async fn report_of(
+    router: &Router,
+    broker: NodeId,
+    time_limit: Duration,
+) -> Result<serde_json::Value, RequestError> {
+    let asked = Asked {
+        method: "GET".to_owned(),
+        target: "/v2/brokers/own".to_owned(),
+        body: Vec::new(),
+    };
+    let answer = router.nodes.ask(broker, request(asked), time_limit).await;
+    Ok(serde_json::from_slice(&answered(broker, answer)?.body).unwrap_or_default())
+}
+
 /// The message with which a broker is asked.
 pub fn request(asked: Asked) -> bytes::Bytes {
     let request = NodeRequest::Manage(ManagementRequest {

@@ -9,13 +9,14 @@ use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 use skep_backup::{BackupId, BackupState};
 
+use crate::reset::reset;
 use crate::routes::{Shared, json_response};
 use crate::take::{TakeError, take};
 use crate::{RequestError, shapes, status};
 
 const ID_NEEDED: &str = "A backupId must be provided and it must be > 0";
 
-fn code(status: u16) -> StatusCode {
+pub fn code(status: u16) -> StatusCode {
     StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
 }
 
@@ -49,8 +50,8 @@ pub async fn take_by_path(State(shared): State<Arc<Shared>>, Path(id): Path<Stri
         Ok(()) => json_response(StatusCode::OK, &json!({"id": id})),
         Err(error) => {
             let status = match error {
-                TakeError::Stale { .. } | TakeError::Foreign { .. } => 409,
                 TakeError::Request(_) => 500,
+                _ => error.status(),
             };
             json_response(
                 code(status),
@@ -143,6 +144,14 @@ pub async fn delete(State(shared): State<Arc<Shared>>, Path(id): Path<String>) -
     match shared.node.delete_backup(id).await {
         Ok(()) => StatusCode::NO_CONTENT.into_response(),
         Err(error) => failed(&error),
+    }
+}
+
+/// `DELETE /actuator/backupRuntime/state`: answers 204.
+pub async fn reset_state(State(shared): State<Arc<Shared>>) -> Response {
+    match reset(&*shared.node).await {
+        Ok(()) => StatusCode::NO_CONTENT.into_response(),
+        Err(error) => message(error.status(), error.message()),
     }
 }
 

@@ -9,16 +9,16 @@ use axum::extract::{Path, State};
 use axum::http::{Request, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
-use futures::future::join_all;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use skep_backup::{BackupId, BackupState, BackupStatus};
 use tower::ServiceExt;
 
 use crate::relay::{ANSWER_BYTES_MAX, Answered, Asked, GatewayNode};
+use crate::reset::{ResetError, reset};
 use crate::routes::{Shared, json_response};
 use crate::take::{TakeError, take};
-use crate::{RequestError, in_place, shapes, status};
+use crate::{Checkpoints, RequestError, backups, in_place, shapes, status};
 
 /// With what their paths begin.
 pub const BEGINNING: &str = "/v2/";
@@ -27,7 +27,7 @@ pub const BEGINNING: &str = "/v2/";
 pub fn routes() -> Router<Arc<Shared>> {
     Router::new()
         .route("/v2/backups/runtime", get(list).post(take_backup))
-        .route("/v2/backups/runtime/state", get(state))
+        .route("/v2/backups/runtime/state", get(state).delete(reset_state))
         .route("/v2/backups/runtime/{id}", get(show).delete(delete))
         .route("/v2/brokers/own", get(report))
         .route("/v2/mode", any(in_place::pass_on))
@@ -155,6 +155,14 @@ async fn delete(State(shared): State<Arc<Shared>>, Path(id): Path<u64>) -> Respo
     }
 }
 
+async fn reset_state(State(shared): State<Arc<Shared>>) -> Response {
+    match reset(&*shared.node).await {
+        Ok(()) => StatusCode::NO_CONTENT.into_response(),
+        Err(ResetError::Request(error)) => failed(&error),
+        Err(error) => failure(backups::code(error.status()), &error.message()),
+    }
+}
+
 /// How this broker is.
 async fn report(State(shared): State<Arc<Shared>>) -> Response {
     let report = shared.node.report().await;
@@ -164,10 +172,8 @@ async fn report(State(shared): State<Arc<Shared>>) -> Response {
 /// The latest checkpoint and the latest complete backup of each partition.
 async fn state(State(shared): State<Arc<Shared>>) -> Response {
     let node = &*shared.node;
-    let latest = join_all((1..=node.partition_count()).map(|one| node.latest_checkpoint(one)));
-    let latest: Result<Vec<_>, _> = latest.await.into_iter().collect();
-    let found = match latest {
-        Ok(latest) => status::all(node, "").await.map(|all| (latest, all)),
+    let found = match Checkpoints::read(node).await {
+        Ok(latest) => status::all(node, "").await.map(|all| (latest.ids, all)),
         Err(error) => Err(error),
     };
     let (latest, all) = match found {

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use axum::routing::{MethodRouter, any, get, patch, post};
+use axum::routing::{MethodRouter, any, delete, get, patch, post};
 
 use crate::routes::Shared;
 use crate::{backups, clock, cluster, exporting, health, in_place};
@@ -151,6 +151,12 @@ pub(crate) const ROUTES: &[Route] = &[
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(backups::list).post(backups::take_by_body),
+    },
+    Route {
+        path: "/actuator/backupRuntime/state",
+        endpoint: Some(Endpoint::Backups),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || delete(backups::reset_state),
     },
     Route {
         path: "/actuator/backupRuntime/{id}",

@@ -12,6 +12,7 @@
 //! **Absent on purpose**: engine, Raft, the creation of checkpoints.
 
 mod backups;
+mod checkpoints;
 mod clients;
 mod clock;
 mod cluster;
@@ -22,19 +23,22 @@ mod in_place;
 mod loggers;
 mod node;
 mod relay;
+mod reset;
 mod routes;
 mod shapes;
 mod status;
 mod take;
 
+pub use checkpoints::Checkpoints;
 pub use clients::{ForClients, refused};
 pub use endpoints::{Endpoint, Exposure};
 pub use loggers::{Level, LoggerLevels, Loggers, NotSet};
 pub use node::{
     BackupSchedule, BrokerReport, CheckpointAnswer, ClockChange, ClusterBroker, ClusterPartition,
-    ExportingChange, Health, KnownBackup, Node, PartitionReport, ReplicaReport, RequestError,
+    ExportingChange, Health, KnownBackup, LatestCheckpoint, Node, PartitionReport, ReplicaReport,
+    RequestError,
 };
 pub use relay::{Answered, Asked, GatewayNode};
 pub use routes::{Api, serve};
 pub use status::{all as all_backups, merge};
-pub use take::{TakeError, take};
+pub use take::{HOW_TO_LOWER_IDS, TakeError, take};

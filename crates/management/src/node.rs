@@ -16,11 +16,33 @@ pub trait Node: Send + Sync + 'static {
         &self,
         partition: u32,
         id: BackupId,
+        generation: u64,
     ) -> BoxFuture<'_, Result<CheckpointAnswer, RequestError>>;
 
-    /// Id of the latest checkpoint of a partition; `None` before the first.
-    fn latest_checkpoint(&self, partition: u32)
-    -> BoxFuture<'_, Result<Option<u64>, RequestError>>;
+    /// The latest checkpoint of a partition.
+    fn latest_checkpoint(
+        &self,
+        partition: u32,
+    ) -> BoxFuture<'_, Result<LatestCheckpoint, RequestError>>;
+
+    /// Asks the leader of a partition to begin a generation of backup ids, unless it has begun.
+    fn begin_generation(
+        &self,
+        partition: u32,
+        generation: u64,
+    ) -> BoxFuture<'_, Result<(), RequestError>>;
+
+    /// Whether a broker's release supports generations of backup ids.
+    fn supports_generations(&self, broker: u32) -> BoxFuture<'_, Result<bool, RequestError>>;
+
+    /// The first id from this one on that the store does not reserve, if there is one.
+    fn first_unreserved(
+        &self,
+        from: BackupId,
+    ) -> BoxFuture<'_, Result<Option<BackupId>, RequestError>>;
+
+    /// Removes the scheduler's records of backups with higher ids, if the store allows deletions.
+    fn forget_scheduled_above(&self, id: BackupId) -> BoxFuture<'_, Result<(), RequestError>>;
 
     /// Running and failed backups, as recorded in a partition's state.
     fn known_backups(
@@ -118,6 +140,10 @@ pub struct BrokerReport {
     pub log_bytes: u64,
     /// Bytes of the indexes; `None` if there are none.
     pub index_bytes: Option<u64>,
+    /// EXPORTING, PAUSED or SOFT_PAUSED.
+    pub exporting: &'static str,
+    /// Always true. Releases that cannot reset the backup state lack the field.
+    pub supports_generations: bool,
     /// Its replicas.
     pub replicas: Vec<ReplicaReport>,
 }
@@ -186,6 +212,15 @@ pub enum ExportingChange {
     SoftPause,
     /// Resume exporting.
     Resume,
+}
+
+/// The latest checkpoint of a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LatestCheckpoint {
+    /// How often the backup state was reset.
+    pub generation: u64,
+    /// Its id; `None` before the first checkpoint of the generation.
+    pub id: Option<u64>,
 }
 
 /// A partition's answer to the request for a checkpoint.

@@ -6,7 +6,15 @@ use futures::future::join_all;
 use skep_backup::{BackupId, BackupState};
 use tokio::time::timeout;
 
+use crate::checkpoints::{Checkpoints, begin_generation, highest_existing};
 use crate::{Node, RequestError};
+
+/// From this distance to the latest id on, a refusal explains how to lower that id. Retries and
+/// races between clients get exactly Zeebe's text.
+const SUSPICIOUS_GAP: u64 = 10;
+
+/// How to recover from an id that was too high.
+pub const HOW_TO_LOWER_IDS: &str = "To return to lower ids, delete the backups whose ids are too high, then run 'skep backup reset-state' (DELETE /actuator/backupRuntime/state)";
 
 /// Why a backup was not taken.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,8 +31,21 @@ pub enum TakeError {
         /// The requested id.
         requested: u64,
     },
+    /// The id belonged to a deleted backup that the store still refers to.
+    Reserved {
+        /// The requested id.
+        requested: u64,
+        /// The next id that is not reserved.
+        next: Option<BackupId>,
+    },
     /// A partition could not be reached.
     Request(RequestError),
+}
+
+impl From<RequestError> for TakeError {
+    fn from(error: RequestError) -> TakeError {
+        TakeError::Request(error)
+    }
 }
 
 /// Takes backup `id`.
@@ -34,26 +55,39 @@ pub enum TakeError {
 /// refused too. If only some have it, an earlier attempt was interrupted, and the others continue
 /// it. If only the store has it, another cluster took the backup, or this one before a restore. If
 /// the store does not answer within `time_limit`, the request continues: the upload will detect the
-/// same.
+/// same. After a reset of the backup state, the store has to answer.
 pub async fn take(node: &dyn Node, id: BackupId, time_limit: Duration) -> Result<(), TakeError> {
     let partitions = 1..=node.partition_count();
-    let latest = join_all(
-        partitions
-            .clone()
-            .map(|partition| node.latest_checkpoint(partition)),
-    )
-    .await;
-    let latest: Vec<Option<u64>> = latest
-        .into_iter()
-        .collect::<Result<_, _>>()
-        .map_err(TakeError::Request)?;
-    let highest = latest.iter().flatten().max().copied().unwrap_or(0);
+    let latest = Checkpoints::read(node).await?;
+    let (generation, highest) = (latest.generation, latest.highest());
     let stale = TakeError::Stale {
         requested: id.0,
         latest: highest,
     };
-    if highest > id.0 || latest.iter().all(|latest| *latest == Some(id.0)) {
+    if highest > id.0 || latest.ids.iter().all(|latest| *latest == Some(id.0)) {
         return Err(stale);
+    }
+    if latest.is_mixed {
+        begin_generation(node, generation).await?;
+    }
+    if generation > 0 && highest == 0 {
+        // Retention and `latest` rely on ids that ascend with time among the existing backups.
+        let latest = highest_existing(node).await?;
+        if latest >= id.0 {
+            return Err(TakeError::Stale {
+                requested: id.0,
+                latest,
+            });
+        }
+    }
+    if generation > 0 && highest < id.0 {
+        let next = node.first_unreserved(id).await?;
+        if next != Some(id) {
+            return Err(TakeError::Reserved {
+                requested: id.0,
+                next,
+            });
+        }
     }
     if highest < id.0
         && let Ok(Ok(stored)) = timeout(time_limit, node.stored_backup(id)).await
@@ -61,7 +95,9 @@ pub async fn take(node: &dyn Node, id: BackupId, time_limit: Duration) -> Result
     {
         return Err(TakeError::Foreign { requested: id.0 });
     }
-    let answers = join_all(partitions.map(|partition| node.create_checkpoint(partition, id))).await;
+    let answers =
+        join_all(partitions.map(|partition| node.create_checkpoint(partition, id, generation)))
+            .await;
     let answers: Vec<_> = answers
         .into_iter()
         .collect::<Result<_, _>>()
@@ -85,9 +121,23 @@ impl TakeError {
     /// The error text for the operator.
     pub fn message(&self) -> String {
         match self {
-            TakeError::Stale { requested, latest } => format!(
-                "Requested backup has id {requested}. The latest backup has id {latest}. Id of new backups must be higher than the previous one. "
-            ),
+            TakeError::Stale { requested, latest } => {
+                let is_suspicious = latest.saturating_sub(*requested) >= SUSPICIOUS_GAP
+                    || *latest >= BackupId::MAX.0;
+                let advice = if is_suspicious { HOW_TO_LOWER_IDS } else { "" };
+                format!(
+                    "Requested backup has id {requested}. The latest backup has id {latest}. Id of new backups must be higher than the previous one. {advice}"
+                )
+            }
+            TakeError::Reserved { requested, next } => {
+                let advice = next.map_or_else(
+                    || "Use a lower id".to_owned(),
+                    |next| format!("The next free id is {next}"),
+                );
+                format!(
+                    "Requested backup has id {requested}, which the backup store still reserves for a deleted backup. {advice}"
+                )
+            }
             TakeError::Foreign { requested } => format!(
                 "Requested backup has id {requested}, which the backup store already has: from this cluster before it was restored, or from another one with the same base path. Use an id above all that GET /actuator/backups shows"
             ),
@@ -98,7 +148,7 @@ impl TakeError {
     /// The HTTP status for the newer paths.
     pub fn status(&self) -> u16 {
         match self {
-            TakeError::Stale { .. } | TakeError::Foreign { .. } => 409,
+            TakeError::Stale { .. } | TakeError::Foreign { .. } | TakeError::Reserved { .. } => 409,
             TakeError::Request(error) => error.status(),
         }
     }

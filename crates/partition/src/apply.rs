@@ -1,6 +1,6 @@
 //! Applies committed entries: the epoch fence, and the effects of this replica's own proposals.
 
-use skep_engine::tables::checkpoint;
+use skep_engine::tables::checkpoint::{self, Checkpoint};
 use skep_protocol::{BatchHeader, CheckpointId, EnvelopeBody, LogEntry, Response, WriteOp};
 use skep_state::Op;
 use tracing::debug;
@@ -134,20 +134,20 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.effects.applied(&batch.activity);
         self.answer(batch.responses, batch.dry_runs);
         if !batch.sends.is_empty() || !batch.acknowledgements.is_empty() {
-            let checkpoint_id = self.applied_checkpoint()?;
+            let latest = self.applied_checkpoint()?;
             for send in batch.sends {
                 self.resend.sent(send.target, self.now);
                 let body = EnvelopeBody::Command {
                     number: send.number,
                     command: send.command,
                 };
-                let envelope = self.envelope(checkpoint_id, body);
+                let envelope = self.envelope(latest, body);
                 self.effects.send(send.target, envelope);
             }
             for (target, number) in batch.acknowledgements {
-                let checkpoint_id = self.acknowledgement_tag(checkpoint_id);
+                let latest = self.acknowledgement_tag(latest);
                 let body = EnvelopeBody::Acknowledgement { number };
-                let envelope = self.envelope(checkpoint_id, body);
+                let envelope = self.envelope(latest, body);
                 self.effects.send(target, envelope);
             }
         }
@@ -170,17 +170,20 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
     /// The checkpoint id that an acknowledgement carries. Without it, a consistent cut could lose
     /// the acknowledged message.
-    fn acknowledgement_tag(&self, checkpoint_id: CheckpointId) -> CheckpointId {
+    fn acknowledgement_tag(&self, latest: Checkpoint) -> Checkpoint {
         #[cfg(feature = "testkit")]
         if self.testkit.faults.untagged_acknowledgement {
-            return CheckpointId::NONE;
+            return Checkpoint {
+                id: CheckpointId::NONE,
+                ..latest
+            };
         }
-        checkpoint_id
+        latest
     }
 
-    /// Id of the latest applied checkpoint.
-    pub(crate) fn applied_checkpoint(&self) -> Result<CheckpointId, ReplicaError> {
-        Ok(checkpoint::latest(&self.overlay.applied())?.id)
+    /// The latest applied checkpoint.
+    pub(crate) fn applied_checkpoint(&self) -> Result<Checkpoint, ReplicaError> {
+        Ok(checkpoint::latest(&self.overlay.applied())?)
     }
 }
 

@@ -2,9 +2,9 @@
 
 use prost::Message as _;
 use skep_engine::tables::backups::{self, BackupStatus};
-use skep_engine::tables::checkpoint;
+use skep_engine::tables::checkpoint::{self, Checkpoint};
 use skep_protocol::{
-    CheckpointId, CheckpointIntent, Command, Epoch, Key, PartitionId, Position, values,
+    CheckpointId, CheckpointIntent, Command, Envelope, Epoch, Key, PartitionId, Position, values,
 };
 use skep_state::{LocalMeta, View};
 use tracing::{info, warn};
@@ -20,6 +20,8 @@ pub struct FrozenBackup {
     pub partition: PartitionId,
     /// Id of the checkpoint and of its backup.
     pub checkpoint_id: CheckpointId,
+    /// The generation of that id.
+    pub generation: u64,
     /// Position of the checkpoint record.
     pub position: Position,
     /// Epoch of the leader that created it.
@@ -62,9 +64,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             return Ok(());
         }
         self.rotate();
+        let recorded = checkpoint::latest(&self.overlay.applied())?;
         let backup = FrozenBackup {
             partition: self.config.partition,
             checkpoint_id,
+            generation: recorded.generation,
             position: self.applied.position(),
             epoch: self.applied.epoch(),
             time: self.applied.time,
@@ -72,7 +76,6 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             state_version: self.applied.state_version,
             view: self.overlay.view()?,
         };
-        let recorded = checkpoint::latest(&self.overlay.applied())?;
         assert_eq!(
             (recorded.id, recorded.position),
             (checkpoint_id, backup.position),
@@ -173,8 +176,27 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     }
 }
 
-/// Builds a command about a checkpoint.
-pub(crate) fn checkpoint_command(
+/// The command that has to precede an envelope whose sender is ahead: first the sender's reset of
+/// the backup state, then its checkpoint. An id from before a reset creates nothing.
+pub(crate) fn required_before(envelope: &Envelope, own: Checkpoint) -> Option<Command> {
+    if (envelope.generation, envelope.checkpoint_id) <= (own.generation, own.id) {
+        return None;
+    }
+    let (intent, id) = match envelope.generation > own.generation {
+        true => (CheckpointIntent::ClearState, CheckpointId::NONE),
+        false => (CheckpointIntent::Create, envelope.checkpoint_id),
+    };
+    let value = values::Checkpoint {
+        checkpoint_id: id.0,
+        checkpoint_position: Position::NONE.0,
+        failure_reason: String::new(),
+        generation: envelope.generation,
+    };
+    Some(Command::new(Key::NONE, intent, value))
+}
+
+/// Builds a command that ends a backup.
+fn checkpoint_command(
     intent: CheckpointIntent,
     checkpoint_id: CheckpointId,
     failure_reason: String,
@@ -183,6 +205,7 @@ pub(crate) fn checkpoint_command(
         checkpoint_id: checkpoint_id.0,
         checkpoint_position: Position::NONE.0,
         failure_reason,
+        ..Default::default()
     };
     Command::new(Key::NONE, intent, value)
 }

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use skep_engine::Input;
+use skep_engine::tables::checkpoint::Checkpoint;
 use skep_engine::tables::prefix;
 use skep_protocol::{CUT_KEY, CheckpointId, Cut, CutId, Envelope, EnvelopeBody, PartitionId};
 use skep_state::{Layer, Op, Read as _, StateError};
@@ -217,17 +218,17 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         if !self.cuts.tells_again(self.now) {
             return Ok(());
         }
-        let checkpoint_id = self.applied_checkpoint()?;
+        let latest = self.applied_checkpoint()?;
         for target in self.others() {
             let body = EnvelopeBody::Acknowledgement { number: 0 };
-            let envelope = self.envelope(checkpoint_id, body);
+            let envelope = self.envelope(latest, body);
             self.effects.send(target, envelope);
         }
         Ok(())
     }
 
     /// An envelope of this partition.
-    pub(crate) fn envelope(&self, checkpoint_id: CheckpointId, body: EnvelopeBody) -> Envelope {
+    pub(crate) fn envelope(&self, latest: Checkpoint, body: EnvelopeBody) -> Envelope {
         #[allow(unused_mut)]
         let mut cut = self.cuts.latest;
         #[cfg(feature = "testkit")]
@@ -236,7 +237,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         }
         Envelope {
             source: self.config.partition,
-            checkpoint_id,
+            checkpoint_id: latest.id,
+            generation: latest.generation,
             body,
             cut,
         }

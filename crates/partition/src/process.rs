@@ -7,13 +7,12 @@ use skep_engine::tables::checkpoint;
 use skep_engine::tables::clock::{self, Setting};
 use skep_engine::{Context, Engine, Failed, Failure, Input, Outcome, Subject};
 use skep_protocol::{
-    Batch, BatchHeader, CheckpointId, CheckpointIntent, LogEntry, Position, Record, RequestId,
-    WriteOp,
+    Batch, BatchHeader, CheckpointId, LogEntry, Position, Record, RequestId, WriteOp,
 };
 use skep_state::{Layer, LimitExceeded, Op, Transaction};
 use tracing::{error, warn};
 
-use crate::backups::checkpoint_command;
+use crate::backups::required_before;
 use crate::leader::{InFlight, Leadership, Leading};
 use crate::limits::{
     BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_TIME_MAX, BATCHES_IN_FLIGHT_MAX, DRY_RUNS_HELD_MAX,
@@ -286,14 +285,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             input: Input::Envelope(envelope),
             ..
         }) = self.queue.front()
-            && envelope.checkpoint_id > checkpoint::latest(&self.overlay)?.id
+            && let Some(command) = required_before(envelope, checkpoint::latest(&self.overlay)?)
         {
-            let create = checkpoint_command(
-                CheckpointIntent::Create,
-                envelope.checkpoint_id,
-                String::new(),
-            );
-            return Ok(Some(Input::Internal(create)));
+            return Ok(Some(Input::Internal(command)));
         }
         if self.needs_cut_next() {
             return Ok(None);

@@ -56,7 +56,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     }
 
     fn resend_to(&mut self, target: PartitionId) -> Result<(), ReplicaError> {
-        let checkpoint_id = self.applied_checkpoint()?;
+        let latest = self.applied_checkpoint()?;
         let undelivered = skep_engine::undelivered(
             &self.overlay.applied(),
             target,
@@ -68,7 +68,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 number: send.number,
                 command: send.command,
             };
-            let envelope = self.envelope(checkpoint_id, body);
+            let envelope = self.envelope(latest, body);
             self.effects.send(target, envelope);
         }
         Ok(())

@@ -344,6 +344,7 @@ mod tests {
                     checkpoint_id: 5,
                     checkpoint_position: 17,
                     failure_reason: String::new(),
+                    generation: 0,
                 }
                 .into(),
             }],

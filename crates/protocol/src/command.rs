@@ -117,6 +117,8 @@ pub struct Envelope {
     pub source: PartitionId,
     /// The sender's latest checkpoint.
     pub checkpoint_id: CheckpointId,
+    /// The sender's generation of backup ids. Ids of different generations are not comparable.
+    pub generation: u64,
     /// The content.
     pub body: EnvelopeBody,
     /// The sender's latest cut; [`CutId::NONE`] if it makes none.
@@ -162,9 +164,10 @@ impl Envelope {
                 put_varint(&mut out, *number);
             }
         }
-        if self.cut != CutId::NONE {
+        if self.cut != CutId::NONE || self.generation > 0 {
             put_i64(&mut out, self.cut.0);
         }
+        put_generation(&mut out, self.generation);
         out
     }
 
@@ -206,9 +209,29 @@ impl Envelope {
         Ok(Envelope {
             source: PartitionId(source),
             checkpoint_id,
+            generation: generation(reader)?,
             body,
             cut,
         })
+    }
+}
+
+/// Appends a generation of backup ids. The first is omitted, so that releases without generations
+/// can read every message until the first reset.
+pub(crate) fn put_generation(out: &mut Vec<u8>, generation: u64) {
+    if generation > 0 {
+        put_varint(out, generation);
+    }
+}
+
+/// Reads what [`put_generation`] has appended.
+pub(crate) fn generation(reader: &mut Reader<'_>) -> Result<u64, DecodeError> {
+    if reader.is_empty() {
+        return Ok(0);
+    }
+    match reader.varint("generation")? {
+        0 => Err(DecodeError::invalid("generation", "0 is never written")),
+        generation => Ok(generation),
     }
 }
 
@@ -235,6 +258,7 @@ mod tests {
         .map(|body| Envelope {
             source: PartitionId(2),
             checkpoint_id: CheckpointId(-1),
+            generation: 0,
             body,
             cut: CutId::NONE,
         })
@@ -244,6 +268,21 @@ mod tests {
     fn with_cuts() -> [Envelope; 2] {
         let cut = CutId(1_700_000_000_123);
         envelopes().map(|envelope| Envelope { cut, ..envelope })
+    }
+
+    /// The same envelopes after resets of the backup state.
+    fn after_resets(envelopes: [Envelope; 2]) -> [Envelope; 2] {
+        envelopes.map(|envelope| Envelope {
+            generation: 3,
+            ..envelope
+        })
+    }
+
+    #[test]
+    fn the_generation_is_read_with_and_without_a_cut() {
+        for envelope in [envelopes(), with_cuts()].map(after_resets).concat() {
+            assert_eq!(Envelope::decode(&envelope.encode()).unwrap(), envelope);
+        }
     }
 
     #[test]
@@ -275,6 +314,7 @@ mod tests {
         let files = [
             ("envelope-v1.bin", envelopes()),
             ("envelope-v1-cut.bin", with_cuts()),
+            ("envelope-v1-generation.bin", after_resets(with_cuts())),
         ];
         for (name, [envelope, _]) in files {
             let path = format!(

@@ -338,6 +338,7 @@ intents! {
         Create = 0 "CREATE" command, Created = 1 "CREATED" event, Ignored = 2 "IGNORED" event,
         ConfirmBackup = 3 "CONFIRM_BACKUP" command, ConfirmedBackup = 4 "CONFIRMED_BACKUP" event,
         FailBackup = 5 "FAIL_BACKUP" command, FailedBackup = 6 "FAILED_BACKUP" event,
+        ClearState = 7 "CLEAR_STATE" command, StateCleared = 8 "STATE_CLEARED" event,
     }
 }
 

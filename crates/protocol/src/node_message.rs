@@ -2,6 +2,7 @@
 
 use prost::Message as _;
 
+use crate::command::{generation, put_generation};
 use crate::preview::Preview;
 use crate::wire::{Reader, put_bytes, put_i64, put_text, put_varint};
 use crate::{
@@ -113,6 +114,8 @@ pub enum NodeRequest {
         partition: PartitionId,
         /// The backup's checkpoint.
         checkpoint: CheckpointId,
+        /// The generation of its id.
+        generation: u64,
         /// The step.
         step: BackupStep,
     },
@@ -160,8 +163,8 @@ pub enum NodeAnswer {
     Event(Command),
     /// The partition rejected the command.
     Rejection(Rejection),
-    /// The latest checkpoint.
-    LatestCheckpoint(CheckpointId),
+    /// The latest checkpoint, and the generation of backup ids.
+    LatestCheckpoint(CheckpointId, u64),
     /// The running and failed backups.
     KnownBackups(Vec<UnfinishedBackup>),
     /// The request was executed.
@@ -463,11 +466,15 @@ impl NodeRequest {
         let mut out = begin(kind);
         put_varint(&mut out, u64::from(partition.0));
         if let NodeRequest::Backup {
-            checkpoint, step, ..
+            checkpoint,
+            generation,
+            step,
+            ..
         } = self
         {
             put_i64(&mut out, checkpoint.0);
             out.push(*step as u8);
+            put_generation(&mut out, *generation);
         }
         out
     }
@@ -487,6 +494,7 @@ impl NodeRequest {
                 partition: partition(reader)?,
                 checkpoint: CheckpointId(reader.i64("checkpoint id")?),
                 step: BackupStep::decode(reader.u8("backup step")?)?,
+                generation: generation(reader)?,
             },
             5 => NodeRequest::Manage(ManagementRequest {
                 method: text(reader, "method")?,
@@ -519,9 +527,10 @@ impl NodeAnswer {
                 put_text(&mut out, &rejection.reason);
                 out
             }
-            NodeAnswer::LatestCheckpoint(id) => {
+            NodeAnswer::LatestCheckpoint(id, generation) => {
                 let mut out = begin(2);
                 put_i64(&mut out, id.0);
+                put_generation(&mut out, *generation);
                 out
             }
             NodeAnswer::KnownBackups(backups) => {
@@ -574,7 +583,10 @@ impl NodeAnswer {
         let answer = match head(reader)? {
             0 => NodeAnswer::Event(command(reader)?),
             1 => NodeAnswer::Rejection(rejection(reader)?),
-            2 => NodeAnswer::LatestCheckpoint(CheckpointId(reader.i64("checkpoint id")?)),
+            2 => NodeAnswer::LatestCheckpoint(
+                CheckpointId(reader.i64("checkpoint id")?),
+                generation(reader)?,
+            ),
             3 => {
                 let backups = (0..reader.varint("backups")?)
                     .map(|_| UnfinishedBackup::decode(reader))

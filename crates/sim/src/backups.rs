@@ -327,6 +327,7 @@ impl World {
                 checkpoint_id: id.0,
                 checkpoint_position: -1,
                 failure_reason: String::new(),
+                generation: 0,
             };
             // Partitions create their checkpoints at different times, with messages in flight in
             // between.

@@ -56,7 +56,11 @@ pub fn restored_world(from: &World, id: CheckpointId) -> Check<World> {
             time: manifest.restored_time_ms() as i64,
             state_version: identity.state_version,
         };
-        let latest = Checkpoint { id, position };
+        let latest = Checkpoint {
+            id,
+            position,
+            generation: 0,
+        };
         Ok(Begin {
             progress,
             latest,
@@ -117,6 +121,7 @@ pub fn restored_moment(
         latest: Checkpoint {
             id,
             position: Position(manifest.identity.checkpoint_position as i64),
+            generation: 0,
         },
         cut,
         pairs: restored.pairs,

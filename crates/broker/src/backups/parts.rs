@@ -4,13 +4,14 @@
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use skep_backup::{
-    BackupError, BackupId, Base, Cancel, IndexFiles, LogOfCheckpoint, PartitionIdentity, RootHash,
-    UploadDraft, UploadOptions, UploadRequest, WriteNotes, apart, apart_and_due, complete_backup,
-    hash_content, publish, upload_chunks,
+    BackupError, BackupId, Base, Cancel, ChunkIndex, IndexFiles, LogOfCheckpoint,
+    PartitionIdentity, RootHash, UploadDraft, UploadOptions, UploadRequest, WriteNotes, apart,
+    apart_and_due, complete_backup, hash_content, publish, upload_chunks,
 };
 use skep_partition::FrozenBackup;
 use skep_protocol::CheckpointId;
@@ -71,6 +72,7 @@ pub enum PublishError {
 }
 
 struct Part {
+    generation: u64,
     task: BackupTask,
     cancel: Cancel,
     /// A newer backup has begun. Few can run at once, so this one does not wait for its index.
@@ -85,6 +87,8 @@ pub struct BackupParts {
     pins: Option<Arc<Pins>>,
     notes: Mutex<WriteNotes>,
     parts: Mutex<BTreeMap<CheckpointId, Part>>,
+    /// The newest generation of backup ids that a task has had.
+    generation: AtomicU64,
 }
 
 /// A thread that panics while it holds one of these locks leaves the value consistent.
@@ -101,6 +105,7 @@ impl BackupParts {
             pins,
             notes: Mutex::new(WriteNotes::new(NOTED_KEYS_BYTES_MAX / partitions)),
             parts: Mutex::default(),
+            generation: AtomicU64::new(0),
         }
     }
 
@@ -145,6 +150,17 @@ impl BackupParts {
     ) -> watch::Receiver<PartState> {
         let id = backup.checkpoint_id;
         let mut parts = lock(&self.parts);
+        if self
+            .generation
+            .fetch_max(backup.generation, Ordering::Relaxed)
+            < backup.generation
+        {
+            // Tasks and notes are found and ordered by ids, which may now repeat.
+            for part in std::mem::take(&mut *parts).values() {
+                part.cancel.cancel();
+            }
+            self.forget();
+        }
         if let Some(part) = parts.get(&id) {
             if part.task >= task {
                 return part.state.clone();
@@ -163,6 +179,7 @@ impl BackupParts {
         }
         let (news, state) = watch::channel(PartState::Working);
         let part = Part {
+            generation: backup.generation,
             task,
             cancel: cancel.clone(),
             hurry: hurry.clone(),
@@ -206,7 +223,7 @@ impl BackupParts {
                 let hashed = hash_content(content, base, cancel);
                 match timeout(self.settings.limits.timeout, hashed).await {
                     Ok(Ok((root, index))) => {
-                        lock(&self.notes).completed(id, index);
+                        self.completed(backup.generation, id, index);
                         PartState::Compared(root)
                     }
                     Ok(Err(error)) => PartState::Failed(error.to_string()),
@@ -247,6 +264,14 @@ impl BackupParts {
         state
     }
 
+    /// Makes a backup the base of the next one, unless its generation has ended.
+    fn completed(&self, generation: u64, id: BackupId, index: ChunkIndex) {
+        let mut notes = lock(&self.notes);
+        if generation == self.generation.load(Ordering::Relaxed) {
+            notes.completed(id, index);
+        }
+    }
+
     /// The files of the index at the checkpoint, if the backup can have them.
     async fn index_at(&self, backup: &FrozenBackup, hurry: &Cancel) -> Option<Arc<IndexFiles>> {
         let pins = self.pins.as_ref()?;
@@ -268,7 +293,7 @@ impl BackupParts {
     }
 
     async fn write_manifests(&self, id: CheckpointId) -> Result<(), PublishError> {
-        let (draft, cancel) = {
+        let (draft, cancel, generation) = {
             let parts = lock(&self.parts);
             let part = parts.get(&id);
             let Some(part) = part else {
@@ -277,13 +302,13 @@ impl BackupParts {
             let PartState::Stored(draft) = &*part.state.borrow() else {
                 return Err(PublishError::NotStored);
             };
-            (Arc::clone(draft), part.cancel.clone())
+            (Arc::clone(draft), part.cancel.clone(), part.generation)
         };
         let (store, options) = (&self.settings.store, self.options());
         let (index, stats) = (draft.index(), draft.stats);
         let manifest = publish(store, UploadDraft::clone(&draft), &options, &cancel).await?;
         let backup_id = manifest.identity.backup_id;
-        lock(&self.notes).completed(backup_id, index);
+        self.completed(generation, backup_id, index);
         info!(
             partition = manifest.identity.partition.0,
             backup = backup_id.0,
@@ -391,6 +416,7 @@ mod tests {
         FrozenBackup {
             partition: PartitionId(1),
             checkpoint_id: CheckpointId(7),
+            generation: 0,
             position: Position(9),
             epoch: Epoch(1),
             time: TIME,
@@ -430,6 +456,7 @@ mod tests {
         let parts = parts(store.path());
         let (comparison, state) = watch::channel(PartState::Working);
         let part = Part {
+            generation: 0,
             task: BackupTask::Compare,
             cancel: Cancel::new(),
             hurry: Cancel::new(),

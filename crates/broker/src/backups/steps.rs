@@ -14,7 +14,12 @@ use crate::partition::Partition;
 const BEHIND_PAUSE: Duration = Duration::from_millis(100);
 
 /// Executes a replica's task and returns its state.
-pub async fn answer(target: &Partition, checkpoint: CheckpointId, step: BackupStep) -> NodeAnswer {
+pub async fn answer(
+    target: &Partition,
+    generation: u64,
+    checkpoint: CheckpointId,
+    step: BackupStep,
+) -> NodeAnswer {
     let Some(parts) = target.backups.get() else {
         return failed("it has no backup store, or does not run");
     };
@@ -28,10 +33,13 @@ pub async fn answer(target: &Partition, checkpoint: CheckpointId, step: BackupSt
             };
         }
     };
+    let wanted = (generation, checkpoint);
     let found = target.inspect(move |replica| {
         let frozen = replica.frozen.iter();
-        let mut frozen = frozen.filter(|backup| backup.checkpoint_id == checkpoint);
-        let latest = checkpoint::latest(&replica.state).map(|latest| latest.id);
+        let mut frozen =
+            frozen.filter(|backup| (backup.generation, backup.checkpoint_id) == wanted);
+        let latest =
+            checkpoint::latest(&replica.state).map(|latest| (latest.generation, latest.id));
         (frozen.next().cloned(), latest)
     });
     match found.await {
@@ -42,7 +50,7 @@ pub async fn answer(target: &Partition, checkpoint: CheckpointId, step: BackupSt
             PartState::Failed(reason) => failed(reason),
         },
         // The replica has not applied the checkpoint yet.
-        Some((None, Ok(latest))) if latest < checkpoint => {
+        Some((None, Ok(latest))) if latest < wanted => {
             sleep(BEHIND_PAUSE).await;
             NodeAnswer::Working
         }

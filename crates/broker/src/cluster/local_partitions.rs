@@ -184,9 +184,10 @@ impl LocalPartitions {
             NodeRequest::Backup {
                 partition,
                 checkpoint,
+                generation,
                 step,
             } => match self.partitions.get(partition) {
-                Some(target) => steps::answer(target, checkpoint, step).await,
+                Some(target) => steps::answer(target, generation, checkpoint, step).await,
                 None => not_leader(partition),
             },
             NodeRequest::Search(partition, question) => {
@@ -215,7 +216,7 @@ fn takes_one_commit(intent: Intent) -> bool {
 async fn latest_checkpoint(target: &Partition) -> NodeAnswer {
     let found = target.inspect(|replica| checkpoint::latest(&replica.state));
     looked(target, found.await, |latest| {
-        NodeAnswer::LatestCheckpoint(latest.id)
+        NodeAnswer::LatestCheckpoint(latest.id, latest.generation)
     })
 }
 

@@ -13,7 +13,7 @@ use tracing::{info, warn};
 use crate::keeper::cluster::Cluster;
 use crate::keeper::figures::{Figures, Shown};
 use crate::keeper::plan::{Seen, Step, taken_at_ms};
-use crate::keeper::requests::{KeeperError, ask, see, take};
+use crate::keeper::requests::{KeeperError, ask, see, take, usable_id};
 use crate::keeper::retention::{Decided, decide, forget};
 use crate::keeper::settings::KeeperSettings;
 use crate::{now_ms, shutdown};
@@ -114,6 +114,14 @@ impl<C: Cluster> Keeper<C> {
     pub async fn look(&mut self, now_ms: u64) -> Result<u64, KeeperError> {
         let seen = see(&*self.cluster, &self.store).await?;
         self.show(&seen);
+        // After a reset of the backup state, a new backup may get the id of one that is gone.
+        let exists = |id: &BackupId| {
+            seen.backups
+                .binary_search_by_key(id, |one| one.backup_id)
+                .is_ok()
+        };
+        self.deleted.retain(exists);
+        self.foreign.retain(exists);
         let schedule = self.settings.schedule.as_ref();
         let mut due = schedule.map_or(u64::MAX, |schedule| {
             seen.due(schedule, now_ms, &self.settings.zone)
@@ -123,15 +131,16 @@ impl<C: Cluster> Keeper<C> {
         }
         let mut next = match seen.step(due, now_ms) {
             Step::Wait(until) => until,
-            Step::Take(id) => {
-                take(&*self.cluster, &self.store, id, now_ms).await?;
-                now_ms
-            }
-            Step::Resume(id) => {
+            Step::Resume(id) if usable_id(&self.store, id).await? == id => {
                 let records = seen.scheduled.iter();
                 let records = records.filter(|record| record.backup_id == id);
                 let records: Vec<ScheduledBackup> = records.copied().collect();
                 ask(&*self.cluster, &self.store, id, &records).await?;
+                now_ms
+            }
+            Step::Take(id) | Step::Resume(id) => {
+                let id = usable_id(&self.store, id).await?;
+                take(&*self.cluster, &self.store, id, now_ms).await?;
                 now_ms
             }
         };

@@ -81,11 +81,24 @@ impl Seen {
         failed.count() as u32
     }
 
-    /// An id above all that exist.
-    pub fn next_id(&self) -> BackupId {
+    /// The highest id of a checkpoint or a backup.
+    fn highest(&self) -> u64 {
         let stored = self.backups.last().map_or(0, |status| status.backup_id.0);
+        self.latest.highest.max(stored)
+    }
+
+    /// Drops the records of deleted backups from before a reset or a restore, which would bring
+    /// their ids back. Only the record of the very next id can be ahead of its backup.
+    pub fn without_obsolete_records(mut self) -> Seen {
+        let next = self.highest().saturating_add(1).min(BackupId::MAX.0);
+        self.scheduled.retain(|record| record.backup_id.0 <= next);
+        self
+    }
+
+    /// An id above all that exist. It may exceed [`BackupId::MAX`].
+    pub fn next_id(&self) -> BackupId {
         let recorded = self.scheduled.last().map_or(0, |record| record.backup_id.0);
-        BackupId(self.latest.highest.max(stored).max(recorded) + 1)
+        BackupId(self.highest().max(recorded).saturating_add(1))
     }
 
     /// When the schedule asks for the next backup; in the past if it is due. Whatever was missed is
@@ -129,7 +142,7 @@ impl Seen {
     /// has and no partition knows is from before a restore.
     fn is_interrupted(&self, id: BackupId, state: Option<BackupState>) -> bool {
         let may_go_on = match state {
-            None => self.latest.highest <= id.0,
+            None => self.highest() <= id.0,
             Some(BackupState::InProgress | BackupState::Incomplete) => self.latest.highest == id.0,
             Some(_) => false,
         };

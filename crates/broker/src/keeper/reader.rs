@@ -22,7 +22,7 @@ use tracing::{error, info, warn};
 use crate::clock::process_nonce;
 use crate::keeper::cluster::Cluster;
 use crate::keeper::figures::Shown;
-use crate::keeper::requests::{KeeperError, see, take};
+use crate::keeper::requests::{KeeperError, see, take, usable_id};
 use crate::keeper::settings::KeeperSettings;
 use crate::{now_ms, shutdown};
 
@@ -249,6 +249,7 @@ impl<C: Cluster> Reader<C> {
     /// Takes a backup and waits for it.
     async fn upload_again(&self) -> Result<(), KeeperError> {
         let id = see(&*self.cluster, &self.store).await?.next_id();
+        let id = usable_id(&self.store, id).await?;
         take(&*self.cluster, &self.store, id, now_ms()).await?;
         let deadline = Instant::now() + BACKUP_TIMEOUT;
         while Instant::now() < deadline {

@@ -1,11 +1,11 @@
 //! What the keeper asks of the store and of the partitions, and in which order.
 
 use skep_backup::{
-    BackupError, BackupId, ReadBack, RetryPolicy, ScheduledBackup, forget_scheduled,
-    list_scheduled, note_scheduled,
+    BackupError, BackupId, ReadBack, RetryPolicy, ScheduledBackup, first_unreserved,
+    forget_scheduled, list_scheduled, note_scheduled,
 };
 use skep_blob::BlobRef;
-use skep_management::{BackupSchedule, RequestError};
+use skep_management::{BackupSchedule, HOW_TO_LOWER_IDS, RequestError};
 use thiserror::Error;
 use tracing::info;
 
@@ -22,6 +22,12 @@ pub enum KeeperError {
     /// The store could not be read or written.
     #[error(transparent)]
     Store(#[from] BackupError),
+    /// No higher id is left.
+    #[error(
+        "no backup can be taken, because the highest possible id has been used. {}",
+        HOW_TO_LOWER_IDS
+    )]
+    IdsExhausted,
 }
 
 impl From<RequestError> for KeeperError {
@@ -36,11 +42,18 @@ pub async fn see(cluster: &impl Cluster, store: &BlobRef) -> Result<Seen, Keeper
     let latest = cluster.latest().await?;
     let backups = cluster.backups().await?;
     let scheduled = list_scheduled(&**store, &RetryPolicy::default()).await?;
-    Ok(Seen {
+    let seen = Seen {
         latest,
         backups,
         scheduled,
-    })
+    };
+    Ok(seen.without_obsolete_records())
+}
+
+/// The first id from this one on that a new backup may have.
+pub async fn usable_id(store: &BlobRef, from: BackupId) -> Result<BackupId, KeeperError> {
+    let found = first_unreserved(&**store, from, &RetryPolicy::default()).await?;
+    found.ok_or(KeeperError::IdsExhausted)
 }
 
 /// Records a backup and asks for it. Returns whether it has started.

@@ -4,12 +4,10 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use serde_json::Value;
-use skep_management::Asked;
 use skep_protocol::PartitionId;
 
 use crate::management::ManagedNode;
-use crate::operations::{answered, request};
+use crate::operations::report_of;
 
 /// How long a leader may take to answer. Who asks does without.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -38,13 +36,7 @@ async fn of_cluster(node: &ManagedNode, partition: PartitionId) -> Option<u64> {
     if leader == node.router.own {
         return here(node, partition);
     }
-    let asked = Asked {
-        method: "GET".to_owned(),
-        target: "/v2/brokers/own".to_owned(),
-        body: Vec::new(),
-    };
-    let answer = node.router.nodes.ask(leader, request(asked), TIMEOUT).await;
-    let told: Value = serde_json::from_slice(&answered(leader, answer).ok()?.body).ok()?;
+    let told = report_of(&node.router, leader, TIMEOUT).await.ok()?;
     let mut replicas = told["replicas"].as_array()?.iter();
     let replica = replicas.find(|one| one["partitionId"] == partition.0)?;
     replica["journalDelayMs"].as_u64()

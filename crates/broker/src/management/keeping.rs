@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use futures::future::{BoxFuture, join_all};
+use futures::future::BoxFuture;
 use skep_backup::journal::{Search, needs_base};
 use skep_backup::{BackupId, BackupStatus, RetryPolicy, delete_backup};
-use skep_management::{Node, RequestError, TakeError, all_backups, take};
+use skep_management::{Checkpoints, Node, RequestError, TakeError, all_backups, take};
 use skep_partition::Bookkeeping;
 use skep_protocol::PartitionId;
 
@@ -27,14 +27,10 @@ impl Cluster for ManagedNode {
 
     fn latest(&self) -> BoxFuture<'_, Result<Latest, RequestError>> {
         Box::pin(async move {
-            let all = (1..=self.partition_count()).map(|id| self.latest_checkpoint(id));
-            let all = join_all(all).await.into_iter();
-            let all: Vec<u64> = all
-                .map(|latest| latest.map(|latest| latest.unwrap_or(0)))
-                .collect::<Result<_, _>>()?;
+            let all = Checkpoints::read(self).await?;
             Ok(Latest {
-                lowest: all.iter().min().copied().unwrap_or(0),
-                highest: all.iter().max().copied().unwrap_or(0),
+                lowest: all.ids.iter().min().copied().flatten().unwrap_or(0),
+                highest: all.highest(),
             })
         })
     }

@@ -41,6 +41,8 @@ pub async fn report(node: &ManagedNode) -> BrokerReport {
         data_bytes,
         log_bytes: node.log.stats().bytes,
         index_bytes,
+        exporting: node.exporters.phase().name(),
+        supports_generations: true,
         replicas,
     }
 }

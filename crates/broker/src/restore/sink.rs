@@ -46,6 +46,8 @@ impl StoreSink {
         let latest = checkpoint::Checkpoint {
             id: CheckpointId(identity.backup_id.0 as i64),
             position,
+            // No message of the former cluster reaches a restored one, so all partitions start over.
+            generation: 0,
         };
         Ok(StoreSink {
             load: Some(load),

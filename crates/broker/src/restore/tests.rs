@@ -141,6 +141,7 @@ fn writes(random: &mut Random, state: &mut Pairs, cut: i64) -> Vec<(Bytes, Write
     let later = checkpoint::Checkpoint {
         id: CheckpointId(8),
         position: Position(9),
+        generation: 0,
     };
     let (key, later) = later.to_pair();
     writes.push((key.into(), WriteOp::Put(later.into())));

@@ -1,4 +1,4 @@
-//! CHECKPOINT: creates checkpoints, and records the outcome of their backups.
+//! CHECKPOINT: creates checkpoints, records the outcome of their backups, and resets both.
 
 use skep_protocol::{
     CheckpointId, CheckpointIntent, Command, Intent, Position, RecordValue, Rejection, values,
@@ -15,9 +15,8 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         unreachable!("a CHECKPOINT command carries a checkpoint");
     };
     match command.intent {
-        Intent::Checkpoint(CheckpointIntent::Create) => {
-            create(p, command, CheckpointId(value.checkpoint_id))
-        }
+        Intent::Checkpoint(CheckpointIntent::Create) => create(p, command, value),
+        Intent::Checkpoint(CheckpointIntent::ClearState) => clear(p, command, value.generation),
         Intent::Checkpoint(CheckpointIntent::ConfirmBackup) => confirm(p, command, value),
         Intent::Checkpoint(CheckpointIntent::FailBackup) => fail(p, command, value),
         intent => unreachable!("{} is no command about a checkpoint", intent.name()),
@@ -26,14 +25,26 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
 
 /// Creates a checkpoint, unless this or a later one exists. Its event is the last record before the
 /// cut: later records are not part of the backup.
-fn create(p: &mut Processing, command: &Command, id: CheckpointId) -> Result<()> {
+fn create(p: &mut Processing, command: &Command, value: &values::Checkpoint) -> Result<()> {
+    let id = CheckpointId(value.checkpoint_id);
     let latest = checkpoint::latest(p.txn)?;
+    // Checkpoints with one id on both sides of a reset would not form a consistent cut.
+    if value.generation != latest.generation {
+        let reason =
+            format!("Expected to take backup '{id}', but the backup state was reset meanwhile");
+        p.reject(command, Rejection::invalid_state(reason));
+        return Ok(());
+    }
     if id <= latest.id {
         answer(p, command, CheckpointIntent::Ignored, latest);
         return Ok(());
     }
     let position = Position(p.context.first_position.0 + p.outcome.records.len() as i64);
-    let created = Checkpoint { id, position };
+    let created = Checkpoint {
+        id,
+        position,
+        ..latest
+    };
     checkpoint::set(p.txn, created);
     let backup = Backup {
         id,
@@ -55,6 +66,25 @@ fn create(p: &mut Processing, command: &Command, id: CheckpointId) -> Result<()>
     Ok(())
 }
 
+/// Begins a generation of backup ids, unless it has begun. Running backups stay, so that their ids
+/// are not used again.
+fn clear(p: &mut Processing, command: &Command, generation: u64) -> Result<()> {
+    let latest = checkpoint::latest(p.txn)?;
+    if generation <= latest.generation {
+        answer(p, command, CheckpointIntent::Ignored, latest);
+        return Ok(());
+    }
+    let cleared = Checkpoint {
+        id: CheckpointId::NONE,
+        position: Position::NONE,
+        generation,
+    };
+    checkpoint::set(p.txn, cleared);
+    forget_old_failures(p, 0)?;
+    answer(p, command, CheckpointIntent::StateCleared, cleared);
+    Ok(())
+}
+
 fn answer(
     p: &mut Processing,
     command: &Command,
@@ -65,6 +95,7 @@ fn answer(
         checkpoint_id: checkpoint.id.0,
         checkpoint_position: checkpoint.position.0,
         failure_reason: String::new(),
+        generation: checkpoint.generation,
     };
     p.respond(command.key, intent, value.clone());
     p.event(command.key, intent, value)
@@ -93,7 +124,7 @@ fn fail(p: &mut Processing, command: &Command, value: &values::Checkpoint) -> Re
                 reason: reason.clone(),
             };
             backups::set(p.txn, &backup);
-            forget_old_failures(p)?;
+            forget_old_failures(p, limits::FAILED_BACKUPS_MAX)?;
             conclude(p, command, CheckpointIntent::FailedBackup, &backup, &reason);
         }
         Err(rejection) => p.reject(command, rejection),
@@ -129,15 +160,16 @@ fn conclude(
         checkpoint_id: backup.id.0,
         checkpoint_position: backup.position.0,
         failure_reason: reason.to_owned(),
+        ..Default::default()
     };
     p.event(command.key, intent, value.clone());
     p.respond(command.key, intent, value);
 }
 
-fn forget_old_failures(p: &mut Processing) -> Result<()> {
+fn forget_old_failures(p: &mut Processing, kept: usize) -> Result<()> {
     let mut failed = backups::all(p.txn)?;
     failed.retain(|backup| backup.status != BackupStatus::InProgress);
-    let surplus = failed.len().saturating_sub(limits::FAILED_BACKUPS_MAX);
+    let surplus = failed.len().saturating_sub(kept);
     for backup in &failed[..surplus] {
         backups::delete(p.txn, backup.id);
     }

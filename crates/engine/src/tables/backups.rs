@@ -5,7 +5,8 @@
 //!   for.
 //! - A running backup either completes, which deletes its entry, or fails. A failed one does not
 //!   change any more.
-//! - Only the newest [`crate::limits::FAILED_BACKUPS_MAX`] failed ones are kept.
+//! - Only the newest [`crate::limits::FAILED_BACKUPS_MAX`] failed ones are kept, until the backup
+//!   state is reset.
 
 use prost::Message;
 use skep_protocol::{CheckpointId, Position};

@@ -1,6 +1,6 @@
 //! The latest checkpoint of the partition.
 //!
-//! **Invariant**: its id only increases; earlier checkpoints are not kept.
+//! **Invariant**: the pair of generation and id only increases; earlier checkpoints are not kept.
 
 use prost::Message;
 use skep_protocol::{CheckpointId, Position};
@@ -15,6 +15,8 @@ pub struct Checkpoint {
     pub id: CheckpointId,
     /// Position of its CREATED record; [`Position::NONE`] before the first.
     pub position: Position,
+    /// How often the backup state was reset. Each generation begins without a checkpoint.
+    pub generation: u64,
 }
 
 impl Checkpoint {
@@ -23,6 +25,7 @@ impl Checkpoint {
         let stored = Stored {
             id: self.id.0,
             position: self.position.0,
+            generation: self.generation,
         };
         (key().as_bytes().to_vec(), stored.encode_to_vec())
     }
@@ -34,6 +37,8 @@ struct Stored {
     id: i64,
     #[prost(sint64, tag = "2")]
     position: i64,
+    #[prost(uint64, tag = "3")]
+    generation: u64,
 }
 
 fn key() -> TableKey {
@@ -47,10 +52,12 @@ pub fn latest(state: &dyn Read) -> Result<Checkpoint, StateError> {
         Some(stored) => Checkpoint {
             id: CheckpointId(stored.id),
             position: Position(stored.position),
+            generation: stored.generation,
         },
         None => Checkpoint {
             id: CheckpointId::NONE,
             position: Position::NONE,
+            generation: 0,
         },
     })
 }
@@ -63,6 +70,7 @@ pub(crate) fn set(txn: &mut dyn Txn, checkpoint: Checkpoint) {
         &Stored {
             id: checkpoint.id.0,
             position: checkpoint.position.0,
+            generation: checkpoint.generation,
         },
     );
 }

@@ -21,6 +21,7 @@ fn envelope(source: u32, body: EnvelopeBody) -> Envelope {
     Envelope {
         source: PartitionId(source),
         checkpoint_id: CheckpointId::NONE,
+        generation: 0,
         body,
         cut: CutId::NONE,
     }

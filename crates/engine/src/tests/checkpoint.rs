@@ -14,6 +14,7 @@ fn command(intent: CheckpointIntent, id: i64, reason: &str) -> Command {
         checkpoint_id: id,
         checkpoint_position: -1,
         failure_reason: reason.to_owned(),
+        generation: 0,
     };
     Command::new(Key::NONE, intent, value)
 }
@@ -23,7 +24,7 @@ fn create(id: i64) -> Command {
 }
 
 fn latest(world: &World) -> (i64, i64) {
-    let Checkpoint { id, position } = checkpoint::latest(world.content(1)).unwrap();
+    let Checkpoint { id, position, .. } = checkpoint::latest(world.content(1)).unwrap();
     (id.0, position.0)
 }
 
@@ -44,6 +45,7 @@ fn a_new_partition_has_no_checkpoint() {
     let none = Checkpoint {
         id: CheckpointId::NONE,
         position: Position::NONE,
+        generation: 0,
     };
     assert_eq!(checkpoint::latest(world.content(1)).unwrap(), none);
     assert_eq!(backups::all(world.content(1)).unwrap(), []);
@@ -203,4 +205,21 @@ fn only_the_latest_failed_backups_keep_their_reasons() {
             reason: format!("reason {count}")
         }
     );
+}
+
+#[test]
+fn a_reset_forgets_failed_backups_and_keeps_running_ones() {
+    let mut world = World::new(1, 0);
+    let next = values::Checkpoint {
+        generation: 1,
+        ..Default::default()
+    };
+    let clear = Command::new(Key::NONE, CheckpointIntent::ClearState, next);
+    let fail = command(CheckpointIntent::FailBackup, i64::MAX, "no store");
+    for command in [create(5), create(i64::MAX), fail, clear] {
+        world.evaluate(1, Input::Internal(command));
+    }
+    assert_eq!(latest(&world), (-1, -1));
+    let left = backups::all(world.content(1)).unwrap();
+    assert!(left.iter().map(|backup| backup.id.0).eq([5]), "{left:?}");
 }

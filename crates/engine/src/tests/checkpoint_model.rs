@@ -278,6 +278,7 @@ impl Model {
         let envelope = Envelope {
             source: PartitionId(source),
             checkpoint_id: CheckpointId(checkpoint),
+            generation: 0,
             body,
             cut: CutId::NONE,
         };

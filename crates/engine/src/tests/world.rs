@@ -113,6 +113,7 @@ impl World {
         let envelope = Envelope {
             source: PartitionId(source),
             checkpoint_id: CheckpointId::NONE,
+            generation: 0,
             body,
             cut: CutId::NONE,
         };
@@ -157,6 +158,7 @@ impl World {
         let envelope = Envelope {
             source: PartitionId(source),
             checkpoint_id: CheckpointId::NONE,
+            generation: 0,
             body,
             cut: CutId::NONE,
         };

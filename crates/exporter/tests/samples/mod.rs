@@ -39,6 +39,7 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
             checkpoint_id: 7,
             checkpoint_position: 12,
             failure_reason: text("internal"),
+            generation: 0,
         }
         .into(),
     ));

@@ -11,6 +11,7 @@ use skep_protocol::{
 };
 
 const CREATED: Intent = Intent::Checkpoint(CheckpointIntent::Created);
+const CLEARED: Intent = Intent::Checkpoint(CheckpointIntent::StateCleared);
 const PUBLISHED: Intent = Intent::Message(MessageIntent::Published);
 
 /// The leader of partition 1 of 2, which has taken the checkpoint `own`.
@@ -30,6 +31,10 @@ fn partition(own: CheckpointId) -> Place {
 
 /// The first command from partition 2, which has taken this checkpoint.
 fn envelope(checkpoint_id: CheckpointId) -> Event {
+    envelope_in(0, checkpoint_id)
+}
+
+fn envelope_in(generation: u64, checkpoint_id: CheckpointId) -> Event {
     let message = values::Message {
         name: "m".to_owned(),
         time_to_live: 60_000,
@@ -38,6 +43,7 @@ fn envelope(checkpoint_id: CheckpointId) -> Event {
     Event::Envelope(Envelope {
         source: PartitionId(2),
         checkpoint_id,
+        generation,
         body: EnvelopeBody::Command {
             number: 1,
             command: Command::new(Key::NONE, MessageIntent::Publish, message),
@@ -56,7 +62,7 @@ fn events(place: &Place, from: usize) -> (Vec<Intent>, Vec<CheckpointId>) {
             continue;
         };
         let intents = batch.records.iter().map(|record| record.intent);
-        events.extend(intents.filter(|intent| [CREATED, PUBLISHED].contains(intent)));
+        events.extend(intents.filter(|intent| [CLEARED, CREATED, PUBLISHED].contains(intent)));
         if batch.header.checkpoint != CheckpointId::NONE {
             checkpoints.push(batch.header.checkpoint);
             assert_eq!(
@@ -115,4 +121,52 @@ fn envelope_is_not_processed_when_its_checkpoint_is_refused() {
     place.handle(envelope(CheckpointId(1)));
     place.settle();
     assert_eq!(events(&place, before).0, [CREATED, PUBLISHED]);
+}
+
+const HIGHEST: CheckpointId = CheckpointId(i64::MAX);
+
+fn command(intent: CheckpointIntent, generation: u64, checkpoint_id: i64) -> Command {
+    let value = values::Checkpoint {
+        checkpoint_id,
+        generation,
+        ..Default::default()
+    };
+    Command::new(Key::NONE, intent, value)
+}
+
+#[test]
+fn envelope_brings_a_missed_reset_before_its_checkpoint() {
+    for (generation, senders, expected) in [
+        (1, CheckpointId::NONE, &[CLEARED, PUBLISHED][..]),
+        (1, CheckpointId(2), &[CLEARED, CREATED, PUBLISHED]),
+        (3, CheckpointId(2), &[CLEARED, CREATED, PUBLISHED]),
+    ] {
+        let mut place = partition(HIGHEST);
+        let before = place.log.len();
+        place.handle(envelope_in(generation, senders));
+        place.settle();
+        assert_eq!(events(&place, before).0, expected, "{generation} {senders}");
+        let (_, acknowledgement) = place.take_sent().pop().unwrap();
+        assert_eq!(
+            (acknowledgement.generation, acknowledgement.checkpoint_id),
+            (generation, senders)
+        );
+    }
+}
+
+#[test]
+fn delayed_messages_do_not_undo_or_repeat_a_reset() {
+    use CheckpointIntent::{ClearState, Create};
+    let mut place = partition(HIGHEST);
+    let before = place.log.len();
+    place.ask(command(ClearState, 1, -1)).unwrap();
+    place.handle(envelope(HIGHEST));
+    place.settle();
+    place.ask(command(Create, 0, HIGHEST.0)).unwrap_err();
+    place.ask(command(Create, 1, 2)).unwrap();
+    place.ask(command(ClearState, 1, -1)).unwrap();
+    place.ask(command(Create, 1, 2)).unwrap();
+    let (found, checkpoints) = events(&place, before);
+    assert_eq!(found, [CLEARED, PUBLISHED, CREATED]);
+    assert_eq!(checkpoints, [CheckpointId(2)]);
 }

@@ -60,6 +60,7 @@ fn envelope(cut: CutId, body: EnvelopeBody) -> Event {
     Event::Envelope(Envelope {
         source: PartitionId(2),
         checkpoint_id: CheckpointId::NONE,
+        generation: 0,
         body,
         cut,
     })

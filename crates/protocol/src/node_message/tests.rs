@@ -42,6 +42,7 @@ fn messages() -> Vec<NodeMessage> {
             envelope: Envelope {
                 source: PartitionId(1),
                 checkpoint_id: CheckpointId(7),
+                generation: 0,
                 body: EnvelopeBody::Acknowledgement { number: 300 },
                 cut: CutId::NONE,
             },
@@ -85,6 +86,7 @@ fn requests() -> Vec<NodeRequest> {
         NodeRequest::Backup {
             partition: PartitionId(2),
             checkpoint: CheckpointId(77),
+            generation: 0,
             step: BackupStep::Publish,
         },
         NodeRequest::Manage(ManagementRequest {
@@ -111,7 +113,7 @@ fn answers() -> Vec<NodeAnswer> {
     vec![
         NodeAnswer::Event(a_command()),
         NodeAnswer::Rejection(Rejection::not_found("there is no such job")),
-        NodeAnswer::LatestCheckpoint(CheckpointId(-1)),
+        NodeAnswer::LatestCheckpoint(CheckpointId(-1), 0),
         NodeAnswer::KnownBackups(vec![backup(None), backup(Some("the store is full"))]),
         refusal(NodeRefusal::NotLeader, String::new()),
         refusal(NodeRefusal::Exhausted, "full".to_owned()),
@@ -154,6 +156,21 @@ fn everything_comes_back_as_it_was() {
     }
     let raft = encode_raft(PartitionId(3), b"vote");
     assert_eq!(decode_raft(&raft), Ok((PartitionId(3), &b"vote"[..])));
+}
+
+#[test]
+fn a_generation_follows_the_fields_of_earlier_releases() {
+    let answer = |generation| NodeAnswer::LatestCheckpoint(CheckpointId(7), generation);
+    assert_eq!(answer(3).encode(), [answer(0).encode(), vec![3]].concat());
+    assert_eq!(NodeAnswer::decode(&answer(3).encode()), Ok(answer(3)));
+    let request = |generation| NodeRequest::Backup {
+        partition: PartitionId(1),
+        checkpoint: CheckpointId(7),
+        generation,
+        step: BackupStep::Store,
+    };
+    assert_eq!(request(3).encode(), [request(0).encode(), vec![3]].concat());
+    assert_eq!(NodeRequest::decode(&request(3).encode()), Ok(request(3)));
 }
 
 #[test]

@@ -12,6 +12,9 @@ pub struct Checkpoint {
     /// Why the backup failed.
     #[prost(string, tag = "3")]
     pub failure_reason: String,
+    /// The generation of backup ids that a checkpoint is created in, or that a reset begins.
+    #[prost(uint64, tag = "4")]
+    pub generation: u64,
 }
 
 /// The deletion of a deployed resource.

@@ -14,10 +14,14 @@ use crate::failure::{Code, Failure};
 use crate::http::Management;
 
 const BACKUPS: &str = "/actuator/backups";
+const STATE: &str = "/actuator/backupRuntime/state";
 const SCHEDULE: &str = "/actuator/backupSchedule";
 
 /// The text before the latest id in the message that rejects a lower id.
 const LATEST_IS: &str = "The latest backup has id ";
+
+/// The text before the id to use instead of a reserved one.
+const NEXT_IS: &str = "The next free id is ";
 
 /// Number of attempts to use the next id while other clients take backups.
 const TAKES_MAX: u32 = 10;
@@ -64,16 +68,15 @@ impl Api {
     pub async fn take_next(&self) -> Result<BackupId, Failure> {
         let all = self.list().await?;
         let highest = all.iter().map(|report| report.backup_id).max();
-        let mut id = BackupId(highest.unwrap_or(0) + 1);
+        let mut id = BackupId(highest.unwrap_or(0).saturating_add(1)).min(BackupId::MAX);
         for _ in 1..TAKES_MAX {
             match self.try_take(id).await? {
                 Ok(()) => return Ok(id),
                 // Only the id of a deleted backup is left, and another client may have taken a
                 // backup meanwhile.
                 Err(Refused {
-                    latest: Some(latest),
-                    ..
-                }) if latest >= id.0 => id = BackupId(latest + 1),
+                    next: Some(next), ..
+                }) if next > id.0 => id = BackupId(next),
                 Err(refused) => return Err(refused.failure),
             }
         }
@@ -88,7 +91,7 @@ impl Api {
         }
         let stale = (status == StatusCode::CONFLICT).then(|| Refusal::read(&body));
         Ok(Err(Refused {
-            latest: stale.and_then(|refusal| refusal.latest()),
+            next: stale.and_then(|refusal| refusal.next_id()),
             failure: refused(status, &body),
         }))
     }
@@ -109,6 +112,19 @@ impl Api {
         let path = format!("{BACKUPS}/{id}");
         let (status, body) = self.call(Method::GET, &path, None).await?;
         parse(status, &body)
+    }
+
+    pub async fn reset_state(&self) -> Result<(), Failure> {
+        let (status, body) = self.call(Method::DELETE, STATE, None).await?;
+        if status.is_success() {
+            return Ok(());
+        }
+        // Earlier releases read the end of the path as a backup id.
+        if String::from_utf8_lossy(&body).contains("but was 'state'") {
+            let text = "this broker runs an earlier release, which cannot reset the backup state. Upgrade all brokers first";
+            return Err(Failure::new(Code::Refused, text));
+        }
+        Err(refused(status, &body))
     }
 
     pub async fn delete(&self, id: BackupId) -> Result<(), Failure> {
@@ -137,8 +153,8 @@ fn parse<T: DeserializeOwned>(status: StatusCode, body: &Bytes) -> Result<T, Fai
 /// A rejected request for a backup.
 struct Refused {
     failure: Failure,
-    /// The latest id, if the requested one is not higher.
-    latest: Option<u64>,
+    /// The id to try instead, if the refusal implies one.
+    next: Option<u64>,
 }
 
 /// The body of an endpoint's error response.
@@ -154,14 +170,15 @@ impl Refusal {
         serde_json::from_slice(body).unwrap_or_default()
     }
 
-    /// The latest id, taken from Zeebe's message about an id that is too low.
-    fn latest(&self) -> Option<u64> {
-        let (_, rest) = self.message.as_deref()?.split_once(LATEST_IS)?;
-        let digits = rest.split(|other: char| !other.is_ascii_digit()).next()?;
-        digits
-            .parse()
-            .ok()
-            .filter(|latest| *latest < i64::MAX as u64)
+    /// The next id, taken from the message about an id that is too low or reserved.
+    fn next_id(&self) -> Option<u64> {
+        let number_after = |text: &str| {
+            let (_, rest) = self.message.as_deref()?.split_once(text)?;
+            let digits = rest.split(|other: char| !other.is_ascii_digit()).next()?;
+            digits.parse::<u64>().ok()
+        };
+        let next = number_after(NEXT_IS).or_else(|| number_after(LATEST_IS)?.checked_add(1));
+        next.filter(|next| *next <= BackupId::MAX.0)
     }
 }
 
@@ -202,14 +219,15 @@ mod tests {
 
     #[test]
     fn the_latest_id_is_read_from_the_refusal_of_a_lower_one() {
-        let latest = |message: &str| {
+        let next = |message: &str| {
             let body = serde_json::json!({"message": message}).to_string();
-            Refusal::read(&body.into()).latest()
+            Refusal::read(&body.into()).next_id()
         };
         let stale = "Requested backup has id 3. The latest backup has id 17. Id of new backups must be higher";
-        assert_eq!(latest(stale), Some(17));
+        assert_eq!(next(stale), Some(18));
+        assert_eq!(next("The latest backup has id 9223372036854775807."), None);
         assert_eq!(
-            latest("Requested backup has id 3, which the backup store has already"),
+            next("Requested backup has id 3, which the backup store has already"),
             None
         );
     }

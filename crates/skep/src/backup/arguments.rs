@@ -94,6 +94,14 @@ Example:
 
 The brokers do this by themselves, unless their keys may not delete (appendOnly). Then let cron run
 it on a machine whose keys may, with the configuration of a broker.";
+const RESET_STATE_HELP: &str = "\
+Example, after a backup whose id was far too high:
+  skep backup delete 1769817600000
+  skep backup reset-state
+  skep backup take
+
+The next id only has to exceed those of the backups that still exist. The reset deletes no backup
+and no process data. All brokers must be running.";
 const FIND_HELP: &str = "\
 Examples:
   skep backup find --process order --variable orderId=4711
@@ -185,6 +193,9 @@ pub enum BackupCommand {
         #[arg(value_parser = backup_reference)]
         id: BackupReference,
     },
+    /// Forget the ids of deleted backups, so that lower ids can be used again.
+    #[command(after_help = RESET_STATE_HELP)]
+    ResetState,
     /// Delete the backups that no rule of the configuration keeps, straight from the store.
     #[command(after_help = CLEAN_HELP)]
     Clean {

@@ -142,6 +142,7 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
         BackupCommand::Find(arguments) => find::find(&source, arguments).await?,
         BackupCommand::Clean { dry_run } => clean(&source, dry_run).await?,
         BackupCommand::Delete { id } => delete(&source, id).await?,
+        BackupCommand::ResetState => reset_state(&source).await?,
         BackupCommand::Wait { id, timeout } => {
             let backend = Backend::open(&source)?;
             let id = backend.find(id).await?;
@@ -190,6 +191,24 @@ async fn delete(source: &BackupSource, id: BackupReference) -> Result<(), Failur
         ))?;
     }
     Ok(())
+}
+
+/// Resets the backup state, and names the backup that still restricts new ids.
+async fn reset_state(source: &BackupSource) -> Result<(), Failure> {
+    let Backend::Api(api) = Backend::open(source)? else {
+        let text = "only a running cluster can reset its backup state; leave out --store";
+        return Err(Failure::new(Code::Usage, text));
+    };
+    api.reset_state().await?;
+    let highest = api.list().await?.iter().map(|one| one.backup_id).max();
+    let line = match highest {
+        _ if source.json => serde_json::json!({"highestBackupId": highest}).to_string(),
+        Some(id) => format!(
+            "The backup state is reset. While backup {id} exists, new backups need a higher id."
+        ),
+        None => "The backup state is reset. There are no backups; take one now.".to_owned(),
+    };
+    output::print_line(format_args!("{line}"))
 }
 
 /// Applies the rules for retention where the brokers may not delete.

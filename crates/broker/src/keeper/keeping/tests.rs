@@ -312,6 +312,23 @@ async fn restored_cluster_goes_on_above_all_stored_backups() {
 }
 
 #[tokio::test]
+async fn the_schedule_stops_at_the_highest_id_until_a_reset() {
+    let mut test = Test::hourly();
+    test.pass(MINUTE_MS).await;
+    test.cluster.world().latest = [BackupId::MAX.0 - 1; 2];
+    test.pass(HOUR_MS).await;
+    assert_eq!(test.cluster.ids(), [1, BackupId::MAX.0]);
+    test.cluster.world().now_ms += HOUR_MS;
+    let refused = test.look().await.unwrap_err().to_string();
+    assert!(refused.contains("skep backup reset-state"), "{refused}");
+    // The record of the deleted backup stays, as in an append-only store.
+    test.cluster.world().backups.pop();
+    test.cluster.world().latest = [0; 2];
+    test.pass(4 * HOUR_MS).await;
+    assert_eq!(test.cluster.ids(), [3, 4, 5, 6]);
+}
+
+#[tokio::test]
 async fn the_last_good_backup_stays_whatever_fails_after_it() {
     let mut test = Test::hourly();
     test.settings.rules.count = 1;

@@ -1,0 +1,54 @@
+//! Resets of the backup state that are refused or interrupted.
+
+use super::*;
+
+const STATE: &str = "/actuator/backupRuntime/state";
+
+fn begin_upload(fake: &Fake, id: u64) {
+    let running = KnownBackup {
+        id: BackupId(id),
+        created_at_ms: 1,
+        position: 1,
+        failure: None,
+    };
+    fake.known.lock().unwrap().insert(2, vec![running]);
+}
+
+#[tokio::test]
+async fn an_earlier_release_or_a_running_backup_prevents_a_reset() {
+    let mixed = Fake {
+        has_earlier_release: true,
+        ..Fake::default()
+    };
+    let busy = Fake::default();
+    begin_upload(&busy, 900);
+    for (fake, expected, reason) in [
+        (mixed, 503, "broker 1 runs an earlier"),
+        (busy, 409, "backup 900"),
+    ] {
+        let fake = Arc::new(fake);
+        fake.latest.lock().unwrap().extend([(1, 900), (2, 900)]);
+        let (status, body) = call(&fake, "DELETE", STATE, "").await;
+        assert_eq!(status, expected);
+        assert!(body.to_string().contains(reason), "{body}");
+        assert_eq!(fake.latest.lock().unwrap().len(), 2);
+    }
+}
+
+#[tokio::test]
+async fn the_next_backup_completes_an_interrupted_reset() {
+    let fake = Arc::new(Fake::default());
+    fake.latest.lock().unwrap().extend([(1, 900), (2, 900)]);
+    fake.begin_generation(1, 1).await.unwrap();
+    assert_eq!(call(&fake, "POST", "/actuator/backups/2", "").await.0, 200);
+    assert_eq!(*fake.latest.lock().unwrap(), [(1, 2), (2, 2)].into());
+}
+
+#[tokio::test]
+async fn a_backup_that_raced_with_a_reset_keeps_its_id() {
+    let fake = Arc::new(Fake::default());
+    assert_eq!(call(&fake, "DELETE", STATE, "").await.0, 204);
+    begin_upload(&fake, 7);
+    assert_eq!(call(&fake, "POST", "/actuator/backups/7", "").await.0, 409);
+    assert_eq!(call(&fake, "POST", "/actuator/backups/8", "").await.0, 200);
+}
