@@ -156,8 +156,7 @@ impl CallStats {
                 if let Some(histogram) = histogram.get() {
                     seen.push(RequestsSeen {
                         method: route.map_or("UNKNOWN", |route| route.method_name()),
-                        path: route
-                            .map_or_else(|| "/**".to_owned(), |route| format!("/v2{}", route.path)),
+                        path: route.map_or_else(|| "/**".to_owned(), |route| route.full_path()),
                         status,
                         took: histogram.seen(),
                     });

@@ -49,7 +49,7 @@ answers! {
         created_at: Option<String>,
         last_updated_at: Option<String>,
         snapshot_id: Option<String>,
-        /// Null: a backup has the state at its checkpoint, and no log.
+        /// The checkpoint's position: a backup has the state at that record, and no earlier log.
         first_log_position: Option<i64>,
         checkpoint_position: Option<i64>,
         /// The broker that has uploaded it.
@@ -108,7 +108,8 @@ async fn ask(
     let operated = operations.ask(None, operation).await;
     // A broker that knows the path says that of a single backup, and never to a deletion.
     let is_of_backup = String::from_utf8_lossy(&operated.body).contains("There is no backup");
-    if operated.status == StatusCode::NOT_FOUND.as_u16() && !is_of_backup {
+    let unknown = [StatusCode::NOT_FOUND, StatusCode::METHOD_NOT_ALLOWED];
+    if unknown.iter().any(|status| *status == operated.status) && !is_of_backup {
         let detail = "The broker that was asked is of an earlier release and does not know this request; try again after the upgrade";
         let status = StatusCode::SERVICE_UNAVAILABLE;
         return Err(Problem::new(status, "UNAVAILABLE", detail));
@@ -197,6 +198,12 @@ pub async fn state(asked: Asked, (): ()) -> Result<Json<BackupsState>, Problem> 
     }))
 }
 
+/// Resets the backup state, so that the ids of deleted backups no longer restrict new ones.
+pub async fn reset_state(asked: Asked, (): ()) -> Result<(), Problem> {
+    ask(&asked, "DELETE", "/state", Vec::new()).await?;
+    Ok(())
+}
+
 fn each<'a, T>(
     list: &'a Value,
     read: impl Fn(&Value) -> T + 'a,
@@ -236,7 +243,7 @@ fn part(found: &Value) -> PartitionBackup {
         created_at: text(found, "createdAt"),
         last_updated_at: text(found, "lastUpdatedAt"),
         snapshot_id: text(found, "snapshotId"),
-        first_log_position: None,
+        first_log_position: found["checkpointPosition"].as_i64(),
         checkpoint_position: found["checkpointPosition"].as_i64(),
         broker_id: number(found, "brokerId"),
         broker_version: text(found, "brokerVersion"),
@@ -250,6 +257,6 @@ fn checkpoint(found: &Value) -> PartitionCheckpoint {
         checkpoint_type: "MANUAL_BACKUP",
         checkpoint_position: found["checkpointPosition"].as_i64(),
         checkpoint_timestamp: text(found, "createdAt"),
-        first_log_position: None,
+        first_log_position: found["checkpointPosition"].as_i64(),
     }
 }

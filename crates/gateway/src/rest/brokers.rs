@@ -22,6 +22,11 @@ use crate::limits::BROKER_REPORT_TIMEOUT;
 use crate::operations::Operation;
 
 answers! {
+    /// Whether the brokers export records.
+    ExportingStatus {
+        /// `EXPORTING`, `PAUSED` or `SOFT_PAUSED`; `MIXED` if the brokers differ.
+        status: String,
+    }
     /// The brokers of the cluster.
     BrokerList {
         items: Vec<BrokerNumbers>,
@@ -81,6 +86,8 @@ answers! {
     }
 }
 
+const EARLIER_RELEASE: &str = "The broker is of an earlier release, which does not tell this";
+
 /// What a broker has told, or why it has not.
 type Told = Result<Value, String>;
 
@@ -101,6 +108,28 @@ pub async fn list(asked: Asked, (): ()) -> Result<Json<BrokerList>, Problem> {
     Ok(Json(BrokerList { items }))
 }
 
+/// Gets the exporting status. Every broker has its own, so all have to answer.
+pub async fn exporting(asked: Asked, (): ()) -> Result<Json<ExportingStatus>, Problem> {
+    let brokers = 0..asked.gateway.brokers.topology().cluster_size().max(1);
+    let reports = join_all(brokers.map(|broker| ask(&asked, NodeId(broker)))).await;
+    let mut status = String::new();
+    for (broker, report) in reports.into_iter().enumerate() {
+        let own = report.and_then(|report| {
+            text(&report, "exporting").ok_or_else(|| EARLIER_RELEASE.to_owned())
+        });
+        let own = own.map_err(|reason| {
+            let detail = format!("The exporting status of broker {broker} is unknown. {reason}");
+            Problem::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", detail)
+        })?;
+        status = if broker == 0 || own == status {
+            own
+        } else {
+            "MIXED".to_owned()
+        };
+    }
+    Ok(Json(ExportingStatus { status }))
+}
+
 async fn ask(asked: &Asked, broker: NodeId) -> Told {
     let Some(operations) = &asked.gateway.config.operations else {
         return Err("This gateway has no way to ask brokers".to_owned());
@@ -117,7 +146,7 @@ async fn ask(asked: &Asked, broker: NodeId) -> Told {
     match answer.await {
         Err(_) => Err("The broker does not answer".to_owned()),
         Ok(answer) if answer.status == StatusCode::NOT_FOUND.as_u16() => {
-            Err("The broker is of an earlier release, which does not tell this".to_owned())
+            Err(EARLIER_RELEASE.to_owned())
         }
         Ok(answer) => read(&answer).map_err(|problem| problem.parts().2),
     }

@@ -39,6 +39,7 @@ mod secrets;
 mod shape;
 mod usage;
 mod user_tasks;
+mod whole_cluster;
 
 pub(crate) use asked::{kind as media_type, read as read_body};
 pub(crate) use multipart::percent_decoded;
@@ -146,11 +147,13 @@ fn router(gateway: Arc<Gateway>, queries: Arc<dyn Queries>) -> Router {
         if route.is_old {
             router = router.route(&format!("/v1{}", route.path), on(method, answer));
         }
-        router = router.route(&format!("/v2{}", route.path), on(method, answer));
+        router = router.route(&route.full_path(), on(method, answer));
     }
     let refuse = |status: StatusCode, detail: &'static str| {
         async move |State(served): State<Served>, request: Request| {
             let request = match &served.console {
+                // The console's view at `/cluster` would answer these with its page.
+                Some(_) if request.uri().path().starts_with(whole_cluster::PREFIX) => request,
                 Some(console) => match console.answer(request).await {
                     Ok(answer) => return answer,
                     Err(request) => request,

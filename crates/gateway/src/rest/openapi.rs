@@ -55,6 +55,9 @@ fn operation(route: &Route, problem: &Value, schemas: &mut Schemas) -> Value {
     if let Some(content) = content((route.request)(schemas)) {
         operation["requestBody"] = json!({"content": content});
     }
+    if route.full_path() == route.path {
+        operation["servers"] = json!([{"url": "/"}]);
+    }
     if route.is_open {
         operation["security"] = json!([]);
     }

@@ -20,7 +20,7 @@ use super::{
     activation, ad_hoc, backups, batches, brokers, clock, cluster, cluster_variables, conditionals,
     decisions, documents, elements, expressions, global_listeners, identity, instances, jobs, live,
     messages, modification, openapi, recovery, resources, restoration, search, secrets, usage,
-    user_tasks,
+    user_tasks, whole_cluster,
 };
 
 /// Media type and schema of a content, if there is one.
@@ -32,7 +32,7 @@ type Handler = dyn Fn(Asked, Bytes) -> BoxFuture<'static, Result<Response, Probl
 /// A method of a path.
 pub struct Route {
     pub method: Method,
-    /// The path below `/v2`.
+    /// The path below `/v2`, or a whole path below `/cluster/v2`.
     pub path: &'static str,
     /// What it does, in a few words.
     pub summary: &'static str,
@@ -95,7 +95,15 @@ impl Route {
 
     /// Method and path, as clients call it.
     pub fn name(&self) -> String {
-        format!("{} /v2{}", self.method, self.path)
+        format!("{} {}", self.method, self.full_path())
+    }
+
+    /// The path that clients call.
+    pub fn full_path(&self) -> String {
+        match self.path.starts_with(whole_cluster::PREFIX) {
+            true => self.path.to_owned(),
+            false => format!("/v2{}", self.path),
+        }
     }
 
     /// It has these parameters behind the question mark.
@@ -204,9 +212,14 @@ fn commands() -> Vec<Route> {
         Route::new(POST, "/backups/runtime", "Take a backup of the running cluster", backups::take),
         Route::new(GET, "/backups/runtime", "List backups, the newest first", backups::list).queried(&["prefix"]),
         Route::new(GET, "/backups/runtime/state", "Get the latest checkpoint and backup of each partition", backups::state),
+        Route::new(DELETE, "/backups/runtime/state", "Reset the backup state, to allow lower ids again", backups::reset_state),
         Route::new(GET, "/backups/runtime/{backupId}", "Get a backup", backups::get),
         Route::new(DELETE, "/backups/runtime/{backupId}", "Delete a backup", backups::delete),
         Route::new(GET, "/brokers", "How the brokers are, in numbers", brokers::list),
+        Route::new(GET, "/exporting", "Whether exporting is paused", brokers::exporting),
+        Route::new(GET, "/cluster/v2/exporting", "The same as `/v2/exporting`", brokers::exporting),
+        Route::new(GET, "/cluster/v2/status", "Whether the cluster is healthy, degraded or down", whole_cluster::status).open(),
+        Route::new(GET, "/cluster/v2/topology", "The topology, as that of one physical tenant", whole_cluster::topology),
         Route::new(GET, "/topology", "Brokers, partitions and their leaders", cluster::topology).old(),
         Route::new(GET, "/status", "Whether a partition can take commands", cluster::status).open(),
         Route::new(GET, "/license", "The licence, in the form that clients expect", cluster::license).open(),

@@ -263,3 +263,47 @@ async fn brokers_tell_how_far_their_replicas_are() {
         (&json!(3), &json!(false))
     );
 }
+
+#[tokio::test]
+async fn exporting_status_needs_the_status_of_every_broker() {
+    for (second, code, status) in [
+        (json!({"exporting": "PAUSED"}), 200, json!("PAUSED")),
+        (json!({"exporting": "EXPORTING"}), 200, json!("MIXED")),
+        (json!({}), 503, json!(503)),
+    ] {
+        let script = Script::of(&[
+            ("0 GET /v2/brokers/own", 200, json!({"exporting": "PAUSED"})),
+            ("1 GET /v2/brokers/own", 200, second),
+        ]);
+        let brokers = vec![broker(0, Role::Leader), broker(1, Role::Follower)];
+        let rest = rest(&script, Some(Topology::new(brokers, 2, 1, 2))).await;
+        for path in ["/v2/exporting", "/cluster/v2/exporting"] {
+            let answer = rest.call("GET", path, "").await;
+            assert_eq!((answer.status, &answer.body["status"]), (code, &status));
+        }
+    }
+}
+
+#[tokio::test]
+async fn cluster_status_and_topology_follow_the_replicas() {
+    for (roles, code, status) in [
+        (&[Role::Leader, Role::Follower][..], 200, "HEALTHY"),
+        (&[Role::Leader, Role::Inactive], 200, "DEGRADED"),
+        (&[Role::Leader], 200, "DEGRADED"),
+        (&[Role::Follower, Role::Follower], 503, "DOWN"),
+    ] {
+        let brokers = (0..).zip(roles).map(|(node, role)| broker(node, *role));
+        let topology = Topology::new(brokers.collect(), 2, 1, 2);
+        let rest = rest(&Script::of(&[]), Some(topology)).await;
+        let answer = rest.call("GET", "/cluster/v2/status", "").await;
+        assert_eq!(
+            (answer.status, answer.body),
+            (code, json!({"status": status}))
+        );
+        let plain = rest.call("GET", "/v2/topology", "").await.body;
+        let whole = rest.call("GET", "/cluster/v2/topology", "").await.body;
+        assert_eq!(whole["brokers"][0]["host"], "broker-0");
+        let first = &whole["physicalTenants"][0]["brokers"][0];
+        assert_eq!(first["partitions"], plain["brokers"][0]["partitions"]);
+    }
+}

@@ -1,0 +1,117 @@
+//! Status and topology below `/cluster/v2`, where Camunda aggregates over physical tenants. Skep
+//! has exactly one.
+
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use serde_json::Value;
+
+use super::asked::{Answer, Asked, Json};
+use super::cluster::{Partition, partition};
+use super::older::Older;
+use super::problem::Problem;
+use super::shape::{Schemas, answers};
+use crate::brokers::{Health, Role};
+use crate::rpc::topology::GATEWAY_VERSION;
+
+/// The beginning of these paths.
+pub const PREFIX: &str = "/cluster/v2/";
+
+const DOWN: &str = "DOWN";
+
+answers! {
+    /// The health of the cluster.
+    ClusterStatus {
+        /// `HEALTHY` if every partition has a leader and all its replicas, `DOWN` if none has a
+        /// leader, otherwise `DEGRADED`.
+        status: &'static str,
+    }
+    /// The cluster, as this gateway knows it.
+    ClusterTopology {
+        brokers: Vec<ClusterBroker>,
+        cluster_id: Option<String>,
+        cluster_size: u32,
+        gateway_version: &'static str,
+        physical_tenants: Vec<PhysicalTenant>,
+    }
+    /// A broker.
+    ClusterBroker {
+        broker_id: String,
+        host: String,
+        port: u16,
+        version: String,
+    }
+    /// The partitions of a physical tenant.
+    PhysicalTenant {
+        physical_tenant_id: &'static str,
+        partitions_count: u32,
+        replication_factor: u32,
+        last_completed_change_id: &'static str,
+        brokers: Vec<PhysicalTenantBroker>,
+    }
+    /// The replicas of a broker.
+    PhysicalTenantBroker {
+        broker_id: String,
+        partitions: Vec<Partition>,
+    }
+}
+
+impl Answer for ClusterStatus {
+    fn describe(schemas: &mut Schemas) -> (u16, Option<(&'static str, Value)>) {
+        Json::<Self>::describe(schemas)
+    }
+
+    fn respond(self, older: Option<Older>) -> Response {
+        let code = match self.status {
+            DOWN => StatusCode::SERVICE_UNAVAILABLE,
+            _ => StatusCode::OK,
+        };
+        (code, Json(self).respond(older)).into_response()
+    }
+}
+
+/// Gets the health of the cluster.
+pub async fn status(asked: Asked, (): ()) -> Result<ClusterStatus, Problem> {
+    let topology = asked.gateway.brokers.topology();
+    let replicas = topology.brokers().iter().flat_map(|one| &one.partitions);
+    let healthy =
+        replicas.filter(|one| one.health == Health::Healthy && one.role != Role::Inactive);
+    let is_complete = |id: u32| {
+        let mut own = healthy.clone().filter(|one| one.partition.0 == id);
+        own.clone().count() >= topology.replication_factor() as usize
+            && own.any(|one| one.role == Role::Leader)
+    };
+    let status = match healthy.clone().any(|one| one.role == Role::Leader) {
+        true if (1..=topology.partition_count()).all(is_complete) => "HEALTHY",
+        true => "DEGRADED",
+        false => DOWN,
+    };
+    Ok(ClusterStatus { status })
+}
+
+/// Gets the topology.
+pub async fn topology(asked: Asked, (): ()) -> Result<Json<ClusterTopology>, Problem> {
+    let topology = asked.gateway.brokers.topology();
+    let brokers = topology.brokers().iter().map(|one| ClusterBroker {
+        broker_id: one.node.0.to_string(),
+        host: one.host.clone(),
+        port: one.port,
+        version: one.version.clone(),
+    });
+    let replicas = topology.brokers().iter().map(|one| PhysicalTenantBroker {
+        broker_id: one.node.0.to_string(),
+        partitions: one.partitions.iter().map(partition).collect(),
+    });
+    Ok(Json(ClusterTopology {
+        brokers: brokers.collect(),
+        cluster_id: None,
+        cluster_size: topology.cluster_size(),
+        gateway_version: GATEWAY_VERSION,
+        physical_tenants: vec![PhysicalTenant {
+            physical_tenant_id: "default",
+            partitions_count: topology.partition_count(),
+            replication_factor: topology.replication_factor(),
+            last_completed_change_id: "-1",
+            brokers: replicas.collect(),
+        }],
+    }))
+}
