@@ -51,6 +51,8 @@ struct Field {
     min: u8,
     max: u8,
     names: &'static [&'static str],
+    /// Whether a range may wrap around, as in `FRI-MON`. Zeebe accepts that in the date fields only.
+    wraps: bool,
 }
 
 const MONTH_NAMES: [&str; 12] = [
@@ -63,36 +65,42 @@ const SECOND: Field = Field {
     min: 0,
     max: 59,
     names: &[],
+    wraps: false,
 };
 const MINUTE: Field = Field {
     name: "minute",
     min: 0,
     max: 59,
     names: &[],
+    wraps: false,
 };
 const HOUR: Field = Field {
     name: "hour",
     min: 0,
     max: 23,
     names: &[],
+    wraps: false,
 };
 const DAY: Field = Field {
     name: "day of month",
     min: 1,
     max: 31,
     names: &[],
+    wraps: true,
 };
 const MONTH: Field = Field {
     name: "month",
     min: 1,
     max: 12,
     names: &MONTH_NAMES,
+    wraps: true,
 };
 const WEEKDAY: Field = Field {
     name: "day of week",
     min: 0,
     max: 7,
     names: &WEEKDAY_NAMES,
+    wraps: true,
 };
 
 /// The 29th of February falls on a given weekday at least once in this many months (40 years), even
@@ -333,7 +341,7 @@ fn item_bits(item: &str, field: &Field) -> Result<u64, String> {
     if field.name == WEEKDAY.name && first == 7 && last < 7 {
         first = 0;
     }
-    if first > last {
+    if first > last && !field.wraps {
         return Err(format!(
             "the range '{range}' of the field {} ends before it begins",
             field.name
@@ -350,7 +358,14 @@ fn item_bits(item: &str, field: &Field) -> Result<u64, String> {
     if item.contains('/') && !range.contains('-') {
         last = field.max;
     }
-    Ok((first..=last)
+    // After the highest value comes 1: weekday 0 would count Sunday twice.
+    let (end, wrapped_end) = if first > last {
+        (field.max, last)
+    } else {
+        (last, 0)
+    };
+    Ok((first..=end)
+        .chain(1..=wrapped_end)
         .step_by(step.into())
         .fold(0, |bits, value| bits | 1 << value))
 }

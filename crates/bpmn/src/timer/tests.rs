@@ -171,6 +171,28 @@ fn times(cycle: &str, zone: &str, after: &str, count: usize) -> Vec<String> {
 }
 
 #[test]
+fn cron_ranges_wrap_around_in_the_date_fields() {
+    for (range, list) in [
+        ("* * FRI-MON", "* * FRI,SAT,SUN,MON"),
+        ("? * 6-0", "? * SAT,SUN"),
+        ("* * 3-2", "* * 1-7"),
+        ("* * FRI-TUE/2", "* * FRI,SUN,TUE"),
+        ("30-2 * *", "30,31,1,2 * *"),
+        ("1 NOV-FEB *", "1 11,12,1,2 *"),
+        ("1 11-4/2 *", "1 11,1,3 *"),
+    ] {
+        let parse = |date| Cycle::parse(&format!("0 0 0 {date}")).unwrap();
+        let (wrapping, listed) = (parse(range), parse(list));
+        let mut after = 0;
+        for _ in 0..20 {
+            let due = wrapping.first_due(after, &TimeZone::UTC);
+            assert_eq!(due, listed.first_due(after, &TimeZone::UTC), "{range}");
+            after = due.unwrap();
+        }
+    }
+}
+
+#[test]
 fn cron_goes_by_the_clocks_of_its_time_zone() {
     let day = "2026-06-01T00:00:00Z";
     for (zone, expected) in [
@@ -314,6 +336,8 @@ fn invalid_cycles_are_refused() {
         "* * * * * 8",
         "*/0 * * * * *",
         "5-1 * * * * *",
+        "* 58-1 * * * *",
+        "* * 22-1 * * *",
         "a * * * * *",
         "* * * * * L",
         "* * * * * 1#6",
