@@ -224,5 +224,17 @@ mod tests {
             let fitting = (rest.len() as u32).to_le_bytes();
             let _ = decode(fitting, rest.into());
         }
+
+        #[test]
+        fn random_frames_with_a_checksum_reach_the_fields(kind in 0u8..10, channel in 0u8..8, id: [u8; 8], payload: Vec<u8>) {
+            let mut rest = [&[kind, channel][..], &id, &payload].concat();
+            let length = ((rest.len() + CHECKSUM) as u32).to_le_bytes();
+            rest.extend(crc32c::crc32c_append(crc32c::crc32c(&length), &rest).to_le_bytes());
+            match decode(length, rest.clone().into()) {
+                Ok(frame) => prop_assert_eq!(bytes(&frame), (length, rest)),
+                Err(FrameError::Unknown { code, .. }) => prop_assert!([kind, channel].contains(&code)),
+                Err(error) => prop_assert!(false, "{:?}", error),
+            }
+        }
     }
 }

@@ -313,9 +313,13 @@ const _: () = assert!(PAIR_BYTES_MAX < 1 << 28);
 const _: () = assert!(2 * RAW_BYTES_MAX < u32::MAX as usize);
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
+    use std::collections::BTreeSet;
+
     use proptest::collection::{btree_map, vec};
     use proptest::prelude::*;
+    use proptest::strategy::ValueTree;
+    use proptest::test_runner::TestRunner;
 
     use super::*;
 
@@ -345,11 +349,6 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_decoded_or_refused(raw in vec(any::<u8>(), 0..300)) {
-            let _ = decode_pairs(raw.into());
-        }
-
-        #[test]
         fn any_damage_of_the_structure_is_decoded_or_refused(at in 0..80usize, byte: u8) {
             let pairs = [(vec![1, 2, 3], vec![4; 20]), (vec![1, 2, 4], vec![5; 20])];
             let mut raw = encode(pairs.iter().map(|(k, v)| (k, v))).unwrap().encoding.to_vec();
@@ -357,6 +356,39 @@ mod tests {
             raw[at] = byte;
             let _ = decode_pairs(raw.into());
         }
+    }
+
+    /// Random bodies behind valid headers. Most bytes are small, so that lengths often fit.
+    pub fn random_encodings() -> impl Iterator<Item = Vec<u8>> {
+        let byte = prop_oneof![4 => Just(0), 4 => 1..3u8, 1 => any::<u8>()];
+        let (inputs, mut runner) = ((0..4u32, vec(byte, 0..16)), TestRunner::deterministic());
+        (0..5_000).map(move |_| {
+            let (pairs, body) = inputs.new_tree(&mut runner).unwrap().current();
+            let numbers = [u32::from(VERSION), pairs, body.len() as u32].map(u32::to_le_bytes);
+            [&MAGIC[..], numbers.as_flattened(), &body].concat()
+        })
+    }
+
+    #[test]
+    fn random_bodies_reach_the_checks_behind_the_header() {
+        let outcome = |raw: Vec<u8>| match decode_pairs(raw.into()) {
+            Ok(run) => {
+                assert!(run.iter().is_sorted_by(|a, b| a.0 < b.0));
+                "decoded"
+            }
+            Err(ChunkError::Malformed(reason)) => reason,
+            Err(error) => panic!("{error}"),
+        };
+        let reached: BTreeSet<_> = random_encodings().map(outcome).collect();
+        let expected = [
+            "decoded",
+            "bad number",
+            "key runs over the end",
+            "value or shared key runs over the end",
+            "keys are not in ascending order",
+            "number of pairs differs from its header",
+        ];
+        assert_eq!(reached, BTreeSet::from(expected));
     }
 
     #[test]

@@ -166,6 +166,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::chunk::encoding::tests::random_encodings;
 
     type Pairs = BTreeMap<Vec<u8>, Vec<u8>>;
 
@@ -229,11 +230,38 @@ mod tests {
                 prop_assert_eq!(found, expected.encoding);
             }
         }
+    }
 
-        #[test]
-        fn any_bytes_are_decoded_or_refused(raw in vec(any::<u8>(), 0..300)) {
-            let _ = Patch::decode(&[&b"SKPP\x01\0\0\0"[..], &raw].concat().into());
+    #[test]
+    fn random_puts_and_deletes_are_applied_or_refused() {
+        let base = with_ballast(Pairs::from([(vec![0], vec![1]), (vec![2], vec![])]));
+        let expected = encode(&base);
+        let base = decode_pairs(expected.encoding.clone()).unwrap();
+        let (mut malformed, mut applied, mut mismatched) = (0, 0, 0);
+        for run in random_encodings() {
+            for lengths in [[run.len() as u32, 0], [0, run.len() as u32]] {
+                let lengths = lengths.map(u32::to_le_bytes);
+                let raw = [
+                    &MAGIC[..],
+                    &VERSION.to_le_bytes(),
+                    &[0; 66],
+                    lengths.as_flattened(),
+                    &run,
+                ];
+                match Patch::decode(&raw.concat().into())
+                    .map(|patch| patch.apply(&base, &expected.info))
+                {
+                    Ok(Ok(found)) => {
+                        assert_eq!(found, expected.encoding);
+                        applied += 1;
+                    }
+                    Ok(Err(_)) => mismatched += 1,
+                    Err(_) => malformed += 1,
+                }
+            }
         }
+        let reached = [malformed, applied, mismatched];
+        assert!(!reached.contains(&0), "{reached:?}");
     }
 
     #[test]
