@@ -269,6 +269,7 @@ pub struct TlsArguments {
     pub certificate: Option<PathBuf>,
     /// PEM file with the client's private key
     #[arg(
+        id = "tls_key",
         long = "tls-key",
         global = true,
         value_name = "FILE",
@@ -411,6 +412,19 @@ mod tests {
     #[test]
     fn the_definition_of_the_command_line_is_sound() {
         Cli::command().debug_assert();
+    }
+
+    /// Clap checks this itself, but only in builds with debug assertions.
+    #[test]
+    fn arguments_of_a_command_have_distinct_ids() {
+        let mut commands = vec![Cli::command()];
+        while let Some(command) = commands.pop() {
+            let mut ids = std::collections::BTreeSet::new();
+            for id in command.get_arguments().map(clap::Arg::get_id) {
+                assert!(ids.insert(id), "{command}: {id}");
+            }
+            commands.extend(command.get_subcommands().cloned());
+        }
     }
 
     #[test]
