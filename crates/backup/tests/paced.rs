@@ -5,19 +5,22 @@
 #[path = "backups/support/mod.rs"]
 mod support;
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::thread::{self, ThreadId};
+use std::time::Duration;
 
 use futures::future::BoxFuture;
-use skep_backup::{apart, apart_and_due};
+use skep_backup::{Cancel, CollectOptions, RetryPolicy, apart, apart_and_due, collect::make_room};
 use skep_blob::{
     BlobRef, Guard, GuardedStore, LocalBlobStore, MasterKey, MemoryBlobStore, SealedStore,
 };
-use skep_governor::{Commands, Governed, govern, has_commands, is_at_work};
+use skep_governor::testkit::PausePoints;
+use skep_governor::{Commands, Governed, Kind, PIECE_BYTES, govern, has_commands, is_at_work};
 use tokio::sync::oneshot;
 
-use support::{back_up_one, content, pairs, request, restore};
+use support::{back_up, back_up_one, content, pairs, request, restore, verify};
 
 /// Counts the calls of a store that do not run on the thread of the runtime.
 #[derive(Debug)]
@@ -104,4 +107,47 @@ async fn a_task_ends_when_its_caller_has_gone() {
     assert!(futures::poll!(&mut caller).is_pending());
     drop(caller);
     released.await.unwrap_err();
+}
+
+#[tokio::test]
+async fn upload_and_verification_can_pause_after_every_piece() {
+    let directory = tempfile::tempdir().unwrap();
+    let store: BlobRef = Arc::new(LocalBlobStore::open(directory.path()).unwrap());
+    let parts = [content(pairs(3, 400)), content(pairs(0, 0))];
+    let pieces = parts[0].0.values().map(Vec::len).sum::<usize>() / PIECE_BYTES;
+
+    let upload = PausePoints::of(Kind::Backup);
+    back_up(&store, 1, &parts).await.unwrap();
+    // Hash, compression, checksum and write.
+    upload.assert_at_least(4 * pieces);
+
+    let verification = PausePoints::of(Kind::Backup);
+    verify(&store, 1).await.unwrap();
+    // Read, checksum, decompression and hash.
+    verification.assert_at_least(4 * pieces);
+}
+
+#[tokio::test]
+async fn deletion_can_pause_after_every_chunk() {
+    const CHUNKS: usize = 200;
+    with_commands();
+    let directory = tempfile::tempdir().unwrap();
+    let store = LocalBlobStore::open(directory.path()).unwrap();
+    let chunks = directory.path().join("chunks/00");
+    std::fs::create_dir_all(&chunks).unwrap();
+    for hash in 0..CHUNKS {
+        std::fs::write(chunks.join(format!("{hash:064x}")), "unreferenced").unwrap();
+    }
+    let options = CollectOptions {
+        holder: "test".into(),
+        grace: Duration::from_secs(9 * 3600),
+        retry: RetryPolicy::never(),
+        cancel: Cancel::new(),
+    };
+
+    let points = PausePoints::of(Kind::Backup);
+    let report = apart(async move { make_room(&store, &options, &BTreeSet::new()).await }).await;
+    assert_eq!(report.unwrap().unwrap().unwrap().deleted, CHUNKS as u64);
+    // Reading the directory, parsing the name, writing the mark, and deleting the file.
+    points.assert_at_least(4 * CHUNKS);
 }

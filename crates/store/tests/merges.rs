@@ -10,6 +10,8 @@ use std::fs;
 use std::path::Path;
 
 use common::{Content, Write, apply, batch, open, read_all, write};
+use skep_governor::Kind;
+use skep_governor::testkit::PausePoints;
 use skep_state::{Read, Store};
 use skep_store::{Compact, PartitionStore};
 
@@ -97,4 +99,12 @@ fn small_runs_keep_their_deletions_until_they_are_merged() {
     let Watched { store, content, .. } = watched;
     drop((store, snapshot));
     assert_eq!(read_all(&open(directory.path())).unwrap(), content);
+}
+
+#[test]
+fn compaction_can_pause_after_every_pair() {
+    let directory = tempfile::tempdir().unwrap();
+    let points = PausePoints::of(Kind::Compaction);
+    let watched = Watched::filled(directory.path(), 1_000);
+    points.assert_at_least(watched.content.len());
 }

@@ -12,6 +12,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt, join_all};
 use prost::Message as _;
+use skep_governor::Kind;
+use skep_governor::testkit::PausePoints;
 use skep_partition::{Event, FlowControl, LocalPosition};
 use skep_protocol::{Index, NodeId};
 use skep_raft::FetchedContent;
@@ -390,4 +392,17 @@ async fn a_list_that_is_not_in_order_is_refused() {
         let reason = follower.fails(&leader).await;
         assert!(reason.contains("out of order"), "{reason}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn both_sides_of_a_transfer_can_pause_after_every_pair() {
+    let follower = Follower::new();
+    let leader = FaultyLeader::new(&follower, 2, all_well);
+    let (old, new) = (&follower.before, &leader.pairs);
+    let unchanged = old.iter().zip(new).filter(|(old, new)| old == new).count();
+    let points = PausePoints::of(Kind::CatchUp);
+    follower.bring_up(&leader).await;
+    // The leader reads its pairs. The follower hashes its own, compares those of changed chunks,
+    // and writes the differences.
+    points.assert_at_least(2 * new.len() + 2 * (old.len() - unchanged));
 }

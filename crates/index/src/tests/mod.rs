@@ -3,6 +3,7 @@
 mod costs;
 mod damage;
 mod model;
+mod paced;
 mod pinned;
 mod retention;
 mod summary;
