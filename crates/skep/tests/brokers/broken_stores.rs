@@ -10,7 +10,7 @@ use crate::common::Place;
 use crate::common::fault_proxy::{FaultProxy, Mode};
 use crate::common::s3::{BUCKET, S3, SECRET, place_for};
 use crate::common::small_disk::{SmallDisk, with_small_disks};
-use crate::common::{PAUSE, Running, repository, text_of};
+use crate::common::{PAUSE, Running, free_port, repository, text_of};
 
 /// A broker with waiting instances, whose store is behind a proxy.
 struct Scene {
@@ -254,7 +254,7 @@ fn backup_left_half_done_by_a_kill_does_not_stay_in_progress() {
 
 #[test]
 fn broker_with_data_starts_despite_any_refusal_of_the_store() {
-    let proxy = FaultProxy::start(9);
+    let proxy = FaultProxy::start(free_port());
     // A missing permission is not necessarily a wrong configuration, so the broker starts without
     // data.
     let refusal = "<Error><Code>AccessDenied</Code></Error>";
@@ -284,7 +284,7 @@ fn broker_with_data_starts_despite_any_refusal_of_the_store() {
 
 #[test]
 fn broker_serves_before_its_store_answers() {
-    let proxy = FaultProxy::start(9);
+    let proxy = FaultProxy::start(free_port());
     proxy.set(Mode::Hang);
     let mut place = place_for(&proxy.endpoint(), 1);
     // Calls to the store wait longer than this test runs.
@@ -300,7 +300,10 @@ fn broker_serves_before_its_store_answers() {
 
 #[test]
 fn a_store_is_reached_through_the_proxy_of_the_environment() {
-    let (store, proxy) = (FaultProxy::start(9), FaultProxy::start(9));
+    let (store, proxy) = (
+        FaultProxy::start(free_port()),
+        FaultProxy::start(free_port()),
+    );
     store.set(Mode::Close);
     let listing = "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>";
     proxy.set(Mode::Answer("200 OK", listing));
@@ -359,7 +362,7 @@ fn clusters_of_one_name_cannot_delete_each_others_backups() {
 
 #[test]
 fn a_broker_starts_though_its_store_cannot_be_reached() {
-    let mut place = place_for("http://127.0.0.1:9", 1);
+    let mut place = place_for(&format!("http://127.0.0.1:{}", free_port()), 1);
     place.set(CALL_TIMEOUT, "1s");
     let broker = place.start();
     let order = repository().join("examples/order.bpmn");

@@ -1,5 +1,5 @@
-//! Backups in Google Cloud Storage and Azure, with emulators that `./test` installs, and the
-//! guarantees that the stores of all clouds keep.
+//! Backups in Google Cloud Storage, Azure and SeaweedFS, with servers that `./test` installs, and
+//! the guarantees that the stores of all clouds keep.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
@@ -10,10 +10,13 @@ use skep_blob::{AzureConfig, AzureCredentials, CloudBlobStore, Credentials, GcsC
 
 use crate::common::clouds::{ACCOUNT, ACCOUNT_KEY, BUCKET, Emulator, place_with};
 use crate::common::s3::{self, S3};
+use crate::common::seaweed::Seaweed;
 use crate::common::{Place, repository};
 
-/// Takes two backups, loses everything, restores the first one, and deletes it.
+/// Checks the store, takes two backups, loses everything, restores the first one, and deletes it.
 fn backs_up_and_restores(place: &Place) {
+    let checked = place.skep(&["backup", "check-store"]);
+    assert!(checked.contains("OK       delete"), "{checked}");
     let broker = place.start();
     let order = repository().join("examples/order.bpmn");
     place.skep(&["deploy", order.to_str().unwrap()]);
@@ -61,6 +64,23 @@ fn backups_in_azure_are_restored() {
             &format!("AccountName={ACCOUNT};AccountKey={ACCOUNT_KEY};BlobEndpoint={endpoint};"),
         ),
     ]));
+}
+
+#[test]
+#[ignore = "needs SeaweedFS, which ./test installs"]
+fn backups_in_seaweedfs_are_restored() {
+    let root = tempfile::tempdir().unwrap();
+    let seaweed = Seaweed::start(root.path());
+    let mut place = s3::place_for(&seaweed.checker.endpoint(), 2);
+    place.set("ZEEBE_BROKER_DATA_BACKUP_S3_APICALLTIMEOUT", "60s");
+    backs_up_and_restores(&place);
+    // The server does verify signatures.
+    place.set("ZEEBE_BROKER_DATA_BACKUP_S3_SECRETKEY", "another-secret");
+    let (code, text) = place.fails(&["backup", "check-store"]);
+    assert!(
+        code == 3 && text.contains("SignatureDoesNotMatch"),
+        "{text}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

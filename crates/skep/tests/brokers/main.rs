@@ -4,11 +4,13 @@
 
 mod agents;
 mod backed_up_index;
+mod backup_ids;
 mod batch_operations;
 mod broken_stores;
 mod broker;
 mod campaign;
 mod catch_up;
+mod check_store;
 mod clients;
 mod clouds;
 mod cluster;
@@ -23,6 +25,7 @@ mod cut_log;
 mod damage;
 mod deployment;
 mod disk_full;
+mod distribution;
 mod dry_runs;
 mod encrypted;
 mod exporter;

@@ -4,6 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::common::restorable::files_below;
 use crate::common::s3::{BUCKET, Certificate, S3, place_for};
 use crate::common::{Place, repository};
 
@@ -197,4 +198,22 @@ fn backup_over_https_needs_a_trusted_certificate() {
     let worked = place.skep(&["work", "payment", "--idle", "2s"]);
     assert!(worked.contains("Completed 7 jobs"), "{worked}");
     assert_eq!(broker.stop(), Some(0));
+}
+
+#[test]
+#[ignore = "needs versitygw, which ./test installs"]
+fn check_store_finds_a_bucket_without_object_lock() {
+    let root = tempfile::tempdir().unwrap();
+    let s3 = S3::start(root.path());
+    let mut place = place_for(&s3.endpoint(), 1);
+    place.set("ZEEBE_BROKER_DATA_BACKUP_S3_APICALLTIMEOUT", "60s");
+    place.skep(&["backup", "check-store"]);
+    place.set("ZEEBE_BROKER_DATA_BACKUP_S3_OBJECTLOCKDAYS", "1");
+    let (code, text) = place.fails(&["backup", "check-store"]);
+    assert!(
+        code == 3 && text.contains("Bucket is missing Object"),
+        "{text}"
+    );
+    let left = files_below(&root.path().join(BUCKET));
+    assert!(left.is_empty(), "{left:?}");
 }

@@ -9,6 +9,8 @@ use crate::common;
 use std::os::unix::fs::symlink;
 use std::process::Stdio;
 
+use skep_blob::testkit::S3Checker;
+
 use crate::common::{Place, Running, SKEP, free_port_block, repository};
 
 #[derive(Debug, PartialEq, Eq)]
@@ -60,6 +62,8 @@ fn tour_works_on_three_brokers_while_one_is_killed() {
     let first = free_port_block(50);
     place.set("SKEP_CLUSTER_PORT", &first.to_string());
     place.set("SKEP_CLUSTER_MANAGEMENT_PORT", &(first + 5).to_string());
+    let checker = S3Checker::start(first + 40).unwrap();
+    place.set("SKEP_TOUR_S3_PROXY", &checker.endpoint());
     let output = place
         .command("bash")
         .args(["./run", "cluster", "tour"])
@@ -68,6 +72,7 @@ fn tour_works_on_three_brokers_while_one_is_killed() {
     let text = common::text_of(&output);
     assert!(output.status.success(), "{text}");
     assert!(text.contains("the tour is complete"), "{text}");
+    assert!(checker.requests() > 0);
     assert!(!root.join("data").exists(), "that is the single broker's");
 }
 

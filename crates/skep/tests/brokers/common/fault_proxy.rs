@@ -6,6 +6,8 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use skep_blob::testkit::S3Checker;
+
 use super::{PAUSE, TIMEOUT, free_port};
 
 /// How the proxy handles a connection.
@@ -29,6 +31,8 @@ pub enum Mode {
 /// A proxy on a port of its own.
 pub struct FaultProxy {
     pub port: u16,
+    /// In front of the proxy, so that requests which never reach a server are checked too.
+    checker: S3Checker,
     shared: Arc<Shared>,
 }
 
@@ -64,11 +68,16 @@ impl FaultProxy {
                 thread::spawn(move || shared.serve(connection));
             }
         });
-        FaultProxy { port, shared }
+        let checker = S3Checker::start(port).unwrap();
+        FaultProxy {
+            port: checker.port(),
+            checker,
+            shared,
+        }
     }
 
     pub fn endpoint(&self) -> String {
-        format!("http://127.0.0.1:{}", self.port)
+        self.checker.endpoint()
     }
 
     /// Changes the mode; open connections are closed.

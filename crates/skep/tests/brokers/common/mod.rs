@@ -9,6 +9,7 @@ pub mod fault_proxy;
 pub mod orders;
 pub mod restorable;
 pub mod s3;
+pub mod seaweed;
 pub mod small_disk;
 
 use std::io::{BufRead, BufReader, Read, Write};

@@ -154,6 +154,11 @@ impl Load {
         }
     }
 
+    /// The instances that have been acknowledged so far.
+    pub fn acknowledged(&self) -> Vec<i64> {
+        self.history.acknowledged.lock().unwrap().clone()
+    }
+
     /// Stops the clients.
     pub fn end(self) -> Created {
         self.history.stop.store(true, Ordering::Relaxed);

@@ -1,9 +1,11 @@
-//! versitygw, a real S3 server, which `./test` installs.
+//! versitygw, a real S3 server, which `./test` installs, behind the checker of AWS's rules.
 
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
+
+use skep_blob::testkit::{S3Checker, Transport};
 
 use super::{PAUSE, Place, free_port, repository};
 
@@ -22,6 +24,8 @@ pub struct Certificate<'a> {
 /// versitygw over a directory whose subdirectories are the buckets; killed when dropped.
 pub struct S3 {
     child: Child,
+    pub checker: S3Checker,
+    /// The port of the checker.
     pub port: u16,
 }
 
@@ -43,37 +47,37 @@ impl S3 {
 
     /// Starts a server with another secret key, or with HTTPS.
     pub fn start_with(root: &Path, port: u16, secret: &str, tls: Option<&Certificate<'_>>) -> S3 {
-        let mut command = Command::new(repository().join(".tools/bin/versitygw"));
-        command
+        let server = free_port();
+        let transport = tls.map_or(Transport::Http, |tls| Transport::Https {
+            certificate: tls.certificate,
+            key: tls.key,
+        });
+        let child = Command::new(repository().join(".tools/bin/versitygw"))
             .args(["--access", ACCESS, "--secret", secret, "--quiet"])
-            .args(["--port", &format!("127.0.0.1:{port}")]);
-        if let Some(tls) = tls {
-            command
-                .arg("--cert")
-                .arg(tls.certificate)
-                .arg("--key")
-                .arg(tls.key);
-        }
-        let child = command
+            .args(["--port", &format!("127.0.0.1:{server}")])
             .arg("posix")
             .arg(root)
             .stdout(Stdio::null())
             .spawn()
             .expect("./test installs versitygw");
         let started = Instant::now();
-        while TcpStream::connect(("127.0.0.1", port)).is_err() {
+        while TcpStream::connect(("127.0.0.1", server)).is_err() {
             assert!(
                 started.elapsed() < Duration::from_secs(60),
                 "versitygw does not listen"
             );
             std::thread::sleep(PAUSE);
         }
-        S3 { child, port }
+        let checker = S3Checker::start_on(port, server, transport).unwrap();
+        S3 {
+            child,
+            checker,
+            port,
+        }
     }
 
-    /// The endpoint for HTTP.
     pub fn endpoint(&self) -> String {
-        format!("http://127.0.0.1:{}", self.port)
+        self.checker.endpoint()
     }
 }
 
@@ -87,6 +91,12 @@ impl Drop for S3 {
 /// A place that stores its backups in the bucket of the server at `endpoint`.
 pub fn place_for(endpoint: &str, partitions: u32) -> Place {
     let mut place = Place::without_store(partitions);
+    store_in_s3(&mut place, endpoint);
+    place
+}
+
+/// Configures the bucket of the server at `endpoint` as the backup store.
+pub fn store_in_s3(place: &mut Place, endpoint: &str) {
     place.set("ZEEBE_BROKER_DATA_BACKUP_STORE", "S3");
     place.set("ZEEBE_BROKER_DATA_BACKUP_S3_BUCKETNAME", BUCKET);
     place.set("ZEEBE_BROKER_DATA_BACKUP_S3_BASEPATH", "clusters/one");
@@ -95,5 +105,4 @@ pub fn place_for(endpoint: &str, partitions: u32) -> Place {
     place.set("ZEEBE_BROKER_DATA_BACKUP_S3_APICALLTIMEOUT", "5s");
     place.set("ZEEBE_BROKER_DATA_BACKUP_S3_ACCESSKEY", ACCESS);
     place.set("ZEEBE_BROKER_DATA_BACKUP_S3_SECRETKEY", SECRET);
-    place
 }
