@@ -77,9 +77,10 @@ fn licence_files(root: &Path, below: &Path) -> io::Result<BTreeSet<PathBuf>> {
         let entry = entry?;
         let path = below.join(entry.file_name());
         let name = path.to_string_lossy().to_lowercase();
+        let is_source = name.ends_with(".rs") || name.ends_with(".toml");
         if entry.file_type()?.is_dir() {
             files.extend(licence_files(root, &path)?);
-        } else if NAMES.iter().any(|part| name.contains(part)) && !name.ends_with(".rs") {
+        } else if NAMES.iter().any(|part| name.contains(part)) && !is_source {
             files.insert(path);
         }
     }
