@@ -15,6 +15,8 @@ use super::{PAUSE, TIMEOUT, free_port, repository, try_request};
 /// A server with one bucket and one account; killed when dropped.
 pub struct Seaweed {
     child: Child,
+    /// Unix sockets that the server creates outside of its directory.
+    sockets: Vec<String>,
     pub checker: S3Checker,
 }
 
@@ -45,14 +47,17 @@ impl Seaweed {
                 "-volume.minFreeSpace=0",
                 "-master.volumeSizeLimitMB=64",
             ]);
+        let mut sockets = Vec::new();
         let [_, _, filer, s3] = ["master", "volume", "filer", "s3"].map(|service| {
-            let port = free_port();
+            let (port, grpc) = (free_port(), free_port());
             command.arg(format!("-{service}.port={port}"));
-            command.arg(format!("-{service}.port.grpc={}", free_port()));
+            command.arg(format!("-{service}.port.grpc={grpc}"));
+            sockets.push(format!("/tmp/seaweedfs-{service}-grpc-{grpc}.sock"));
             port
         });
         let mut server = Seaweed {
             child: command.spawn().expect("./test installs SeaweedFS"),
+            sockets,
             checker: S3Checker::start(s3).unwrap(),
         };
         // An upload to the filer creates the bucket, and succeeds once a volume is writable.
@@ -75,5 +80,8 @@ impl Drop for Seaweed {
     fn drop(&mut self) {
         self.child.kill().unwrap();
         self.child.wait().unwrap();
+        for socket in &self.sockets {
+            let _ = fs::remove_file(socket);
+        }
     }
 }
