@@ -48,6 +48,9 @@ impl WriteNotes {
 
     /// Begins the upload of the content at position `at`. Returns the backup that it may build on.
     pub fn begin(&mut self, backup: BackupId, at: &[u8]) -> Option<BaseBackup> {
+        skep_protocol::marks::hit_if("upload-after-later-backup", || {
+            self.base.as_ref().is_some_and(|(base, _)| *base > backup)
+        });
         // Keys written between this backup and a later one are not recorded.
         let base = self.base.as_ref().filter(|(base, _)| *base < backup);
         let base = base.map(|(backup_id, dirty)| BaseBackup {

@@ -257,6 +257,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Drops everything that depended on being leader.
     pub(crate) fn lose_leadership(&mut self, why: &Lost) {
         let former = std::mem::replace(&mut self.leadership, Leadership::Follower);
+        skep_protocol::marks::hit_if("deployment-dropped", || {
+            self.overlay
+                .has_pending_writes(skep_engine::tables::prefix::PROCESSES)
+        });
         self.overlay.drop_pending();
         self.own_work = OwnWork::default();
         self.forget_evaluations();
@@ -268,6 +272,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                     self.effects.refuse(request, refusal.clone());
                 }
                 for request in batch.answered_later {
+                    skep_protocol::marks::hit("late-answer-lost");
                     self.effects.refuse(request, Refusal::LeaderLost);
                 }
                 batch.dry_runs.into_iter().for_each(Held::refuse);

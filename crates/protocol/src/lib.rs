@@ -17,6 +17,7 @@ mod cut;
 mod error;
 mod ids;
 mod intent;
+pub mod marks;
 pub mod names;
 pub mod node_message;
 pub mod preview;

@@ -121,7 +121,12 @@ fn fetch(member: Member<'_>, from: u64, offered: Offered) -> Fetching {
         let fetched = tokio::select! {
             // The fixed order makes simulations repeatable.
             biased;
-            later = later_vote(&raft, &vote) => Err(Taken::HigherVote(later)),
+            later = later_vote(&raft, &vote) => {
+                skep_protocol::marks::hit_if("campaign-during-snapshot", || {
+                    later.leader_id.voted_for == *raft.node_id()
+                });
+                Err(Taken::HigherVote(later))
+            }
             fetched = fetched => fetched.map_err(Taken::Failed),
         };
         let taken = match fetched {

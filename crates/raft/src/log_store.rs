@@ -95,6 +95,7 @@ impl LogStore {
             if self.flushed.over.load(Ordering::Acquire) {
                 return Ok(false);
             }
+            skep_protocol::marks::hit("committed-before-local-sync");
             self.flushed.changed.notified().await;
         }
         Ok(true)
@@ -289,7 +290,10 @@ impl LogStore {
     fn taken(&self) -> Result<(), io::Error> {
         match self.log.refusal() {
             None => Ok(()),
-            Some(error) => Err(io_error(error)),
+            Some(error) => {
+                skep_protocol::marks::hit("write-to-failed-log");
+                Err(io_error(error))
+            }
         }
     }
 

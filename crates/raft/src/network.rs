@@ -110,7 +110,8 @@ impl Peer {
         // Check that the member is reachable before freezing a state for it. A member that has lost
         // its log refuses to answer this question, and needs a snapshot most of all.
         match self.exchange(rpc::encode_history_question()).await {
-            Ok(_) | Err(PeerError::Refused(_)) => {}
+            Ok(_) => {}
+            Err(PeerError::Refused(_)) => skep_protocol::marks::hit("snapshot-for-lost-log"),
             Err(error) => return Err(error.into()),
         }
         let _hold = network.kept.hold(self.target, from);

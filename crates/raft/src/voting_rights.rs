@@ -185,6 +185,7 @@ impl VotingRights {
         match self.heard.get() {
             None => Err(Unfollowed::TermsUnknown),
             Some(Heard { latest, .. }) if leader.leader_id.term < latest.leader_id.term => {
+                skep_protocol::marks::hit("leader-of-forgotten-term");
                 Err(Unfollowed::Outdated(*latest))
             }
             Some(_) => Ok(()),
@@ -262,6 +263,7 @@ impl VotingRights {
             }
             // The leader may have failed before the member may vote.
             if self.may_be_promoted() {
+                skep_protocol::marks::hit("promoted-without-leader");
                 self.promote().await;
             } else if !self.has_lost
                 && !self.has_history

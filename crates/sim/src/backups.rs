@@ -417,6 +417,9 @@ impl World {
             let fate = Fate::crashing(&mut self.random);
             self.counts.uploads_failed += 1;
             let held = &self.partitions[place.partition];
+            skep_protocol::marks::hit_if("upload-of-earlier-epoch", || {
+                identity.epoch < held.reference.progress.epoch
+            });
             let Some(pairs) = held
                 .reference
                 .cuts

@@ -483,6 +483,11 @@ impl World {
                 .map_err(|error| Violation::new("state", error.to_string()))?;
             for job_type in JOB_TYPES.into_iter().chain(agent) {
                 if waiting.iter().any(|waiting| waiting == job_type) {
+                    skep_protocol::marks::hit_if("only-prioritised-jobs", || {
+                        let plain = TableKey::new(prefix::ACTIVATABLE_JOBS).text(job_type);
+                        self.found(partition, &plain, 1)
+                            .is_ok_and(|jobs| jobs.is_empty())
+                    });
                     self.activate(partition, job_type.to_owned());
                 }
             }

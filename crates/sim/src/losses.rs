@@ -66,6 +66,7 @@ impl World {
             // A member without its state drops the remaining log as soon as it starts.
             let log = self.cluster.as_ref().and_then(|all| all.log(place));
             let state_lost = self.host(place).state_lost;
+            skep_protocol::marks::hit_if("log-without-state", || state_lost && log.is_some());
             if let Some(log) = log.filter(|_| !state_lost) {
                 let whole = is_whole(&log);
                 self.host(place).whole = whole;

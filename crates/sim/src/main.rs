@@ -41,7 +41,7 @@ struct Arguments {
     #[arg(long, value_enum)]
     plant: Option<Plant>,
 
-    /// Print one line for each seed
+    /// Print one line for each seed, with the coverage marks that it reaches
     #[arg(long)]
     verbose: bool,
 }
@@ -71,14 +71,15 @@ fn main() -> ExitCode {
         seeds += 1;
         if arguments.verbose {
             println!(
-                "seed {}: {} x {}, {} simulated s, {} commands, {} backups, {:016x}",
+                "seed {}: {} x {}, {} simulated s, {} commands, {} backups, {:016x}, marks {:?}",
                 settings.seed,
                 settings.partitions,
                 settings.replicas,
                 report.simulated_ms / 1000,
                 report.commands,
                 report.counts.backups,
-                report.digest
+                report.digest,
+                report.marks
             );
         }
         add(&mut total, &report);

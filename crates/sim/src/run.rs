@@ -1,12 +1,13 @@
 //! A run: for a while there are faults; then they end and everything must complete. After that,
 //! backups are restored into new worlds, in which everything must complete too.
 
+use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use skep_backup::journal::testkit::read_overlaps_again;
 use skep_engine::tables::backups::{self, BackupStatus};
 use skep_partition::LocalPosition;
-use skep_protocol::CheckpointId;
+use skep_protocol::{CheckpointId, marks};
 use skep_state::{MemoryStore, Read};
 
 use crate::begin::{restored_world, world_at, world_of_moment};
@@ -63,12 +64,21 @@ pub struct Report {
     pub restored: u64,
     /// Hash of all events in order.
     pub digest: u64,
+    /// The coverage marks that the run has reached.
+    pub marks: BTreeSet<&'static str>,
     /// The violation, if there is one.
     pub found: Option<Found>,
 }
 
 /// Runs a seed.
 pub fn run(settings: &Settings) -> Report {
+    marks::take();
+    let mut report = run_and_restore(settings);
+    report.marks = marks::take();
+    report
+}
+
+fn run_and_restore(settings: &Settings) -> Report {
     let _kept = panics::Kept::begin();
     read_overlaps_again(settings.plant == Some(Plant::JournalRepeats));
     let mut report = Report::default();

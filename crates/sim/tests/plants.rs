@@ -14,29 +14,37 @@ const STALE_QUORUM_SEEDS: u64 = 12;
 
 /// The invariant that first detects a planted bug.
 fn found_by(plant: Plant) -> &'static str {
-    for seed in 1..=SEEDS_MAX {
-        let report = run(&Settings::of_seed(seed, Some(plant)));
-        if let Some(found) = report.found {
-            println!("{}: seed {seed}, {}", plant.name(), found.violation);
-            return found.violation.invariant;
-        }
-    }
-    panic!("{} was not found by {SEEDS_MAX} seeds", plant.name());
+    search(plant, "simple", SEEDS_MAX, Settings::of_seed)
 }
 
 /// The same with the real consensus.
 fn found_in_a_cluster_by(plant: Plant) -> &'static str {
-    for seed in 1..=CLUSTER_SEEDS_MAX {
-        let report = run(&Settings::cluster_of_seed(seed, Some(plant)));
-        if let Some(found) = report.found {
-            println!("{}: seed {seed}, {}", plant.name(), found.violation);
+    search(
+        plant,
+        "cluster",
+        CLUSTER_SEEDS_MAX,
+        Settings::cluster_of_seed,
+    )
+}
+
+/// Tries the seeds up to `seeds_max`, beginning with the one that `seeds/plants.txt` suggests.
+fn search(
+    plant: Plant,
+    mode: &str,
+    seeds_max: u64,
+    settings: fn(u64, Option<Plant>) -> Settings,
+) -> &'static str {
+    let label = format!("{mode} {} ", plant.name());
+    let mut hints = include_str!("../seeds/plants.txt").lines();
+    let first = hints.find_map(|line| line.strip_prefix(&label)?.parse().ok());
+    let first = first.unwrap_or(1).min(seeds_max);
+    for seed in (first..=seeds_max).chain(1..first) {
+        if let Some(found) = run(&settings(seed, Some(plant))).found {
+            println!("{label}{seed}\n{}", found.violation);
             return found.violation.invariant;
         }
     }
-    panic!(
-        "{} was not found by {CLUSTER_SEEDS_MAX} seeds",
-        plant.name()
-    );
+    panic!("{} was not found by {seeds_max} seeds", plant.name());
 }
 
 #[test]

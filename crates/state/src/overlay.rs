@@ -115,6 +115,12 @@ impl Overlay {
         }
     }
 
+    /// Whether a pending batch writes to the table with this prefix.
+    pub fn has_pending_writes(&self, table: u8) -> bool {
+        let mut writes = self.pending.iter().flat_map(Layer::iter);
+        writes.any(|(key, _)| key.first() == Some(&table))
+    }
+
     /// Drops all pending batches, after the leadership was lost.
     pub fn drop_pending(&mut self) {
         self.pending.clear();

@@ -450,6 +450,7 @@ impl Finder<'_> {
         let later = cover[1..].iter().find(|name| name.cut != CutId::NONE);
         let read;
         if let (None, Some(name)) = (cut, later) {
+            skep_protocol::marks::hit("first-segment-without-cut");
             read = segment::read(self.store, journal, *name, &self.search.retry).await?;
             // Its name has its last cut, which is late enough if it is damaged.
             cut = read.as_ref().ok().and_then(|segment| segment.cuts.first());

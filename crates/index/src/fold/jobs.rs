@@ -174,6 +174,9 @@ pub(super) fn waits_for_operator(fold: &mut Fold, key: i64) -> Result<()> {
     let Some(mut row) = fold.rows.get(Entity::Job, key)? else {
         return Ok(());
     };
+    skep_protocol::marks::hit_if("incident-of-activated-job", || {
+        row.number(Column::Deadline).is_some() && row.number(Column::State) != Some(ERROR_THROWN)
+    });
     row.clear(Column::Deadline);
     if row.number(Column::State) != Some(ERROR_THROWN) {
         return Ok(());
