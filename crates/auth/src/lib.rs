@@ -25,6 +25,7 @@ mod oidc;
 mod peer;
 mod seal;
 mod session;
+mod signatures;
 mod way;
 
 use std::fmt;

@@ -99,6 +99,7 @@ impl Drop for Provider {
 
 impl Provider {
     pub(crate) async fn open(options: OidcOptions) -> Result<Provider, AuthError> {
+        crate::signatures::install();
         let reader = Reader::new(&options)?;
         let keys = Arc::new(Keys::default());
         if let KeySource::File(_) = reader.source {

@@ -8,8 +8,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
-use jsonwebtoken::{Algorithm, EncodingKey, Header, encode};
 use rcgen::KeyPair;
+use ring::rand::SystemRandom;
+use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING as ES256, EcdsaKeyPair};
 use serde_json::{Value, json};
 use skep_auth::{Authenticator, Denied, KeySource, OidcOptions, Peer};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -36,10 +37,14 @@ impl Key {
     }
 
     fn sign(&self, claims: &Value) -> String {
-        let mut header = Header::new(Algorithm::ES256);
-        header.kid = Some(self.id.to_owned());
-        let key = EncodingKey::from_ec_pem(self.pair.serialize_pem().as_bytes()).unwrap();
-        format!("Bearer {}", encode(&header, claims, &key).unwrap())
+        let parts = [&json!({"alg": "ES256", "kid": self.id}), claims];
+        let text = parts
+            .map(|part| BASE64_URL_SAFE_NO_PAD.encode(part.to_string()))
+            .join(".");
+        let random = SystemRandom::new();
+        let key = EcdsaKeyPair::from_pkcs8(&ES256, self.pair.serialized_der(), &random).unwrap();
+        let signature = key.sign(&random, text.as_bytes()).unwrap();
+        format!("Bearer {text}.{}", BASE64_URL_SAFE_NO_PAD.encode(signature))
     }
 }
 
