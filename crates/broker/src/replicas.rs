@@ -12,7 +12,7 @@ use skep_log::{GroupId, GroupLog, LogError, LogStore};
 use skep_partition::consensus::ConsensusEvents;
 use skep_partition::thread::ReplicaThread;
 use skep_partition::{
-    CrashMarkerFile, LocalPosition, Receiver, Replica, ReplicaConfig, ReplicaError,
+    BoxedReplica, CrashMarkerFile, LocalPosition, Receiver, ReplicaConfig, ReplicaError,
 };
 use skep_protocol::{NodeId, PartitionId};
 use skep_raft::{RaftHandle, RaftNode, RaftOptions, RaftPeers};
@@ -149,7 +149,12 @@ async fn start_replica(
         elected: None,
         exporters: Arc::clone(exporters),
     };
-    let mut replica = Replica::open(replica_config(shared, id), store, raft, effects)?;
+    let mut replica = BoxedReplica::open(
+        replica_config(shared, id),
+        store,
+        Box::new(raft),
+        Box::new(effects),
+    )?;
     // A replica starts only once.
     let _ = partition.counters.job_types.set(replica.job_types());
     let _ = partition.counters.metrics.set(replica.metrics());
@@ -167,7 +172,7 @@ async fn start_replica(
         let reads = (reader, partition.inbox.clone());
         indexes.start(id, &shared.data, reads, other_indexes(shared, id));
     }
-    let ended = note_end(shared, id);
+    let ended = Box::new(note_end(shared, id));
     ReplicaThread::spawn(format!("partition-{id}"), replica, receiver, ended).map_err(
         PartitionError::system(format!("start the thread of partition {id}")),
     )

@@ -50,6 +50,25 @@ pub async fn serve(
     listener: Listener,
     config: GatewayConfig,
     brokers: Arc<dyn Brokers>,
+    shutdown: impl Future<Output = ()> + Send,
+) -> Result<(), ServeError> {
+    boxed_server(listener, config, brokers, Box::pin(shutdown)).await
+}
+
+/// Neither generic nor `async`, so that the server is compiled once, in this optimised crate.
+fn boxed_server(
+    listener: Listener,
+    config: GatewayConfig,
+    brokers: Arc<dyn Brokers>,
+    shutdown: futures::future::BoxFuture<'_, ()>,
+) -> futures::future::BoxFuture<'_, Result<(), ServeError>> {
+    Box::pin(run(listener, config, brokers, shutdown))
+}
+
+async fn run(
+    listener: Listener,
+    config: GatewayConfig,
+    brokers: Arc<dyn Brokers>,
     shutdown: impl Future<Output = ()>,
 ) -> Result<(), ServeError> {
     let (gateway, mut out_of_use) = Gateway::new(config, brokers);

@@ -26,6 +26,7 @@
 mod apply;
 mod backups;
 mod bookkeeping;
+mod boxed;
 mod clock;
 mod commit_delay;
 pub mod consensus;
@@ -51,6 +52,7 @@ pub mod thread;
 pub use apply::into_layer;
 pub use backups::FrozenBackup;
 pub use bookkeeping::{BOOKKEEPING_PREFIXES, Bookkeeping, LocalPosition};
+pub use boxed::BoxedReplica;
 pub use clock::Reading;
 pub use consensus::{Consensus, ConsensusEvent, Unproposed};
 pub use crash_marker::{CrashMarker, CrashMarkerFile};

@@ -25,16 +25,12 @@ pub struct ReplicaThread {
 
 impl ReplicaThread {
     /// Runs the replica until it is stopped or fails; `ended` receives the reason.
-    pub fn spawn<C, E>(
+    pub fn spawn(
         name: String,
-        replica: Replica<C, E>,
+        replica: crate::BoxedReplica,
         receiver: Receiver,
-        ended: impl FnOnce(Result<(), ReplicaError>) + Send + 'static,
-    ) -> std::io::Result<ReplicaThread>
-    where
-        C: Consensus + 'static,
-        E: Effects + 'static,
-    {
+        ended: Box<dyn FnOnce(Result<(), ReplicaError>) + Send>,
+    ) -> std::io::Result<ReplicaThread> {
         let handle = std::thread::Builder::new()
             .name(name)
             .stack_size(8 << 20)

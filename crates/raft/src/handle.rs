@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use openraft::async_runtime::WatchReceiver;
 use openraft::{Instant as _, Raft, ServerState};
 use skep_protocol::Index;
@@ -103,7 +104,12 @@ impl RaftHandle {
     ///
     /// # Errors
     /// A refusal, with a message for the requesting member.
-    pub async fn answer(&self, from: u64, request: Bytes) -> Result<Bytes, RaftError> {
+    pub fn answer(&self, from: u64, request: Bytes) -> BoxFuture<'_, Result<Bytes, RaftError>> {
+        // Boxed, so that it is compiled in this crate, which is optimised.
+        Box::pin(self.check_and_serve(from, request))
+    }
+
+    async fn check_and_serve(&self, from: u64, request: Bytes) -> Result<Bytes, RaftError> {
         if !self.members.contains(&from) || from == self.node_id {
             return Err(RaftError::Refused(format!(
                 "node {from} is not another member of this partition"

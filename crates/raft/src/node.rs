@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt;
+use futures::future::BoxFuture;
 use openraft::errors::Fatal;
 use openraft::{Config, Raft};
 use skep_log::GroupLog;
@@ -174,7 +175,18 @@ pub struct RaftNode {
 impl RaftNode {
     /// Starts the member on the current tokio runtime. Its events are sent to `events`; a group
     /// with a single voter elects it immediately.
-    pub async fn open(
+    pub fn open(
+        options: RaftOptions,
+        log: GroupLog,
+        note: &dyn InitializedMarker,
+        events: Arc<dyn ConsensusEvents>,
+        peers: Arc<dyn RaftPeers>,
+    ) -> BoxFuture<'_, Result<Self, RaftError>> {
+        // Boxed, or each crate that awaits it would compile openraft.
+        Box::pin(Self::open_and_start(options, log, note, events, peers))
+    }
+
+    async fn open_and_start(
         options: RaftOptions,
         log: GroupLog,
         note: &dyn InitializedMarker,

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use axum::http::Extensions;
 use hyper::body::Incoming;
 use hyper::server::conn::http1::Builder;
 use hyper::service::service_fn;
@@ -67,14 +68,17 @@ async fn serve<C: Clone + Send + Sync + 'static>(
             tell(ended);
         }
         let (router, stopped) = (router.clone(), stopped.clone());
-        connections.spawn(converse(
+        let mut extensions = Extensions::new();
+        extensions.insert(client(from));
+        spawn(
+            &mut connections,
             timeouts,
             (connection, from),
             listener.filter.clone(),
             router,
-            client(from),
+            extensions,
             stopped,
-        ));
+        );
     }
     drop(listener);
     stop.send_replace(true);
@@ -95,16 +99,31 @@ fn tell(ended: Result<(), JoinError>) {
     }
 }
 
-async fn converse<C: Clone + Send + Sync + 'static>(
+/// Neither generic nor `async`, so that the server is compiled once, in this optimised crate.
+fn spawn(
+    connections: &mut JoinSet<()>,
+    timeouts: Timeouts,
+    connection: (Accepted, SocketAddr),
+    filter: Option<Arc<dyn RequestFilter>>,
+    router: Router,
+    client: Extensions,
+    stopped: watch::Receiver<bool>,
+) {
+    connections.spawn(converse(
+        timeouts, connection, filter, router, client, stopped,
+    ));
+}
+
+async fn converse(
     timeouts: Timeouts,
     (connection, from): (Accepted, SocketAddr),
     filter: Option<Arc<dyn RequestFilter>>,
     router: Router,
-    client: C,
+    client: Extensions,
     mut stopped: watch::Receiver<bool>,
 ) {
     let answer = service_fn(move |mut request: hyper::Request<Incoming>| {
-        request.extensions_mut().insert(client.clone());
+        request.extensions_mut().extend(client.clone());
         let (head, body) = request.map(WholeBody::new).into_parts();
         let refusal = filter
             .as_ref()

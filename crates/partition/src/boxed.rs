@@ -1,0 +1,48 @@
+//! [`Consensus`] and [`Effects`] behind pointers. With them, the replica that a broker runs is
+//! compiled in this crate, which is optimised, and not in the broker's, which is not.
+
+use bytes::Bytes;
+use skep_protocol::{CheckpointId, Envelope, Epoch, Index, PartitionId, RequestId, Response};
+use skep_state::FlushTicket;
+
+use crate::{
+    Activity, Bookkeeping, Consensus, Effects, FrozenBackup, LocalPosition, Refusal, Replica, Role,
+};
+
+/// The replica that a [`crate::ReplicaThread`] runs.
+pub type BoxedReplica = Replica<Box<dyn Consensus>, Box<dyn Effects>>;
+
+macro_rules! forward {
+    ($( $method:ident($( $name:ident: $kind:ty ),*); )+) => {
+        $( fn $method(&mut self, $( $name: $kind ),*) {
+            (**self).$method($( $name ),*);
+        } )+
+    };
+}
+
+// A method with a default would otherwise be lost without an error.
+#[deny(clippy::missing_trait_methods)]
+impl Consensus for Box<dyn Consensus> {
+    forward! {
+        propose(entry: Bytes);
+        state_durable(index: Index);
+        taken(bytes: usize);
+    }
+}
+
+#[deny(clippy::missing_trait_methods)]
+impl Effects for Box<dyn Effects> {
+    forward! {
+        elected();
+        respond(response: Response);
+        refuse(request: RequestId, refusal: Refusal);
+        send(target: PartitionId, envelope: Envelope);
+        jobs_available(job_type: &str);
+        flush(ticket: FlushTicket);
+        back_up(backup: FrozenBackup);
+        give_up_backup(checkpoint_id: CheckpointId);
+        content_replaced(applied: &Bookkeeping, log_id: LocalPosition);
+        applied(activity: &Activity);
+        role_changed(role: Role, epoch: Epoch);
+    }
+}
