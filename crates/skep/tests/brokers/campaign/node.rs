@@ -113,7 +113,10 @@ impl Drop for Node {
         self.kill();
         if std::thread::panicking() {
             self.place.directory.disable_cleanup(true);
-            println!("kept: {}", self.place.directory.path().display());
+            let directory = self.place.directory.path();
+            let log = std::fs::read(directory.join("log")).unwrap_or_default();
+            println!("kept: {}, with this log:", directory.display());
+            println!("{}", String::from_utf8_lossy(&log));
         }
     }
 }

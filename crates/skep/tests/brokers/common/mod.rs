@@ -293,7 +293,8 @@ impl Running {
             .unwrap();
         let stdout = child.stdout.take().unwrap();
         let (lines, output) = mpsc::channel();
-        std::thread::spawn(move || read_lines(stdout, &lines));
+        let process = child.id();
+        std::thread::spawn(move || read_lines(process, stdout, &lines));
         let mut running = Running {
             child,
             output,
@@ -374,8 +375,10 @@ impl Drop for Running {
     }
 }
 
-fn read_lines(stdout: impl Read, lines: &mpsc::Sender<String>) {
+/// Also prints the lines: the test runner captures them, and shows them if the test fails.
+fn read_lines(process: u32, stdout: impl Read, lines: &mpsc::Sender<String>) {
     for line in BufReader::new(stdout).lines().map_while(Result::ok) {
+        println!("[{process}] {line}");
         if lines.send(line).is_err() {
             return;
         }

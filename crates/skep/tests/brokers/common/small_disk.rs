@@ -31,7 +31,8 @@ pub fn with_small_disks(name: &str, test: impl FnOnce()) {
     }
     let output = namespace()
         .arg(std::env::current_exe().unwrap())
-        .args(["--exact", name, "--nocapture"])
+        // Not `--exact`: the name lacks the module.
+        .args([name, "--nocapture"])
         .env(IN_NAMESPACE, "1")
         .output()
         .unwrap();
