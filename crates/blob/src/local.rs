@@ -427,7 +427,7 @@ fn place_new(
         Err(e) if has_no_links(&e) => {
             let renamed = renameat_with(CWD, staged, CWD, file, RenameFlags::NOREPLACE);
             renamed.map_err(|e| match e {
-                Errno::INVAL | Errno::NOSYS => io::ErrorKind::Unsupported.into(),
+                Errno::INVAL | Errno::NOSYS | Errno::NOTSUP => io::ErrorKind::Unsupported.into(),
                 e => e.into(),
             })
         }
@@ -437,7 +437,8 @@ fn place_new(
 
 /// On such file systems, `link` returns EPERM, which otherwise means a missing permission.
 fn has_no_links(e: &io::Error) -> bool {
-    let lacks = [Errno::PERM, Errno::OPNOTSUPP, Errno::NOSYS];
+    // NOTSUP and OPNOTSUPP differ on macOS.
+    let lacks = [Errno::PERM, Errno::NOTSUP, Errno::OPNOTSUPP, Errno::NOSYS];
     Errno::from_io_error(e).is_some_and(|e| lacks.contains(&e))
 }
 

@@ -40,6 +40,7 @@ const CONNECTIONS_PER_SECOND: usize = 100;
 /// probes. A client that disappears, or does not read what it is sent, is dropped after two
 /// minutes.
 const KEEP_ALIVE: (Duration, Duration, u32) = (Duration::from_secs(60), Duration::from_secs(15), 4);
+#[cfg(target_os = "linux")]
 const UNANSWERED_MAX: Duration = Duration::from_secs(120);
 
 const _: () = assert!(
@@ -192,7 +193,10 @@ fn watch_over(stream: &TcpStream) -> io::Result<()> {
     let (after, interval, times) = KEEP_ALIVE;
     let keep_alive = TcpKeepalive::new().with_time(after);
     socket.set_tcp_keepalive(&keep_alive.with_interval(interval).with_retries(times))?;
-    socket.set_tcp_user_timeout(Some(UNANSWERED_MAX))
+    // Elsewhere, the system's own retransmission timeout applies.
+    #[cfg(target_os = "linux")]
+    socket.set_tcp_user_timeout(Some(UNANSWERED_MAX))?;
+    Ok(())
 }
 
 fn is_of_one_connection(error: &io::Error) -> bool {

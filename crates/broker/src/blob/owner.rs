@@ -96,7 +96,10 @@ fn is_pod() -> bool {
 }
 
 fn place(data: &Path) -> String {
+    #[cfg(target_os = "linux")]
     let machine = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    #[cfg(not(target_os = "linux"))]
+    let machine = String::from(rustix::system::uname().nodename().to_string_lossy());
     let data = std::path::absolute(data).unwrap_or_else(|_| data.to_owned());
     line(&format!("{}:{}", machine.trim(), data.display()))
 }

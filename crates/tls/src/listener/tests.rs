@@ -124,6 +124,6 @@ async fn the_system_finds_out_when_the_other_side_is_gone() {
     };
     let socket = SockRef::from(stream);
     assert!(socket.keepalive().expect("it is a socket"));
-    let unanswered = socket.tcp_user_timeout().expect("it is a socket");
-    assert_eq!(unanswered, Some(UNANSWERED_MAX));
+    #[cfg(target_os = "linux")]
+    assert_eq!(socket.tcp_user_timeout().ok(), Some(Some(UNANSWERED_MAX)));
 }
