@@ -105,7 +105,7 @@ enum Command {
 #[derive(Debug, Clone, Args)]
 struct BrokerArguments {
     /// The program under test
-    #[arg(long, value_name = "FILE", default_value = "target/release/skep")]
+    #[arg(long, value_name = "FILE", default_value = "target/dist/skep")]
     program: PathBuf,
     /// Partitions of the broker
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=64))]
@@ -170,7 +170,7 @@ struct ShapesArguments {
 #[derive(Debug, Clone, Args)]
 struct LargeArguments {
     /// The program under test
-    #[arg(long, value_name = "FILE", default_value = "target/release/skep")]
+    #[arg(long, value_name = "FILE", default_value = "target/dist/skep")]
     program: PathBuf,
     /// Brokers on this machine; each keeps a replica of the only partition
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=7))]

@@ -147,3 +147,31 @@ fn point_in_time_recovery_passes_through_resets() {
     each_once(&created, &place);
     place.take_backup(5);
 }
+
+#[test]
+#[ignore = "needs an earlier build's program: tools/previous-build"]
+fn an_upgrade_recovers_from_an_id_of_the_previous_release() {
+    let previous = std::env::var("SKEP_PREVIOUS_PROGRAM").unwrap();
+    let cluster = Cluster::new(3, 2, 3);
+    let start = |place: &Place| {
+        Running::spawn_until(place.command(&previous).arg("broker"), "joins its cluster")
+    };
+    let old: Vec<Running> = cluster.places.iter().map(start).collect();
+    cluster.places.iter().for_each(await_ready);
+    let first = &cluster.places[0];
+    first.take_backup(HIGHEST);
+    first.insist(&["backup", "delete", "latest"]);
+
+    let mut upgraded = Vec::new();
+    for (broker, place) in old.into_iter().zip(&cluster.places) {
+        if !upgraded.is_empty() {
+            await_answer(|| first.ask("DELETE", STATE, ""), 503, "earlier release");
+        }
+        assert_eq!(broker.stop(), Some(0));
+        upgraded.push(place.start());
+        await_ready(place);
+    }
+    reset(first);
+    first.take_backup(1);
+    first.skep(&["backup", "verify", "1"]);
+}
