@@ -44,6 +44,7 @@ const NAMESPACES: &[(&str, &str)] = &[
     ("server.allowedHosts", "Host names are listed in server.allowedHosts"),
     ("management.server.ssl", "TLS uses PEM files: management.server.ssl.certificate, .certificatePrivateKey and .trustCertificate"),
     ("management.server.auth", "Credentials are required with management.server.authentication.mode and .basic.users"),
+    ("management.authentication", "Credentials are required with management.server.authentication.mode and .basic.users"),
     ("management.security", "Credentials are required with management.server.authentication.mode and .basic.users"),
     ("management.endpoint", "Endpoints are restricted with management.endpoints.web.exposure.exclude or management.endpoint.<id>.access"),
     ("zeebe.broker.gateway.security.authentication", AUTHENTICATION),
@@ -88,6 +89,26 @@ const HARMLESS: [&str; 4] = [
     "camunda.security.idValidationPattern",
 ];
 
+/// Groups of keys of which any one switches a protection on. An empty value, as a missing secret
+/// leaves it, would switch it off without a word.
+const SWITCHES: [&[&str]; 3] = [
+    &[
+        "zeebe.broker.data.backup.encryption.key",
+        "zeebe.broker.data.backup.encryption.keyFile",
+        "zeebe.broker.data.backup.encryption.keyCommand",
+    ],
+    &[
+        METHOD,
+        UNPROTECTED,
+        "zeebe.broker.gateway.security.authentication.mode",
+        "zeebe.gateway.security.authentication.mode",
+    ],
+    &["management.server.authentication.mode"],
+];
+
+const LOCK_MODE: &str = "zeebe.broker.data.backup.s3.objectLockMode";
+const LOCK_DAYS: &str = "zeebe.broker.data.backup.s3.objectLockDays";
+
 /// Shorter prefixes with a typing error would match variables of other programs.
 const FUZZY_PREFIX_MIN: usize = 12;
 
@@ -106,6 +127,23 @@ impl Source {
             problems.push(format!(
                 "{} is true. {ROLES}.",
                 with_variable(AUTHORIZATIONS)
+            ));
+        }
+        let is_set = |key: &str| self.is_explicit(key) != Ok(false);
+        for group in SWITCHES {
+            if let Some(key) = group.iter().find(|key| self.is_blank(key))
+                && !group.iter().copied().any(is_set)
+            {
+                problems.push(format!(
+                    "{} is empty: give it a value, or remove it.",
+                    with_variable(key)
+                ));
+            }
+        }
+        if is_set(LOCK_MODE) && !is_set(LOCK_DAYS) {
+            problems.push(format!(
+                "{LOCK_MODE} locks nothing without {}.",
+                with_variable(LOCK_DAYS)
             ));
         }
         match problems.is_empty() {
@@ -139,6 +177,13 @@ fn advice(id: &str) -> Option<&'static str> {
 
 /// Whether a text starts with a prefix, allowing one typing error after the first letter.
 fn starts_nearly(text: &str, prefix: &str) -> bool {
+    // Cheap first: one error leaves the last third intact, or all but one letter before it.
+    let third = prefix.len() / 3;
+    if !text.starts_with(&prefix[..prefix.len() - third - 1])
+        && !text.contains(&prefix[prefix.len() - third..])
+    {
+        return false;
+    }
     let mut starts = (prefix.len() - 1..=prefix.len() + 1).filter_map(|end| text.get(..end));
     text.get(..1) == prefix.get(..1) && starts.any(|start| damerau_levenshtein(start, prefix) <= 1)
 }

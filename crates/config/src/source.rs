@@ -1,6 +1,7 @@
 //! Reads values: from the environment, else from the file, else the default.
 
 mod settings;
+mod unread;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -24,8 +25,12 @@ pub struct Source {
     /// The keys that only repeat their defaults, if the file is a copy of the distributed one.
     template: BTreeSet<String>,
     environment: BTreeMap<String, String>,
-    /// Other configuration files in the same directory, which Spring would read too.
-    ignored_files: Vec<PathBuf>,
+    /// The files that were read.
+    read_files: Vec<PathBuf>,
+    /// Where Spring would look, also with other extensions and with the names of profiles.
+    searched: Vec<PathBuf>,
+    /// The program that reads the values, if it is known.
+    program: String,
 }
 
 /// Keys that list the active profiles.
@@ -80,18 +85,23 @@ impl Source {
             source
                 .documents
                 .extend(documents(&shown, &text_of(&beside)?)?);
+            source.read_files.push(beside);
         }
         source.choose("")?;
-        let properties = path.with_extension("properties");
-        source
-            .ignored_files
-            .extend(properties.exists().then_some(properties));
+        source.read_files.push(path.to_owned());
+        source.searched.push(path.to_owned());
+        if !named {
+            source
+                .searched
+                .extend(["application.yaml", "config/application.yaml"].map(PathBuf::from));
+        }
         Ok(source)
     }
 
     /// The same values as one of the programs sees them: its name is an active profile.
     pub(crate) fn of_program(&self, profile: &str) -> Result<Source, ConfigError> {
         let mut source = self.clone();
+        profile.clone_into(&mut source.program);
         source.choose(profile)?;
         Ok(source)
     }
@@ -205,7 +215,8 @@ impl Source {
         let of_keys = keys.iter().map(|key| ignored::of_key(&self.path, key));
         let variables = self.environment.iter();
         let of_variables = variables.flat_map(|(name, value)| ignored::of_variable(name, value));
-        let of_files = self.ignored_files.iter().map(|path| {
+        let unread = self.unread_files().unwrap_or_default();
+        let of_files = unread.iter().map(|path| {
             format!(
                 "{} is not read: write its keys into {}",
                 path.display(),

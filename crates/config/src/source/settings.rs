@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::{Source, property, text_of};
+use super::{Source, property};
 use crate::ConfigError;
 use crate::documents::documents;
 use crate::ignored::OF_JAVA;
@@ -58,6 +58,14 @@ impl Source {
     /// distributed file are not the user's decision.
     pub(crate) fn is_explicit(&self, key: &str) -> Result<bool, ConfigError> {
         Ok(self.is_chosen(key)? || self.given(key)?.is_some() && self.template.is_empty())
+    }
+
+    /// Whether a key has an empty variable, or a placeholder without a default that gives nothing.
+    pub(crate) fn is_blank(&self, key: &str) -> bool {
+        let is_required = self
+            .as_given(property(key))
+            .is_some_and(|text| !text.contains(':'));
+        self.is_left_empty(key) || is_required && self.given(key) == Ok(None)
     }
 
     /// The value of a switch that the user has set.
@@ -115,7 +123,7 @@ impl Source {
         settings
     }
 
-    /// The settings in JVM options, `SPRING_APPLICATION_JSON` and `.properties` files.
+    /// The settings in JVM options, `SPRING_APPLICATION_JSON` and files that are not read.
     pub(crate) fn unsupported_settings(&self) -> Result<Vec<Setting>, ConfigError> {
         let mut settings = Vec::new();
         let mut add = |place: &str, (key, value): (&str, &str)| {
@@ -143,19 +151,8 @@ impl Source {
                     .for_each(|(key, value)| add(variable, (key, value)));
             }
         }
-        for path in &self.ignored_files {
-            let text = text_of(path)?;
-            let lines = text
-                .lines()
-                .map(str::trim)
-                .filter(|line| !line.starts_with(['#', '!']));
-            let separators = ['=', ':', ' ', '\t'];
-            for (key, value) in lines.filter_map(|line| line.split_once(separators)) {
-                add(
-                    &path.display().to_string(),
-                    (key, value.trim_start_matches(separators)),
-                );
-            }
+        for (place, key, value) in self.unread_values()? {
+            add(&place, (&key, &value));
         }
         Ok(settings)
     }

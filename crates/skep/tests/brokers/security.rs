@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
 mod management;
+mod overlooked;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};

@@ -1,0 +1,78 @@
+//! Protective settings that are empty, or in a file that Skep does not read, stop the start.
+
+use crate::common::Place;
+
+/// Reads the configuration as a broker does, but exits either way.
+const READ: [&str; 2] = ["backup", "check-store"];
+
+#[test]
+fn protection_in_any_of_springs_files_is_refused() {
+    let prod = ("SPRING_PROFILES_ACTIVE", "prod");
+    for (file, (variable, value)) in [
+        ("application.yaml", prod),
+        ("application.properties", prod),
+        ("config/application.yml", prod),
+        ("config/application-prod.properties", prod),
+        ("config/application-broker.yaml", prod),
+        (
+            "config/application-safe.yaml",
+            ("SPRING_PROFILES_GROUP_BROKER", "safe"),
+        ),
+        ("own.yaml", ("SPRING_CONFIG_LOCATION", "own.yaml")),
+        (
+            "own.yaml",
+            ("SPRING_CONFIG_IMPORT", "optional:file:./own.yaml"),
+        ),
+    ] {
+        let mut place = Place::new(1);
+        place.set(variable, value);
+        let root = place.directory.path();
+        std::fs::create_dir(root.join("config")).unwrap();
+        std::fs::write(root.join("config/application.yaml"), "").unwrap();
+        std::fs::write(root.join(file), "logging.level.root: info").unwrap();
+        place.skep(&READ);
+        std::fs::write(
+            root.join(file),
+            "camunda.security.authentication.method: basic",
+        )
+        .unwrap();
+        let (code, text) = place.fails(&READ);
+        assert!(code == 2 && text.contains(file), "{file}: {text}");
+    }
+}
+
+#[test]
+fn empty_or_half_given_protection_is_refused() {
+    for (variable, value, named) in [
+        (
+            "ZEEBE_BROKER_DATA_BACKUP_ENCRYPTION_KEY",
+            "",
+            "encryption.key",
+        ),
+        (
+            "CAMUNDA_SECURITY_AUTHENTICATION_METHOD",
+            " ",
+            "authentication.method",
+        ),
+        (
+            "MANAGEMENT_SERVER_AUTHENTICATION_MODE",
+            "",
+            "authentication.mode",
+        ),
+        (
+            "MANAGEMENT_AUTHENTICATION_MODE",
+            "BASIC",
+            "management.server.authentication.mode",
+        ),
+        (
+            "ZEEBE_BROKER_DATA_BACKUP_S3_OBJECTLOCKMODE",
+            "COMPLIANCE",
+            "objectLockDays",
+        ),
+    ] {
+        let mut place = Place::new(1);
+        place.set(variable, value);
+        let (code, text) = place.fails(&READ);
+        assert!(code == 2 && text.contains(named), "{variable}: {text}");
+    }
+}
