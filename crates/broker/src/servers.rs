@@ -342,6 +342,9 @@ async fn serve_rest(
     )?;
     let (tls, clients) = (rest.tls.as_ref(), config.authentication.as_ref());
     report::port("REST API", bound, tls, clients);
+    if clients.is_none() && !tls.is_some_and(|tls| tls.is_mutual()) {
+        report::open_rest(management, bound);
+    }
     let operators = management
         .authentication
         .as_ref()

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use skep_config::{AuthenticationConfig, ManagementConfig, TlsConfig};
+use skep_config::{Access, AuthenticationConfig, ManagementConfig, TlsConfig};
 use tracing::{info, warn};
 
 /// Logs a port with its protection.
@@ -43,5 +43,14 @@ pub fn management(
     let is_protected = config.authentication.is_some() || tls.is_some_and(TlsConfig::is_mutual);
     if !is_protected && !address.ip().to_canonical().is_loopback() {
         warn!(%address, "the management API is unprotected on a public address: any host that reaches it can delete backups and restore the cluster. Set management.server.authentication.mode=BASIC, or management.server.address=127.0.0.1");
+    }
+}
+
+/// Warns if a REST API without authentication offers what the management API restricts.
+pub fn open_rest(config: &ManagementConfig, address: SocketAddr) {
+    let is_restricted = config.tls.as_ref().is_some_and(TlsConfig::is_mutual)
+        || config.endpoints.access("backups") != Access::Unrestricted;
+    if is_restricted && config.authentication.is_none() {
+        warn!(%address, "the management API restricts backups, but any client of the REST API can take and delete them. Set management.server.authentication.mode=BASIC");
     }
 }

@@ -65,7 +65,7 @@ impl Api {
         })
     }
 
-    /// The filter for the REST API's own port. With `operators`, only they may delete backups.
+    /// The filter for the REST API's own port. With `operators`, only they may change backups.
     pub fn guard_of_rest(
         hosts: Option<AllowedHosts>,
         operators: Option<Arc<Authenticator>>,
@@ -92,9 +92,9 @@ impl RequestFilter for Guard {
         let path = head.uri.path();
         let of_rest = find(&OF_REST, path);
         let Some(exposure) = &self.exposure else {
-            // An open REST API must not be a way to destroy what the credentials protect.
-            let deletes = of_rest == Some(Endpoint::Backups) && head.method == Method::DELETE;
-            return deletes.then(|| self.unauthenticated(head, from)).flatten();
+            // An open REST API must not be a way to delete backups, or to block them by a high id.
+            let changes = of_rest == Some(Endpoint::Backups) && !head.method.is_safe();
+            return changes.then(|| self.unauthenticated(head, from)).flatten();
         };
         let route = ROUTES.iter().find(|route| route.matches(path));
         let own = route

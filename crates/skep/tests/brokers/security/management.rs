@@ -153,6 +153,7 @@ fn management_credentials_spare_only_probes_and_metrics() {
         &[
             ("GET /v2/backups/runtime", LOCAL, 200),
             ("DELETE /v2/backups/runtime/1", LOCAL, 401),
+            ("POST /v2/backups/runtime", LOCAL, 401),
         ],
     );
 }
