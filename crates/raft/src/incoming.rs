@@ -122,9 +122,7 @@ fn fetch(member: Member<'_>, from: u64, offered: Offered) -> Fetching {
             // The fixed order makes simulations repeatable.
             biased;
             later = later_vote(&raft, &vote) => {
-                skep_protocol::marks::hit_if("campaign-during-snapshot", || {
-                    later.leader_id.voted_for == *raft.node_id()
-                });
+                skep_protocol::marks::hit("election-during-snapshot");
                 Err(Taken::HigherVote(later))
             }
             fetched = fetched => fetched.map_err(Taken::Failed),

@@ -183,9 +183,11 @@ impl VotingRights {
             return Ok(());
         }
         match self.heard.get() {
-            None => Err(Unfollowed::TermsUnknown),
+            None => {
+                skep_protocol::marks::hit("leader-before-terms-known");
+                Err(Unfollowed::TermsUnknown)
+            }
             Some(Heard { latest, .. }) if leader.leader_id.term < latest.leader_id.term => {
-                skep_protocol::marks::hit("leader-of-forgotten-term");
                 Err(Unfollowed::Outdated(*latest))
             }
             Some(_) => Ok(()),

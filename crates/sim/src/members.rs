@@ -176,7 +176,6 @@ impl World {
             if node == place.node || leads == 0 {
                 continue;
             }
-            skep_protocol::marks::hit_if("leader-notified-late", || leads > term);
             // A leader of an earlier term may be notified late.
             let earlier = match leads < term {
                 true => Step::LeaseOver(other, life, leads),
