@@ -91,9 +91,20 @@ pub async fn take(node: &dyn Node, id: BackupId, time_limit: Duration) -> Result
     }
     if highest < id.0
         && let Ok(Ok(stored)) = timeout(time_limit, node.stored_backup(id)).await
-        && stored.state != BackupState::DoesNotExist
     {
-        return Err(TakeError::Foreign { requested: id.0 });
+        if stored.state != BackupState::DoesNotExist {
+            return Err(TakeError::Foreign { requested: id.0 });
+        }
+        // A restore, too, can bring a cluster back below a deleted id.
+        if generation == 0
+            && let Ok(Ok(next)) = timeout(time_limit, node.first_unreserved(id)).await
+            && next != Some(id)
+        {
+            return Err(TakeError::Reserved {
+                requested: id.0,
+                next,
+            });
+        }
     }
     let answers =
         join_all(partitions.map(|partition| node.create_checkpoint(partition, id, generation)))

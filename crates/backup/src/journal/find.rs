@@ -112,6 +112,9 @@ pub async fn needs_base(
     let was_restored = origins.iter().any(|origin| origin.timeline == timeline);
     let moment = match find_moment(store, Wanted::Newest, search).await {
         Err(RestoreError::NothingBefore { .. }) => return Ok(nothing()),
+        Err(RestoreError::NotFound { backup }) => {
+            return Ok(Some(format!("its base backup {backup} was deleted")));
+        }
         found => found?,
     };
     let is_own = moment.timeline.as_deref() == Some(timeline);

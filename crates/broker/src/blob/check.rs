@@ -27,8 +27,14 @@ pub async fn check_store(
         }
         let cluster = (broker.cluster_name.as_str(), true);
         let owned = OwnedStore::new(store, cluster, &broker.data.directory, &DataDirState::Empty);
-        let checked = owned.check_name().await;
-        let outcome = checked.map_or_else(CheckOutcome::from, |()| CheckOutcome::Passed);
+        let outcome = match owned.check_name().await.and(owned.unproven_owner().await) {
+            Ok(None) => CheckOutcome::Passed,
+            Ok(Some(owner)) => CheckOutcome::Warning(format!(
+                "the store belongs to the cluster whose data is or was in {}. That is right for its brokers and for a restore; a new cluster needs its own basePath",
+                owner.place.escape_debug()
+            )),
+            Err(error) => error.into(),
+        };
         report.steps.push((CheckStep::Ownership, outcome));
     }
     Ok(report)

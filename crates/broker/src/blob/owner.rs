@@ -157,6 +157,12 @@ impl OwnedStore {
         }
     }
 
+    /// The owner, unless the data directory proves that it is this cluster.
+    pub async fn unproven_owner(&self) -> Result<Option<StoreOwner>, BlobError> {
+        let owner = self.owner().await?;
+        Ok(owner.filter(|owner| self.key().as_ref() != Some(&owner.key)))
+    }
+
     /// Whether a broker has run in the data directory and does not have this key.
     fn has_another(&self, key: &str) -> bool {
         self.key_file.with_file_name(DATA_OWNER).exists() && self.key().as_deref() != Some(key)
@@ -182,9 +188,7 @@ impl OwnedStore {
     /// The same after the undo of a restore, whose cluster owns the store: what that one has stored
     /// is not looked for any more.
     pub async fn take_over_from_undone(&self) -> Result<(), BackupError> {
-        let owner = self.owner().await?;
-        let undone = owner.filter(|owner| self.key().as_ref() != Some(&owner.key));
-        if let Some(undone) = undone {
+        if let Some(undone) = self.unproven_owner().await? {
             // This comes first: after a crash, nobody would know the key any more.
             end_timeline(&*self.store, &undone.key, &RetryPolicy::default()).await?;
         }

@@ -24,6 +24,8 @@ const ROLE_PAUSE: Duration = Duration::from_secs(1);
 const LOOK_PAUSE: Duration = Duration::from_secs(5 * 60);
 /// How often it is asked whether the journal continues a backup, which takes a listing.
 const BASE_MS: u64 = 5 * 60 * 1000;
+/// The same for a new keeper, doubling up to that: a gap shows only once a segment is stored.
+const FIRST_BASE_MS: u64 = 5 * 1000;
 /// Age of the last backup at which the journal gets a new one to continue.
 const BASE_AGE_MS_MAX: u64 = 24 * 60 * 60 * 1000;
 /// Pause before the first look after a start without a schedule.
@@ -44,8 +46,8 @@ pub struct Keeper<C> {
     deleted: BTreeSet<BackupId>,
     /// Backups of another life of this cluster, which was lost or undone. They stay.
     foreign: BTreeSet<BackupId>,
-    /// When the journal was last seen to continue a backup.
-    has_base_at_ms: Option<u64>,
+    /// When the journal was last seen to continue a backup, and how long that answer is used.
+    has_base_at_ms: Option<(u64, u64)>,
     /// How often it could not look in a row.
     troubles: u32,
 }
@@ -97,6 +99,10 @@ impl<C: Cluster> Keeper<C> {
         match self.look(now).await {
             Ok(next) => {
                 self.troubles = 0;
+                let recheck = self.has_base_at_ms.map(|(at, valid_ms)| at + valid_ms);
+                let next = recheck
+                    .filter(|at| *at > now)
+                    .map_or(next, |at| at.min(next));
                 Duration::from_millis(next.saturating_sub(now)).clamp(ROLE_PAUSE, LOOK_PAUSE)
             }
             Err(error) => {
@@ -161,7 +167,7 @@ impl<C: Cluster> Keeper<C> {
     async fn lacks_base(&mut self, seen: &Seen, now_ms: u64) -> Result<bool, KeeperError> {
         let is_known = self
             .has_base_at_ms
-            .is_some_and(|at| now_ms < at.saturating_add(BASE_MS));
+            .is_some_and(|(at, valid_ms)| now_ms < at.saturating_add(valid_ms));
         if !self.settings.continuous || is_known || seen.is_taking() {
             return Ok(false);
         }
@@ -172,7 +178,10 @@ impl<C: Cluster> Keeper<C> {
             return Ok(true);
         }
         let missing = self.cluster.missing_base(now_ms).await?;
-        self.has_base_at_ms = missing.is_none().then_some(now_ms);
+        let valid_ms = self
+            .has_base_at_ms
+            .map_or(FIRST_BASE_MS, |(_, last)| BASE_MS.min(2 * last));
+        self.has_base_at_ms = missing.is_none().then_some((now_ms, valid_ms));
         if let Some(reason) = &missing {
             info!(reason, "the journal needs a new backup to continue");
         }

@@ -175,3 +175,44 @@ fn an_upgrade_recovers_from_an_id_of_the_previous_release() {
     first.take_backup(1);
     first.skep(&["backup", "verify", "1"]);
 }
+
+#[test]
+fn the_archive_gets_a_new_base_when_it_lacks_one() {
+    let mut place = Place::new(2);
+    let broker = place.start();
+    deploy(&place);
+    place.take_backup(1000);
+    let created = create(&place, 2);
+    assert_eq!(broker.stop(), Some(0));
+    // The archive begins after that backup, with a gap that shows only in its first segment.
+    place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
+    place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL", "200ms");
+    let broker = place.start();
+    place.insist(&["backup", "wait", "1001"]);
+    let created = created.and(create(&place, 2));
+    await_recorded(&place, 2, &created);
+    broker.kill();
+    place.lose_data();
+    place.skep(&["restore"]);
+    let _broker = place.start();
+    each_once(&created, &place);
+}
+
+#[test]
+fn deleting_the_restored_backup_does_not_stop_the_scheduler() {
+    let mut place = Place::new(1);
+    let broker = place.start();
+    place.take_backup(1000);
+    place.take_backup(HIGHEST);
+    place.skep(&["backup", "delete", "latest"]);
+    broker.kill();
+    place.lose_data();
+    place.skep(&["restore", "--backupId=1000"]);
+    place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
+    let broker = place.start();
+    assert_refused(&place, HIGHEST, "reserves");
+    place.skep(&["backup", "delete", "1000"]);
+    assert_eq!(broker.stop(), Some(0));
+    let _broker = place.start();
+    place.insist(&["backup", "wait", "1001"]);
+}

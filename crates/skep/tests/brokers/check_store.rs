@@ -24,6 +24,8 @@ fn check_store_verifies_key_and_owner_and_changes_nothing() {
     assert!(place.skep(&CHECK).contains("OK       ownership"));
     assert_eq!(broker.stop(), Some(0));
     let before = contents_below(&store);
+    place.lose_data();
+    assert!(place.skep(&CHECK).contains("WARNING  ownership"));
     let fails_at = |place: &Place, step: &str| {
         let (code, text) = place.fails(&CHECK);
         assert!(
