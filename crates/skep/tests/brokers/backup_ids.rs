@@ -188,6 +188,7 @@ fn the_archive_gets_a_new_base_when_it_lacks_one() {
     place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
     place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL", "200ms");
     let broker = place.start();
+    let created = created.and(create(&place, 2));
     place.insist(&["backup", "wait", "1001"]);
     let created = created.and(create(&place, 2));
     await_recorded(&place, 2, &created);

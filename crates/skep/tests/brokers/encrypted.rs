@@ -57,7 +57,7 @@ fn encrypted_backups_are_restored_after_the_key_has_changed() {
     let (_, text) = place.fails(&["backup", "verify", "1"]);
     assert!(text.contains("no key opens the backups"), "{text}");
 
-    place.set(KEY_FILE, "");
+    place.variables.retain(|(name, _)| name != KEY_FILE);
     for command in [
         &["backup", "list", "--store"][..],
         &["restore", "--dry-run"],

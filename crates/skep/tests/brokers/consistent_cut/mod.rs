@@ -93,7 +93,10 @@ fn take_backups_under_load(runtime: &Runtime, place: &Place, ledger: &Arc<Ledger
         });
         if !backup.is_multiple_of(OVERLAPPING_EVERY) {
             load.beside(|| {
-                place.skep(&["backup", "wait", &backup.to_string()]);
+                // The one before may end later, and a partition keeps only two frozen checkpoints.
+                for cut in cuts.iter().rev().take(2) {
+                    place.skep(&["backup", "wait", &cut.backup.to_string()]);
+                }
             });
         }
     }
