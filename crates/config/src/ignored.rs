@@ -131,12 +131,14 @@ pub(crate) fn of_variable(name: &str, value: &str) -> Vec<String> {
         return wanted.then(|| warning.to_owned()).into_iter().collect();
     }
     let words: Vec<String> = name.split('_').map(relaxed).collect();
-    let likely = likely(&words);
     // Of all other variables, report only those that resemble one of Skep's: `ZEEBE_CLUSTERSIZE`,
     // `ZEBEE_BROKER_CLUSTER_NODEID`.
-    if !begins(&CONFIGURING)
-        && (likely.is_none() || words.len() < 2 || !is_nearly_zeebes(&words[0]))
-    {
+    let is_other = !begins(&CONFIGURING);
+    if is_other && (words.len() < 2 || !is_nearly_zeebes(&words[0])) {
+        return Vec::new();
+    }
+    let likely = likely(&words);
+    if is_other && likely.is_none() {
         return Vec::new();
     }
     let of_programs = || {
@@ -225,6 +227,7 @@ pub(crate) fn likely(words: &[String]) -> Option<&'static str> {
         let mistakes_max = if last < 8 { 1 } else { 2 };
         let distances = own
             .iter()
+            .filter(|one| one.1.len().abs_diff(name.chars().count()) <= mistakes_max)
             .map(|one| (damerau_levenshtein(&name, &one.1), one));
         let nearest = distances.min_by_key(|(distance, _)| *distance);
         nearest

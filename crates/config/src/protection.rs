@@ -91,7 +91,7 @@ const HARMLESS: [&str; 4] = [
 
 /// Groups of keys of which any one switches a protection on. An empty value, as a missing secret
 /// leaves it, would switch it off without a word.
-const SWITCHES: [&[&str]; 3] = [
+const SWITCHES: [&[&str]; 4] = [
     &[
         "zeebe.broker.data.backup.encryption.key",
         "zeebe.broker.data.backup.encryption.keyFile",
@@ -104,6 +104,14 @@ const SWITCHES: [&[&str]; 3] = [
         "zeebe.gateway.security.authentication.mode",
     ],
     &["management.server.authentication.mode"],
+    &["management.endpoints.web.exposure.include"],
+];
+
+/// Spring's other ways to switch endpoints off, as squashed names.
+const OFF_SWITCHES: [&str; 3] = [
+    "springmainwebapplicationtype",
+    "managementprometheusmetricsexportenabled",
+    "managementmetricsexportprometheusenabled",
 ];
 
 const LOCK_MODE: &str = "zeebe.broker.data.backup.s3.objectLockMode";
@@ -119,6 +127,11 @@ impl Source {
         all.extend(self.unsupported_settings()?);
         let mut problems = Vec::new();
         for setting in &all {
+            let is_off = setting.value.eq_ignore_ascii_case("none")
+                || units::boolean(&setting.value) == Some(false);
+            if is_off && OFF_SWITCHES.contains(&setting.id.as_str()) {
+                problems.push(format!("{} is not supported. Use management.endpoints.web.exposure.exclude, and camunda.rest.enabled for the REST API.", setting.name));
+            }
             if let Some(advice) = advice(&setting.id) {
                 problems.extend(problem(self, &all, setting, advice)?);
             }

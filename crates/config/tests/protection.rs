@@ -299,3 +299,19 @@ fn server_port_keeps_its_tls_when_it_is_not_shared() {
     let config = broker(&format!("server.port=9700 {USER} {tls}"));
     assert!(config.gateway.unwrap().rest.unwrap().tls.is_some());
 }
+
+#[test]
+fn other_ways_to_switch_endpoints_off_are_refused() {
+    for yaml in [
+        "management.endpoints.web.exposure.include: []",
+        "spring.main.web-application-type: none",
+        "management.prometheus.metrics.export.enabled: false",
+    ] {
+        let source = Source::new("", yaml, []).unwrap();
+        let error = BrokerConfig::from_source(&source).unwrap_err().to_string();
+        assert!(
+            error.contains("management.endpoints.web.exposure"),
+            "{error}"
+        );
+    }
+}

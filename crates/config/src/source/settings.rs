@@ -60,12 +60,15 @@ impl Source {
         Ok(self.is_chosen(key)? || self.given(key)?.is_some() && self.template.is_empty())
     }
 
-    /// Whether a key has an empty variable, or a placeholder without a default that gives nothing.
+    /// Whether a key is emptied, or has a placeholder without a default that gives nothing.
     pub(crate) fn is_blank(&self, key: &str) -> bool {
         let is_required = self
             .as_given(property(key))
             .is_some_and(|text| !text.contains(':'));
-        self.is_left_empty(key) || is_required && self.given(key) == Ok(None)
+        let is_emptied = !property(key).default.is_empty()
+            && self.of_file(property(key)).is_some()
+            && self.as_given(property(key)).is_none();
+        self.is_left_empty(key) || is_emptied || is_required && self.given(key) == Ok(None)
     }
 
     /// The value of a switch that the user has set.
