@@ -245,7 +245,8 @@ fn files_are_found_in_all_encodings_and_with_their_profiles() {
     fs::write(folder.join("application.properties"), "a=b").unwrap();
     let warnings = read(&[]).warnings();
     assert!(
-        warnings[0].contains("application.properties is not read"),
+        warnings[0].contains("application.yml is not read")
+            && warnings[1].contains("application.properties is not read"),
         "{warnings:?}"
     );
     fs::remove_dir_all(&folder).unwrap();
