@@ -190,8 +190,9 @@ fn the_archive_gets_a_new_base_when_it_lacks_one() {
     let broker = place.start();
     let created = created.and(create(&place, 2));
     place.insist(&["backup", "wait", "1001"]);
-    let created = created.and(create(&place, 2));
-    await_recorded(&place, 2, &created);
+    let archived = create(&place, 2);
+    await_recorded(&place, 2, &archived);
+    let created = created.and(archived);
     broker.kill();
     place.lose_data();
     place.skep(&["restore"]);
