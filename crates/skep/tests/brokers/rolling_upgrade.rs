@@ -96,7 +96,9 @@ impl Mixed {
         let place = &self.cluster.places[backup as usize % BROKERS];
         place.begin_backup(backup);
         let answered = self.ledger.now();
-        place.insist(&["backup", "wait", &backup.to_string()]);
+        self.load.beside(|| {
+            place.insist(&["backup", "wait", &backup.to_string()]);
+        });
         self.cuts.push(Cut {
             backup,
             asked,
@@ -144,9 +146,11 @@ impl Mixed {
         }
         self.start(node, program);
         let broker = self.brokers[node].as_mut().unwrap();
-        for _ in 0..PARTITIONS {
-            broker.await_line("votes from now on");
-        }
+        self.load.beside(|| {
+            for _ in 0..PARTITIONS {
+                broker.await_line("votes from now on");
+            }
+        });
         broker.line("has fetched the leader's");
         self.goes_on();
     }
