@@ -31,102 +31,71 @@
 //! When backups are taken and deleted (the caller does it, by the rules of [`RetentionRules`]), and
 //! encryption, which the blob store does.
 
-mod agreement;
 mod background;
-mod base;
 mod cancel;
 pub mod chunk;
-pub mod collect;
-mod compare;
-mod complete;
-mod condemn;
 mod content;
-mod copy;
-pub mod data_dir;
-mod delete;
-mod dirty;
-mod document;
 mod error;
-mod fetch;
+mod format;
 mod ids;
-mod index;
-mod index_files;
+mod inventory;
 pub mod journal;
-mod keys;
-mod layout;
-mod lease;
 mod limits;
-mod listing;
-mod look;
-mod manifest;
-mod marker;
-mod notes;
-mod pace;
-mod piecewise;
-mod plan;
-mod presence;
-mod read_back;
-mod repair;
-mod reserved;
+mod maintenance;
+mod point;
 mod restore;
 mod restore_error;
-mod retention;
 mod retry;
-mod scheduled;
-mod status;
-mod store_chunk;
-mod store_owner;
 mod upload;
-mod verification;
-mod verify;
 
-pub use agreement::{Agreement, Replicas};
 pub use background::{BackgroundError, apart, apart_and_due, run_as};
-pub use base::{Base, BaseBackup, newest_base};
 pub use cancel::Cancel;
 pub use chunk::{ChunkHash, ChunkInfo, PatchRef, RootHash, Stored, StoredChunk, StoredObject};
-pub use collect::{CollectOptions, CollectReport, collect};
-pub use compare::hash_content;
-pub use complete::complete_backup;
-pub use condemn::condemn_damaged;
 pub use content::{Content, ContentError, Visit};
-pub use copy::{CopyError, CopyOptions, CopyReport, copy_backup};
-pub use data_dir::{
-    DataDirState, Incarnation, RestoreMarker, RestorePoint, RestoreTarget, inspect_data_dir,
-    is_to_be_filled,
-};
-pub use delete::delete_backup;
-pub use dirty::DirtyChunks;
 pub use error::BackupError;
-pub use fetch::DamageKind;
-pub use ids::{BackupId, PartitionId};
-pub use index::ChunkIndex;
-pub use index_files::{IndexFile, IndexFiles, StoredFile, StoredIndex, restore_index};
-pub use look::{Look, SortedPairs};
-pub use manifest::{
+pub use format::document;
+pub use format::manifest::{
     ClusterManifest, LogOfCheckpoint, PartitionIdentity, PartitionManifest, PartitionSummary,
 };
-pub use marker::mark_failed;
-pub use notes::WriteNotes;
-pub use piecewise::{ContentChunk, read_chunk_at};
-pub use plan::{Emit, PlanStats, PlannedChunk, PlannedContent, plan_chunks, root_hash};
-pub use presence::Listings;
-pub use read_back::{PARTS, PartsRead, ReadBack, read_parts, stored_bytes};
-pub use repair::{Mended, RepairReport, repair_backup, repair_cluster_manifest};
-pub use reserved::first_unreserved;
-pub use restore::{
+pub use format::marker::mark_failed;
+pub use format::scheduled::{ScheduledBackup, forget_scheduled, list_scheduled, note_scheduled};
+pub use format::store_owner::StoreOwner;
+pub use format::verification::{Verification, record_verification};
+pub use ids::{BackupId, PartitionId};
+pub use inventory::complete::complete_backup;
+pub use inventory::fetch::DamageKind;
+pub use inventory::status::{
+    BackupState, BackupStatus, PartitionStatus, list_as_failed, list_backups, read_backup,
+    read_status,
+};
+pub use maintenance::collect;
+pub use maintenance::collect::{CollectOptions, CollectReport, collect};
+pub use maintenance::condemn::condemn_damaged;
+pub use maintenance::copy::{CopyError, CopyOptions, CopyReport, copy_backup};
+pub use maintenance::delete::delete_backup;
+pub use maintenance::read_back::{PARTS, PartsRead, ReadBack, read_parts, stored_bytes};
+pub use maintenance::repair::{Mended, RepairReport, repair_backup, repair_cluster_manifest};
+pub use maintenance::reserved::first_unreserved;
+pub use maintenance::retention::{Kept, RetentionRules, Worth};
+pub use maintenance::verify::{Damage, Sample, VerifyReport, verify_backup};
+pub use point::RestorePoint;
+pub use restore::look::{Look, SortedPairs};
+pub use restore::partition::{
     Progress, RestorableBackup, RestoreOptions, RestoreSink, SinkError, find_restorable,
     restore_partition,
 };
 pub use restore_error::RestoreError;
-pub use retention::{Kept, RetentionRules, Worth};
 pub use retry::RetryPolicy;
-pub use scheduled::{ScheduledBackup, forget_scheduled, list_scheduled, note_scheduled};
-pub use status::{
-    BackupState, BackupStatus, PartitionStatus, list_as_failed, list_backups, read_backup,
-    read_status,
+pub use upload::agreement::{Agreement, Replicas};
+pub use upload::base::{Base, BaseBackup, newest_base};
+pub use upload::compare::hash_content;
+pub use upload::dirty::DirtyChunks;
+pub use upload::index::ChunkIndex;
+pub use upload::index_files::{IndexFile, IndexFiles, StoredFile, StoredIndex, restore_index};
+pub use upload::notes::WriteNotes;
+pub use upload::partition::{
+    UploadDraft, UploadOptions, UploadRequest, UploadStats, publish, upload_chunks,
 };
-pub use store_owner::StoreOwner;
-pub use upload::{UploadDraft, UploadOptions, UploadRequest, UploadStats, publish, upload_chunks};
-pub use verification::{Verification, record_verification};
-pub use verify::{Damage, Sample, VerifyReport, verify_backup};
+pub use upload::piecewise::{ContentChunk, read_chunk_at};
+pub use upload::plan::{Emit, PlanStats, PlannedChunk, PlannedContent, plan_chunks, root_hash};
+pub use upload::presence::Listings;

@@ -111,7 +111,7 @@ pub(crate) const LOOK_BYTES_MAX: usize = 128 * 1024 * 1024;
 pub(crate) const LOOK_AHEAD: usize = 4;
 
 /// Maximum duration of a partition's upload. It is part of the protocol with the collector and
-/// therefore not configurable: see [`crate::collect`].
+/// therefore not configurable: see [`crate::maintenance::collect`].
 pub(crate) const UPLOAD_DEADLINE_MAX: Duration = Duration::from_secs(6 * 60 * 60);
 
 /// How long retention leaves a failed backup in the list: somebody who comes back on Monday, or

@@ -7,10 +7,10 @@ use std::path::PathBuf;
 
 use skep_blob::{BlobError, BlobErrorKind};
 
-use crate::data_dir::RestorePoint;
+use crate::RestorePoint;
 use crate::error::BackupError;
-use crate::fetch::DamageKind;
 use crate::ids::{BackupId, PartitionId};
+use crate::inventory::fetch::DamageKind;
 
 /// Why a restore failed, and what the user can do.
 #[derive(Debug, thiserror::Error)]

@@ -59,7 +59,7 @@ use std::time::SystemTime;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use futures::stream::{BoxStream, StreamExt};
+use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
 
 pub use append_only::AppendOnlyStore;
 pub use azure::{AzureConfig, AzureConfigError, AzureCredentials};
@@ -150,6 +150,21 @@ pub trait BlobStore: Debug + Send + Sync + 'static {
     /// order. Pages are loaded as they are consumed, so the number of objects is not limited by
     /// memory.
     fn list(&self, prefix: &str) -> BoxStream<'static, Result<BlobMeta>>;
+
+    /// The objects below the directory `prefix` whose paths sort after `after`, in ascending order.
+    /// A cloud store starts the listing there, and loads pages only as they are consumed.
+    fn list_after(&self, prefix: &str, after: &str) -> BoxStream<'static, Result<BlobMeta>> {
+        let after = after.to_owned();
+        let later = self
+            .list(prefix)
+            .try_filter(move |meta| std::future::ready(meta.path > after));
+        let sorted = async {
+            let mut found: Vec<BlobMeta> = later.try_collect().await?;
+            found.sort_unstable_by(|a, b| a.path.cmp(&b.path));
+            Ok::<_, BlobError>(stream::iter(found).map(Ok))
+        };
+        stream::once(sorted).try_flatten().boxed()
+    }
 
     /// Deletes the objects; missing ones count as deleted.
     async fn delete(&self, paths: &[String]) -> Result<()>;

@@ -11,6 +11,8 @@ mod items;
 use std::sync::Arc;
 use std::time::Duration;
 
+use skep_cluster::local_partitions::LocalPartitions;
+use skep_cluster::partition::Partition;
 use skep_engine::tables::batch_operations::{Uncollected, uncollected};
 use skep_gateway::{BrokerError, QueryError};
 use skep_protocol::values::{
@@ -21,13 +23,10 @@ use skep_protocol::{
     ResponseResult,
 };
 use skep_query::{Answer, Question};
+use skep_system::shutdown::{requested, unless};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::{info, warn};
-
-use crate::cluster::local_partitions::LocalPartitions;
-use crate::partition::Partition;
-use crate::shutdown::{requested, unless};
 
 /// Batch operations looked at together; the others follow.
 const OPERATIONS_MAX: usize = 16;
@@ -206,7 +205,9 @@ impl Collecting for OfPartition<'_> {
         if let (Some(indexes), Some(replica)) = (
             self.local.indexes.get(),
             self.local.partitions.get(self.partition),
-        ) && !indexes.catches_up(replica, CATCH_UP_TIMEOUT).await
+        ) && !indexes
+            .catches_up(replica.applied(), CATCH_UP_TIMEOUT)
+            .await
         {
             return Err(QueryError::Unavailable("the index is behind".to_owned()));
         }

@@ -5,8 +5,21 @@ use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use skep_backup::Listings;
+use skep_backup_service::scheduler;
+use skep_backup_service::scheduler::settings::KeeperSettings;
+use skep_backup_service::settings::BackupSettings;
+use skep_backup_service::store::{StoreOfBroker, look_after, open_configured_store};
+use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
+use skep_cluster::catch_up::Transfers;
+use skep_cluster::local_partitions::LocalPartitions;
+use skep_cluster::partition::Partitions;
+use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
+use skep_consumers::exporters::Exporters;
+use skep_consumers::index::Indexes;
+use skep_data_dir::DataDir;
+use skep_data_dir::ownership::open_owned;
 use skep_gateway::CallStats;
 use skep_governor::{Commands, Governed};
 use skep_log::{LogOptions, LogStatus, LogStore, RealFiles};
@@ -14,36 +27,22 @@ use skep_management::{Api, Loggers};
 use skep_partition::Event;
 use skep_partition::thread::ReplicaThread;
 use skep_store::{StoreOptions, WriteBack};
+use skep_system::clock::now_ms;
+use skep_system::shutdown;
+use skep_system::shutdown::{every, unless};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::{error, info};
 
-use crate::backups::settings::BackupSettings;
-use crate::blob::{StoreOfBroker, look_after};
-use crate::catch_up::Transfers;
 use crate::certificates::Certificates;
-use crate::cluster::local_partitions::LocalPartitions;
-use crate::cluster::router::Router;
-use crate::data_dir::DataDir;
-use crate::data_dir::disk;
-use crate::data_dir::ownership::open_owned;
-use crate::exporters::Exporters;
 use crate::in_place::{InPlace, startup};
-use crate::index::Indexes;
-use crate::keeper::settings::KeeperSettings;
 use crate::management::ManagedNode;
 use crate::metrics::Metrics;
-use crate::partition::Partitions;
 use crate::replicas::Shared;
 use crate::replicas::startup::start_replicas;
 use crate::servers::{exposure, serve_clients, serve_management};
-use crate::shutdown::{every, unless};
-use crate::unused_chunks::UnusedChunks;
-use crate::{
-    BrokerError, batch_operations, cluster, global_listeners, keeper, now_ms,
-    open_configured_store, shutdown, time_zone,
-};
+use crate::{BrokerError, batch_operations, cluster, disk, global_listeners, time_zone};
 
 /// How often unused chunks are collected.
 const COLLECT_INTERVAL: Duration = Duration::from_secs(60 * 60);
@@ -252,7 +251,7 @@ fn start_write_back() -> Result<Arc<WriteBack>, BrokerError> {
 /// Checks what is to happen to the backups by itself.
 fn keeper_settings(config: &BrokerConfig) -> Result<Arc<KeeperSettings>, BrokerError> {
     let time_zone = time_zone::choose(config.time_zone.as_deref());
-    KeeperSettings::new(&config.backup, time_zone).map(Arc::new)
+    Ok(Arc::new(KeeperSettings::new(&config.backup, time_zone)?))
 }
 
 fn open_indexes(config: &BrokerConfig, local: &LocalPartitions) -> Result<(), BrokerError> {
@@ -287,7 +286,9 @@ fn managed(
 ) -> Arc<ManagedNode> {
     let (config, router) = (&shared.config, &shared.router);
     if let Some(store) = &store {
-        store.owned.meet_others(router);
+        store
+            .owned
+            .meet_others(Arc::new(crate::store_peers::StorePeers(Arc::clone(router))));
     }
     Arc::new(ManagedNode {
         partitions: Arc::clone(&router.local.partitions),
@@ -455,7 +456,7 @@ fn maintain_store(
     stopped: &watch::Receiver<bool>,
 ) -> [JoinHandle<()>; 4] {
     let kept = (&store.blobs, &node.keeper, &node.metrics.kept);
-    let [keeping, reading] = keeper::start(node, kept, stopped);
+    let [keeping, reading] = scheduler::start(node, kept, stopped);
     let chunks = node.unused_chunks.clone();
     let collecting = collect_now_and_then(chunks, store.blobs.clone(), stopped.clone());
     let looking = unless(shutdown::requested(stopped.clone()), look_after(store));

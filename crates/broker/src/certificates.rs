@@ -5,12 +5,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use skep_config::TlsConfig;
+use skep_system::shutdown;
 use skep_tls::{Identity, TlsError, Watched};
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::error;
-
-use crate::shutdown;
 
 /// How often to check the files: rare enough to cost nothing, and frequent enough for an operator
 /// who has just replaced them.

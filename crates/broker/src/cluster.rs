@@ -1,21 +1,21 @@
 //! A broker's place in its cluster: its partitions, its address, and how it finds the other
 //! brokers.
 
-pub mod local_partitions;
-pub mod peer_identity;
-pub mod peers;
-pub mod requests;
-pub mod roll_call;
-pub mod router;
-pub mod topology;
-
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use skep_cluster::local_partitions::LocalPartitions;
+use skep_cluster::metrics::request_stats::RequestStats;
+use skep_cluster::partition::{Partition, Partitions};
+use skep_cluster::peers::{NodeHandler, Peers, tell_status};
+use skep_cluster::router::Router;
+use skep_cluster::topology::ClusterView;
 use skep_config::{BrokerConfig, ClusterConfig, InternalConfig};
+use skep_consumers::exporters::Exporters;
 use skep_management::Api;
 use skep_partition::{FlowControl, Receiver, inbox};
 use skep_protocol::{NodeId, PartitionId};
+use skep_system::clock::process_nonce;
 use skep_transport::{Identity, Shape, Transport};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -24,14 +24,6 @@ use tracing::info;
 
 use crate::BrokerError;
 use crate::certificates::Certificates;
-use crate::clock::process_nonce;
-use crate::cluster::local_partitions::LocalPartitions;
-use crate::cluster::peers::{NodeHandler, Peers, tell_status};
-use crate::cluster::router::Router;
-use crate::cluster::topology::ClusterView;
-use crate::exporters::Exporters;
-use crate::metrics::request_stats::RequestStats;
-use crate::partition::{Partition, Partitions};
 use crate::servers::{listen, node_security, report};
 
 fn shape(config: &BrokerConfig) -> Shape {

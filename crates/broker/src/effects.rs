@@ -4,6 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use skep_cluster::backups::PartitionBackups;
+use skep_cluster::router::Router;
+use skep_consumers::exporters::Exporters;
 use skep_partition::consensus::ConsensusEvent;
 use skep_partition::{
     Activity, Bookkeeping, Effects, Event, FrozenBackup, Happened, LocalPosition, Refusal, Role,
@@ -11,10 +14,6 @@ use skep_partition::{
 use skep_protocol::{CheckpointId, Envelope, Epoch, PartitionId, RequestId, Response};
 use skep_state::{FlushTicket, StateError};
 use skep_store::{Compact, WriteBack};
-
-use crate::backups::PartitionBackups;
-use crate::cluster::router::Router;
-use crate::exporters::Exporters;
 
 /// Executes the effects of one partition's replica.
 pub struct NodeEffects {

@@ -2,9 +2,6 @@
 
 use std::path::PathBuf;
 
-use skep_backup::RestoreError;
-use skep_blob::BlobError;
-use skep_exporter::ExportError;
 use skep_log::LogError;
 use skep_partition::ReplicaError;
 use skep_protocol::PartitionId;
@@ -19,39 +16,15 @@ pub enum BrokerError {
     /// The data directory cannot be used.
     #[error("{0}")]
     DataDirectory(String),
-    /// The data directory belongs to another broker.
+    /// The data directory cannot be opened.
     #[error(transparent)]
-    Owner(#[from] OwnerError),
-    /// The backup store cannot be used.
-    #[error("Failed configuring backup store {kind}: {reason}")]
-    BackupStore {
-        /// The type of store, such as S3.
-        kind: &'static str,
-        /// The reason, and what to change.
-        reason: String,
-    },
-    /// A setting has a value that only the broker can check.
-    #[error(
-        "{key} (or {variable} in the environment) is '{value}', which cannot be used: {reason}"
-    )]
-    Setting {
-        /// The key.
-        key: &'static str,
-        /// Its environment variable.
-        variable: String,
-        /// The value.
-        value: String,
-        /// What is wrong with it.
-        reason: String,
-    },
-    /// An exporter's configuration cannot be used.
-    #[error("the exporter '{id}' (zeebe.broker.exporters.{id}): {reason}")]
-    Exporter {
-        /// Id of the exporter.
-        id: String,
-        /// The reason, and what to change.
-        reason: String,
-    },
+    Open(#[from] skep_data_dir::OpenError),
+    /// The backup settings cannot be used.
+    #[error(transparent)]
+    Backups(#[from] skep_backup_service::SetupError),
+    /// An exporter cannot start.
+    #[error(transparent)]
+    Exporter(#[from] skep_consumers::StartError),
     /// The log cannot be opened.
     #[error("open the log: {0}")]
     Log(#[from] LogError),
@@ -96,31 +69,6 @@ impl BrokerError {
         let action = action.into();
         |source| BrokerError::System { action, source }
     }
-
-    pub(crate) fn blob(kind: &'static str) -> impl FnOnce(BlobError) -> BrokerError {
-        move |error| BrokerError::BackupStore {
-            kind,
-            reason: error.to_string(),
-        }
-    }
-}
-
-/// Why a data directory cannot be used by this broker.
-#[derive(Debug, Error)]
-pub enum OwnerError {
-    /// Its file `owner.json` cannot be read.
-    #[error(transparent)]
-    Unreadable(#[from] RestoreError),
-    /// It belongs to another broker, or to a cluster of another shape.
-    #[error(
-        "the data directory {} {difference}. The broker does not use it. Give each broker its own volume and nodeId, and restore the former numbers in the configuration; to change them, restore a backup with the new ones", directory.display()
-    )]
-    Differs {
-        /// The data directory.
-        directory: PathBuf,
-        /// What differs from the configuration; continues the sentence.
-        difference: String,
-    },
 }
 
 /// Why a partition cannot start. The other partitions of the broker go on.
@@ -156,13 +104,8 @@ pub enum PartitionError {
     #[error(transparent)]
     Replica(#[from] ReplicaError),
     /// An exporter cannot start.
-    #[error("start the exporter '{id}': {source}")]
-    Exporter {
-        /// Id of the exporter.
-        id: String,
-        /// The reason.
-        source: ExportError,
-    },
+    #[error(transparent)]
+    Exporter(#[from] skep_consumers::StartError),
     /// A file or thread cannot be created or changed.
     #[error("{action}: {source}")]
     System {

@@ -5,24 +5,24 @@ pub mod admin;
 
 use std::sync::{Arc, Weak};
 
+use skep_cluster::local_partitions::LocalPartitions;
+use skep_cluster::metrics::request_stats::RequestStats;
+use skep_cluster::partition::Partitions;
+use skep_cluster::peers::{NodeHandler, Peers};
+use skep_cluster::router::Router;
+use skep_cluster::topology::ClusterView;
 use skep_config::GatewayConfig;
 use skep_management::{Api, Loggers};
 use skep_protocol::NodeId;
+use skep_system::clock::process_nonce;
 use skep_transport::{GATEWAY_MIN, Identity, Shape, Transport};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::{error, info};
 
 use crate::certificates::Certificates;
-use crate::clock::process_nonce;
-use crate::cluster::local_partitions::LocalPartitions;
-use crate::cluster::peers::{NodeHandler, Peers};
-use crate::cluster::router::Router;
-use crate::cluster::topology::ClusterView;
 use crate::gateway::admin::{GatewayAdmin, health};
 use crate::metrics::gateway::GatewayMetrics;
-use crate::metrics::request_stats::RequestStats;
-use crate::partition::Partitions;
 use crate::servers::{exposure, node_security, serve_clients, serve_management};
 use crate::{BrokerError, Listening};
 

@@ -6,18 +6,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use skep_cluster::partition::Partition;
+use skep_cluster::router::Router;
 use skep_config::GlobalListenerConfig;
 use skep_engine::tables::global_listeners::are_configured;
 use skep_gateway::configure_global_listeners;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{GlobalListener, GlobalListenerSource};
+use skep_system::shutdown::{requested, unless};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::{info, warn};
-
-use crate::cluster::router::Router;
-use crate::partition::Partition;
-use crate::shutdown::{requested, unless};
 
 /// How long the partition may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);

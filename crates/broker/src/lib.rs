@@ -13,51 +13,30 @@
 //! - A failing backup store never delays processing: uploads run in the background, within a
 //!   deadline.
 
-mod backups;
 mod batch_operations;
-mod blob;
 mod broker;
-mod catch_up;
 mod certificates;
-mod clock;
 mod cluster;
-mod committed_log;
-mod data_dir;
+mod disk;
 mod effects;
 mod error;
-mod exporters;
 mod gateway;
 mod global_listeners;
 mod in_place;
-mod index;
-mod journal;
-mod keeper;
 mod management;
 mod metrics;
 mod open_files;
 mod operations;
-mod partition;
 mod rehearsal;
 mod replicas;
-mod restore;
 mod servers;
-mod shutdown;
-mod time_zone;
-mod unused_chunks;
+mod store_peers;
+pub mod time_zone;
 
-pub use blob::{
-    Purpose, check_store, check_store_owner, open_blob_store, open_configured_store, open_keys,
-    open_store, read_key,
-};
 pub use broker::{Broker, Listening};
-pub use clock::now_ms;
-pub use error::{BrokerError, OwnerError};
+pub use error::BrokerError;
 pub use gateway::Gateway;
 pub use in_place::startup::settle as settle_data;
-pub use keeper::retention::{Decided, RetentionError, clean_store};
 pub use open_files::raise_open_file_limit;
 pub use rehearsal::{RehearsalError, Rehearsed, rehearse};
-pub use restore::{Outcome, Place, RestoreRequest, Restored, WantedPoint, restore};
-
-/// The version of Skep, as shown in backups and in the topology.
-pub const VERSION: &str = env!("CARGO_PKG_VERSION");
+pub use skep_system::VERSION;

@@ -13,8 +13,16 @@ use skep_backup::{
     BackupError, BackupId, BackupStatus, RetryPolicy, delete_backup, first_unreserved,
     forget_scheduled, list_scheduled, read_status,
 };
+use skep_backup_service::scheduler::requests::report_schedule;
+use skep_backup_service::scheduler::settings::KeeperSettings;
+use skep_backup_service::store::StoreOfBroker;
+use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
+use skep_cluster::partition::{Partition, Partitions};
+use skep_cluster::router;
+use skep_cluster::router::Router;
 use skep_config::ClusterConfig;
+use skep_consumers::exporters::Exporters;
 use skep_exporter::Phase;
 use skep_gateway::{BrokerError, Brokers as _, change_clock};
 use skep_log::LogStore;
@@ -28,20 +36,13 @@ use skep_protocol::{
     CheckpointId, CheckpointIntent, Command, Intent, Key, NodeId, PartitionId, Position,
     RecordValue, values,
 };
+use skep_system::clock::now_ms;
 use tokio::time::{Instant, timeout};
 use tracing::info;
 
-use crate::blob::StoreOfBroker;
-use crate::cluster::router::{self, Router};
-use crate::exporters::Exporters;
 use crate::in_place::InPlace;
-use crate::keeper::requests::report_schedule;
-use crate::keeper::settings::KeeperSettings;
 use crate::metrics::Metrics;
-use crate::now_ms;
 use crate::operations::report_of;
-use crate::partition::{Partition, Partitions};
-use crate::unused_chunks::UnusedChunks;
 
 /// How long the deletion of a backup waits until its space is free.
 const ROOM_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);

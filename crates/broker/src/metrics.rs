@@ -1,9 +1,7 @@
 //! Metrics, under Zeebe's names if the meaning is the same.
 
 pub mod background;
-pub mod backups;
 pub mod certificates;
-pub mod counters;
 pub mod exporters;
 pub mod exposition;
 pub mod flow_control;
@@ -17,10 +15,8 @@ pub mod log;
 pub mod partitions;
 pub mod raft;
 pub mod replication;
-pub mod request_stats;
 pub mod requests;
 pub mod timing;
-pub mod transfers;
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -28,15 +24,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use skep_backup_service::metrics::BackupMetrics;
+use skep_backup_service::scheduler::figures::Shown;
+use skep_cluster::metrics::transfers::TransferMetrics;
+use skep_cluster::router::Router;
+use skep_consumers::exporters::Exporters;
 use skep_gateway::CallStats;
 use skep_log::LogStats;
 
 use crate::certificates::Certificates;
-use crate::cluster::router::Router;
-use crate::exporters::Exporters;
-use crate::keeper::figures::Shown;
 use crate::metrics::background::BackgroundMetrics;
-use crate::metrics::backups::BackupMetrics;
 use crate::metrics::exporters::ExporterMetrics;
 use crate::metrics::gateway::{TopologyMetrics, register_calls};
 use crate::metrics::index::IndexMetrics;
@@ -45,7 +42,6 @@ use crate::metrics::labels::{OfPartition, register};
 use crate::metrics::log::LogMetrics;
 use crate::metrics::partitions::PartitionMetrics;
 use crate::metrics::requests::RequestMetrics;
-use crate::metrics::transfers::TransferMetrics;
 
 /// All metrics of a node.
 pub struct Metrics {

@@ -6,13 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use skep_cluster::router::Router;
 use skep_gateway::{Operated, Operation, Operations};
 use skep_management::{Answered, Asked, ForClients, RequestError, refused};
 use skep_protocol::NodeId;
 use skep_protocol::node_message::{ManagementRequest, NodeAnswer, NodeRequest};
 use skep_transport::RequestError as AskError;
-
-use crate::cluster::router::Router;
 
 /// Reaches the management API of the brokers.
 pub struct Operators {

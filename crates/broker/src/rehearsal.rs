@@ -20,21 +20,23 @@ use skep_backup::{
     BackupError, BackupId, Cancel, PartitionManifest, Progress, RestoreError, RetryPolicy,
     find_restorable, hash_content,
 };
+use skep_backup_service::content::SnapshotContent;
 use skep_blob::BlobRef;
 use skep_config::{BrokerConfig, Distribution};
+use skep_data_dir::partition_directory;
 use skep_engine::running_instances;
 use skep_engine::tables::clock;
 use skep_management::{Level, LoggerLevels, Loggers, NotSet};
 use skep_partition::Bookkeeping;
+use skep_recovery::restore::{RestoreRequest, WantedPoint, restore};
 use skep_state::Store;
 use skep_store::{PartitionStore, StoreError, StoreOptions};
+use skep_system::clock::now_ms;
 use thiserror::Error;
 use tokio::time::timeout;
 
-use crate::backups::content::SnapshotContent;
+use crate::BrokerError;
 use crate::broker::Broker;
-use crate::data_dir::partition_directory;
-use crate::{BrokerError, RestoreRequest, WantedPoint, now_ms, restore};
 
 /// How long the restored broker may take until it leads all partitions.
 const START_TIMEOUT: Duration = Duration::from_secs(10 * 60);

@@ -1,43 +1,43 @@
 //! Starts a replica: its store, consensus, exporters and thread.
 
+mod initialized_file;
 pub mod startup;
 pub mod waiting;
 
 use std::path::Path;
 use std::sync::Arc;
 
+use skep_backup_service::settings::BackupSettings;
+use skep_cluster::backups::PartitionBackups;
+use skep_cluster::backups::parts::BackupParts;
+use skep_cluster::catch_up::Transfers;
+use skep_cluster::catch_up::fetch::Leader;
+use skep_cluster::catch_up::index::FromOthers;
+use skep_cluster::partition::Partition;
+use skep_cluster::peers::Members;
+use skep_cluster::router::Router;
 use skep_config::{BrokerConfig, ContinuousConfig};
+use skep_consumers::exporters::Exporters;
+use skep_data_dir::DataDir;
+use skep_data_dir::ownership::Ownership;
 use skep_engine::{Rules, TimeZone};
+use skep_index::given::OtherIndexes;
 use skep_log::{GroupId, GroupLog, LogError, LogStore};
 use skep_partition::consensus::ConsensusEvents;
 use skep_partition::thread::ReplicaThread;
 use skep_partition::{
-    BoxedReplica, CrashMarkerFile, LocalPosition, Receiver, ReplicaConfig, ReplicaError,
+    BoxedReplica, CrashMarkerFile, LocalPosition, Receiver, ReplicaConfig, ReplicaError, next_after,
 };
 use skep_protocol::{NodeId, PartitionId};
 use skep_raft::{RaftHandle, RaftNode, RaftOptions, RaftPeers};
 use skep_state::{StateError, Store};
 use skep_store::{Compact, PartitionStore, StoreError, StoreOptions, WriteBack};
+use skep_system::clock::process_nonce;
 use tokio::sync::oneshot;
 use tracing::{error, warn};
 
-use crate::backups::PartitionBackups;
-use crate::backups::parts::BackupParts;
-use crate::backups::settings::BackupSettings;
-use crate::catch_up::Transfers;
-use crate::catch_up::fetch::Leader;
-use crate::catch_up::index::FromOthers;
-use crate::clock::process_nonce;
-use crate::cluster::peers::Members;
-use crate::cluster::router::Router;
-use crate::committed_log::next_after;
-use crate::data_dir::DataDir;
-use crate::data_dir::ownership::Ownership;
 use crate::effects::NodeEffects;
 use crate::error::PartitionError;
-use crate::exporters::Exporters;
-use crate::index::given::OtherIndexes;
-use crate::partition::Partition;
 
 /// What all partitions need to start.
 #[derive(Clone)]
@@ -275,7 +275,7 @@ async fn open_store(
         None => LocalPosition::default(),
     };
     if replicas == 1 {
-        let has_begun = ownership.has_begun(id.0) || shared.data.begun(id.0).0.exists();
+        let has_begun = ownership.has_begun(id.0) || shared.data.begun(id.0).exists();
         check_whole(shared, id, &applied, has_begun).await?;
     }
     Ok((Arc::new(store), applied))
@@ -346,7 +346,7 @@ async fn check_whole(
     let (done, dropped) = oneshot::channel();
     log.reset(Box::new(move |result| drop(done.send(result))));
     dropped.await.map_err(|_| PartitionError::LogStopped)??;
-    let begun = shared.data.begun(id.0).0;
+    let begun = shared.data.begun(id.0);
     if begun.exists() {
         std::fs::remove_file(&begun).map_err(PartitionError::system(format!(
             "remove {}",
@@ -401,6 +401,6 @@ async fn open_raft(
     };
     let group = shared.log.group(GroupId(id.0));
     let peers: Arc<dyn RaftPeers> = Arc::new(Members(Arc::clone(&shared.router.nodes)));
-    let begun = shared.data.begun(id.0);
+    let begun = initialized_file::InitializedFile(shared.data.begun(id.0));
     Ok(RaftNode::open(options, group, &begun, events, peers).await?)
 }

@@ -8,12 +8,14 @@ use std::sync::Arc;
 use skep_auth::{
     AllowedHosts, AuthError, Authenticator, ClientOptions, KeySource, OidcOptions, User,
 };
+use skep_cluster::router::Router;
 use skep_config::{
     Access, AuthenticationConfig, GatewayListenConfig, HttpConfig, ManagementConfig,
     SecretStoreConfig, ServerPort, TlsConfig,
 };
 use skep_gateway::{CallStats, Client, GatewayConfig, LongPollingConfig, SecretStore, rest_routes};
 use skep_management::{Api, Endpoint, Exposure};
+use skep_system::shutdown;
 use skep_tls::{Acceptor, Identity, Listener, Protocol};
 use skep_transport::Security;
 use tokio::net::TcpListener;
@@ -23,9 +25,7 @@ use tracing::{error, info, warn};
 
 use crate::BrokerError;
 use crate::certificates::Certificates;
-use crate::cluster::router::Router;
 use crate::operations::Operators;
-use crate::shutdown;
 
 /// Protocol and maximum number of connections of the gateway; each connection takes about ten KiB
 /// and a file descriptor.

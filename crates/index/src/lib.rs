@@ -7,6 +7,7 @@ mod dead;
 mod error;
 mod flush;
 mod fold;
+pub mod given;
 mod index;
 pub mod limits;
 mod manifest;

@@ -97,6 +97,16 @@ pub struct LocalPosition {
     pub term: u64,
 }
 
+/// Index of the log entry after those in a store.
+pub fn next_after(applied: LocalPosition) -> Index {
+    // The first entry of all has index 0, and so does an empty store; but no leader has written
+    // that entry.
+    match applied == LocalPosition::default() {
+        true => Index(0),
+        false => Index(applied.index + 1),
+    }
+}
+
 impl LocalPosition {
     /// Position of restored state. The log begins after it, so that a replica that lacks this state
     /// is not mistaken for one that only lacks log entries.

@@ -51,7 +51,7 @@ pub mod thread;
 
 pub use apply::into_layer;
 pub use backups::FrozenBackup;
-pub use bookkeeping::{BOOKKEEPING_PREFIXES, Bookkeeping, LocalPosition};
+pub use bookkeeping::{BOOKKEEPING_PREFIXES, Bookkeeping, LocalPosition, next_after};
 pub use boxed::BoxedReplica;
 pub use clock::Reading;
 pub use consensus::{Consensus, ConsensusEvent, Unproposed};

@@ -8,8 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skep_backup::Incarnation;
-use skep_backup::data_dir::{AtStart, Census, Promise, Stage, Switch};
+use skep_data_dir::{AtStart, Census, Incarnation, Promise, Stage, Switch};
 
 use crate::lives::{Event, Lives};
 use crate::settings::Plant;

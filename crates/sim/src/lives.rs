@@ -9,8 +9,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, UNIX_EPOCH};
 
+use skep_backup::RestorePoint;
 use skep_backup::journal::Wanted;
-use skep_backup::{Incarnation, RestorePoint};
+use skep_data_dir::Incarnation;
 use skep_protocol::{CheckpointId, CutId};
 
 use crate::begin::{Weather, origin_of, restored_moment};

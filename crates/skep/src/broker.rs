@@ -5,9 +5,9 @@ use std::io::{self, Write as _};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 
-use skep_backup::{DataDirState, inspect_data_dir};
 use skep_broker::{Broker, Listening, settle_data};
 use skep_config::{BrokerConfig, GatewayListenConfig};
+use skep_data_dir::{DataDirState, inspect_data_dir};
 use tracing::{info, warn};
 
 use crate::again::start_again;

@@ -94,10 +94,18 @@ impl From<skep_config::ConfigError> for Failure {
     }
 }
 
+impl From<skep_backup_service::SetupError> for Failure {
+    fn from(error: skep_backup_service::SetupError) -> Failure {
+        skep_broker::BrokerError::from(error).into()
+    }
+}
+
 impl From<skep_broker::BrokerError> for Failure {
     fn from(error: skep_broker::BrokerError) -> Failure {
         let code = match error {
-            skep_broker::BrokerError::Setting { .. } => Code::Usage,
+            skep_broker::BrokerError::Backups(skep_backup_service::SetupError::Setting {
+                ..
+            }) => Code::Usage,
             _ => Code::Start,
         };
         Failure::new(code, error.to_string())

@@ -29,7 +29,7 @@ const ZEEBE: [(&str, &str); 11] = [
     ("io.camunda.zeebe.broker", "skep_broker"),
     ("io.camunda.zeebe.broker.exporter", "skep_exporter"),
     ("io.camunda.zeebe.gateway", "skep_gateway"),
-    ("io.camunda.zeebe.restore", "skep_broker::restore"),
+    ("io.camunda.zeebe.restore", "skep_recovery"),
     ("io.camunda.zeebe.stream", "skep_partition"),
     ("io.atomix", "skep_raft"),
     ("io.atomix.cluster", "skep_transport"),

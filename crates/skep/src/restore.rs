@@ -10,16 +10,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use indicatif::{ProgressBar, ProgressStyle};
 use skep_backup::{Cancel, PartitionId, Progress, RestoreError};
-use skep_broker::{RestoreRequest, open_blob_store, restore};
+use skep_backup_service::store::open_blob_store;
 use skep_config::BrokerConfig;
+use skep_recovery::restore::{RestoreRequest, restore};
 use tracing::{info, warn};
 
 use crate::cli::RestoreArguments;
-use crate::configuration;
 use crate::failure::{Code, Failure};
 use crate::interrupt::Interrupts;
-use crate::logging;
-use crate::restore_instances;
+use crate::{configuration, logging, restore_instances};
 
 pub use choice::{RestoreChoice, restore_choice, restore_time};
 

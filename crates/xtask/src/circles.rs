@@ -6,7 +6,18 @@ use std::path::Path;
 use crate::repository::{Crate, Repository};
 
 /// Crates whose files form no circles. Those of other crates may: BPMN itself is recursive.
-const WITHOUT_CIRCLES: &[&str] = &["bpmn", "broker", "config", "protocol", "state"];
+const WITHOUT_CIRCLES: &[&str] = &[
+    "backup-service",
+    "bpmn",
+    "broker",
+    "cluster",
+    "config",
+    "consumers",
+    "data-dir",
+    "recovery",
+    "protocol",
+    "state",
+];
 
 /// The path of a module within its crate.
 type Module = Vec<String>;

@@ -6,6 +6,7 @@ use crate::repository::{Crate, Repository};
 const LEVELS: &[&[&str]] = &[
     &[
         "protocol",
+        "system",
         "bpmn",
         "feel",
         "dmn",
@@ -33,8 +34,11 @@ const LEVELS: &[&[&str]] = &[
         "index",
         "transport",
     ],
-    &["partition"],
+    &["partition", "data-dir"],
     &["gateway", "management", "raft"],
+    &["backup-service"],
+    &["consumers", "recovery"],
+    &["cluster"],
     &["broker"],
     &["skep", "sim", "load"],
 ];

@@ -7,7 +7,7 @@
 //! tables of empty values would be cut into tiny chunks. A chunk also ends before a pair that would
 //! take it over the maximum.
 //!
-//! Invariant that [`crate::index`] relies on: whether a chunk that began at key *a* ends before key
+//! Invariant that [`crate::upload::index`] relies on: whether a chunk that began at key *a* ends before key
 //! *b* depends only on the pairs in [*a*, *b*) and on the pair at *b*.
 
 use crate::limits::{CHUNK_BYTES_MAX, CHUNK_BYTES_MIN, CHUNK_BYTES_SPREAD};

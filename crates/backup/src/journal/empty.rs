@@ -5,14 +5,15 @@
 use serde::{Deserialize, Serialize};
 use skep_blob::{BlobError, BlobStore};
 
-use crate::document::{self, Format};
 use crate::error::BackupError;
+use crate::format::document;
+use crate::format::document::Format;
+use crate::inventory::status::{BackupState, list_backups};
 use crate::journal::find::begun_ms;
 use crate::journal::moment::{Moment, shown};
 use crate::journal::timelines::TIMELINES;
 use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;
-use crate::status::{BackupState, list_backups};
 
 const FORMAT: Format = Format {
     name: "skep-empty-timeline",

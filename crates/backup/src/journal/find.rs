@@ -12,18 +12,18 @@ use futures::{StreamExt, TryStreamExt, stream};
 use skep_blob::BlobStore;
 use skep_protocol::{CutId, Index};
 
+use crate::format::manifest::PartitionManifest;
 use crate::ids::{BackupId, PartitionId};
+use crate::inventory::status::{BackupState, BackupStatus, list_backups};
 use crate::journal::moment::{JournalGap, Moment, Part, Stretch, shown, timeline_of};
 use crate::journal::names::{JournalName, SegmentName, cover, list_from};
 use crate::journal::place::{Effect, LogPlace};
 use crate::journal::segment::{self, Segment};
 use crate::journal::timelines::{Origin, read_ended, read_origins};
 use crate::limits::{MANIFEST_READS, RESTORES_CHAINED_MAX};
-use crate::manifest::PartitionManifest;
-use crate::restore::{RestorableBackup, find_restorable};
+use crate::restore::partition::{RestorableBackup, find_restorable};
 use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;
-use crate::status::{BackupState, BackupStatus, list_backups};
 
 /// Index of the first log entry of a restored partition.
 pub const FIRST_OF_RESTORED: Index = Index(2);

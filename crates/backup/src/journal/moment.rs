@@ -4,11 +4,11 @@ use std::fmt;
 
 use skep_protocol::{CutId, Index};
 
+use crate::format::manifest::PartitionManifest;
 use crate::ids::PartitionId;
 use crate::journal::names::{JournalName, SegmentName, cover};
 use crate::journal::place::LogPlace;
-use crate::manifest::PartitionManifest;
-use crate::restore::RestorableBackup;
+use crate::restore::partition::RestorableBackup;
 
 /// A moment that can be restored.
 #[derive(Clone, Debug)]
@@ -57,7 +57,7 @@ impl Moment {
 pub(crate) fn timeline_of(base: &RestorableBackup) -> Option<&str> {
     let mut places = base.partitions.iter().map(|manifest| manifest.log.as_ref());
     let first = places.next()??;
-    let is_same = |place: Option<&crate::manifest::LogOfCheckpoint>| {
+    let is_same = |place: Option<&crate::format::manifest::LogOfCheckpoint>| {
         place.is_some_and(|place| place.timeline == first.timeline)
     };
     places.all(is_same).then_some(&first.timeline)

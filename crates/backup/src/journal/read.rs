@@ -8,14 +8,14 @@ use futures::{StreamExt, stream};
 use skep_blob::BlobRef;
 use skep_protocol::{CutId, DecodeError, Epoch, LogEntry, Position, Sequence};
 
+use crate::format::manifest::PartitionManifest;
 use crate::ids::PartitionId;
 use crate::journal::moment::{Moment, Part, Stretch, shown};
 use crate::journal::names::{SegmentName, cover};
 use crate::journal::place::{Effect, LogPlace};
 use crate::journal::segment::{self, Segment};
 use crate::limits::SEGMENT_READS;
-use crate::manifest::PartitionManifest;
-use crate::restore::SinkError;
+use crate::restore::partition::SinkError;
 use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;
 

@@ -16,13 +16,13 @@ use tokio::time::Instant;
 
 use crate::error::BackupError;
 use crate::ids::{BackupId, PartitionId};
+use crate::inventory::status::read_backup;
 use crate::journal::names::{JOURNAL, JournalName, SegmentName, cover, list_counted, list_from};
 use crate::journal::place::LogPlace;
 use crate::journal::segment::{self, SegmentDraft, append};
 use crate::journal::trim::present_timeline;
 use crate::limits::{SEGMENTS_LISTED_MAX, SEGMENTS_READ_BACK_MAX};
 use crate::retry::RetryPolicy;
-use crate::status::read_backup;
 
 /// A part of a journal that is damaged, between two whole segments.
 #[derive(Clone, Debug)]

@@ -10,12 +10,13 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use skep_blob::{BlobErrorKind, BlobStore, PutOutcome, list_sorted};
 
-use crate::document::{self, Format};
 use crate::error::BackupError;
+use crate::format::document;
+use crate::format::document::Format;
+use crate::format::store_owner::StoreOwner;
 use crate::ids::BackupId;
 use crate::limits::TIMELINES_MAX;
 use crate::retry::RetryPolicy;
-use crate::store_owner::StoreOwner;
 
 pub(crate) const TIMELINES: &str = "timelines";
 

@@ -20,12 +20,12 @@ use skep_blob::{BlobError, BlobErrorKind, BlobStore};
 use crate::StoreOwner;
 use crate::error::BackupError;
 use crate::ids::BackupId;
+use crate::inventory::status::{BackupState, BackupStatus, list_backups, read_backup};
 use crate::journal::find::begun_ms;
 use crate::journal::names::{JOURNAL, SegmentName, life_of};
 use crate::journal::timelines::{Origin, read_origins};
 use crate::limits::{DELETED_AT_ONCE, SEGMENTS_TRIMMED_MAX};
 use crate::retry::RetryPolicy;
-use crate::status::{BackupState, BackupStatus, list_backups, read_backup};
 
 /// How long a segment stays that no base needs any longer.
 const MARGIN: Duration = Duration::from_secs(24 * 60 * 60);

@@ -6,8 +6,6 @@ mod backup;
 mod collector;
 mod collector_model;
 mod copy;
-mod data_dir;
-mod data_owner;
 mod golden;
 mod index;
 mod journal;

@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use skep_cluster::router::Router;
+use skep_cluster::topology::ClusterView;
 use skep_management::{Answered, Asked, GatewayNode, Health, RequestError};
 use skep_protocol::PartitionId;
 use skep_transport::RequestError as AskError;
 
-use crate::cluster::router::Router;
-use crate::cluster::topology::ClusterView;
 use crate::metrics::gateway::GatewayMetrics;
 use crate::operations::{answered, request};
 

@@ -9,9 +9,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
-use skep_backup::data_dir::{Census, Switch};
 use skep_config::BrokerConfig;
+use skep_data_dir::{Census, Switch};
 use skep_protocol::NodeId;
+use skep_system::clock::process_nonce;
 use skep_transport::{Channel, Handler, Identity, Shape, Transport};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -20,7 +21,6 @@ use tracing::info;
 
 use crate::BrokerError;
 use crate::certificates::Certificates;
-use crate::clock::process_nonce;
 use crate::servers::{listen, node_security};
 
 /// After this time the answers of most brokers are enough; until then all are awaited.

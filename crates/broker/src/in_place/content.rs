@@ -7,14 +7,16 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use skep_backup::{BackupId, Cancel, DataDirState, Incarnation, RestoreError, inspect_data_dir};
+use skep_backup::{BackupId, Cancel, RestoreError};
+use skep_backup_service::store::open_blob_store;
 use skep_config::BrokerConfig;
+use skep_data_dir::{DataDirState, Incarnation, inspect_data_dir};
+use skep_recovery::restore::{RestoreRequest, Restored, WantedPoint, restore};
 use tokio::sync::oneshot;
 
 use crate::in_place::messages::Point;
 use crate::in_place::node::InPlaceError;
 use crate::in_place::read::Read;
-use crate::{RestoreRequest, Restored, WantedPoint, open_blob_store, restore};
 
 /// The lowest priority.
 const NICENESS: i32 = 19;

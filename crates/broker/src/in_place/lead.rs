@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use jiff::Timestamp;
-use skep_backup::{Cancel, Incarnation};
+use skep_backup::Cancel;
+use skep_data_dir::Incarnation;
 use skep_protocol::NodeId;
 use tokio::time::sleep;
 use tracing::{info, warn};

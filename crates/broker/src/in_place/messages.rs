@@ -2,7 +2,7 @@
 //! `docs/internals/formats/in-place-restore.md`.
 
 use serde::{Deserialize, Serialize};
-use skep_backup::Incarnation;
+use skep_data_dir::Incarnation;
 
 /// What to go back to. All brokers get the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,13 +3,13 @@
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use skep_backup::data_dir::Places;
-use skep_backup::{Cancel, Incarnation};
+use skep_backup::Cancel;
+use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
+use skep_data_dir::{Incarnation, Places};
 use thiserror::Error;
 use tokio::sync::watch;
 
-use crate::cluster::router::Router;
 use crate::in_place::messages::{FailedRestore, Part, PartStage, Point};
 use crate::in_place::read::Read;
 

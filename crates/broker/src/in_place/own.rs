@@ -3,20 +3,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use skep_backup::data_dir::{Places, Promise, Stage, Switch};
-use skep_backup::{Cancel, Incarnation, RestoreError};
+use skep_backup::{Cancel, RestoreError};
+use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
+use skep_data_dir::{Incarnation, Places, Promise, Stage, Switch};
 use skep_protocol::{CutId, NodeId};
+use skep_recovery::restore::Outcome;
+use skep_system::disk;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-use crate::cluster::router::Router;
-use crate::data_dir::disk;
+use crate::VERSION;
 use crate::in_place::content::{fill, incarnation};
 use crate::in_place::messages::{Check, KeptState, Order, PartStage, Point, Report};
 use crate::in_place::node::{InPlace, InPlaceError, OwnPart};
 use crate::in_place::read::Read;
-use crate::{Outcome, VERSION};
 
 /// How often a broker looks whether its disk has room while it prepares, and whether a promise still
 /// holds.

@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use skep_backup::data_dir::{AtStart, Hold, Stage, Switch};
+use skep_backup_service::store::StoreOfBroker;
 use skep_config::BrokerConfig;
+use skep_data_dir::{AtStart, Hold, Stage, Switch};
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use crate::BrokerError;
-use crate::blob::StoreOfBroker;
 use crate::in_place::census::was_decided;
 use crate::in_place::node::places;
 

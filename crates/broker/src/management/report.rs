@@ -4,14 +4,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use futures::future::join_all;
+use skep_cluster::partition::Partition;
+use skep_data_dir::partition_directory;
 use skep_management::{BrokerReport, ReplicaReport};
 use skep_protocol::NodeId;
+use skep_system::disk::space;
 
 use crate::VERSION;
-use crate::data_dir::disk::space;
-use crate::data_dir::partition_directory;
 use crate::management::{ManagedNode, behind};
-use crate::partition::Partition;
 
 /// The report of this broker. Sizes that cannot be determined are missing.
 pub async fn report(node: &ManagedNode) -> BrokerReport {

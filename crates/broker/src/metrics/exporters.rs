@@ -7,10 +7,9 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
-
+use skep_consumers::exporters::{Exporters, Seen};
 use skep_exporter::{Counted, Phase};
 
-use crate::exporters::{Exporters, Seen};
 use crate::metrics::histogram::HistogramMetric;
 use crate::metrics::labels::OfPartition;
 

@@ -7,10 +7,10 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use skep_cluster::partition::Partition;
+use skep_cluster::requests::Requests;
 
-use crate::cluster::requests::Requests;
 use crate::metrics::labels::{OfPartition, register, store};
-use crate::partition::Partition;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct FlowOutcome {

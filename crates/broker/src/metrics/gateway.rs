@@ -8,10 +8,10 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use skep_cluster::metrics::request_stats::RequestStats;
 use skep_gateway::{CallStats, Role, Topology};
 
 use crate::certificates::Certificates;
-use crate::metrics::request_stats::RequestStats;
 use crate::metrics::requests::RequestMetrics;
 use crate::metrics::{certificates, exposition};
 

@@ -6,8 +6,8 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use skep_cluster::local_partitions::LocalPartitions;
 
-use crate::cluster::local_partitions::LocalPartitions;
 use crate::metrics::histogram::HistogramMetric;
 use crate::metrics::labels::{OfPartition, register, store};
 

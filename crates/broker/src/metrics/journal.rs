@@ -6,8 +6,8 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use skep_backup_service::archive::Journals;
 
-use crate::journal::Journals;
 use crate::metrics::labels::{OfPartition, register, store};
 
 /// Updated at each scrape.

@@ -8,8 +8,7 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
-
-use crate::keeper::figures::Shown;
+use skep_backup_service::scheduler::figures::Shown;
 
 #[derive(Debug)]
 struct KeeperCollector(Arc<Shown>);

@@ -6,11 +6,7 @@ use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::registry::{Metric, Registry};
 
-/// A partition.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-pub(crate) struct OfPartition {
-    pub partition: u32,
-}
+pub(crate) use skep_backup_service::metrics::OfPartition;
 
 /// A partition, as Zeebe labels metrics of its consensus.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]

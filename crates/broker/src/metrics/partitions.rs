@@ -9,17 +9,17 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use skep_cluster::local_partitions::LocalPartitions;
+use skep_cluster::metrics::counters::Counters;
+use skep_cluster::partition::Partition;
 use skep_partition::{ELEMENT_TYPES, ElementAction, Happened, JOB_TYPES, JobAction, JobTypeNames};
 use skep_protocol::values::BpmnElementType;
 
-use crate::cluster::local_partitions::LocalPartitions;
-use crate::metrics::counters::Counters;
 use crate::metrics::flow_control::FlowMetrics;
 use crate::metrics::labels::{GROUP, InGroup, OfPartition, register, store};
 use crate::metrics::raft::RaftMetrics;
 use crate::metrics::replication::ReplicationMetrics;
 use crate::metrics::timing::TimingMetrics;
-use crate::partition::Partition;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct Action {

@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use skep_cluster::partition::Partition;
 use skep_protocol::Index;
 
 use crate::metrics::labels::{Follower, GROUP, InGroup, OfPartition, register};
-use crate::partition::Partition;
 
 /// Metrics of all members of this node.
 pub(crate) struct RaftMetrics {

@@ -5,11 +5,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::registry::Registry;
+use skep_cluster::partition::Partition;
 use skep_raft::SentTo;
 
 use crate::metrics::histogram::HistogramMetric;
 use crate::metrics::labels::{Follower, GROUP, InGroup, register, store};
-use crate::partition::Partition;
 
 /// Metrics of all members of this node.
 pub(crate) struct ReplicationMetrics {

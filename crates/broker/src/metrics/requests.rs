@@ -4,10 +4,10 @@ use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::registry::Registry;
+use skep_cluster::metrics::request_stats::{RequestStats, RequestsSeen};
 
 use crate::metrics::histogram::HistogramMetric;
 use crate::metrics::labels::{register, store};
-use crate::metrics::request_stats::{RequestStats, RequestsSeen};
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 #[allow(non_snake_case, reason = "as Zeebe spells it")]

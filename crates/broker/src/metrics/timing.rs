@@ -2,11 +2,11 @@
 
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::registry::Registry;
+use skep_cluster::partition::Partition;
 use skep_partition::{Aged, ReplicaMetrics};
 
 use crate::metrics::histogram::HistogramMetric;
 use crate::metrics::labels::OfPartition;
-use crate::partition::Partition;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 #[allow(non_snake_case, reason = "as Zeebe spells it")]

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use skep_cluster::roll_call::Standing;
+use skep_data_dir::ownership::Ownership;
 use skep_log::GroupId;
 use skep_partition::Receiver;
 use skep_partition::thread::ReplicaThread;
 use skep_protocol::PartitionId;
 use tracing::error;
 
-use crate::cluster::roll_call::Standing;
-use crate::data_dir::ownership::Ownership;
 use crate::replicas::waiting::WaitingReplicas;
 use crate::replicas::{Shared, start};
 

@@ -1,10 +1,13 @@
 //! Replicas without any data on this broker: they start when the other brokers have said what they
-//! know about their partitions ([`crate::cluster::roll_call`]).
+//! know about their partitions ([`skep_cluster::roll_call`]).
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use skep_cluster::peers::Peers;
+use skep_cluster::roll_call::{Heard, Missing, Verdict};
+use skep_data_dir::ownership::Ownership;
 use skep_partition::thread::ReplicaThread;
 use skep_partition::{Event, Receiver};
 use skep_protocol::PartitionId;
@@ -12,9 +15,6 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::{error, info};
 
-use crate::cluster::peers::Peers;
-use crate::cluster::roll_call::{Heard, Missing, Verdict};
-use crate::data_dir::ownership::Ownership;
 use crate::replicas::{Shared, start};
 
 /// Interval between two rounds of questions.

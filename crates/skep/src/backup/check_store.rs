@@ -1,8 +1,8 @@
 //! `skep backup check-store`: prints the report of the store check.
 
 use serde_json::{Value, json};
+use skep_backup_service::store::check_store;
 use skep_blob::{CheckOutcome, CheckReport, CheckStep};
-use skep_broker::check_store;
 
 use crate::backup::arguments::BackupSource;
 use crate::backup::store::Store;

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use indicatif::HumanBytes;
 use skep_backup::{CopyError, CopyReport};
-use skep_broker::{Purpose, open_store};
+use skep_backup_service::store::{Purpose, open_store};
 use skep_config::BackupStoreConfig;
 
 use crate::backup::arguments::BackupSource;

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
+use skep_backup_service::store::{open_keys, read_key};
 use skep_blob::{BlobError, BlobErrorKind, add_key, key_ids, remove_key};
-use skep_broker::{open_keys, read_key};
 use skep_config::BackupKeyConfig;
 
 use crate::backup::arguments::BackupSource;

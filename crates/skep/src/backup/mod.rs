@@ -18,7 +18,7 @@ mod wait;
 
 use jiff::Timestamp;
 use skep_backup::{BackupId, BackupState};
-use skep_broker::Decided;
+use skep_backup_service::scheduler::retention::Decided;
 
 use crate::backup::api::Api;
 pub use crate::backup::arguments::BackupArguments;

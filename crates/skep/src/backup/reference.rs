@@ -2,7 +2,7 @@
 
 use skep_backup::{BackupId, BackupState, RestoreError, RetryPolicy, list_backups};
 use skep_blob::BlobRef;
-use skep_broker::now_ms;
+use skep_system::clock::now_ms;
 
 use crate::backup::report::Report;
 use crate::failure::{Code, Failure};

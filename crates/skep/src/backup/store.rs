@@ -10,11 +10,11 @@ use skep_backup::{
     condemn_damaged, copy_backup, delete_backup, journal, list_backups, read_status,
     record_verification, repair_backup, repair_cluster_manifest, verify_backup,
 };
+use skep_backup_service::scheduler::retention::{Decided, RetentionError, clean_store};
+use skep_backup_service::store::{check_store_owner, open_blob_store};
 use skep_blob::{BlobRef, refuse_if_sealed};
-use skep_broker::{
-    Decided, RetentionError, check_store_owner, clean_store, now_ms, open_blob_store,
-};
 use skep_config::{BackupStoreConfig, BrokerConfig};
+use skep_system::clock::now_ms;
 
 use crate::backup::arguments::BackupSource;
 use crate::backup::progress;
@@ -131,7 +131,8 @@ impl Store {
     /// Deletes the backups that no rule keeps, or only says which these are.
     pub async fn clean(&self, dry_run: bool) -> Result<Decided, Failure> {
         self.check_owner().await?;
-        let cleaned = clean_store(&self.blobs, &self.config, now_ms(), dry_run).await;
+        let zone = skep_broker::time_zone::choose(self.config.time_zone.as_deref());
+        let cleaned = clean_store(&self.blobs, &self.config, zone, now_ms(), dry_run).await;
         let decided = cleaned.map_err(|error| match error {
             RetentionError::Store(error) => failure(error),
             error => Failure::new(Code::Usage, error.to_string()),

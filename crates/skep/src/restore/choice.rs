@@ -7,7 +7,7 @@ use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Span, Timestamp, ZonedDateTime};
 use skep_blob::BlobRef;
-use skep_broker::WantedPoint;
+use skep_recovery::restore::WantedPoint;
 
 use crate::backup::{BackupReference, backup_reference, to_restore};
 use crate::failure::{Code, Failure};

@@ -4,9 +4,9 @@ use indicatif::HumanBytes;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use skep_backup::RestorePoint;
-use skep_broker::{Outcome, Place, Restored, WantedPoint};
 use skep_config::BrokerConfig;
 use skep_protocol::CutId;
+use skep_recovery::restore::{Outcome, Place, Restored, WantedPoint};
 use tracing::{info, warn};
 
 use super::choice::{RestoreChoice, show_time};

@@ -9,8 +9,8 @@ use skep_backup::journal::{Moment, Search, Wanted, find_moment};
 use skep_backup::{
     BackupId, PartitionId, RestorableBackup, RestoreError, RetryPolicy, find_restorable,
 };
-use skep_broker::now_ms;
 use skep_partition::Bookkeeping;
+use skep_system::clock::now_ms;
 
 use super::state::{PastState, WRITES_BYTES_MAX};
 use crate::backup::store::Store;

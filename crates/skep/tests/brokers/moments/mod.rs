@@ -18,7 +18,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use skep_backup::{DataDirState, RestoreMarker, inspect_data_dir};
+use shadow::{Pairs, Shadow};
+use skep_data_dir::{DataDirState, RestoreMarker, inspect_data_dir};
 use skep_engine::tables::prefix;
 use skep_partition::Bookkeeping;
 use skep_state::{KeyRange, Read as _, Visit};
@@ -31,7 +32,6 @@ use crate::history::client::{Answers, Client};
 use crate::history::ledger::{Cut, Ledger};
 use crate::history::load::{Load, Size};
 use crate::history::{PARTITIONS, process, restored};
-use shadow::{Pairs, Shadow};
 
 const MOMENTS: u64 = 6;
 const SIZE: Size = Size {

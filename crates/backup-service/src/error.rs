@@ -1,0 +1,40 @@
+//! Why backups cannot be set up.
+
+use skep_blob::BlobError;
+use thiserror::Error;
+
+/// Why the backup settings cannot be used.
+#[derive(Debug, Error)]
+pub enum SetupError {
+    /// The backup store cannot be used.
+    #[error("Failed configuring backup store {kind}: {reason}")]
+    BackupStore {
+        /// The type of store, such as S3.
+        kind: &'static str,
+        /// The reason, and what to change.
+        reason: String,
+    },
+    /// A setting has a value that only the broker can check.
+    #[error(
+        "{key} (or {variable} in the environment) is '{value}', which cannot be used: {reason}"
+    )]
+    Setting {
+        /// The key.
+        key: &'static str,
+        /// Its environment variable.
+        variable: String,
+        /// The value.
+        value: String,
+        /// What is wrong with it.
+        reason: String,
+    },
+}
+
+impl SetupError {
+    pub(crate) fn blob(kind: &'static str) -> impl FnOnce(BlobError) -> SetupError {
+        move |error| SetupError::BackupStore {
+            kind,
+            reason: error.to_string(),
+        }
+    }
+}

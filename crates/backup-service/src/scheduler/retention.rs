@@ -1,0 +1,131 @@
+//! Applies the rules for retention: for the keeper and, where brokers may not delete, for whoever
+//! may.
+
+use std::collections::BTreeSet;
+
+use skep_backup::journal::{TrimReport, left_by_others, needed_by_restored, trim};
+use skep_backup::{
+    BackupError, BackupId, BackupStatus, Kept, RetryPolicy, ScheduledBackup, delete_backup,
+    forget_scheduled, list_backups, list_scheduled,
+};
+use skep_blob::{BlobRef, BlobStore};
+use skep_config::BrokerConfig;
+
+use crate::error::SetupError;
+use crate::scheduler::settings::KeeperSettings;
+
+/// How long the record of a deleted backup stays at least.
+const RECORD_MS: u64 = 24 * 60 * 60 * 1000;
+
+/// What the rules say.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Decided {
+    /// Backups that no rule keeps and nobody needs.
+    pub superfluous: Vec<BackupId>,
+    /// Backups that no rule keeps, of another life of this cluster, which was lost or undone. They
+    /// stay: they may be all that is left of it.
+    pub foreign: Vec<BackupId>,
+}
+
+/// Decides which of these backups are superfluous. Those in `spared` are not looked at again.
+pub async fn decide(
+    store: &dyn BlobStore,
+    settings: &KeeperSettings,
+    (backups, scheduled): (&[&BackupStatus], &[ScheduledBackup]),
+    spared: &BTreeSet<BackupId>,
+    now_ms: u64,
+) -> Result<Decided, BackupError> {
+    let scheduled: BTreeSet<BackupId> = scheduled.iter().map(|one| one.backup_id).collect();
+    let all = backups.iter();
+    let all = all.filter_map(|status| Kept::new(status, scheduled.contains(&status.backup_id)));
+    let all: Vec<Kept> = all.collect();
+    let mut superfluous = settings.rules.superfluous(&all, now_ms, &settings.zone);
+    if superfluous.is_empty() {
+        return Ok(Decided::default());
+    }
+    let retry = RetryPolicy::default();
+    let needed = needed_by_restored(store, now_ms, &retry).await?;
+    superfluous.retain(|id| !needed.contains(id) && !spared.contains(id));
+    let foreign = left_by_others(store, &superfluous, &retry).await?;
+    superfluous.retain(|id| !foreign.contains(id));
+    Ok(Decided {
+        superfluous,
+        foreign,
+    })
+}
+
+/// Removes what only deleted backups needed beside their chunks: their records, and the journal
+/// behind them. `left` are the backups that there are.
+pub async fn forget(
+    store: &dyn BlobStore,
+    settings: &KeeperSettings,
+    scheduled: &[ScheduledBackup],
+    left: &BTreeSet<BackupId>,
+    now_ms: u64,
+) -> Result<TrimReport, BackupError> {
+    let retry = RetryPolicy::default();
+    // The latest record says when the schedule was followed last, and a partition that does not
+    // answer may hide a backup that has just begun.
+    let mut forgotten = scheduled.to_vec();
+    forgotten.pop();
+    forgotten.retain(|record| {
+        let is_old = record.asked_at_ms.saturating_add(RECORD_MS) < now_ms;
+        is_old && !left.contains(&record.backup_id)
+    });
+    forget_scheduled(store, &forgotten, &retry).await?;
+    if !settings.continuous {
+        return Ok(TrimReport::default());
+    }
+    // Within the window every moment can be restored, before it the backups that are left.
+    let window_ms = settings.rules.window.map(|window| window.as_millis());
+    let window_ms = window_ms.map(|ms| u64::try_from(ms).unwrap_or(u64::MAX));
+    let since_ms = window_ms.map_or(0, |window_ms| now_ms.saturating_sub(window_ms));
+    trim(store, since_ms, now_ms, &retry).await
+}
+
+/// Why the rules could not be applied to a store.
+#[derive(Debug, thiserror::Error)]
+pub enum RetentionError {
+    /// The configuration is wrong.
+    #[error(transparent)]
+    Settings(#[from] SetupError),
+    /// No rule is configured.
+    #[error(
+        "no rule says which backups stay, so all do. Set one below zeebe.broker.data.backup.retention, such as window"
+    )]
+    NoRule,
+    /// The store could not be read or written.
+    #[error(transparent)]
+    Store(#[from] BackupError),
+}
+
+/// Deletes the backups that no rule of the configuration keeps, straight from the store; with
+/// `dry_run`, only says which. Their chunks are left to a collector.
+pub async fn clean_store(
+    store: &BlobRef,
+    config: &BrokerConfig,
+    zone: skep_bpmn::timer::TimeZone,
+    now_ms: u64,
+    dry_run: bool,
+) -> Result<Decided, RetentionError> {
+    let settings = KeeperSettings::new(&config.backup, zone)?;
+    if !settings.rules.are_given() {
+        return Err(RetentionError::NoRule);
+    }
+    let (store, retry) = (&**store, RetryPolicy::default());
+    let backups = list_backups(store, config.partitions_count, now_ms, &retry).await?;
+    let scheduled = list_scheduled(store, &retry).await?;
+    let all: Vec<&BackupStatus> = backups.iter().collect();
+    let spared = BTreeSet::new();
+    let decided = decide(store, &settings, (&all, &scheduled), &spared, now_ms).await?;
+    if dry_run {
+        return Ok(decided);
+    }
+    let mut left: BTreeSet<BackupId> = backups.iter().map(|status| status.backup_id).collect();
+    for id in &decided.superfluous {
+        delete_backup(store, *id, &retry).await?;
+        left.remove(id);
+    }
+    forget(store, &settings, &scheduled, &left, now_ms).await?;
+    Ok(decided)
+}

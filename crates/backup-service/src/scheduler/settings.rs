@@ -1,0 +1,58 @@
+//! The checked settings of the keeper.
+
+use std::time::Duration;
+
+use skep_backup::RetentionRules;
+use skep_bpmn::timer::TimeZone;
+use skep_config::{BackupConfig, Recurrence};
+
+use crate::error::SetupError;
+use crate::scheduler::schedule::Schedule;
+
+/// What the keeper does, and when.
+#[derive(Debug, Clone)]
+pub struct KeeperSettings {
+    /// When backups are taken.
+    pub schedule: Option<Schedule>,
+    /// When superfluous ones are deleted.
+    pub cleanup: Option<Schedule>,
+    /// Which ones are kept.
+    pub rules: RetentionRules,
+    /// Whether the partitions' logs are stored, which needs a backup to begin with.
+    pub continuous: bool,
+    /// Within which time everything stored is read back.
+    pub verify_within: Option<Duration>,
+    /// The time zone of the schedules, and of the days of the rules.
+    pub zone: TimeZone,
+}
+
+impl KeeperSettings {
+    /// Checks the configuration.
+    pub fn new(backup: &BackupConfig, zone: TimeZone) -> Result<KeeperSettings, SetupError> {
+        let config = &backup.keeper;
+        let schedule = |key, recurrence: &Option<Recurrence>| {
+            let recurrence = recurrence.as_ref();
+            recurrence.map(|it| Schedule::new(key, it)).transpose()
+        };
+        let retention = &config.retention;
+        Ok(KeeperSettings {
+            schedule: schedule("zeebe.broker.data.backup.schedule", &config.schedule)?,
+            cleanup: schedule(
+                "zeebe.broker.data.backup.retention.cleanupSchedule",
+                &config.cleanup_schedule,
+            )?,
+            rules: RetentionRules {
+                window: retention.window,
+                count: retention.count as usize,
+                hourly: retention.hourly as usize,
+                daily: retention.daily as usize,
+                weekly: retention.weekly as usize,
+                monthly: retention.monthly as usize,
+                manual: retention.manual,
+            },
+            continuous: backup.continuous.is_some(),
+            verify_within: config.verify_within,
+            zone,
+        })
+    }
+}

@@ -1,0 +1,240 @@
+//! Opens and monitors the configured backup store.
+
+mod check;
+pub mod key;
+mod open;
+mod owner;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures::StreamExt;
+use open::open_for_broker;
+use owner::OwnedStore;
+use skep_backup::{RetryPolicy, list_backups};
+use skep_blob::{BlobError, BlobRef, GuardedStore, probe, refuse_if_sealed};
+use skep_config::{BackupStoreConfig, BrokerConfig};
+use skep_data_dir::{DataDirState, inspect_data_dir};
+use skep_system::clock::{now_ms, process_nonce};
+use tokio::time::timeout;
+use tracing::{info, warn};
+
+use crate::error::SetupError;
+
+pub use check::check_store;
+pub use key::read_key;
+pub use open::{Purpose, open_blob_store, open_keys, open_store};
+pub use owner::Peers;
+
+/// How long a broker without data waits for the store to report a wrong configuration.
+const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Pause between two checks of a store that refuses something.
+const PROBE_PAUSE_MIN: Duration = Duration::from_secs(5);
+const PROBE_PAUSE_MAX: Duration = Duration::from_secs(60);
+
+/// The backup store of a broker.
+#[derive(Clone, Debug)]
+pub struct StoreOfBroker {
+    /// The store, usable as long as it belongs to this cluster.
+    pub blobs: BlobRef,
+    /// The owner of the store.
+    pub owned: Arc<OwnedStore>,
+    /// The current problem of the store.
+    pub health: Arc<StoreHealth>,
+}
+
+/// Opens the store of a broker, if one is configured and backups are enabled. If the store refuses
+/// requests, a broker with data starts nevertheless, and its backups fail with the reason. A broker
+/// without data does not start with a configuration that is certainly wrong: if its data is to be
+/// restored from this store, it would otherwise start as a different cluster.
+pub async fn open_configured_store(
+    config: &BrokerConfig,
+) -> Result<Option<StoreOfBroker>, SetupError> {
+    if !config.backup.enabled {
+        info!("backups are switched off by zeebe.broker.experimental.features.enableBackup");
+        return Ok(None);
+    }
+    let Some(store) = &config.backup.store else {
+        warn!("No backup store is configured. Backups will not be taken");
+        return Ok(None);
+    };
+    let data = &config.data.directory;
+    // An unreadable directory is reported when it is opened.
+    let found = inspect_data_dir(data).unwrap_or(DataDirState::Interrupted);
+    let opened = match open_for_broker(store, config.backup.append_only) {
+        Err(error) if found != DataDirState::Empty => open::unopened(store, &error),
+        opened => opened?,
+    };
+    if found == DataDirState::Empty
+        && let Some(reason) = blamed_configuration(store).await
+    {
+        return Err(refused(store, reason));
+    }
+    let cluster = (config.cluster_name.as_str(), config.cluster.size == 1);
+    let owned = Arc::new(OwnedStore::new(Arc::clone(&opened), cluster, data, &found));
+    Ok(Some(StoreOfBroker {
+        blobs: Arc::new(GuardedStore::new(opened, owned.clone())),
+        owned,
+        health: Arc::default(),
+    }))
+}
+
+fn refused(store: &BackupStoreConfig, reason: String) -> SetupError {
+    let kind = open::kind(store);
+    SetupError::BackupStore { kind, reason }
+}
+
+/// Asks a cloud once, with a short timeout, whether credentials, bucket and certificate can be
+/// valid.
+async fn blamed_configuration(store: &BackupStoreConfig) -> Option<String> {
+    if matches!(store, BackupStoreConfig::Filesystem(_)) {
+        return None;
+    }
+    let store = open_store(store, Purpose::Ask).ok()?;
+    let answer = timeout(FIRST_ANSWER_TIMEOUT, store.list("probe").next()).await;
+    let error = answer.ok()??.err()?;
+    error.blames_configuration().then(|| error.to_string())
+}
+
+/// Rejects a store that belongs to a cluster with a different name than the configured one.
+pub async fn check_store_owner(store: &BlobRef, config: &BrokerConfig) -> Result<(), BlobError> {
+    let cluster = (config.cluster_name.as_str(), true);
+    let (data, found) = (&config.data.directory, DataDirState::Empty);
+    let owned = OwnedStore::new(Arc::clone(store), cluster, data, &found);
+    owned.check_name().await
+}
+
+/// The last problem of the store, unless it has been resolved since.
+#[derive(Debug, Default)]
+pub struct StoreHealth(Mutex<Option<String>>);
+
+impl StoreHealth {
+    /// The problem, in words for the operator.
+    pub fn problem(&self) -> Option<String> {
+        self.locked().clone()
+    }
+
+    fn locked(&self) -> MutexGuard<'_, Option<String>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Updates the problem; returns whether it has changed.
+    fn set(&self, problem: Option<String>) -> bool {
+        let mut told = self.locked();
+        let is_news = *told != problem;
+        *told = problem;
+        is_news
+    }
+}
+
+/// Checks in the background whether the store supports everything that backups need, and repeats
+/// the check until it does.
+pub async fn look_after(store: StoreOfBroker) {
+    let mut pause = PROBE_PAUSE_MIN;
+    for attempt in 0u64.. {
+        let nonce = format!("{:016x}-{attempt}", process_nonce());
+        let found = match store.owned.checked().await {
+            Ok(()) => probe(&*store.blobs, &nonce).await,
+            Err(error) => Err(error),
+        };
+        match found {
+            Ok(capabilities) => {
+                info!(
+                    location = store.blobs.location(),
+                    conditional_put = capabilities.conditional_put,
+                    "the backup store can be used"
+                );
+                match capabilities.deletion {
+                    Some(true) => {}
+                    Some(false) => warn!(
+                        "the backup store does not allow deleting objects: backups can be taken, but not deleted. If that is intended, set zeebe.broker.data.backup.appendOnly to true; otherwise 'skep backup check-store' names the cause"
+                    ),
+                    None => info!(
+                        "nothing is deleted in the backup store, since zeebe.broker.data.backup.appendOnly is true"
+                    ),
+                }
+                if let Err(error) = refuse_if_sealed(&*store.blobs).await {
+                    warn!(%error, "new backups are not encrypted, unlike those that are there already");
+                }
+                store.health.set(None);
+                prepare_lists(&store.blobs).await;
+                return;
+            }
+            Err(error) => {
+                // Without the name of this attempt, so that the same problem is told once.
+                let error = error.to_string().replace(&nonce, "check");
+                let problem = format!("Backups fail until this is fixed: {error}");
+                if store.health.set(Some(problem)) {
+                    warn!(
+                        error,
+                        "the backup store cannot be used; backups fail until this is fixed, and everything else works"
+                    );
+                }
+            }
+        }
+        tokio::time::sleep(pause).await;
+        pause = PROBE_PAUSE_MAX.min(pause * 2);
+    }
+}
+
+/// Lists all backups once. Thousands of backups from earlier versions must be read one by one,
+/// which takes longer than a client waits for a list; later lists use the catalogue.
+async fn prepare_lists(store: &BlobRef) {
+    if let Err(error) = list_backups(&**store, 0, now_ms(), &RetryPolicy::default()).await {
+        warn!(%error, "the backups could not be listed; the first list may take long");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+    use skep_blob::testkit::{Fault, FaultyBlobStore, Plan};
+    use skep_blob::{BlobErrorKind, MemoryBlobStore};
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn refused_store_access_is_a_problem_until_it_works_again() {
+        let refuses = Plan::From(0, Fault::Refuse(BlobErrorKind::Unauthorized));
+        let memory = Arc::new(MemoryBlobStore::new());
+        let blobs = Arc::new(FaultyBlobStore::new(memory, refuses));
+        let data = tempfile::tempdir().unwrap();
+        let found = DataDirState::Empty;
+        let owned = OwnedStore::new(blobs.clone(), ("orders", true), data.path(), &found);
+        let store = StoreOfBroker {
+            blobs: blobs.clone(),
+            owned: Arc::new(owned),
+            health: Arc::default(),
+        };
+        let looks = tokio::spawn(look_after(store.clone()));
+        while store.health.problem().is_none() {
+            tokio::task::yield_now().await;
+        }
+        assert!(store.health.problem().unwrap().contains("credentials"));
+        blobs.set_plan(Plan::None);
+        looks.await.unwrap();
+        assert_eq!(store.health.problem(), None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn what_a_failed_check_leaves_does_not_make_the_next_pass() {
+        // The object is written, but the server reports an error.
+        let fails = Plan::FirstAttempts(1, Fault::LoseAnswer);
+        let memory = Arc::new(MemoryBlobStore::new());
+        let blobs = Arc::new(FaultyBlobStore::new(memory, fails));
+        let data = tempfile::tempdir().unwrap();
+        let found = DataDirState::Empty;
+        let owned = OwnedStore::new(blobs.clone(), ("orders", true), data.path(), &found);
+        let store = StoreOfBroker {
+            blobs,
+            owned: Arc::new(owned),
+            health: Arc::default(),
+        };
+        let looks = tokio::spawn(look_after(store.clone()));
+        tokio::time::sleep(PROBE_PAUSE_MAX * 20).await;
+        assert!(store.health.problem().is_some());
+        looks.abort();
+    }
+}

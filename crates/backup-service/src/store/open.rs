@@ -1,0 +1,222 @@
+//! From the settings of a backup store to the store.
+
+use std::sync::Arc;
+
+use skep_blob::{
+    AppendOnlyStore, AzureConfig, AzureCredentials, BlobRef, CloudBlobStore, Credentials,
+    GcsConfig, LocalBlobStore, LockMode, MasterKey, ObjectLock, S3Config, S3Encryption,
+    SealedStore, StoreCheck, UnusableStore,
+};
+use skep_config::{
+    AzureKeys, AzureStoreConfig, BackupStoreConfig, GcsStoreConfig, S3StoreConfig,
+    ServerSideEncryption,
+};
+
+use crate::error::SetupError;
+use crate::store::key::read_key;
+
+/// What a store is opened for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// To put backups there: what is to be created when it is missing is created.
+    Write,
+    /// To look for backups: a mistyped name is an error.
+    Read,
+    /// To ask once, without retries, whether the configuration can be right.
+    Ask,
+}
+
+/// Opens the store to look for backups, without sending any request.
+pub fn open_blob_store(config: &BackupStoreConfig) -> Result<BlobRef, SetupError> {
+    open_store(config, Purpose::Read)
+}
+
+/// Opens the store without sending any request.
+pub fn open_store(config: &BackupStoreConfig, purpose: Purpose) -> Result<BlobRef, SetupError> {
+    let Layers { store, key, .. } = open_layers(config, purpose)?;
+    Ok(match key {
+        Some(key) => Arc::new(SealedStore::new(store, key)),
+        None => store,
+    })
+}
+
+/// Opens the store as a broker would, for a check.
+pub(super) fn open_for_check(
+    config: &BackupStoreConfig,
+    append_only: bool,
+) -> Result<StoreCheck, SetupError> {
+    let Layers { store, cloud, key } = open_layers(config, Purpose::Write)?;
+    Ok(StoreCheck {
+        store,
+        cloud,
+        key,
+        append_only,
+    })
+}
+
+/// A store without client-side encryption, and the key for that.
+struct Layers {
+    store: BlobRef,
+    cloud: Option<CloudBlobStore>,
+    key: Option<MasterKey>,
+}
+
+fn open_layers(config: &BackupStoreConfig, purpose: Purpose) -> Result<Layers, SetupError> {
+    let refused = |reason: String| SetupError::BackupStore {
+        kind: kind(config),
+        reason,
+    };
+    let cloud = match config {
+        BackupStoreConfig::Filesystem(path) => {
+            let opened = LocalBlobStore::open(path).map_err(SetupError::blob("FILESYSTEM"))?;
+            return Ok(Layers {
+                store: Arc::new(opened),
+                cloud: None,
+                key: None,
+            });
+        }
+        BackupStoreConfig::S3(s3) => {
+            let config = s3_config(s3, purpose);
+            CloudBlobStore::s3(&config).map_err(|error| refused(error.to_string()))?
+        }
+        BackupStoreConfig::Gcs(gcs) => {
+            let config = gcs_config(gcs, purpose);
+            CloudBlobStore::gcs(&config).map_err(|error| refused(error.to_string()))?
+        }
+        BackupStoreConfig::Azure(azure) => {
+            let config = azure_config(azure, purpose);
+            CloudBlobStore::azure(&config).map_err(|error| refused(error.to_string()))?
+        }
+        BackupStoreConfig::Sealed(store, key) => {
+            let key = Some(read_key(key).map_err(refused)?);
+            return Ok(Layers {
+                key,
+                ..open_layers(store, purpose)?
+            });
+        }
+    };
+    Ok(Layers {
+        store: Arc::new(cloud.clone()),
+        cloud: Some(cloud),
+        key: None,
+    })
+}
+
+/// The store of a broker, in which it deletes nothing if `append_only`.
+pub(super) fn open_for_broker(
+    config: &BackupStoreConfig,
+    append_only: bool,
+) -> Result<BlobRef, SetupError> {
+    let store = open_store(config, Purpose::Write)?;
+    Ok(match append_only {
+        true => Arc::new(AppendOnlyStore::new(store)),
+        false => store,
+    })
+}
+
+/// The store of encrypted backups as it is, and its key; `None` if backups are not encrypted.
+pub fn open_keys(config: &BackupStoreConfig) -> Result<Option<(BlobRef, MasterKey)>, SetupError> {
+    let BackupStoreConfig::Sealed(store, key) = config else {
+        return Ok(None);
+    };
+    let master = read_key(key).map_err(|reason| SetupError::BackupStore {
+        kind: kind(store),
+        reason,
+    })?;
+    Ok(Some((open_store(store, Purpose::Read)?, master)))
+}
+
+/// The value of `zeebe.broker.data.backup.store`.
+pub(super) fn kind(config: &BackupStoreConfig) -> &'static str {
+    match config {
+        BackupStoreConfig::Filesystem(_) => "FILESYSTEM",
+        BackupStoreConfig::S3(_) => "S3",
+        BackupStoreConfig::Gcs(_) => "GCS",
+        BackupStoreConfig::Azure(_) => "AZURE",
+        BackupStoreConfig::Sealed(store, _) => kind(store),
+    }
+}
+
+/// Replaces a store that could not be opened: a missing directory may still appear, but another
+/// configuration needs a restart.
+pub(super) fn unopened(config: &BackupStoreConfig, error: &SetupError) -> BlobRef {
+    match config {
+        BackupStoreConfig::Filesystem(path) => Arc::new(LocalBlobStore::at(path)),
+        BackupStoreConfig::Sealed(store, key) if let Ok(master) = read_key(key) => {
+            Arc::new(SealedStore::new(unopened(store, error), master))
+        }
+        cloud => Arc::new(UnusableStore::new(cloud.place(), error.to_string())),
+    }
+}
+
+fn s3_config(s3: &S3StoreConfig, purpose: Purpose) -> S3Config {
+    let credentials = match &s3.keys {
+        Some((access, secret)) => Credentials::Given {
+            access_key: access.reveal().to_owned(),
+            secret_key: secret.reveal().to_owned(),
+        },
+        None => Credentials::Environment,
+    };
+    let encryption = s3.encryption.as_ref().map(|encryption| match encryption {
+        ServerSideEncryption::Store => S3Encryption::Store,
+        ServerSideEncryption::Kms { key_id, dual } => S3Encryption::Kms {
+            key_id: key_id.clone(),
+            dual: *dual,
+        },
+        ServerSideEncryption::Customer(key) => S3Encryption::Customer(key.reveal().to_owned()),
+    });
+    let lock = s3.object_lock.map(|lock| ObjectLock {
+        mode: match lock.compliance {
+            true => LockMode::Compliance,
+            false => LockMode::Governance,
+        },
+        days: lock.days,
+    });
+    let defaults = S3Config::new(&s3.bucket_name);
+    S3Config {
+        endpoint: s3.endpoint.clone(),
+        region: s3.region.clone(),
+        credentials,
+        path_style: s3.force_path_style_access,
+        base_path: s3.base_path.clone().unwrap_or_default(),
+        api_call_timeout: s3.api_call_timeout,
+        connections_max: s3.max_concurrent_connections,
+        retries_max: retries(purpose, defaults.retries_max),
+        encryption,
+        storage_class: s3.storage_class.clone(),
+        lock,
+        ..defaults
+    }
+}
+
+fn gcs_config(gcs: &GcsStoreConfig, purpose: Purpose) -> GcsConfig {
+    let defaults = GcsConfig::new(&gcs.bucket_name);
+    GcsConfig {
+        host: gcs.host.clone(),
+        base_path: gcs.base_path.clone().unwrap_or_default(),
+        authenticated: gcs.authenticated,
+        retries_max: retries(purpose, defaults.retries_max),
+        ..defaults
+    }
+}
+
+fn azure_config(azure: &AzureStoreConfig, purpose: Purpose) -> AzureConfig {
+    let defaults = AzureConfig::new(&azure.endpoint, &azure.account, &azure.container);
+    AzureConfig {
+        creates_container: azure.create_container && purpose != Purpose::Read,
+        credentials: match &azure.credentials {
+            AzureKeys::Key(key) => AzureCredentials::Key(key.reveal().to_owned()),
+            AzureKeys::Signature(token) => AzureCredentials::Signature(token.reveal().to_owned()),
+            AzureKeys::Environment => AzureCredentials::Environment,
+        },
+        retries_max: retries(purpose, defaults.retries_max),
+        ..defaults
+    }
+}
+
+fn retries(purpose: Purpose, default: usize) -> usize {
+    match purpose {
+        Purpose::Ask => 0,
+        Purpose::Write | Purpose::Read => default,
+    }
+}

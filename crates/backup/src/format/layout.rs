@@ -1,0 +1,205 @@
+//! The paths of all objects in the blob store. Described in `docs/internals/formats/manifest.md`.
+//!
+//! ```text
+//! chunks/{hh}/{hash}[.{generation}]          a chunk; hh = first two digits of its hash
+//! chunks/{hh}/{hash}.index[.{generation}]    a piece of a file of an index
+//! backups/{id:020}/manifest.json             cluster manifest: the backup is complete
+//! backups/{id:020}/partition-{p:05}.json     partition manifest: this partition is complete
+//! backups/{id:020}/partition-{p:05}.started.json   the upload has begun
+//! backups/{id:020}/partition-{p:05}.failed.json    it failed, and why
+//! backups/{id:020}/verified-{ms:020}.json    it was read back and is sound, or damaged-…: it is not
+//! backups/{id:020}/deleted.json              the backup is being, or has been, deleted
+//! gc/marks/{hash}[.index][.{generation}]     the chunk is condemned
+//! gc/lease/{holder}                          a collector is at work
+//! catalogue/{name}.json                      what is said of completed backups, for lists
+//! ```
+
+use crate::chunk::ChunkHash;
+use crate::format::verification::Verification;
+use crate::ids::{BackupId, PartitionId};
+
+pub(crate) const BACKUPS: &str = "backups";
+pub(crate) const CHUNKS: &str = skep_blob::CHUNKS;
+pub(crate) const CATALOGUE: &str = "catalogue";
+pub(crate) const MARKS: &str = "gc/marks";
+pub(crate) const LEASES: &str = "gc/lease";
+
+/// The name of a chunk's object. If a generation is condemned, the same content is stored under the
+/// next one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct ChunkName {
+    pub(crate) hash: ChunkHash,
+    pub(crate) generation: u32,
+    /// Whether it was stored for an index.
+    pub(crate) of_index: bool,
+}
+
+/// Behind the hash of what was stored for an index.
+const OF_INDEX: &str = "index";
+
+impl ChunkName {
+    pub(crate) fn path(self) -> String {
+        let name = self.file_name();
+        format!("{CHUNKS}/{}/{name}", &name[..2])
+    }
+
+    pub(crate) fn mark_path(self) -> String {
+        format!("{MARKS}/{}", self.file_name())
+    }
+
+    /// Parses the last segment of the path of a chunk or mark. Names that we would write
+    /// differently do not belong to Skep.
+    pub(crate) fn parse(path: &str) -> Option<Self> {
+        let name = path.rsplit('/').next()?;
+        let mut parts = name.split('.').peekable();
+        let hash = ChunkHash::from_hex(parts.next()?)?;
+        let of_index = parts.next_if_eq(&OF_INDEX).is_some();
+        let generation = match parts.next() {
+            Some(generation) => generation.parse().ok().filter(|g| *g > 0)?,
+            None => 0,
+        };
+        let parsed = Self {
+            hash,
+            generation,
+            of_index,
+        };
+        (parsed.file_name() == name).then_some(parsed)
+    }
+
+    fn file_name(self) -> String {
+        let mut name = self.hash.to_string();
+        if self.of_index {
+            name = format!("{name}.{OF_INDEX}");
+        }
+        match self.generation {
+            0 => name,
+            generation => format!("{name}.{generation}"),
+        }
+    }
+}
+
+/// An object in a backup's directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum BackupObject {
+    Cluster,
+    Deleted,
+    Manifest(PartitionId),
+    Started(PartitionId),
+    Failed(PartitionId),
+    Verified(Verification),
+}
+
+impl BackupObject {
+    /// The partition that the object belongs to.
+    pub(crate) fn partition(self) -> Option<PartitionId> {
+        match self {
+            Self::Cluster | Self::Deleted | Self::Verified(_) => None,
+            Self::Manifest(partition) | Self::Started(partition) | Self::Failed(partition) => {
+                Some(partition)
+            }
+        }
+    }
+
+    pub(crate) fn path(self, id: BackupId) -> String {
+        let dir = backup_dir(id);
+        match self {
+            Self::Cluster => format!("{dir}/manifest.json"),
+            Self::Deleted => format!("{dir}/deleted.json"),
+            Self::Manifest(p) => format!("{dir}/partition-{:05}.json", p.0),
+            Self::Started(p) => format!("{dir}/partition-{:05}.started.json", p.0),
+            Self::Failed(p) => format!("{dir}/partition-{:05}.failed.json", p.0),
+            Self::Verified(verification) => format!("{dir}/{}", verification.file_name()),
+        }
+    }
+
+    /// Parses the path of an object; `None` for objects that do not belong to Skep.
+    pub(crate) fn parse(path: &str) -> Option<(BackupId, Self)> {
+        let (dir, name) = path
+            .strip_prefix(BACKUPS)?
+            .strip_prefix('/')?
+            .split_once('/')?;
+        let id = BackupId(dir.parse().ok()?);
+        let object = match name {
+            "manifest.json" => Self::Cluster,
+            "deleted.json" => Self::Deleted,
+            name if let Some(verification) = Verification::parse(name) => {
+                Self::Verified(verification)
+            }
+            name => {
+                let (number, kind) = name.strip_prefix("partition-")?.split_once('.')?;
+                let partition = PartitionId(number.parse().ok()?);
+                match kind {
+                    "json" => Self::Manifest(partition),
+                    "started.json" => Self::Started(partition),
+                    "failed.json" => Self::Failed(partition),
+                    _ => return None,
+                }
+            }
+        };
+        (object.path(id) == path).then_some((id, object))
+    }
+}
+
+pub(crate) fn backup_dir(id: BackupId) -> String {
+    format!("{BACKUPS}/{:020}", id.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parsing_is_the_inverse_of_writing() {
+        let hash = ChunkHash::of(b"x");
+        for (generation, of_index) in [(0, false), (1, false), (12, false), (0, true), (3, true)] {
+            let name = ChunkName {
+                hash,
+                generation,
+                of_index,
+            };
+            assert_eq!(ChunkName::parse(&name.path()), Some(name));
+            assert_eq!(ChunkName::parse(&name.mark_path()), Some(name));
+        }
+        let p = PartitionId(3);
+        for object in [
+            BackupObject::Cluster,
+            BackupObject::Deleted,
+            BackupObject::Manifest(p),
+            BackupObject::Started(p),
+            BackupObject::Failed(p),
+            BackupObject::Verified(Verification {
+                at_ms: 17,
+                sound: false,
+            }),
+        ] {
+            let id = BackupId(u64::MAX);
+            assert_eq!(BackupObject::parse(&object.path(id)), Some((id, object)));
+        }
+    }
+
+    #[test]
+    fn object_names_in_another_form_are_not_recognised() {
+        let hash = ChunkHash::of(b"x");
+        for name in [
+            format!("{hash}.0"),
+            format!("{hash}.01"),
+            format!("{hash}."),
+            format!("{hash}.index.0"),
+            format!("{hash}.1.index"),
+            format!("{hash}.index.index"),
+            "ab".into(),
+            format!("{hash}x"),
+        ] {
+            assert_eq!(ChunkName::parse(&name), None, "{name}");
+        }
+        for path in [
+            "backups/7/manifest.json",
+            "backups/00000000000000000007/partition-1.json",
+            "backups/00000000000000000007/partition-00001.json.tmp",
+            "backups/00000000000000000007/x",
+            "backupsx",
+        ] {
+            assert_eq!(BackupObject::parse(path), None, "{path}");
+        }
+    }
+}

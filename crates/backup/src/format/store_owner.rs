@@ -1,0 +1,38 @@
+//! The owner of a backup store, as recorded in the store and beside a broker's data.
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use crate::format::document;
+use crate::format::document::Format;
+
+const FORMAT: Format = Format {
+    name: "skep-backup-store-owner",
+    version: 1,
+};
+
+/// The cluster that owns a store.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoreOwner {
+    /// The name of the cluster.
+    pub cluster: String,
+    /// The key that identifies the cluster to its brokers.
+    pub key: String,
+    /// Host and data directory of the broker that took ownership.
+    pub place: String,
+}
+
+impl StoreOwner {
+    /// The path of the document in the store.
+    pub const PATH: &str = "owner.json";
+
+    /// Encodes the document.
+    pub fn encode(&self) -> Bytes {
+        document::encode(FORMAT, self)
+    }
+
+    /// Decodes the document; `None` if it is damaged or of a newer version.
+    pub fn decode(bytes: &[u8]) -> Option<Self> {
+        document::decode(FORMAT, bytes).ok()
+    }
+}

@@ -1,0 +1,71 @@
+//! Ids that no backup has, but that a new backup must not get. Only a reset of the backup state or
+//! a restore brings a cluster back to them.
+//!
+//! - A deletion marker fails every upload with its id, until the collector removes the marker.
+//! - A timeline names its base backup by id, and would be continued from the wrong state.
+
+use skep_blob::BlobStore;
+
+use crate::error::BackupError;
+use crate::format::marker::is_deleted;
+use crate::ids::BackupId;
+use crate::journal::timelines::read_origins;
+use crate::retry::RetryPolicy;
+
+/// The first id from `from` on that is not reserved; `None` if there is none.
+pub async fn first_unreserved(
+    store: &dyn BlobStore,
+    from: BackupId,
+    retry: &RetryPolicy,
+) -> Result<Option<BackupId>, BackupError> {
+    let origins = match read_origins(store, retry).await {
+        // No restore follows timelines then, and a new backup is needed all the more.
+        Err(error) if error.is_of_one_document() => Vec::new(),
+        origins => origins?,
+    };
+    for id in (from.0..=BackupId::MAX.0).map(BackupId) {
+        let is_base = origins.iter().any(|origin| origin.backup_id == id);
+        if !is_base && !is_deleted(store, id, retry).await? {
+            return Ok(Some(id));
+        }
+    }
+    Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+    use skep_blob::MemoryBlobStore;
+
+    use super::*;
+    use crate::format::layout::BackupObject;
+    use crate::journal::{Origin, record_origin};
+
+    #[tokio::test]
+    async fn deleted_backups_and_bases_of_restores_reserve_ids() {
+        let (store, retry) = (MemoryBlobStore::new(), RetryPolicy::never());
+        for id in [BackupId(2), BackupId::MAX] {
+            let marker = BackupObject::Deleted.path(id);
+            store.put(&marker, "{}".into()).await.unwrap();
+        }
+        let origin = Origin {
+            timeline: "restored".to_owned(),
+            began_ms: 1,
+            backup_id: BackupId(3),
+            cut: 0,
+            from: None,
+            partition_count: 1,
+        };
+        record_origin(&store, &origin, &retry).await.unwrap();
+        for (from, first) in [
+            (1, Some(1)),
+            (2, Some(4)),
+            (BackupId::MAX.0, None),
+            (u64::MAX, None),
+        ] {
+            let found = first_unreserved(&store, BackupId(from), &retry).await;
+            assert_eq!(found.unwrap(), first.map(BackupId));
+        }
+    }
+}

@@ -1,0 +1,4 @@
+//! Reads a backup, completely or by key.
+
+pub mod look;
+pub mod partition;

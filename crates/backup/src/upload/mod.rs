@@ -1,0 +1,16 @@
+//! Uploads a partition's state and index.
+
+pub mod agreement;
+pub mod base;
+pub mod compare;
+pub mod dirty;
+pub mod index;
+pub mod index_files;
+pub mod keys;
+pub mod notes;
+pub mod pace;
+pub mod partition;
+pub mod piecewise;
+pub mod plan;
+pub mod presence;
+pub mod store_chunk;

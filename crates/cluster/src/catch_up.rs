@@ -1,0 +1,94 @@
+//! Transfers snapshots of partitions between brokers: a replica that is too far behind for the log,
+//! or has lost its data, gets the state of its leader.
+//!
+//! The leader freezes its state, as for a checkpoint, and reads chunks of it on request
+//! (`serve.rs`). The other broker uses matching chunks from its own store or from an earlier
+//! transfer, and requests the others (`fetch.rs`). The hash of every chunk is verified, wherever it
+//! comes from. A partition's index comes from another replica in the same way (`index.rs`). The
+//! messages are described in `docs/internals/formats/transfer.md`. A replica that is less far behind
+//! gets the log, in turns with other background work (`turns.rs`).
+
+mod cache;
+mod error;
+pub mod fetch;
+pub mod index;
+mod offered;
+pub mod serve;
+#[cfg(test)]
+mod tests;
+pub mod turns;
+mod wire;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+use skep_consumers::index::pins::Pins;
+use skep_partition::Inbox;
+use skep_protocol::PartitionId;
+use skep_store::PartitionStore;
+
+use crate::catch_up::error::TransferError;
+use crate::catch_up::offered::{OfferedIndex, OfferedSnapshot};
+use crate::metrics::transfers::TransferMetrics;
+
+/// A partition of this node.
+#[derive(Clone)]
+struct Here {
+    inbox: Inbox,
+    /// The replica owns the store.
+    store: Weak<PartitionStore>,
+    /// Directory for received chunks.
+    chunks: PathBuf,
+    /// Keeps the partition's index for others, if there is one.
+    pins: Option<Arc<Pins>>,
+}
+
+/// The transfers between this broker and others.
+pub struct Transfers {
+    here: Mutex<BTreeMap<PartitionId, Here>>,
+    /// Frozen states for other brokers, by ticket number.
+    outgoing: Mutex<BTreeMap<u64, Arc<OfferedSnapshot>>>,
+    /// Indexes for other brokers, by ticket number.
+    indexes: Mutex<BTreeMap<u64, Arc<OfferedIndex>>>,
+    metrics: TransferMetrics,
+}
+
+impl Transfers {
+    /// Creates the transfers.
+    pub fn new(metrics: TransferMetrics) -> Transfers {
+        Transfers {
+            here: Mutex::default(),
+            outgoing: Mutex::default(),
+            indexes: Mutex::default(),
+            metrics,
+        }
+    }
+
+    /// Registers the replica of a partition after it was opened.
+    pub fn register(
+        &self,
+        partition: PartitionId,
+        inbox: Inbox,
+        store: &Arc<PartitionStore>,
+        (chunks, pins): (PathBuf, Option<Arc<Pins>>),
+    ) {
+        let here = Here {
+            inbox,
+            store: Arc::downgrade(store),
+            chunks,
+            pins,
+        };
+        lock(&self.here).insert(partition, here);
+    }
+
+    fn here(&self, partition: PartitionId) -> Result<Here, TransferError> {
+        let found = lock(&self.here).get(&partition).cloned();
+        found.ok_or(TransferError::NotHere(partition))
+    }
+}
+
+/// The data behind these locks is valid at every moment.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,247 @@
+//! Gives a partition's index to another replica that has none, or a damaged one. The files never
+//! change, so they are sent as they are, piece by piece.
+
+use std::fs::File;
+use std::io::{Seek as _, SeekFrom};
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::join_all;
+use futures::{StreamExt, stream};
+use prost::Message as _;
+use skep_exporter::Mark;
+use skep_governor::{Kind, read_in_pieces, work, write_in_pieces};
+use skep_index::given::{OtherIndexes, remove};
+use skep_index::pinned_mark;
+use skep_protocol::{PartitionId, Position};
+use skep_system::clock::process_nonce;
+use tokio::runtime::Handle;
+use tracing::info;
+
+use crate::catch_up::error::{TransferError, WireError};
+use crate::catch_up::fetch::{Leader, ask, in_background};
+use crate::catch_up::offered::OfferedIndex;
+use crate::catch_up::wire::{IndexFile, IndexOffer, IndexPiece, IndexWanted, Question};
+use crate::catch_up::{Transfers, lock};
+
+/// Length of a piece, which is the memory for one.
+const PIECE_BYTES: u64 = 4 << 20;
+/// Pieces that are requested at once.
+const AT_ONCE: usize = 4;
+/// Most files of an index: merges leave far fewer.
+const FILES_MAX: u32 = 10_000;
+/// How long an offered index is kept without a request.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+/// How often a broker that fetches an index looks whether it is to stop.
+const STOP_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Keeps this replica's index for another one, and describes it.
+pub async fn offer(
+    transfers: &Arc<Transfers>,
+    wanted: IndexWanted,
+) -> Result<Bytes, TransferError> {
+    let partition = PartitionId(wanted.partition);
+    let here = transfers.here(partition)?;
+    let pins = here.pins.ok_or(TransferError::NoIndex)?;
+    let pinned = pins.now(Position(wanted.position)).await;
+    let directory = pinned.map_err(TransferError::Index)?;
+    let mut offered = OfferedIndex {
+        files: Vec::new(),
+        directory,
+        asked: AtomicU64::new(0),
+    };
+    let mark = pinned_mark(&offered.directory);
+    let Mark([_, began, _]) = mark.map_err(|error| TransferError::Index(error.to_string()))?;
+    offered.files = list(&offered.directory).map_err(disk)?;
+    let ticket = process_nonce();
+    let offer = IndexOffer {
+        ticket,
+        began,
+        files: offered.files.clone(),
+    };
+    let offered = Arc::new(offered);
+    lock(&transfers.indexes).insert(ticket, Arc::clone(&offered));
+    let transfers = Arc::clone(transfers);
+    tokio::spawn(async move {
+        let mut asked = 0;
+        loop {
+            tokio::time::sleep(IDLE_TIMEOUT).await;
+            let now = offered.asked.load(Ordering::Relaxed);
+            if now == asked {
+                lock(&transfers.indexes).remove(&ticket);
+                return;
+            }
+            asked = now;
+        }
+    });
+    Ok(offer.encode_to_vec().into())
+}
+
+fn list(directory: &Path) -> std::io::Result<Vec<IndexFile>> {
+    let files = std::fs::read_dir(directory)?.map(|file| {
+        let file = file?;
+        Ok(IndexFile {
+            name: file.file_name().to_string_lossy().into_owned(),
+            bytes: file.metadata()?.len(),
+        })
+    });
+    files.collect()
+}
+
+/// Reads a piece of an offered index.
+pub async fn piece(transfers: &Transfers, wanted: IndexPiece) -> Result<Bytes, TransferError> {
+    let offered = lock(&transfers.indexes).get(&wanted.ticket).cloned();
+    let offered = offered.ok_or(TransferError::Expired)?;
+    offered.asked.fetch_add(1, Ordering::Relaxed);
+    let file = offered.files.get(wanted.file as usize);
+    let file = file.cloned().ok_or(TransferError::NoSuchChunk)?;
+    let read = in_background(move || {
+        let left = file.bytes.saturating_sub(wanted.offset);
+        let mut file = File::open(offered.directory.join(&file.name))?;
+        file.seek(SeekFrom::Start(wanted.offset))?;
+        // The other replica notices if it is too short.
+        read_in_pieces(file, left.min(PIECE_BYTES) as usize)
+    });
+    let piece = read.await?;
+    let piece = piece.map_err(disk)?;
+    transfers.metrics.sent(piece.len());
+    Ok(piece.into())
+}
+
+/// Gets the index of a partition's other replicas.
+pub struct FromOthers {
+    transfers: Arc<Transfers>,
+    partition: PartitionId,
+    others: Vec<Arc<dyn Leader>>,
+    runtime: Handle,
+}
+
+impl FromOthers {
+    /// Gets the index from these. Has to be called in a runtime.
+    pub fn new(
+        transfers: Arc<Transfers>,
+        partition: PartitionId,
+        others: Vec<Arc<dyn Leader>>,
+    ) -> FromOthers {
+        FromOthers {
+            transfers,
+            partition,
+            others,
+            runtime: Handle::current(),
+        }
+    }
+
+    async fn fetch_best(&self, position: Position, to: &Path) -> Result<(), TransferError> {
+        let unfinished = to.with_extension("index-part");
+        remove(&unfinished).map_err(disk)?;
+        let wanted = IndexWanted {
+            partition: self.partition.0,
+            position: position.0,
+        };
+        let offers = self.others.iter().map(|other| {
+            let asked = ask(&**other, Question::Index(wanted.clone()));
+            async move {
+                let offer = IndexOffer::decode(asked.await?).map_err(WireError::from)?;
+                Ok::<_, TransferError>((offer, other))
+            }
+        });
+        let mut best: Option<(IndexOffer, &Arc<dyn Leader>)> = None;
+        let mut failure = TransferError::NoIndex;
+        for offer in join_all(offers).await {
+            match offer {
+                Ok(offer)
+                    if best
+                        .as_ref()
+                        .is_none_or(|best| offer.0.began < best.0.began) =>
+                {
+                    best = Some(offer);
+                }
+                Ok(_) => {}
+                Err(error) => failure = error,
+            }
+        }
+        let Some((offer, other)) = best else {
+            return Err(failure);
+        };
+        std::fs::create_dir_all(&unfinished).map_err(disk)?;
+        let fetched = self.fetch_files(&offer, &**other, &unfinished).await;
+        if fetched.is_err() {
+            // The next attempt removes what is left.
+            let _ = remove(&unfinished);
+            return fetched;
+        }
+        remove(to).map_err(disk)?;
+        std::fs::rename(&unfinished, to).map_err(disk)?;
+        info!(
+            partition = self.partition.0,
+            bytes = offer.files.iter().map(|file| file.bytes).sum::<u64>(),
+            "has fetched the index of another replica"
+        );
+        Ok(())
+    }
+
+    async fn fetch_files(
+        &self,
+        offer: &IndexOffer,
+        other: &dyn Leader,
+        to: &Path,
+    ) -> Result<(), TransferError> {
+        for (number, file) in (0..).zip(&offer.files) {
+            let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
+            if file.name.is_empty() || !file.name.bytes().all(is_plain) || number >= FILES_MAX {
+                return Err(TransferError::OutOfOrder);
+            }
+            let out = File::create(to.join(&file.name)).map_err(disk)?;
+            let offsets = (0..file.bytes).step_by(PIECE_BYTES as usize);
+            let pieces = stream::iter(offsets).map(|offset| async move {
+                let piece = Question::Piece(IndexPiece {
+                    ticket: offer.ticket,
+                    file: number,
+                    offset,
+                });
+                let expected = (file.bytes - offset).min(PIECE_BYTES);
+                match ask(other, piece).await? {
+                    piece if piece.len() as u64 == expected => Ok(piece),
+                    _ => Err(TransferError::Incomplete),
+                }
+            });
+            let mut pieces = std::pin::pin!(pieces.buffered(AT_ONCE));
+            while let Some(piece) = pieces.next().await {
+                let piece = piece?;
+                self.transfers.metrics.received(piece.len());
+                // This is the index's own thread.
+                let _work = work(Kind::CatchUp);
+                write_in_pieces(&out, &piece).map_err(disk)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn disk(error: std::io::Error) -> TransferError {
+    TransferError::Index(error.to_string())
+}
+
+impl OtherIndexes for FromOthers {
+    fn fetch(
+        &self,
+        position: Position,
+        to: &Path,
+        is_stopping: &dyn Fn() -> bool,
+    ) -> Result<(), String> {
+        let stopped = async {
+            while !is_stopping() {
+                tokio::time::sleep(STOP_INTERVAL).await;
+            }
+        };
+        self.runtime.block_on(async {
+            tokio::select! {
+                fetched = self.fetch_best(position, to) => fetched.map_err(|error| error.to_string()),
+                () = stopped => Err("the broker is stopping".to_owned()),
+            }
+        })
+    }
+}

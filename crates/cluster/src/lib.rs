@@ -1,0 +1,14 @@
+//! A node's view of its cluster: topology, routing of requests, and the protocols between replicas
+//! other than Raft (catch-up, roll call, agreement on backups).
+
+pub mod backups;
+pub mod catch_up;
+pub mod local_partitions;
+pub mod metrics;
+pub mod partition;
+pub mod peer_identity;
+pub mod peers;
+pub mod requests;
+pub mod roll_call;
+pub mod router;
+pub mod topology;

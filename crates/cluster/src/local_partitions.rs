@@ -1,0 +1,328 @@
+//! The partitions of this node, for its own gateway, its management API and other nodes.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+use futures::future::join_all;
+use skep_consumers::index::Indexes;
+use skep_engine::tables::{backups, checkpoint};
+use skep_gateway::{BrokerError, QueryError};
+use skep_governor::command_took;
+use skep_partition::{DryRun, Refusal};
+use skep_protocol::node_message::{NodeAnswer, NodeRefusal, NodeRequest, UnfinishedBackup};
+use skep_protocol::preview::Preview;
+use skep_protocol::{
+    CheckpointId, Command, Intent, JobBatchIntent, PartitionId, ProcessInstanceCreationIntent,
+    Rejection, ResponseResult,
+};
+use skep_query::{Answer, Question};
+use skep_raft::Rebalanced;
+use skep_state::StateError;
+use tokio::sync::oneshot;
+use tracing::info;
+
+use crate::backups::steps;
+use crate::partition::{Partition, Partitions};
+use crate::requests::Requests;
+
+/// Timeout for another replica to take over the leadership.
+const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The partitions of this node, and the requests that wait for them.
+pub struct LocalPartitions {
+    /// The partitions.
+    pub partitions: Arc<Partitions>,
+    /// Requests that wait for answers.
+    pub requests: Arc<Requests>,
+    /// The indexes; not set if they are switched off, and on a gateway.
+    pub indexes: OnceLock<Arc<Indexes>>,
+    leaves: AtomicBool,
+}
+
+impl LocalPartitions {
+    /// Creates the interface to these partitions.
+    pub fn new(partitions: Partitions) -> LocalPartitions {
+        LocalPartitions {
+            partitions: Arc::new(partitions),
+            requests: Arc::new(Requests::new()),
+            indexes: OnceLock::new(),
+            leaves: AtomicBool::new(false),
+        }
+    }
+
+    /// Whether the replicas are about to stop, so that requests to their consensus are too late.
+    pub fn leaves(&self) -> bool {
+        self.leaves.load(Ordering::Relaxed)
+    }
+
+    /// Executes a command if this node leads the partition.
+    pub async fn execute(
+        &self,
+        partition: PartitionId,
+        command: Command,
+    ) -> Result<ResponseResult, BrokerError> {
+        let Some(target) = self.partitions.get(partition) else {
+            return Err(BrokerError::PartitionLeaderMismatch { partition });
+        };
+        let mut waiting = self.requests.begin(partition);
+        let begun = takes_one_commit(command.intent).then(Instant::now);
+        let submitted = target.inbox.submit(command, Some(waiting.id));
+        target.counters.submitted(submitted.as_ref().copied());
+        submitted.map_err(|refusal| refused(partition, &refusal))?;
+        match (&mut waiting.answer).await {
+            Ok(Ok(result)) => {
+                if let Some(begun) = begun {
+                    command_took(begun.elapsed());
+                }
+                Ok(result)
+            }
+            Ok(Err(refusal)) => Err(refused(partition, &refusal)),
+            Err(_) => Err(BrokerError::ConnectionLost {
+                message: format!("partition {partition} stopped before it answered"),
+            }),
+        }
+    }
+
+    /// Says what a command would do, if this node leads the partition.
+    pub async fn dry_run(
+        &self,
+        partition: PartitionId,
+        command: Command,
+    ) -> Result<Result<Preview, Rejection>, BrokerError> {
+        let Some(target) = self.partitions.get(partition) else {
+            return Err(BrokerError::PartitionLeaderMismatch { partition });
+        };
+        let (sender, answer) = oneshot::channel();
+        let submitted = target.inbox.submit_dry_run(DryRun {
+            command,
+            // The client may have gone.
+            answer: Box::new(|answer| drop(sender.send(answer))),
+        });
+        submitted.map_err(|refusal| refused(partition, &refusal))?;
+        match answer.await {
+            Ok(answer) => answer.map_err(|refusal| refused(partition, &refusal)),
+            Err(_) => Err(BrokerError::ConnectionLost {
+                message: format!("partition {partition} stopped before it answered"),
+            }),
+        }
+    }
+
+    /// Transfers the leadership of all partitions to other replicas, before a planned stop.
+    pub async fn hand_over(&self) {
+        let all = self.partitions.iter().map(|partition| async move {
+            let Some(raft) = partition.raft.get() else {
+                return;
+            };
+            if let Err(error) = raft.hand_over(HAND_OVER_TIMEOUT).await {
+                info!(partition = partition.id.0, %error, "the leadership was not transferred; the other brokers elect a leader");
+            }
+        });
+        join_all(all).await;
+        self.leaves.store(true, Ordering::Relaxed);
+    }
+
+    /// Asks the index of a partition's replica on this node.
+    pub async fn search(
+        &self,
+        partition: PartitionId,
+        question: Question,
+    ) -> Result<Answer, QueryError> {
+        let indexes = self.indexes.get().ok_or(QueryError::Disabled)?;
+        let target = self.partitions.get(partition).ok_or_else(|| {
+            let reason = format!("this node has no replica of partition {partition}");
+            QueryError::Unavailable(reason)
+        })?;
+        indexes.answer(target.applied(), question).await
+    }
+
+    async fn search_encoded(
+        &self,
+        partition: PartitionId,
+        question: &[u8],
+    ) -> Result<Vec<u8>, QueryError> {
+        // A newer version may ask what this one does not know.
+        let question = serde_json::from_slice(question).map_err(|error| {
+            QueryError::Unavailable(format!("the question is not read: {error}"))
+        })?;
+        let answer = self.search(partition, question).await?;
+        serde_json::to_vec(&answer)
+            .map_err(|error| QueryError::Unavailable(format!("the answer is not written: {error}")))
+    }
+
+    /// Answers a request from another node or this one.
+    pub async fn answer(&self, request: NodeRequest) -> NodeAnswer {
+        match request {
+            NodeRequest::Execute { partition, command } => {
+                of_execution(self.execute(partition, command).await)
+            }
+            NodeRequest::DryRun { partition, command } => {
+                match self.dry_run(partition, command).await {
+                    Ok(Ok(preview)) => NodeAnswer::Previewed(preview),
+                    Ok(Err(rejection)) => NodeAnswer::Rejection(rejection),
+                    Err(error) => of_failure(&error),
+                }
+            }
+            NodeRequest::LatestCheckpoint(partition) => match self.partitions.get(partition) {
+                Some(target) if target.leads() => latest_checkpoint(target).await,
+                Some(target) if target.failure().is_some() => stopped(partition),
+                // A log that accepts nothing cannot start a new epoch either.
+                Some(target) if target.inbox.is_disk_full() => {
+                    of_execution(Err(refused(partition, &Refusal::DiskFull)))
+                }
+                _ => not_leader(partition),
+            },
+            NodeRequest::Rebalance(partition) => match self.partitions.get(partition) {
+                Some(target) if target.leads() => rebalance(target).await,
+                _ => not_leader(partition),
+            },
+            // Any replica knows the backups, even if there is no leader.
+            NodeRequest::KnownBackups(partition) => match self.partitions.get(partition) {
+                Some(target) => known_backups(target).await,
+                None => not_leader(partition),
+            },
+            NodeRequest::Backup {
+                partition,
+                checkpoint,
+                generation,
+                step,
+            } => match self.partitions.get(partition) {
+                Some(target) => steps::answer(target, generation, checkpoint, step).await,
+                None => not_leader(partition),
+            },
+            NodeRequest::Search(partition, question) => {
+                of_search(self.search_encoded(partition, &question).await)
+            }
+            NodeRequest::Manage(_) => {
+                let reason = "this request is for a node, not for its partitions".to_owned();
+                NodeAnswer::Refusal(NodeRefusal::Failed, reason)
+            }
+        }
+    }
+}
+
+/// Whether the time of such a command tells what a commit delay costs. A request for jobs may need no
+/// commit, and the result of an instance many.
+fn takes_one_commit(intent: Intent) -> bool {
+    !matches!(
+        intent,
+        Intent::JobBatch(JobBatchIntent::Activate)
+            | Intent::ProcessInstanceCreation(
+                ProcessInstanceCreationIntent::CreateWithAwaitingResult
+            )
+    )
+}
+
+async fn latest_checkpoint(target: &Partition) -> NodeAnswer {
+    let found = target.inspect(|replica| checkpoint::latest(&replica.state));
+    looked(target, found.await, |latest| {
+        NodeAnswer::LatestCheckpoint(latest.id, latest.generation)
+    })
+}
+
+async fn rebalance(target: &Partition) -> NodeAnswer {
+    let Some(raft) = target.raft.get() else {
+        return stopped(target.id);
+    };
+    let reason = match raft.rebalance(HAND_OVER_TIMEOUT).await {
+        Ok(Rebalanced::Moved | Rebalanced::NotNeeded) => return NodeAnswer::Done,
+        Ok(Rebalanced::NotPossible(reason)) => reason,
+        Err(error) => error.to_string(),
+    };
+    let partition = target.id;
+    let text = format!("The leadership of partition {partition} stays where it is: {reason}");
+    NodeAnswer::Refusal(NodeRefusal::Failed, text)
+}
+
+async fn known_backups(target: &Partition) -> NodeAnswer {
+    let found = target.inspect(|replica| backups::all(&replica.state));
+    looked(target, found.await, |all| {
+        let unfinished = all.into_iter().map(|backup| UnfinishedBackup {
+            id: CheckpointId(backup.id.0),
+            created_at: backup.created_at,
+            position: backup.position,
+            failure: match backup.status {
+                backups::BackupStatus::InProgress => None,
+                backups::BackupStatus::Failed { reason } => Some(reason),
+            },
+        });
+        NodeAnswer::KnownBackups(unfinished.collect())
+    })
+}
+
+fn looked<T>(
+    target: &Partition,
+    found: Option<Result<T, StateError>>,
+    answer: impl FnOnce(T) -> NodeAnswer,
+) -> NodeAnswer {
+    match found {
+        Some(Ok(found)) => answer(found),
+        Some(Err(error)) => NodeAnswer::Refusal(NodeRefusal::Failed, error.to_string()),
+        None => stopped(target.id),
+    }
+}
+
+fn stopped(partition: PartitionId) -> NodeAnswer {
+    let reason =
+        format!("Partition {partition} has stopped; /actuator/partitions of its node says why");
+    NodeAnswer::Refusal(NodeRefusal::Failed, reason)
+}
+
+fn not_leader(partition: PartitionId) -> NodeAnswer {
+    let reason = format!("Partition {partition} has no leader at present");
+    NodeAnswer::Refusal(NodeRefusal::NotLeader, reason)
+}
+
+/// Converts the result of a command for another node.
+fn of_execution(result: Result<ResponseResult, BrokerError>) -> NodeAnswer {
+    let error = match result {
+        Ok(Ok(event)) => return NodeAnswer::Event(event),
+        Ok(Err(rejection)) => return NodeAnswer::Rejection(rejection),
+        Err(error) => error,
+    };
+    of_failure(&error)
+}
+
+fn of_failure(error: &BrokerError) -> NodeAnswer {
+    let refusal = match error {
+        BrokerError::PartitionLeaderMismatch { .. } => NodeRefusal::NotLeader,
+        BrokerError::ResourceExhausted { .. } => NodeRefusal::Exhausted,
+        BrokerError::ConnectionLost { .. } => NodeRefusal::Lost,
+        _ => NodeRefusal::Failed,
+    };
+    NodeAnswer::Refusal(refusal, error.to_string())
+}
+
+fn of_search(result: Result<Vec<u8>, QueryError>) -> NodeAnswer {
+    let refusal = match result {
+        Ok(answer) => return NodeAnswer::Searched(answer),
+        Err(QueryError::Disabled) => (NodeRefusal::NoIndex, String::new()),
+        Err(QueryError::Refused(reason)) => (NodeRefusal::Question, reason),
+        Err(QueryError::Unavailable(reason)) => (NodeRefusal::Failed, reason),
+    };
+    NodeAnswer::Refusal(refusal.0, refusal.1)
+}
+
+fn refused(partition: PartitionId, refusal: &Refusal) -> BrokerError {
+    match refusal {
+        Refusal::NotLeader => BrokerError::PartitionLeaderMismatch { partition },
+        Refusal::LeaderLost => BrokerError::ConnectionLost {
+            message: format!(
+                "partition {partition} lost its leader before the command was committed; it may or may not have been executed"
+            ),
+        },
+        Refusal::Busy => BrokerError::ResourceExhausted {
+            message: "Reached maximum capacity of requests handled".to_owned(),
+        },
+        Refusal::WriteRate => BrokerError::ResourceExhausted {
+            message: format!(
+                "Partition {partition} has reached its write limit (zeebe.broker.flowControl.write.limit); try again later"
+            ),
+        },
+        Refusal::DiskFull => BrokerError::ResourceExhausted {
+            message: format!(
+                "Cannot accept requests for partition {partition}. Broker is out of disk space"
+            ),
+        },
+    }
+}

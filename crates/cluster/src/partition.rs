@@ -1,0 +1,197 @@
+//! The partitions of this node, as other modules see them.
+
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+
+use skep_partition::{Event, Inbox, Inspection, Role};
+use skep_protocol::node_message::{ReplicaRole, ReplicaStatus};
+use skep_protocol::{Epoch, PartitionId};
+use skep_raft::RaftHandle;
+use tokio::sync::{Notify, oneshot};
+use tracing::error;
+
+use crate::backups::parts::BackupParts;
+use crate::metrics::counters::Counters;
+use crate::topology::ClusterView;
+
+/// The replica of a partition on this node.
+pub struct Partition {
+    /// The partition's id.
+    pub id: PartitionId,
+    /// Receives the partition's events.
+    pub inbox: Inbox,
+    /// The member of the partition's consensus, once it has started.
+    pub raft: OnceLock<RaftHandle>,
+    /// The replica's backup tasks; set once it has started, if backups are possible.
+    pub backups: OnceLock<Arc<BackupParts>>,
+    leads: AtomicBool,
+    failure: Mutex<Option<String>>,
+    /// The latest checkpoint, for metrics; -1 before the first one.
+    pub checkpoint_id: AtomicI64,
+    /// Position of the latest checkpoint.
+    pub checkpoint_position: AtomicI64,
+    /// Milliseconds from the last election until commands were processed; -1 if the replica was
+    /// never elected.
+    pub transition_ms: AtomicI64,
+    /// Counters since this node started, for metrics.
+    pub counters: Counters,
+    /// Notified when the leader may have batch operations that need their items.
+    pub batch_operations: Notify,
+}
+
+impl Partition {
+    /// A replica that is not the leader yet.
+    pub fn new(id: PartitionId, inbox: Inbox) -> Partition {
+        Partition {
+            id,
+            inbox,
+            raft: OnceLock::new(),
+            backups: OnceLock::new(),
+            leads: AtomicBool::new(false),
+            failure: Mutex::new(None),
+            checkpoint_id: AtomicI64::new(-1),
+            checkpoint_position: AtomicI64::new(-1),
+            transition_ms: AtomicI64::new(-1),
+            counters: Counters::default(),
+            batch_operations: Notify::new(),
+        }
+    }
+
+    /// How far the replica has applied its log.
+    pub fn applied(&self) -> skep_consumers::index::Applied<'_> {
+        skep_consumers::index::Applied {
+            id: self.id,
+            position: &self.counters.position,
+        }
+    }
+
+    /// Whether the replica processes commands.
+    pub fn leads(&self) -> bool {
+        self.leads.load(Ordering::Acquire)
+    }
+
+    /// Why the replica has failed, if it has.
+    pub fn failure(&self) -> Option<String> {
+        self.failure
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
+    /// Runs `look` on the replica between two of its batches.
+    pub async fn inspect<T: Send + 'static>(
+        &self,
+        look: impl FnOnce(&Inspection<'_>) -> T + Send + 'static,
+    ) -> Option<T> {
+        let (sender, answer) = oneshot::channel();
+        self.inbox.push(Event::Inspect(Box::new(move |inspection| {
+            // The receiver may have gone.
+            let _ = sender.send(look(inspection));
+        })));
+        answer.await.ok()
+    }
+}
+
+/// All partitions of this node.
+pub struct Partitions {
+    view: Arc<ClusterView>,
+    /// Number of partitions of the cluster.
+    count: u32,
+    /// Ordered by partition id.
+    all: Vec<Partition>,
+}
+
+impl Partitions {
+    /// The partitions of a node, ordered by id; `count` is the number of partitions of the cluster.
+    pub fn new(view: Arc<ClusterView>, count: u32, all: Vec<Partition>) -> Partitions {
+        assert!(all.is_sorted_by_key(|partition| partition.id));
+        Partitions { view, count, all }
+    }
+
+    /// The partition with this id.
+    pub fn get(&self, id: PartitionId) -> Option<&Partition> {
+        let index = self.all.binary_search_by_key(&id, |partition| partition.id);
+        index.ok().map(|index| &self.all[index])
+    }
+
+    /// All partitions of this node.
+    pub fn iter(&self) -> std::slice::Iter<'_, Partition> {
+        self.all.iter()
+    }
+
+    /// Number of partitions of the cluster.
+    pub fn count(&self) -> u32 {
+        self.count
+    }
+
+    /// Called when a replica has changed its role.
+    pub fn set_role(&self, id: PartitionId, role: Role, epoch: Epoch) {
+        if let Some(partition) = self.get(id) {
+            let leads = role == Role::Leader;
+            partition.leads.store(leads, Ordering::Release);
+            let role = match role {
+                Role::Leader => ReplicaRole::Leader,
+                Role::Follower => ReplicaRole::Follower,
+            };
+            self.announce(id, role, epoch);
+        }
+    }
+
+    /// Marks a replica as failed. Only the first reason is kept, because it is the cause.
+    pub fn set_failed(&self, id: PartitionId, reason: String) {
+        if let Some(partition) = self.get(id) {
+            let mut failure = partition
+                .failure
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner);
+            let reason = failure.get_or_insert(reason).clone();
+            drop(failure);
+            self.view.set_problem(id, Some(reason));
+            partition.leads.store(false, Ordering::Release);
+            self.announce(id, ReplicaRole::Inactive, Epoch(0));
+        }
+    }
+
+    /// Stops all replicas for the same reason.
+    pub fn stop_all(&self, reason: &str) {
+        if self.all.iter().any(|one| one.failure().is_none()) {
+            error!("{reason}");
+        }
+        for partition in &self.all {
+            self.set_failed(partition.id, reason.to_owned());
+            partition.inbox.push(Event::Stop);
+        }
+    }
+
+    fn announce(&self, partition: PartitionId, role: ReplicaRole, epoch: Epoch) {
+        self.view.set_replica(ReplicaStatus {
+            partition,
+            role,
+            epoch,
+        });
+    }
+
+    /// Whether a replica has failed, leads, or follows a leader.
+    pub fn is_settled(&self, partition: &Partition) -> bool {
+        partition.leads() || partition.failure().is_some() || self.is_led(partition.id)
+    }
+
+    /// Whether a replica leads, or follows a leader and could replace it.
+    pub fn is_ready(&self, partition: &Partition) -> bool {
+        let votes = |raft: &RaftHandle| !raft.is_non_voting();
+        partition.failure().is_none()
+            && self.is_settled(partition)
+            && partition.raft.get().is_some_and(votes)
+    }
+
+    /// Whether the leader of a partition is known.
+    pub fn is_led(&self, partition: PartitionId) -> bool {
+        self.view.leader(partition).is_some()
+    }
+
+    /// Waits until each replica has its role or has failed.
+    pub async fn settled(&self) {
+        let all_are = || self.iter().all(|partition| self.is_settled(partition));
+        self.view.until(all_are).await;
+    }
+}

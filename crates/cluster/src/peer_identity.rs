@@ -1,0 +1,151 @@
+//! Detects whether another broker's data belongs to the same cluster as this broker's data,
+//! whatever the names are.
+//!
+//! Each data directory has a unique name and knows the names of the other brokers' directories. A
+//! disk may be replaced, so a directory that is new to this broker proves nothing. But if *both*
+//! brokers know another directory for each other, they have belonged to different clusters.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use bytes::Bytes;
+use prost::Message;
+use skep_data_dir::ownership::Ownership;
+use skep_protocol::NodeId;
+
+/// The message from a broker that was connected to: `docs/internals/formats/data-owner.md`.
+#[derive(Clone, PartialEq, Message)]
+struct KnownDirectories {
+    /// The name of its directory.
+    #[prost(string, tag = "1")]
+    directory: String,
+    /// The directories that it knows of other brokers, by node id.
+    #[prost(btree_map = "uint32, string", tag = "2")]
+    others: BTreeMap<u32, String>,
+}
+
+/// What this broker sends to each broker that connects to it.
+pub fn handshake_payload(ownership: &Ownership) -> Bytes {
+    let (directory, others) = ownership.directories();
+    KnownDirectories { directory, others }
+        .encode_to_vec()
+        .into()
+}
+
+/// Two brokers whose data belongs to different clusters.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "node {peer} or this one (node {own}) has the data directory of another cluster: each remembers another directory for the other. Give each \
+     broker its own volume"
+)]
+pub struct ForeignPeer {
+    own: NodeId,
+    peer: NodeId,
+}
+
+/// What this broker knows about the data of the others.
+#[derive(Default)]
+pub struct PeerIdentities {
+    /// Brokers that have connected and whose directory has not been requested yet.
+    unasked: Mutex<BTreeSet<NodeId>>,
+    /// Brokers whose data belongs to another cluster.
+    foreign: Mutex<BTreeSet<NodeId>>,
+}
+
+impl PeerIdentities {
+    /// Called when a broker has connected.
+    pub fn connected(&self, node: NodeId) {
+        lock(&self.unasked).insert(node);
+    }
+
+    /// Brokers whose directory must be requested; each is returned once.
+    pub fn unasked(&self) -> BTreeSet<NodeId> {
+        std::mem::take(&mut lock(&self.unasked))
+    }
+
+    /// Checks a broker by its message. Earlier releases send none.
+    ///
+    /// # Errors
+    /// Why the two brokers do not belong together.
+    pub fn judge(
+        &self,
+        ownership: &Arc<Ownership>,
+        own: NodeId,
+        peer: NodeId,
+        payload: Bytes,
+    ) -> Result<(), ForeignPeer> {
+        let payload = KnownDirectories::decode(payload).unwrap_or_default();
+        let (directory, others) = ownership.directories();
+        let is_other = |known: Option<&String>, now: &String| known.is_some_and(|one| one != now);
+        let knew_another = is_other(others.get(&peer.0), &payload.directory);
+        if !knew_another || !is_other(payload.others.get(&own.0), &directory) {
+            lock(&self.foreign).remove(&peer);
+            return Ok(());
+        }
+        lock(&self.foreign).insert(peer);
+        Err(ForeignPeer { own, peer })
+    }
+
+    /// Whether most other brokers belong to another cluster, so that this broker is the one in the
+    /// wrong place.
+    pub fn is_foreign(&self, cluster_size: u32) -> bool {
+        let foreign = lock(&self.foreign).len();
+        foreign * 2 > cluster_size as usize - 1
+    }
+}
+
+/// Every change leaves the value consistent.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+    use skep_config::{BrokerConfig, Source};
+
+    use super::*;
+    use skep_data_dir::DataDir;
+
+    /// A directory that knows a different directory for the broker with this one.
+    fn directory(
+        place: &tempfile::TempDir,
+        name: &str,
+        known: Option<(u32, &str)>,
+    ) -> Arc<Ownership> {
+        let data = DataDir::open(&place.path().join(name)).unwrap();
+        let source = Source::new("", "", [] as [(String, String); 0]).unwrap();
+        let config = BrokerConfig::from_source(&source).unwrap();
+        let ownership = Ownership::establish(&data, &config).unwrap();
+        if let Some((node, directory)) = known {
+            ownership.note_other(node, directory.to_owned());
+        }
+        Arc::new(ownership)
+    }
+
+    #[test]
+    fn brokers_with_conflicting_histories_refuse_each_other() {
+        let place = tempfile::tempdir().unwrap();
+        let [zero, one, two] = [0, 1, 2].map(NodeId);
+        let here = directory(&place, "here", Some((1, "partner")));
+        here.note_other(2, "third".to_owned());
+        let own = here.directories().0;
+        let met = PeerIdentities::default();
+        let judge = |peer, other: &Ownership| {
+            met.judge(&here, zero, peer, handshake_payload(other))
+                .is_ok()
+        };
+        let replaced = directory(&place, "replaced", None);
+        let partner = directory(&place, "partner", Some((0, &own)));
+        let foreign = directory(&place, "foreign", Some((0, "elsewhere")));
+        assert!(judge(one, &replaced) && judge(one, &partner));
+        assert!(!judge(one, &foreign));
+        assert!(!met.is_foreign(3), "it may be the other one");
+        assert!(!judge(two, &foreign));
+        assert!(met.is_foreign(3));
+        assert!(judge(two, &partner) && !met.is_foreign(3));
+        let silent = met.judge(&here, zero, one, Bytes::new());
+        assert_eq!(silent, Ok(()), "an earlier release sends no payload");
+    }
+}

@@ -1,0 +1,578 @@
+//! Connections to the other nodes, and the handling of their messages.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{BoxFuture, FutureExt};
+use prost::Message as _;
+use skep_consumers::exporters::Exporters;
+use skep_data_dir::ownership::Ownership;
+use skep_gateway::JobsAvailable;
+use skep_management::{Answered, Api, Asked};
+use skep_partition::Event;
+use skep_protocol::node_message::{
+    self, ManagementRequest, NodeAnswer, NodeMessage, NodeRequest, NodeStatus,
+};
+use skep_protocol::{Envelope, Index, NodeId, PartitionId};
+use skep_raft::{FetchedContent, Offer, PeerError, RaftPeers};
+use skep_transport::{Channel, GATEWAY_MIN, Handler, Identity, RequestError, SendError, Transport};
+use tokio::sync::{Notify, watch};
+use tracing::{debug, warn};
+
+use crate::catch_up::fetch::{self, Leader};
+use crate::catch_up::turns::Turns;
+use crate::catch_up::{Transfers, serve};
+use crate::local_partitions::LocalPartitions;
+use crate::partition::Partition;
+use crate::peer_identity::PeerIdentities;
+use crate::roll_call::Standing;
+use crate::topology::ClusterView;
+use crate::{peer_identity, roll_call};
+
+/// Messages of the consensus.
+const CONSENSUS: Channel = Channel::new(0);
+/// Requests to the leader of a partition.
+const REQUESTS: Channel = Channel::new(1);
+/// Envelopes between partitions.
+const ENVELOPES: Channel = Channel::new(2);
+/// Status messages and available jobs.
+const NEWS: Channel = Channel::new(3);
+/// Content of partitions, for replicas that lack too much of the log.
+const CONTENT: Channel = Channel::new(4);
+
+/// How often a node sends its status if nothing has changed.
+const STATUS_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The other nodes. They can only be reached after joining the cluster.
+#[derive(Default)]
+pub struct Peers {
+    transport: OnceLock<Transport>,
+    /// Only set on a broker.
+    transfers: OnceLock<Arc<Transfers>>,
+    /// For sending the log to replicas that catch up.
+    turns: Turns,
+    /// Notified when a node has connected that has not received any status yet.
+    greet: Notify,
+    /// Only set on a broker: whether its data belongs to it.
+    standing: OnceLock<Standing>,
+    identities: PeerIdentities,
+    /// The incarnations of this cluster's brokers that were refused.
+    refused: Mutex<BTreeMap<NodeId, [u8; 16]>>,
+}
+
+impl Peers {
+    /// Joins the cluster: from now on other nodes can be reached.
+    pub fn join(&self, transport: Transport) {
+        if self.transport.set(transport).is_err() {
+            unreachable!("a node joins its cluster once");
+        }
+    }
+
+    /// Enables the transfer of content to and from other nodes.
+    pub fn move_content(&self, transfers: Arc<Transfers>) {
+        if self.transfers.set(transfers).is_err() {
+            unreachable!("a broker starts once");
+        }
+    }
+
+    /// Enables answers to other brokers that ask about the cluster's partitions.
+    pub fn answer_roll_calls(&self, standing: Standing) {
+        if self.standing.set(standing).is_err() {
+            unreachable!("a broker starts once");
+        }
+    }
+
+    /// Whether a broker of this cluster was refused because it has data of this incarnation.
+    pub fn has_refused(&self, incarnation: [u8; 16]) -> bool {
+        self.refused().values().any(|one| *one == incarnation)
+    }
+
+    fn refused(&self) -> MutexGuard<'_, BTreeMap<NodeId, [u8; 16]>> {
+        // Every change leaves the value consistent.
+        self.refused.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Asks a broker what it knows about the cluster's partitions. `None` if it does not answer;
+    /// `Some(None)` if it does not support the question.
+    pub async fn call_roll(&self, node: NodeId) -> Option<Option<roll_call::Answer>> {
+        let transport = self.transport.get()?;
+        let question = roll_call::question();
+        let answer = transport.request(node, NEWS, question, roll_call::ASK_TIMEOUT);
+        match answer.await {
+            Ok(answer) => Some(Some(roll_call::Answer::decode(answer).unwrap_or_default())),
+            Err(RequestError::Refused { .. }) => Some(None),
+            Err(_) => None,
+        }
+    }
+
+    /// The record in this broker's data directory, if the data belongs to it.
+    fn ownership(&self) -> Option<&Arc<Ownership>> {
+        match self.standing.get() {
+            Some(Standing::Owner(ownership)) => Some(ownership),
+            _ => None,
+        }
+    }
+
+    /// Records the data directories of newly connected brokers.
+    fn meet(self: &Arc<Peers>) {
+        let Some(ownership) = self.ownership() else {
+            return;
+        };
+        for node in self.identities.unasked() {
+            let (nodes, ownership) = (Arc::clone(self), Arc::clone(ownership));
+            tokio::spawn(async move {
+                let Some(answer) = nodes.call_roll(node).await else {
+                    // The broker may be connected but slow.
+                    return nodes.identities.connected(node);
+                };
+                let Some(directory) = answer.and_then(|answer| answer.directory()) else {
+                    return;
+                };
+                let noting = move || ownership.note_other(node.0, directory);
+                if let Err(error) = tokio::task::spawn_blocking(noting).await {
+                    warn!(%error, "another broker's data directory could not be recorded");
+                }
+            });
+        }
+    }
+
+    /// Records which partitions have a leader: a broker without any data of such a partition is
+    /// informed of it.
+    async fn note_led(&self, view: &ClusterView) {
+        let Some(ownership) = self.ownership() else {
+            return;
+        };
+        let known = ownership.led();
+        let led = view.led().into_iter().filter(|id| !known.contains(id));
+        let led: Vec<u32> = led.collect();
+        if !led.is_empty() {
+            let ownership = Arc::clone(ownership);
+            let noted = tokio::task::spawn_blocking(move || ownership.note_led(led));
+            if let Err(error) = noted.await {
+                warn!(%error, "the partitions that have a leader could not be recorded");
+            }
+        }
+    }
+
+    /// Sends a request about a partition to its presumed leader.
+    pub async fn ask(
+        &self,
+        node: NodeId,
+        request: Bytes,
+        time_limit: Duration,
+    ) -> Result<Bytes, RequestError> {
+        match self.transport.get() {
+            Some(transport) => transport.request(node, REQUESTS, request, time_limit).await,
+            None => Err(SendError::NotConnected(node).into()),
+        }
+    }
+
+    /// Asks a broker for what a partition has there.
+    pub fn content_of(self: &Arc<Peers>, node: NodeId) -> Arc<dyn Leader> {
+        let nodes = Arc::clone(self);
+        Arc::new(RemoteLeader { nodes, node })
+    }
+
+    /// The connected brokers.
+    pub fn brokers(&self) -> Vec<NodeId> {
+        let connected = self.transport.get().map(Transport::connected);
+        let mut brokers = connected.unwrap_or_default();
+        brokers.retain(|node| *node < GATEWAY_MIN);
+        brokers
+    }
+
+    /// Sends an envelope to the leader of its target partition. If it is lost, the sending
+    /// partition repeats it.
+    pub fn send(&self, node: NodeId, target: PartitionId, envelope: Envelope) {
+        let message = NodeMessage::Envelope { target, envelope };
+        self.tell(node, ENVELOPES, message.encode().into());
+    }
+
+    /// Tells all nodes that jobs are available; a node that misses this also polls from time to
+    /// time.
+    pub fn announce(&self, partition: PartitionId, job_type: &str) {
+        if self.transport.get().is_none() {
+            return;
+        }
+        let job_type = job_type.to_owned();
+        let message = NodeMessage::JobsAvailable {
+            partition,
+            job_type,
+        };
+        self.tell_all(&message);
+    }
+
+    fn tell_all(&self, message: &NodeMessage) {
+        let message: Bytes = message.encode().into();
+        let connected = self.transport.get().map(Transport::connected);
+        for node in connected.unwrap_or_default() {
+            self.tell(node, NEWS, message.clone());
+        }
+    }
+
+    fn tell(&self, node: NodeId, channel: Channel, message: Bytes) {
+        if let Some(transport) = self.transport.get()
+            && let Err(error) = transport.tell(node, channel, message)
+        {
+            debug!(%error, "a message was not sent");
+        }
+    }
+
+    fn learn(&self, addresses: &[String]) {
+        if let Some(transport) = self.transport.get() {
+            addresses.iter().for_each(|one| transport.learn(one));
+        }
+    }
+}
+
+/// A leader on another broker that offers a snapshot.
+struct RemoteLeader {
+    nodes: Arc<Peers>,
+    node: NodeId,
+}
+
+impl Leader for RemoteLeader {
+    fn ask(
+        &self,
+        question: Bytes,
+        time_limit: Duration,
+    ) -> BoxFuture<'_, Result<Bytes, RequestError>> {
+        let node = self.node;
+        match self.nodes.transport.get() {
+            Some(transport) => transport
+                .request(node, CONTENT, question, time_limit)
+                .boxed(),
+            None => async move { Err(SendError::NotConnected(node).into()) }.boxed(),
+        }
+    }
+}
+
+/// The connections to other nodes, as a partition's consensus uses them.
+pub struct Members(pub Arc<Peers>);
+
+impl RaftPeers for Members {
+    fn call(
+        &self,
+        group: u32,
+        target: u64,
+        request: Bytes,
+        time_limit: Duration,
+    ) -> BoxFuture<'static, Result<Bytes, PeerError>> {
+        let (Some(transport), Ok(node)) = (self.0.transport.get(), u32::try_from(target)) else {
+            return async { Err(PeerError::NotConnected) }.boxed();
+        };
+        let request = node_message::encode_raft(PartitionId(group), &request);
+        // Queued here and not when the future is first polled, so that calls keep their order.
+        let answer = transport.request(NodeId(node), CONSENSUS, request.into(), time_limit);
+        answer.map(|answer| answer.map_err(peer_error)).boxed()
+    }
+
+    fn offer(&self, group: u32) -> BoxFuture<'static, Result<Offer, String>> {
+        let Some(transfers) = self.0.transfers.get().cloned() else {
+            return async { Err("the node has just started".to_owned()) }.boxed();
+        };
+        async move {
+            let offered = serve::offer(&transfers, PartitionId(group)).await;
+            offered.map_err(|error| error.to_string())
+        }
+        .boxed()
+    }
+
+    fn fetch(
+        &self,
+        group: u32,
+        from: u64,
+        ticket: Bytes,
+    ) -> BoxFuture<'static, Result<Box<dyn FetchedContent>, String>> {
+        let (Some(transfers), Ok(node)) = (self.0.transfers.get().cloned(), u32::try_from(from))
+        else {
+            return async { Err("the node has just started".to_owned()) }.boxed();
+        };
+        let (nodes, node) = (Arc::clone(&self.0), NodeId(node));
+        async move {
+            let leader = nodes.content_of(node);
+            let fetched = fetch::fetch(&transfers, leader, PartitionId(group), node, &ticket).await;
+            let fetched = fetched.map_err(|error| error.to_string())?;
+            Ok(Box::new(fetched) as Box<dyn FetchedContent>)
+        }
+        .boxed()
+    }
+
+    fn has_commands(&self) -> bool {
+        skep_governor::has_commands()
+    }
+
+    fn turn(&self, _group: u32, bytes: usize) -> BoxFuture<'static, ()> {
+        self.0.turns.clone().wait(bytes).boxed()
+    }
+}
+
+fn peer_error(error: RequestError) -> PeerError {
+    match error {
+        RequestError::NotSent(SendError::NotConnected(_)) => PeerError::NotConnected,
+        RequestError::NotSent(SendError::Full(_)) => PeerError::Busy,
+        RequestError::NotSent(error @ SendError::TooLarge { .. }) => {
+            PeerError::Refused(error.to_string())
+        }
+        RequestError::Lost(_) | RequestError::Timeout(_) => PeerError::NoAnswer,
+        RequestError::Refused { reason, .. } => PeerError::Refused(reason),
+    }
+}
+
+/// Sends this node's status: regularly, after every change, and to each new node.
+pub async fn tell_status(
+    nodes: Arc<Peers>,
+    view: Arc<ClusterView>,
+    exporters: Arc<Exporters>,
+    mut stopped: watch::Receiver<bool>,
+) {
+    loop {
+        // Registered before the check, so that no change in between is missed.
+        let mut changed = std::pin::pin!(view.changed.notified());
+        changed.as_mut().enable();
+        nodes.meet();
+        nodes.note_led(&view).await;
+        if let Some(mut status) = view.own_status() {
+            status.exporters = exporters.durable(|partition| view.leads(partition));
+            nodes.tell_all(&NodeMessage::Status(status));
+        }
+        tokio::select! {
+            () = changed => {}
+            () = nodes.greet.notified() => {}
+            () = tokio::time::sleep(STATUS_INTERVAL) => {}
+            // An error means that the broker is gone.
+            _ = stopped.wait_for(|stopped| *stopped) => return,
+        }
+    }
+}
+
+/// Handles the messages of other nodes.
+pub struct NodeHandler {
+    /// The connections to them. They own this handler, hence the weak reference.
+    pub nodes: Weak<Peers>,
+    /// The view of the cluster.
+    pub view: Arc<ClusterView>,
+    /// This node's partitions.
+    pub local: Arc<LocalPartitions>,
+    /// This node's exporters, if it is a broker.
+    pub exporters: Option<Arc<Exporters>>,
+    /// This node's management API, if it is a broker. It owns the connections to the other nodes,
+    /// hence the weak reference.
+    pub management: Weak<Api>,
+    /// The identity that other nodes receive.
+    pub own: Identity,
+    /// Receives the reason if this broker must stop.
+    pub misplaced: watch::Sender<Option<String>>,
+}
+
+impl NodeHandler {
+    fn take(&self, from: NodeId, message: NodeMessage) {
+        match message {
+            NodeMessage::Envelope { target, envelope } => {
+                if let Some(partition) = self.local.partitions.get(target) {
+                    partition.inbox.push(Event::Envelope(envelope));
+                }
+            }
+            NodeMessage::Status(status) => {
+                if let Some(nodes) = self.nodes.upgrade() {
+                    nodes.learn(&status.addresses);
+                }
+                for told in &status.exporters {
+                    if let Some(exporters) = &self.exporters {
+                        exporters.hear(told);
+                    }
+                }
+                let status = NodeStatus {
+                    exporters: Vec::new(),
+                    ..status
+                };
+                self.view.heard(from, status);
+            }
+            NodeMessage::JobsAvailable {
+                partition,
+                job_type,
+            } => self.view.announce(JobsAvailable {
+                partition,
+                job_type: Some(job_type),
+            }),
+        }
+    }
+
+    /// Whether no partition of this broker has ever had a leader: their logs contain only the first
+    /// entry, with the membership.
+    fn has_no_history(&self) -> bool {
+        let mut all = self.local.partitions.iter();
+        let nodes = self.nodes.upgrade();
+        let Some(ownership) = nodes.as_ref().and_then(|nodes| nodes.ownership()) else {
+            return false;
+        };
+        let is_unused = |one: &Partition| match one.raft.get() {
+            Some(raft) => raft
+                .metrics()
+                .last_index
+                .is_none_or(|last| last == Index(0)),
+            // The partition waits for the answers of the other brokers, or cannot start.
+            None => one.failure().is_none() && !ownership.has_begun(one.id.0),
+        };
+        all.len() > 0 && all.all(is_unused)
+    }
+
+    /// Answers a management request that a gateway has forwarded.
+    fn manage(&self, request: ManagementRequest) -> BoxFuture<'static, Result<Bytes, String>> {
+        let Some(api) = self.management.upgrade() else {
+            return async move { Err("the node is not a broker, or is stopping".to_owned()) }
+                .boxed();
+        };
+        let asked = Asked {
+            method: request.method,
+            target: request.target,
+            body: request.body,
+        };
+        async move {
+            let Answered { status, body } = api.answer(asked).await;
+            Ok(NodeAnswer::Managed(status, body).encode().into())
+        }
+        .boxed()
+    }
+
+    fn answer_raft(
+        &self,
+        from: NodeId,
+        request: &Bytes,
+    ) -> BoxFuture<'static, Result<Bytes, String>> {
+        let (partition, payload) = match node_message::decode_raft(request) {
+            Ok((partition, payload)) => (partition, request.slice_ref(payload)),
+            Err(error) => return async move { Err(error.to_string()) }.boxed(),
+        };
+        if self.local.leaves() {
+            return async move { Err("the node is stopping".to_owned()) }.boxed();
+        }
+        let replica = self.local.partitions.get(partition);
+        let Some(raft) = replica.and_then(|replica| replica.raft.get()).cloned() else {
+            return async move { Err(format!("partition {partition} does not run here")) }.boxed();
+        };
+        async move {
+            let answer = raft.answer(u64::from(from.0), payload).await;
+            answer.map_err(|error| error.to_string())
+        }
+        .boxed()
+    }
+}
+
+impl Handler for NodeHandler {
+    fn connected(&self, peer: &Identity) {
+        self.view
+            .connected(peer.node, peer.address.clone(), peer.shape);
+        if let Some(nodes) = self.nodes.upgrade() {
+            // It has the same data now. Otherwise, a restore that goes back to what it had before
+            // would count as decided.
+            nodes.refused().remove(&peer.node);
+            if peer.node < GATEWAY_MIN {
+                nodes.identities.connected(peer.node);
+            }
+            nodes.greet.notify_one();
+        }
+    }
+
+    fn handshake_payload(&self) -> Bytes {
+        let nodes = self.nodes.upgrade();
+        let ownership = nodes.as_ref().and_then(|nodes| nodes.ownership());
+        ownership.map_or_else(Bytes::new, |ownership| {
+            peer_identity::handshake_payload(ownership)
+        })
+    }
+
+    fn admits(&self, peer: &Identity, payload: Bytes) -> Result<(), String> {
+        let nodes = self.nodes.upgrade();
+        let Some((nodes, ownership)) = nodes
+            .as_ref()
+            .and_then(|nodes| Some((nodes, nodes.ownership()?)))
+        else {
+            return Ok(());
+        };
+        let identities = &nodes.identities;
+        let judged = identities.judge(ownership, self.own.node, peer.node, payload);
+        let judged = judged.map_err(|error| error.to_string());
+        if let Err(reason) = &judged
+            && identities.is_foreign(self.own.shape.cluster_size)
+        {
+            self.local.partitions.stop_all(reason);
+        }
+        judged
+    }
+
+    fn disconnected(&self, peer: NodeId) {
+        self.view.disconnected(peer);
+    }
+
+    fn refused(&self, peer: &Identity, reason: &str) {
+        self.view.refused(peer.node, reason);
+        let own = &self.own;
+        let is_of_this_cluster = peer.cluster == own.cluster && peer.shape == own.shape;
+        if is_of_this_cluster
+            && peer.node.0 < own.shape.cluster_size
+            && let Some(nodes) = self.nodes.upgrade()
+        {
+            nodes.refused().insert(peer.node, peer.incarnation);
+        }
+        let restored = |one: &Identity| one.incarnation != [0; 16];
+        if is_of_this_cluster && restored(peer) && !restored(own) && self.has_no_history() {
+            let text = format!(
+                "this broker has no data and was not restored, and {reason}. Brokers without data would start an empty cluster beside the restored one"
+            );
+            self.misplaced.send_replace(Some(text));
+        }
+    }
+
+    fn message(&self, from: NodeId, _channel: Channel, payload: Bytes) {
+        match NodeMessage::decode(&payload) {
+            Ok(message) => self.take(from, message),
+            Err(error) => {
+                warn!(node = from.0, %error, "a message from another node cannot be decoded")
+            }
+        }
+    }
+
+    fn request(
+        &self,
+        from: NodeId,
+        channel: Channel,
+        payload: Bytes,
+    ) -> BoxFuture<'static, Result<Bytes, String>> {
+        if channel == CONSENSUS {
+            return self.answer_raft(from, &payload);
+        }
+        if channel == CONTENT {
+            let nodes = self.nodes.upgrade();
+            let Some(transfers) = nodes.and_then(|nodes| nodes.transfers.get().cloned()) else {
+                return async { Err("no snapshot is offered here".to_owned()) }.boxed();
+            };
+            return async move {
+                let answer = serve::answer(&transfers, payload).await;
+                answer.map_err(|error| error.to_string())
+            }
+            .boxed();
+        }
+        if channel == NEWS {
+            let nodes = self.nodes.upgrade();
+            let standing = nodes.as_ref().and_then(|nodes| nodes.standing.get());
+            let answer = match standing {
+                Some(standing) => roll_call::answer(&payload, standing, &self.local.partitions)
+                    .ok_or_else(|| "the question is not known here".to_owned()),
+                None => Err("the node is not a broker, or is stopping".to_owned()),
+            };
+            return async { answer }.boxed();
+        }
+        let request = match NodeRequest::decode(&payload) {
+            Ok(request) => request,
+            Err(error) => return async move { Err(error.to_string()) }.boxed(),
+        };
+        if let NodeRequest::Manage(request) = request {
+            return self.manage(request);
+        }
+        let local = Arc::clone(&self.local);
+        async move { Ok(local.answer(request).await.encode().into()) }.boxed()
+    }
+}

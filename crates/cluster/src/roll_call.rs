@@ -1,0 +1,249 @@
+//! Before this broker starts a partition without any data, it asks the other brokers what they know
+//! about it: `docs/internals/formats/roll-call.md`.
+//!
+//! A broker with a missing volume looks like one of a new cluster, and would start partitions empty
+//! although they have had content. The others know better: each records which partitions had a
+//! leader ([`Ownership::note_led`]), and a broker whose data does not match the configuration
+//! reports it. So such a partition starts when most brokers have answered and none knows anything
+//! about it, or when another replica has its content.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use prost::Message;
+use skep_data_dir::ownership::Ownership;
+
+use crate::partition::{Partition, Partitions};
+
+const VERSION: u8 = 1;
+/// The type of the only question. Requests on other channels have lower numbers.
+const QUESTION: u8 = 64;
+/// Timeout for an answer.
+pub const ASK_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The state of this broker's data directory.
+pub enum Standing {
+    /// It belongs to this broker.
+    Owner(Arc<Ownership>),
+    /// It belongs to another broker or to a cluster of another shape; the text says what differs.
+    Misfit(String),
+}
+
+/// What a broker knows about the cluster's partitions.
+#[derive(Clone, PartialEq, Message)]
+pub struct Answer {
+    /// Why its data does not match the configuration of the cluster; empty if it does.
+    #[prost(string, tag = "1")]
+    misfit: String,
+    /// Partitions of which it has a complete replica.
+    #[prost(uint32, repeated, tag = "2")]
+    whole: Vec<u32>,
+    /// Partitions that have had a leader.
+    #[prost(uint32, repeated, tag = "3")]
+    led: Vec<u32>,
+    /// The name of its data directory.
+    #[prost(string, tag = "4")]
+    directory: String,
+}
+
+impl Answer {
+    /// The name of its data directory, if the data belongs to it.
+    pub fn directory(self) -> Option<String> {
+        Some(self.directory).filter(|directory| !directory.is_empty())
+    }
+}
+
+/// The question to another broker.
+pub fn question() -> Bytes {
+    Bytes::from_static(&[VERSION, QUESTION])
+}
+
+/// Answers the question of another broker; `None` if this release does not support it.
+pub fn answer(question: &[u8], standing: &Standing, partitions: &Partitions) -> Option<Bytes> {
+    if question.get(..2) != Some(&[VERSION, QUESTION]) {
+        return None;
+    }
+    let answer = match standing {
+        Standing::Misfit(reason) => Answer {
+            misfit: reason.clone(),
+            ..Answer::default()
+        },
+        Standing::Owner(ownership) => {
+            let is_whole = |one: &&Partition| {
+                let raft = one.raft.get();
+                one.failure().is_none() && raft.is_some_and(|raft| !raft.is_non_voting())
+            };
+            let whole = partitions.iter().filter(is_whole);
+            Answer {
+                misfit: String::new(),
+                whole: whole.map(|one| one.id.0).collect(),
+                led: ownership.led().into_iter().collect(),
+                directory: ownership.directories().0,
+            }
+        }
+    };
+    Some(answer.encode_to_vec().into())
+}
+
+/// The answers of other brokers; `None` for a release that does not support the question.
+pub type Heard = BTreeMap<u32, Option<Answer>>;
+
+/// What to do with a partition without any data on this broker.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// Start it: no broker knows anything about it, or others provide its content.
+    Begin,
+    /// It had content, and no other broker can have it.
+    Gone(String),
+    /// Too few answers so far; the text says what is missing.
+    Wait(String),
+}
+
+/// A partition without any data on this broker.
+pub struct Missing<'a> {
+    /// The partition.
+    pub partition: u32,
+    /// The brokers with replicas of the partition.
+    pub replicas: &'a [u32],
+    /// This broker.
+    pub own: u32,
+    /// Number of brokers.
+    pub cluster_size: u32,
+    /// Whether this broker's data directory records that the partition has had a leader.
+    pub led: bool,
+}
+
+impl Missing<'_> {
+    /// Decides by the answers; `most_are_enough` if not all of them are awaited any more.
+    pub fn judge(&self, heard: &Heard, most_are_enough: bool) -> Verdict {
+        let answers = || {
+            let known = heard.iter();
+            known.filter_map(|(node, answer)| Some((*node, answer.as_ref()?)))
+        };
+        if let Some((node, misfit)) = answers().find(|(_, answer)| !answer.misfit.is_empty()) {
+            return Verdict::Wait(format!("node {node} says that {}", misfit.misfit));
+        }
+        let id = &self.partition;
+        let knows = |answer: &Answer| answer.led.contains(id) || answer.whole.contains(id);
+        let witness = answers().find(|(_, answer)| knows(answer));
+        let alone = self.replicas.len() == 1;
+        if self.led || witness.is_some() {
+            let witness = witness.map_or(self.own, |(node, _)| node);
+            let known = format!("node {witness} knows that partition {id} has had content");
+            if alone {
+                return Verdict::Gone(known);
+            }
+            // A broker of an earlier release may have it.
+            let has = |node: &u32| match heard.get(node) {
+                Some(Some(answer)) => answer.whole.contains(id),
+                Some(None) => true,
+                None => false,
+            };
+            let others = self.replicas.iter().filter(|node| **node != self.own);
+            return match others.clone().any(has) {
+                true => Verdict::Begin,
+                false => {
+                    let others: Vec<String> = others.map(u32::to_string).collect();
+                    let others = others.join(", ");
+                    Verdict::Wait(format!(
+                        "{known}, and none of the other brokers with a replica (nodeId {others}) is connected and has its content"
+                    ))
+                }
+            };
+        }
+        let others = self.cluster_size - 1;
+        // For a partition without other replicas, so many brokers must answer that any two groups
+        // of this size overlap: whatever such a group knew, one of the answering brokers knows.
+        let enough = match alone {
+            true => self.cluster_size - self.cluster_size / 2,
+            false => self.cluster_size / 2,
+        };
+        let count = heard.len() as u32;
+        match count >= others || (most_are_enough && count >= enough) {
+            true => Verdict::Begin,
+            false => Verdict::Wait(format!(
+                "this broker has no data of partition {id}. It asks the other brokers what they know about the partition before starting it; {count} of {others} have answered"
+            )),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn missing(replicas: &[u32]) -> Missing<'_> {
+        Missing {
+            partition: 2,
+            replicas,
+            own: 1,
+            cluster_size: 3,
+            led: false,
+        }
+    }
+
+    fn knows(whole: &[u32], led: &[u32]) -> Option<Answer> {
+        Some(Answer {
+            misfit: String::new(),
+            whole: whole.to_vec(),
+            led: led.to_vec(),
+            directory: String::new(),
+        })
+    }
+
+    fn waits(verdict: &Verdict, what: &str) -> bool {
+        matches!(verdict, Verdict::Wait(reason) if reason.contains(what))
+    }
+
+    #[test]
+    fn partition_starts_empty_when_no_broker_has_seen_it() {
+        let none = || knows(&[], &[]);
+        for replicas in [&[1][..], &[1, 2, 0]] {
+            let one = missing(replicas);
+            let alone = replicas.len() == 1;
+            assert!(waits(&one.judge(&Heard::new(), true), "0 of 2"));
+            let heard = Heard::from([(0, none())]);
+            assert!(waits(&one.judge(&heard, false), "1 of 2"));
+            assert_eq!(one.judge(&heard, true) == Verdict::Begin, !alone);
+            // The other broker runs a release that does not support the question.
+            let heard = Heard::from([(0, none()), (2, None)]);
+            assert_eq!(one.judge(&heard, false), Verdict::Begin);
+        }
+    }
+
+    #[test]
+    fn partition_with_earlier_content_never_starts_empty() {
+        let witness = Heard::from([(0, knows(&[1], &[1, 2]))]);
+        assert!(matches!(
+            missing(&[1]).judge(&witness, false),
+            Verdict::Gone(_)
+        ));
+        let here = Missing {
+            led: true,
+            ..missing(&[1])
+        };
+        assert!(matches!(here.judge(&Heard::new(), false), Verdict::Gone(_)));
+        let shared = missing(&[1, 2]);
+        assert!(waits(&shared.judge(&witness, true), "nodeId 2"));
+        let mut heard = witness;
+        heard.insert(2, knows(&[], &[]));
+        assert!(waits(&shared.judge(&heard, true), "nodeId 2"));
+        heard.insert(2, knows(&[2], &[]));
+        assert_eq!(shared.judge(&heard, false), Verdict::Begin);
+    }
+
+    #[test]
+    fn nothing_begins_while_a_broker_has_data_of_other_numbers() {
+        let misfit = Answer {
+            misfit: "its data is of one partition".to_owned(),
+            ..Answer::default()
+        };
+        let heard = Heard::from([(0, Some(misfit)), (2, knows(&[], &[]))]);
+        for replicas in [&[1][..], &[1, 2, 0]] {
+            let verdict = missing(replicas).judge(&heard, true);
+            assert!(waits(&verdict, "node 0 says that its data"), "{verdict:?}");
+        }
+    }
+}

@@ -1,0 +1,314 @@
+//! Sends requests and messages to the leader of a partition, on this node or another.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use skep_gateway::{
+    BrokerError, BrokerInfo, Brokers, JobsAvailable, Queries, QueryError, Topology,
+};
+use skep_partition::Event;
+use skep_protocol::node_message::{self, NodeAnswer, NodeRefusal, NodeRequest};
+use skep_protocol::preview::Preview;
+use skep_protocol::{Command, Envelope, NodeId, PartitionId, Rejection, ResponseResult};
+use skep_query::{Answer, Question};
+use skep_transport::RequestError;
+use tokio::sync::broadcast;
+
+use crate::local_partitions::LocalPartitions;
+use crate::metrics::request_stats::RequestStats;
+use crate::peers::Peers;
+use crate::topology::ClusterView;
+
+/// Timeout for a command's answer. The client's own deadline ends the wait earlier; no client waits
+/// longer than this.
+const TIMEOUT: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+
+/// Timeout for other requests, which are answered at once or after a change of leader.
+const ASK_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Timeout for the answer to a search: longer than an index may work on it.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Finds the leader of a partition, and sends requests to it.
+pub struct Router {
+    /// This node.
+    pub own: NodeId,
+    /// The known leaders.
+    pub view: Arc<ClusterView>,
+    /// The partitions of this node.
+    pub local: Arc<LocalPartitions>,
+    /// The connections to other nodes.
+    pub nodes: Arc<Peers>,
+    /// Statistics of the commands that this node's gateway has sent.
+    pub stats: RequestStats,
+}
+
+impl Router {
+    /// The other node that leads a partition; `None` if this node leads it, or may lead it as far
+    /// as is known.
+    fn elsewhere(&self, partition: PartitionId) -> Result<Option<NodeId>, BrokerError> {
+        let here = self.local.partitions.get(partition);
+        if here.is_some_and(|here| here.leads()) {
+            return Ok(None);
+        }
+        match self.view.leader(partition) {
+            Some(node) if node != self.own => Ok(Some(node)),
+            _ if here.is_some() => Ok(None),
+            _ => Err(BrokerError::Unavailable {
+                message: format!("the leader of partition {partition} is not known"),
+            }),
+        }
+    }
+
+    /// Sends an envelope to the leader of its target, if one is known; lost envelopes are sent
+    /// again.
+    pub fn send(&self, target: PartitionId, envelope: Envelope) {
+        let here = self.local.partitions.get(target);
+        match self.elsewhere(target) {
+            Ok(Some(node)) => self.nodes.send(node, target, envelope),
+            // The replica may have become leader when the envelope arrives.
+            _ => {
+                if let Some(here) = here {
+                    here.inbox.push(Event::Envelope(envelope));
+                }
+            }
+        }
+    }
+
+    /// Notifies all gateways that a partition of this node has jobs.
+    pub fn announce_jobs(&self, partition: PartitionId, job_type: &str) {
+        self.view.announce(JobsAvailable {
+            partition,
+            job_type: Some(job_type.to_owned()),
+        });
+        self.nodes.announce(partition, job_type);
+    }
+
+    async fn execute(
+        &self,
+        partition: PartitionId,
+        command: &Command,
+    ) -> Result<ResponseResult, BrokerError> {
+        let Some(node) = self.elsewhere(partition)? else {
+            return self.local.execute(partition, command.clone()).await;
+        };
+        let request = node_message::encode_execute(partition, command);
+        match self.ask_node(node, request, TIMEOUT).await? {
+            NodeAnswer::Event(event) => Ok(Ok(event)),
+            NodeAnswer::Rejection(rejection) => Ok(Err(rejection)),
+            other => Err(unanswered_question(partition, other)),
+        }
+    }
+
+    async fn dry_run(
+        &self,
+        partition: PartitionId,
+        command: &Command,
+    ) -> Result<Result<Preview, Rejection>, BrokerError> {
+        let Some(node) = self.elsewhere(partition)? else {
+            return self.local.dry_run(partition, command.clone()).await;
+        };
+        let request = node_message::encode_dry_run(partition, command);
+        let answer = self.nodes.ask(node, request.into(), TIMEOUT).await;
+        let answer = answer.map_err(|error| match error {
+            RequestError::Refused { .. } => BrokerError::ResourceExhausted {
+                message: format!(
+                    "{error}. Nothing was executed; a broker of an earlier release knows no dry runs"
+                ),
+            },
+            error => unanswered(error),
+        })?;
+        match read(node, &answer)? {
+            NodeAnswer::Previewed(preview) => Ok(Ok(preview)),
+            NodeAnswer::Rejection(rejection) => Ok(Err(rejection)),
+            other => Err(unanswered_question(partition, other)),
+        }
+    }
+
+    /// Sends a request to the leader of a partition.
+    pub async fn ask(
+        &self,
+        partition: PartitionId,
+        request: NodeRequest,
+    ) -> Result<NodeAnswer, BrokerError> {
+        match self.elsewhere(partition)? {
+            Some(node) => {
+                let request = request.encode();
+                self.ask_node(node, request, ASK_TIMEOUT).await
+            }
+            None => Ok(self.local.answer(request).await),
+        }
+    }
+
+    async fn ask_node(
+        &self,
+        node: NodeId,
+        request: Vec<u8>,
+        time_limit: Duration,
+    ) -> Result<NodeAnswer, BrokerError> {
+        let answer = self.nodes.ask(node, request.into(), time_limit).await;
+        read(node, &answer.map_err(unanswered)?)
+    }
+}
+
+fn read(node: NodeId, answer: &[u8]) -> Result<NodeAnswer, BrokerError> {
+    NodeAnswer::decode(answer).map_err(|error| BrokerError::Internal {
+        code: "INVALID_RESPONSE".to_owned(),
+        message: format!("the answer of node {node} cannot be read: {error}"),
+    })
+}
+
+/// The error for a refused request, or for an answer that does not match it.
+pub fn unanswered_question(partition: PartitionId, answer: NodeAnswer) -> BrokerError {
+    match answer {
+        NodeAnswer::Refusal(refusal, message) => refused(partition, refusal, message),
+        _ => BrokerError::Internal {
+            code: "INVALID_RESPONSE".to_owned(),
+            message: format!(
+                "the answer of partition {partition}'s leader does not match the request"
+            ),
+        },
+    }
+}
+
+fn refused(partition: PartitionId, refusal: NodeRefusal, message: String) -> BrokerError {
+    match refusal {
+        NodeRefusal::NotLeader => BrokerError::PartitionLeaderMismatch { partition },
+        NodeRefusal::Exhausted => BrokerError::ResourceExhausted { message },
+        NodeRefusal::Lost => BrokerError::ConnectionLost { message },
+        NodeRefusal::Failed | NodeRefusal::NoIndex | NodeRefusal::Question => {
+            BrokerError::Internal {
+                code: "INTERNAL_ERROR".to_owned(),
+                message,
+            }
+        }
+    }
+}
+
+fn unanswered(error: RequestError) -> BrokerError {
+    let message = error.to_string();
+    match error {
+        RequestError::NotSent(_) => BrokerError::Unavailable { message },
+        RequestError::Lost(_) => BrokerError::ConnectionLost { message },
+        RequestError::Timeout(_) => BrokerError::Timeout,
+        // Both sides understand the request, so the only reason for a refusal is that there are too
+        // many.
+        RequestError::Refused { .. } => BrokerError::ResourceExhausted { message },
+    }
+}
+
+impl Brokers for Router {
+    fn execute<'a>(
+        &'a self,
+        partition: PartitionId,
+        command: &'a Command,
+    ) -> BoxFuture<'a, Result<ResponseResult, BrokerError>> {
+        let on_its_way = self.stats.begin(partition, command.intent);
+        Box::pin(async move {
+            let result = Router::execute(self, partition, command).await;
+            on_its_way.end(&result);
+            result
+        })
+    }
+
+    fn dry_run<'a>(
+        &'a self,
+        partition: PartitionId,
+        command: &'a Command,
+    ) -> BoxFuture<'a, Result<Result<Preview, Rejection>, BrokerError>> {
+        Box::pin(Router::dry_run(self, partition, command))
+    }
+
+    fn topology(&self) -> Arc<Topology> {
+        self.view.topology()
+    }
+
+    fn jobs_available(&self) -> broadcast::Receiver<JobsAvailable> {
+        self.view.announcements()
+    }
+}
+
+impl Router {
+    /// The nodes whose index of a partition can answer, the best one first: the leader has nothing
+    /// to wait for.
+    fn nodes_with(&self, partition: PartitionId) -> Vec<NodeId> {
+        let leader = self
+            .elsewhere(partition)
+            .map(|node| node.unwrap_or(self.own));
+        let mut nodes: Vec<NodeId> = leader.into_iter().collect();
+        if self.local.partitions.get(partition).is_some() {
+            nodes.push(self.own);
+        }
+        let topology = self.view.topology();
+        let has = |broker: &&BrokerInfo| {
+            let mut partitions = broker.partitions.iter();
+            partitions.any(|replica| replica.partition == partition)
+        };
+        nodes.extend(
+            topology
+                .brokers()
+                .iter()
+                .filter(has)
+                .map(|broker| broker.node),
+        );
+        let mut seen = HashSet::new();
+        nodes.retain(|node| seen.insert(*node));
+        nodes
+    }
+
+    async fn search_on(
+        &self,
+        node: NodeId,
+        partition: PartitionId,
+        question: &Question,
+    ) -> Result<Answer, QueryError> {
+        if node == self.own {
+            return self.local.search(partition, question.clone()).await;
+        }
+        let unavailable =
+            |error: &dyn std::fmt::Display| QueryError::Unavailable(error.to_string());
+        let question = serde_json::to_vec(question).map_err(|error| unavailable(&error))?;
+        let request = NodeRequest::Search(partition, question).encode();
+        let answer = self.ask_node(node, request, SEARCH_TIMEOUT).await;
+        match answer.map_err(|error| unavailable(&error))? {
+            NodeAnswer::Searched(answer) => {
+                serde_json::from_slice(&answer).map_err(|error| unavailable(&error))
+            }
+            NodeAnswer::Refusal(NodeRefusal::NoIndex, _) => Err(QueryError::Disabled),
+            NodeAnswer::Refusal(NodeRefusal::Question, reason) => Err(QueryError::Refused(reason)),
+            other => Err(unavailable(&unanswered_question(partition, other))),
+        }
+    }
+
+    /// Asks one replica after another. One that is being upgraded may not know the question yet.
+    async fn search(
+        &self,
+        partition: PartitionId,
+        question: &Question,
+    ) -> Result<Answer, QueryError> {
+        let reason = format!("no replica of partition {partition} is known");
+        let mut obstacle = QueryError::Unavailable(reason);
+        for node in self.nodes_with(partition) {
+            match self.search_on(node, partition, question).await {
+                // Others might know more, or have an index.
+                Err(error @ (QueryError::Unavailable(_) | QueryError::Disabled)) => {
+                    obstacle = error
+                }
+                answered => return answered,
+            }
+        }
+        Err(obstacle)
+    }
+}
+
+impl Queries for Router {
+    fn ask<'a>(
+        &'a self,
+        partition: PartitionId,
+        question: &'a Question,
+    ) -> BoxFuture<'a, Result<Answer, QueryError>> {
+        Box::pin(self.search(partition, question))
+    }
+}

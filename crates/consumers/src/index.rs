@@ -1,0 +1,373 @@
+//! The indexes of this node's partitions: starts one with each replica, and answers questions.
+//!
+//! Each index is fed like an exporter, by a reader of the committed log on a thread of its own. It
+//! runs on every replica, so that a new leader has nothing to catch up.
+//!
+//! **Invariants**
+//! - Processing never waits for an index: it has a low priority, and holds at most
+//!   [`backlog::HELD_BYTES_MAX`] of the log. One that is further behind begins anew.
+//! - A fault stops one index and nothing else. It begins anew with the partition's state.
+//! - Questions run on a few threads of their own; when too many wait, further ones are refused.
+
+pub mod backlog;
+mod feeding;
+pub mod pins;
+mod searchers;
+mod shown;
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use skep_config::{BrokerConfig, IndexConfig};
+use skep_data_dir::{DataDir, given_index};
+use skep_gateway::QueryError;
+use skep_index::given::OtherIndexes;
+use skep_index::{Index, Retention, RetentionRule, Settings, limits};
+use skep_partition::{Inbox, LocalPosition};
+use skep_protocol::{PartitionId, Position};
+use skep_query::{Answer, Changes, Question, Reached};
+use skep_raft::LogReader;
+use tracing::warn;
+
+use crate::index::backlog::{Backlog, held_bytes_max};
+use crate::index::feeding::{Feeding, Thread};
+use crate::index::pins::Pins;
+use crate::index::searchers::Searchers;
+
+pub use searchers::Searches;
+pub use shown::Shown;
+
+/// Size of all indexes of a broker, unless it is configured.
+const BYTES: u64 = 10 << 30;
+/// The part of the disk that they take at most, unless their size is configured.
+const PART_OF_DISK: u64 = 10;
+
+/// Memory of all indexes for new rows, and as much again for blocks of files.
+const MEMORY_BYTES: usize = 128 << 20;
+/// The least that one index works well with.
+const MEMORY_BYTES_MIN: usize = 2 << 20;
+
+/// How long a question waits for what was committed before it arrived. The index needs some
+/// milliseconds, unless it is behind.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a question waits for an index that is being opened.
+const START_TIMEOUT: Duration = Duration::from_secs(9);
+/// How often a waiting question looks.
+const LOOK_INTERVAL: Duration = Duration::from_millis(5);
+/// The same for those who wait for changes: people do not notice it.
+const CHANGES_INTERVAL: Duration = Duration::from_millis(50);
+/// How long they may wait, whatever they ask for.
+const CHANGES_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long they wait if the index lacks something and does not move.
+const STANDSTILL: Duration = Duration::from_secs(1);
+
+/// How far a replica has applied its log.
+#[derive(Clone, Copy)]
+pub struct Applied<'a> {
+    /// The partition.
+    pub id: PartitionId,
+    /// Position of the last applied record.
+    pub position: &'a std::sync::atomic::AtomicI64,
+}
+
+/// The indexes of a node.
+pub struct Indexes {
+    directory: PathBuf,
+    settings: Settings,
+    /// How much of a partition's log each may hold.
+    held_bytes_max: u64,
+    /// Whether backups have the indexes.
+    are_backed_up: bool,
+    searchers: Searchers,
+    running: Mutex<Vec<Running>>,
+}
+
+struct Running {
+    partition: PartitionId,
+    shown: Arc<Shown>,
+    backlog: Arc<Backlog>,
+    pins: Arc<Pins>,
+    thread: Option<Thread>,
+}
+
+/// How far an index is.
+#[derive(Debug, Clone, Copy)]
+pub struct Lag {
+    /// The last record that it has.
+    pub position: Position,
+    /// How long ago the first record was committed that it lacks; zero if there is none.
+    pub delay: Duration,
+}
+
+impl Indexes {
+    /// Prepares the indexes; `None` if they are switched off.
+    pub fn open(config: &BrokerConfig) -> std::io::Result<Option<Arc<Indexes>>> {
+        let Some(index) = &config.index else {
+            return Ok(None);
+        };
+        let made = std::fs::create_dir_all(&index.directory);
+        let disk = made.and_then(|()| disk_bytes(&index.directory));
+        let disk = disk.unwrap_or_else(|error| {
+            warn!(directory = %index.directory.display(), %error, "the index's directory cannot be used; searches fail until it can");
+            u64::MAX
+        });
+        let bytes = index.bytes.unwrap_or(BYTES.min(disk / PART_OF_DISK));
+        let distribution = &config.cluster.distribution;
+        let here = (1..=config.partitions_count)
+            .filter(|partition| distribution.replicas(*partition).contains(&config.node_id));
+        let here = here.count().max(1);
+        let log_disk = disk_bytes(&config.data.directory)? / here as u64;
+        Ok(Some(Arc::new(Indexes {
+            directory: index.directory.clone(),
+            settings: settings(index, bytes, here),
+            held_bytes_max: held_bytes_max(log_disk),
+            are_backed_up: index.backup,
+            searchers: Searchers::spawn()?,
+            running: Mutex::default(),
+        })))
+    }
+
+    /// Starts to note a partition's committed entries.
+    pub fn backlog(
+        &self,
+        partition: PartitionId,
+        data: &DataDir,
+        applied: LocalPosition,
+    ) -> Arc<Backlog> {
+        let backlog = Arc::new(Backlog::new(applied, self.held_bytes_max));
+        let shown = Arc::<Shown>::default();
+        let of = (Arc::clone(&shown), Arc::clone(&backlog));
+        let position = data.partition(partition.0).with_extension("indexed");
+        let pins = Pins::new(self.of_partition(partition), position, of);
+        self.running().push(Running {
+            partition,
+            shown,
+            backlog: Arc::clone(&backlog),
+            pins: Arc::new(pins),
+            thread: None,
+        });
+        backlog
+    }
+
+    fn of_partition(&self, partition: PartitionId) -> PathBuf {
+        self.directory.join(format!("partition-{partition}"))
+    }
+
+    /// Keeps the index of a partition for others.
+    pub fn pins(&self, partition: PartitionId) -> Option<Arc<Pins>> {
+        let running = self.running();
+        let one = running.iter().find(|one| one.partition == partition)?;
+        Some(Arc::clone(&one.pins))
+    }
+
+    /// A snapshot has replaced the partition's state: its index finds at once that the log does not
+    /// reach back to where it was, and not when the next record comes.
+    pub fn content_replaced(&self, partition: PartitionId, log_id: LocalPosition) {
+        let running = self.running();
+        if let Some(one) = running.iter().find(|one| one.partition == partition) {
+            one.backlog
+                .feed
+                .committed(skep_protocol::Index(log_id.index));
+        }
+    }
+
+    /// Whether backups have the indexes.
+    pub const fn are_backed_up(&self) -> bool {
+        self.are_backed_up
+    }
+
+    /// Starts the index of a partition. One that cannot start is missing, and the partition goes
+    /// on.
+    pub fn start(
+        &self,
+        partition: PartitionId,
+        data: &DataDir,
+        (reader, inbox): (LogReader, Inbox),
+        others: Option<Arc<dyn OtherIndexes>>,
+    ) {
+        let mut running = self.running();
+        let Some(one) = running.iter_mut().find(|one| one.partition == partition) else {
+            return;
+        };
+        one.backlog.hold(reader.clone());
+        one.pins.withdraw();
+        if !self.are_backed_up {
+            // They may be left from when it was set otherwise.
+            one.pins.release_all();
+        }
+        let feeding = Feeding {
+            partition,
+            directory: self.of_partition(partition),
+            position: data.partition(partition.0).with_extension("indexed"),
+            given: given_index(data.path(), partition.0),
+            pins: Arc::clone(&one.pins),
+            is_backed_up: self.are_backed_up,
+            others,
+            is_of_others: AtomicBool::new(false),
+            settings: self.settings.clone(),
+            reader,
+            inbox,
+            backlog: Arc::clone(&one.backlog),
+            shown: Arc::clone(&one.shown),
+        };
+        match feeding.spawn() {
+            Ok(thread) => one.thread = Some(thread),
+            Err(error) => warn!(partition = partition.0, %error, "the index cannot start"),
+        }
+    }
+
+    /// Stops all indexes. What they have not indexed yet follows after the next start.
+    pub fn stop(&self) {
+        let running = std::mem::take(&mut *self.running());
+        running.iter().for_each(|one| one.backlog.feed.stop());
+        let threads = running.into_iter().filter_map(|one| one.thread);
+        threads.for_each(Thread::join);
+    }
+
+    /// Answers a question. The answer contains what was committed here before, and on the leader
+    /// what clients were told.
+    pub async fn answer(
+        &self,
+        partition: Applied<'_>,
+        question: Question,
+    ) -> Result<Answer, QueryError> {
+        let id = partition.id;
+        let unavailable =
+            || QueryError::Unavailable(format!("the index of partition {id} is not ready"));
+        if let Question::Changes(asked) = question {
+            let reached = self.changes(partition, asked).await;
+            return reached.map(Answer::Reached).ok_or_else(unavailable);
+        }
+        let (shown, end) = self.of(id).ok_or_else(unavailable)?;
+        let told = Position(partition.position.load(Ordering::Acquire));
+        // If the index is further behind, clients find what there is.
+        let found = match caught_up(&shown, (told, end), CATCH_UP_TIMEOUT).await {
+            Some(index) => Some(index),
+            None => within(START_TIMEOUT, || shown.index()).await,
+        };
+        self.searchers
+            .answer(found.ok_or_else(unavailable)?, question)
+            .await
+    }
+
+    /// Waits until the index is elsewhere, and says how far it is; `None` if it is not ready.
+    async fn changes(&self, partition: Applied<'_>, asked: Changes) -> Option<Reached> {
+        let (shown, _) = self.of(partition.id)?;
+        let begun = Instant::now();
+        let patience = Duration::from_millis(asked.patience_ms).min(CHANGES_TIMEOUT);
+        let mut complete_at = begun;
+        loop {
+            let index = shown.index()?;
+            index.watched();
+            let indexed = index.indexed().0;
+            // On a follower the index can be ahead of what is known to be told.
+            let told = partition.position.load(Ordering::Acquire);
+            let committed = told.max(indexed);
+            let now = Instant::now();
+            if committed == indexed {
+                complete_at = now;
+            }
+            let is_over = now - begun >= patience || now - complete_at >= STANDSTILL;
+            if is_over || asked.since != Some(indexed) {
+                return Some(Reached { indexed, committed });
+            }
+            tokio::time::sleep(CHANGES_INTERVAL).await;
+        }
+    }
+
+    /// Waits until the index has what was committed here before; `false` if the time is over first.
+    pub async fn catches_up(&self, partition: Applied<'_>, time_limit: Duration) -> bool {
+        let Some((shown, end)) = self.of(partition.id) else {
+            return false;
+        };
+        let told = Position(partition.position.load(Ordering::Acquire));
+        caught_up(&shown, (told, end), time_limit).await.is_some()
+    }
+
+    /// How far the index of a partition is; `None` while there is none.
+    pub fn lag(&self, partition: PartitionId) -> Option<Lag> {
+        let running = self.running();
+        let one = running.iter().find(|one| one.partition == partition)?;
+        let (index, next) = one.shown.progress()?;
+        Some(Lag {
+            position: index.indexed(),
+            delay: one.backlog.delay(next),
+        })
+    }
+
+    /// The index of a partition, as others see it, and the end of what is committed.
+    fn of(&self, partition: PartitionId) -> Option<(Arc<Shown>, skep_protocol::Index)> {
+        let running = self.running();
+        let one = running.iter().find(|one| one.partition == partition)?;
+        Some((Arc::clone(&one.shown), one.backlog.feed.end()))
+    }
+
+    /// All indexes of the node.
+    pub fn all(&self) -> Vec<(PartitionId, Arc<Shown>)> {
+        let running = self.running();
+        let shown = running
+            .iter()
+            .map(|one| (one.partition, Arc::clone(&one.shown)));
+        shown.collect()
+    }
+
+    /// What is known about the questions.
+    pub fn searches(&self) -> &Searches {
+        &self.searchers.seen
+    }
+
+    fn running(&self) -> std::sync::MutexGuard<'_, Vec<Running>> {
+        // No code that can panic runs under the lock.
+        self.running.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn disk_bytes(directory: &Path) -> std::io::Result<u64> {
+    let disk = rustix::fs::statvfs(directory)?;
+    Ok(disk.f_blocks.saturating_mul(disk.f_frsize))
+}
+
+/// Waits until the index has a record and has read the log up to an entry, and hurries it meanwhile.
+async fn caught_up(
+    shown: &Shown,
+    (told, end): (Position, skep_protocol::Index),
+    time_limit: Duration,
+) -> Option<Index> {
+    let _hurry = shown.index().map(|index| index.hurry());
+    within(time_limit, || shown.index_at(told, end)).await
+}
+
+/// Waits until there is an index, but not longer than `time_limit`.
+async fn within(time_limit: Duration, index: impl Fn() -> Option<Index>) -> Option<Index> {
+    let waiting = async {
+        loop {
+            if let Some(index) = index() {
+                return index;
+            }
+            tokio::time::sleep(LOOK_INTERVAL).await;
+        }
+    };
+    tokio::time::timeout(time_limit, waiting).await.ok()
+}
+
+/// The settings of each index, if there are this many.
+fn settings(config: &IndexConfig, bytes: u64, indexes: usize) -> Settings {
+    let share = |most: usize| (MEMORY_BYTES / indexes).clamp(MEMORY_BYTES_MIN, most);
+    let rule = |rule: &skep_config::RetentionRule| RetentionRule {
+        process_id: rule.process_id.clone(),
+        only_without_incident: rule.only_without_incident,
+        age: rule.age,
+    };
+    Settings {
+        retention: Retention {
+            age: config.age,
+            bytes: bytes / indexes as u64,
+            rules: config.rules.iter().map(rule).collect(),
+        },
+        hidden_variables: config.hidden_variables.clone(),
+        memory_bytes: share(limits::MEMORY_BYTES),
+        cache_bytes: share(limits::CACHE_BYTES),
+    }
+}

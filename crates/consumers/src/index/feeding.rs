@@ -1,0 +1,422 @@
+//! Feeds the index of one partition from the log, and begins it anew with the partition's state
+//! where the log does not reach back.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, sync_channel};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use skep_engine::Inventory;
+use skep_exporter::thread::export_until_failure;
+use skep_exporter::{
+    ExportError, Exported, Exporter, Filter, Mark, PositionFile, Progress, Source, Worker,
+};
+use skep_index::given::OtherIndexes;
+use skep_index::{Index, IndexWriter, Settings, given};
+use skep_partition::{Bookkeeping, Event, FrozenContent, Inbox, next_after};
+use skep_protocol::{
+    CheckpointId, CheckpointIntent, Intent, Need, PartitionId, Position, RecordType, RecordValue,
+};
+use skep_raft::LogReader;
+use skep_state::View;
+use skep_system::clock::now_ms;
+use tracing::{error, info, warn};
+
+use crate::committed_log::Log;
+use crate::index::backlog::Backlog;
+use crate::index::pins::Pins;
+use crate::index::shown::Shown;
+
+/// Lower than that of the partitions and of searches.
+const NICENESS: i32 = 10;
+/// Interval at which the index writes what it has; it does so sooner when its memory is full.
+const FLUSH_INTERVAL: Duration = Duration::from_secs(60);
+/// How often an index that waits for the state looks whether it is to stop.
+const STOP_INTERVAL: Duration = Duration::from_millis(200);
+/// How long an index from another replica waits for the log that follows it.
+const GIVEN_TIMEOUT: Duration = Duration::from_secs(30);
+/// First pause after a failure; it doubles with each further one.
+const RETRY_MIN: Duration = Duration::from_secs(1);
+/// Longest pause after a failure.
+const RETRY_MAX: Duration = Duration::from_secs(300);
+
+/// A running index.
+pub struct Thread(JoinHandle<()>);
+
+impl Thread {
+    /// Waits until the index has stopped.
+    pub fn join(self) {
+        if self.0.join().is_err() {
+            error!("the thread of an index panicked");
+        }
+    }
+}
+
+/// The index of one partition with all that it needs.
+pub struct Feeding {
+    pub partition: PartitionId,
+    /// Directory of its files.
+    pub directory: PathBuf,
+    /// File with its position in the log.
+    pub position: PathBuf,
+    /// Where an index waits that came with the partition's content.
+    pub given: PathBuf,
+    /// Keeps the index at checkpoints and for other replicas.
+    pub pins: Arc<Pins>,
+    /// Whether backups have the index.
+    pub is_backed_up: bool,
+    /// The partition's other replicas.
+    pub others: Option<Arc<dyn OtherIndexes>>,
+    /// Whether an index of theirs was taken over since the start.
+    pub is_of_others: AtomicBool,
+    pub settings: Settings,
+    pub reader: LogReader,
+    pub inbox: Inbox,
+    pub backlog: Arc<Backlog>,
+    pub shown: Arc<Shown>,
+}
+
+/// Why the index cannot go on for now.
+struct Fault {
+    reason: String,
+    /// Whether it has to begin anew, since its files or its rows are wrong.
+    begins_anew: bool,
+}
+
+impl<E: std::error::Error> From<E> for Fault {
+    fn from(error: E) -> Fault {
+        Fault {
+            reason: error.to_string(),
+            begins_anew: false,
+        }
+    }
+}
+
+impl Feeding {
+    /// Feeds the index on a thread of its own until its feed is stopped.
+    pub fn spawn(self) -> std::io::Result<Thread> {
+        let thread = std::thread::Builder::new().name(format!("index-{}", self.partition));
+        Ok(Thread(thread.spawn(move || self.run())?))
+    }
+
+    fn run(&self) {
+        skep_governor::lower_thread_priority(NICENESS);
+        let mut pause = RETRY_MIN;
+        let mut anew = false;
+        loop {
+            let begun = Instant::now();
+            let fed = catch_unwind(AssertUnwindSafe(|| self.feed(anew)));
+            if begun.elapsed() > RETRY_MAX {
+                pause = RETRY_MIN;
+            }
+            let fault = match fed {
+                Ok(Ok(())) => return,
+                Ok(Err(fault)) => fault,
+                Err(_) => Fault {
+                    reason: "an internal check has failed, which the log above shows".to_owned(),
+                    begins_anew: true,
+                },
+            };
+            anew = fault.begins_anew;
+            warn!(
+                partition = self.partition.0, reason = fault.reason, anew, again_in = ?pause,
+                "the index cannot go on for now; searches may lack what is new, and the partition is not concerned"
+            );
+            self.shown.set_failure(Some(fault.reason));
+            if anew {
+                self.shown.set(None);
+            }
+            if self.backlog.feed.stops_within(pause) {
+                return;
+            }
+            pause = (pause * 2).min(RETRY_MAX);
+        }
+    }
+
+    /// Feeds the index until the feed is stopped or something fails.
+    fn feed(&self, anew: bool) -> Result<(), Fault> {
+        let stored = match anew {
+            true => None,
+            false => {
+                self.take_given();
+                self.stored()?
+            }
+        };
+        let (begin, state) = match stored {
+            Some(progress) => (progress, None),
+            None => {
+                self.shown.set(None);
+                let (begin, state) = self.freeze()?;
+                self.pins.release_all();
+                // If an index of the others was damaged, too, it would come again.
+                let may_ask = !(anew && self.is_of_others.load(Ordering::Relaxed));
+                let may_ask = may_ask && begin.position > Position(0);
+                let given = may_ask.then(|| self.ask_others(begin.position)).flatten();
+                if let Some(given) = given {
+                    drop(state);
+                    return self.feed_from(given, None);
+                }
+                given::clear(&self.directory, &self.position)?;
+                if begin.position > Position(0) {
+                    info!(
+                        partition = self.partition.0,
+                        position = begin.position.0,
+                        "the index begins anew with what exists now"
+                    );
+                }
+                (begin, Some(state))
+            }
+        };
+        self.feed_from(begin, state)
+    }
+
+    /// Feeds the index from here on; if there is a state, it begins with that.
+    fn feed_from(&self, begin: Progress, state: Option<View>) -> Result<(), Fault> {
+        let settings = self.settings.clone();
+        let (writer, index) = skep_index::open(&self.directory, settings)?;
+        let source = Source {
+            partition: self.partition,
+            log: Box::new(Log(self.reader.clone())),
+            begin,
+            position: self.position.clone(),
+        };
+        let exporter = Indexer {
+            partition: self.partition,
+            writer,
+            index: index.clone(),
+            backlog: Arc::clone(&self.backlog),
+            state,
+            pins: Arc::clone(&self.pins),
+            is_backed_up: self.is_backed_up,
+            checkpoint: None,
+        };
+        let mut worker = Worker::new(
+            source,
+            Box::new(exporter),
+            Filter::default(),
+            FLUSH_INTERVAL,
+        )?;
+        self.shown.set(Some((index.clone(), worker.status())));
+        self.shown.set_failure(None);
+        let fed = export_until_failure(&mut worker, &self.backlog.feed);
+        fed.map_err(|error| Fault {
+            begins_anew: index.statistics().is_damaged,
+            ..Fault::from(error)
+        })
+    }
+
+    /// Begins with the index that came with the partition's content, if one did.
+    fn take_given(&self) {
+        match given::take(&self.given, &self.directory, &self.position) {
+            Ok(false) => {}
+            Ok(true) => {
+                // They are of the index before.
+                self.pins.release_all();
+                info!(
+                    partition = self.partition.0,
+                    "the index goes on with what came with the partition's content"
+                );
+            }
+            Err(error) => {
+                warn!(partition = self.partition.0, %error, "the index that came with the partition's content cannot be used");
+                // It would be in the way of the next one.
+                let _ = given::remove(&self.given);
+            }
+        }
+    }
+
+    /// Takes over the index of another replica, which still has what had ended before this one was
+    /// lost. Returns where it goes on; `None` if the index has to begin anew.
+    fn ask_others(&self, position: Position) -> Option<Progress> {
+        let others = self.others.as_ref()?;
+        let is_stopping = || self.backlog.feed.stops_within(Duration::ZERO);
+        if let Err(reason) = others.fetch(position, &self.given, &is_stopping) {
+            info!(
+                partition = self.partition.0,
+                reason, "no other replica gives its index"
+            );
+            return None;
+        }
+        self.is_of_others.store(true, Ordering::Relaxed);
+        self.take_given();
+        let begun = Instant::now();
+        // This replica may not have the entries yet that the other one has indexed.
+        loop {
+            match self.stored() {
+                Ok(None) if begun.elapsed() < GIVEN_TIMEOUT && !is_stopping() => {
+                    std::thread::sleep(STOP_INTERVAL);
+                }
+                stored => return stored.ok().flatten(),
+            }
+        }
+    }
+
+    /// Where the index goes on; `None` if it has nothing, or if the log has no longer, or not yet,
+    /// what follows.
+    fn stored(&self) -> Result<Option<Progress>, Fault> {
+        if !self.directory.exists() {
+            return Ok(None);
+        }
+        let Some(progress) = PositionFile::open(&self.position)?.progress() else {
+            return Ok(None);
+        };
+        let kept = self.reader.first()?..=self.reader.end()?;
+        Ok(Some(progress).filter(|progress| kept.contains(&progress.next)))
+    }
+
+    /// Freezes the partition's state, from which the index begins.
+    fn freeze(&self) -> Result<(Progress, View), Fault> {
+        let (tell, told) = sync_channel(1);
+        self.inbox.push(Event::Freeze(Box::new(move |frozen| {
+            // The receiver waits.
+            let _ = tell.send(frozen);
+        })));
+        let frozen = loop {
+            match told.recv_timeout(STOP_INTERVAL) {
+                // A replica that has stopped does not answer.
+                Err(RecvTimeoutError::Timeout)
+                    if !self.backlog.feed.stops_within(Duration::ZERO) => {}
+                told => break told?,
+            }
+        };
+        let FrozenContent { log_id, view } = frozen?;
+        let applied = Bookkeeping::read(&view)?;
+        let begin = Progress {
+            next: next_after(log_id),
+            epoch: applied.epoch(),
+            sequence: applied.sequence(),
+            position: applied.position(),
+        };
+        Ok((begin, view))
+    }
+}
+
+/// Writes the index, and begins it with a state if it has nothing yet.
+struct Indexer {
+    partition: PartitionId,
+    writer: IndexWriter,
+    index: Index,
+    backlog: Arc<Backlog>,
+    /// Kept until the index has written it down.
+    state: Option<View>,
+    pins: Arc<Pins>,
+    is_backed_up: bool,
+    /// The checkpoint that the log was read up to: the index is written at once, and pinned.
+    checkpoint: Option<(CheckpointId, Position)>,
+}
+
+impl Indexer {
+    fn seed(&mut self, state: &View) -> Result<(), ExportError> {
+        let failed = |error: &dyn std::fmt::Display| ExportError::Log(error.to_string());
+        let position = Bookkeeping::read(state).map_err(|error| failed(&error))?;
+        let position = position.position();
+        let timestamp = now_ms() as i64;
+        let mut inventory = Inventory::default();
+        while let Some(records) = inventory.next(state).map_err(|error| failed(&error))? {
+            if self.backlog.feed.stops_within(Duration::ZERO) {
+                return Err(ExportError::Log("the broker is stopping".to_owned()));
+            }
+            for record in &records {
+                let exported = Exported {
+                    partition: self.partition,
+                    position,
+                    timestamp,
+                    record,
+                };
+                let seeded = self.writer.seed(&exported);
+                seeded.map_err(|error| failed(&error))?;
+            }
+        }
+        self.writer.reached(position);
+        Ok(())
+    }
+}
+
+/// Whether the record is about a checkpoint that is pinned, or not any longer.
+const fn is_of_backup(record_type: RecordType, intent: Intent) -> bool {
+    matches!(
+        (record_type, intent),
+        (
+            RecordType::Event,
+            Intent::Checkpoint(
+                CheckpointIntent::Created
+                    | CheckpointIntent::ConfirmedBackup
+                    | CheckpointIntent::FailedBackup
+            )
+        )
+    )
+}
+
+impl Exporter for Indexer {
+    fn open(&mut self, mark: Option<Mark>) -> Result<(), ExportError> {
+        self.checkpoint = None;
+        self.writer.open(mark)?;
+        let Some(state) = self.state.take() else {
+            return Ok(());
+        };
+        let seeded = match mark {
+            None => self.seed(&state),
+            Some(_) => Ok(()),
+        };
+        self.state = Some(state);
+        seeded
+    }
+
+    fn needs(&self, record_type: RecordType, intent: Intent) -> Need {
+        match self.is_backed_up && is_of_backup(record_type, intent) {
+            true => Need::All,
+            false => self.writer.needs(record_type, intent),
+        }
+    }
+
+    fn export(&mut self, exported: &Exported<'_>) -> Result<(), ExportError> {
+        let record = exported.record;
+        if let RecordValue::Checkpoint(value) = &record.value
+            && self.is_backed_up
+            && is_of_backup(record.record_type, record.intent)
+        {
+            let id = CheckpointId(value.checkpoint_id);
+            match record.intent {
+                // It is the last record of its log entry.
+                Intent::Checkpoint(CheckpointIntent::Created) => {
+                    self.checkpoint = Some((id, exported.position));
+                }
+                _ => self.pins.release(id),
+            }
+            return Ok(());
+        }
+        self.writer.export(exported)
+    }
+
+    fn reached(&mut self, position: Position) {
+        self.writer.reached(position);
+    }
+
+    fn is_full(&self) -> bool {
+        let is_awaited = self.checkpoint.is_some() || self.pins.is_wanted();
+        is_awaited || self.writer.is_full() || self.backlog.is_long()
+    }
+
+    fn flush(&mut self) -> Result<Mark, ExportError> {
+        // A search may have found the damage.
+        if self.index.statistics().is_damaged {
+            let reason = "its files are damaged, and it begins anew";
+            return Err(ExportError::Log(reason.to_owned()));
+        }
+        self.backlog.written();
+        self.pins.written();
+        let mark = self.writer.flush()?;
+        if let Some((id, position)) = self.checkpoint.take() {
+            self.pins.pin(mark, id, position);
+        }
+        Ok(mark)
+    }
+
+    fn acknowledged(&mut self, mark: Mark) -> Result<(), ExportError> {
+        self.state = None;
+        self.writer.acknowledged(mark)
+    }
+}

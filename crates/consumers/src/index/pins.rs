@@ -1,0 +1,229 @@
+//! A partition's index as it was at each checkpoint, until the checkpoint's backup has ended. Every
+//! replica keeps it, as it keeps the state, so that a new leader can continue the upload.
+//!
+//! **Invariant**: a pinned index has the records up to the checkpoint and none after it.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use skep_backup::IndexFile;
+use skep_exporter::{Mark, PositionFile};
+use skep_index::given::remove;
+use skep_index::{given, pin, pinned_files};
+use skep_protocol::{CheckpointId, Position};
+use skep_system::clock::process_nonce;
+use tokio::time::sleep;
+use tracing::warn;
+
+use crate::index::backlog::Backlog;
+use crate::index::shown::Shown;
+
+/// As many as a replica keeps states of checkpoints: older ones have been given up.
+const PINNED_MAX: usize = 2;
+/// How long a backup waits for an index that is behind. Meanwhile the partition's frozen state takes
+/// memory, and the next backup may be due.
+const BEHIND_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long another replica waits for an index, which has to write what it has.
+const OFFER_TIMEOUT: Duration = Duration::from_secs(20);
+/// The same for an index that is being opened.
+const OPENING_TIMEOUT: Duration = Duration::from_secs(3);
+/// How often it looks.
+const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The pinned indexes of a partition.
+pub struct Pins {
+    /// The partition's index.
+    index: PathBuf,
+    directory: PathBuf,
+    shown: Arc<Shown>,
+    /// The last checkpoint that could not be pinned, and why.
+    failure: Mutex<Option<(CheckpointId, String)>>,
+    /// File with the index's position in the log.
+    position: PathBuf,
+    backlog: Arc<Backlog>,
+    /// Whether another replica waits for what the index has not written yet.
+    is_wanted: AtomicBool,
+}
+
+impl Pins {
+    /// Pins the index in this directory, which is shown here, beside it.
+    pub fn new(index: PathBuf, position: PathBuf, of: (Arc<Shown>, Arc<Backlog>)) -> Pins {
+        let (shown, backlog) = of;
+        Pins {
+            directory: index.with_extension("pinned"),
+            index,
+            shown,
+            failure: Mutex::default(),
+            position,
+            backlog,
+            is_wanted: AtomicBool::new(false),
+        }
+    }
+
+    /// Whether the index should write what it has, since another replica waits for it.
+    pub fn is_wanted(&self) -> bool {
+        self.is_wanted.load(Ordering::Relaxed)
+    }
+
+    /// The index writes what it has.
+    pub fn written(&self) {
+        self.is_wanted.store(false, Ordering::Relaxed);
+    }
+
+    /// Keeps the index for another replica, as it is as soon as it has all records up to a position.
+    /// Whoever gets the directory removes it.
+    pub async fn now(&self, position: Position) -> Result<PathBuf, String> {
+        let begun = Instant::now();
+        let offered = self.offered().join(process_nonce().to_string());
+        self.is_wanted.store(true, Ordering::Relaxed);
+        self.backlog.feed.look();
+        loop {
+            if self.shown.index().is_some() && self.offer(position, &offered).unwrap_or(false) {
+                return Ok(offered);
+            }
+            // It may have gone on while its files were linked.
+            remove(&offered).map_err(|error| error.to_string())?;
+            if let Some(reason) = self.shown.failure() {
+                return Err(reason);
+            }
+            // It may be about to ask this very replica for its index.
+            let is_opening = self.shown.index().is_none();
+            if begun.elapsed()
+                > if is_opening {
+                    OPENING_TIMEOUT
+                } else {
+                    OFFER_TIMEOUT
+                }
+            {
+                return Err("it is not ready".to_owned());
+            }
+            sleep(LOOK_INTERVAL).await;
+        }
+    }
+
+    fn offer(&self, position: Position, to: &Path) -> io::Result<bool> {
+        let written = PositionFile::open(&self.position)?;
+        let (Some(progress), Some(mark)) = (written.progress(), written.mark()) else {
+            return Ok(false);
+        };
+        if progress.position < position {
+            return Ok(false);
+        }
+        pin(&self.index, mark, to).map_err(io::Error::other)?;
+        given::complete(to, progress).map(|()| true)
+    }
+
+    fn offered(&self) -> PathBuf {
+        self.index.with_extension("offered")
+    }
+
+    /// Removes what was offered before the last start.
+    pub fn withdraw(&self) {
+        release(&self.offered());
+    }
+
+    /// Ids are used again after a restore, positions with them are not.
+    fn path(&self, checkpoint: CheckpointId, position: Position) -> PathBuf {
+        let name = format!("{:020}-{}", checkpoint.0, position.0);
+        self.directory.join(name)
+    }
+
+    /// Pins what the index has just written. A failure concerns the backup alone, which is told.
+    pub fn pin(&self, mark: Mark, checkpoint: CheckpointId, position: Position) {
+        let pinned = self.path(checkpoint, position);
+        if pinned.exists() {
+            // The index has read the log once more after a crash. An upload may use these files.
+            return;
+        }
+        let unfinished = self.directory.join("unfinished");
+        let linked = remove(&unfinished).and_then(|()| {
+            pin(&self.index, mark, &unfinished).map_err(io::Error::other)?;
+            std::fs::rename(&unfinished, &pinned)
+        });
+        if let Err(error) = linked {
+            *self.failure() = Some((checkpoint, error.to_string()));
+        }
+        let mut all = self.all();
+        all.sort();
+        let older = all.len().saturating_sub(PINNED_MAX);
+        all.iter().take(older).for_each(|path| release(path));
+    }
+
+    /// The backup of a checkpoint has ended.
+    pub fn release(&self, checkpoint: CheckpointId) {
+        let begin = format!("{:020}-", checkpoint.0);
+        let is_of = |path: &&PathBuf| {
+            let name = path.file_name().unwrap_or_default();
+            name.to_string_lossy().starts_with(&begin)
+        };
+        self.all()
+            .iter()
+            .filter(is_of)
+            .for_each(|path| release(path));
+    }
+
+    /// Releases all. The index begins anew, and may never read how their backups have ended.
+    pub fn release_all(&self) {
+        release(&self.directory);
+    }
+
+    fn all(&self) -> Vec<PathBuf> {
+        // Without the directory there are none.
+        let entries = std::fs::read_dir(&self.directory).into_iter().flatten();
+        entries.flatten().map(|entry| entry.path()).collect()
+    }
+
+    /// The files of the index at a checkpoint, or why the backup has to go without them.
+    pub async fn at(
+        &self,
+        checkpoint: CheckpointId,
+        position: Position,
+    ) -> Result<Vec<IndexFile>, String> {
+        let pinned = self.path(checkpoint, position);
+        let begun = Instant::now();
+        loop {
+            // In this order: the index goes on once it has been pinned.
+            let is_beyond = self.shown.index();
+            let is_beyond = is_beyond.is_some_and(|index| index.indexed() > position);
+            if pinned.exists() {
+                let read = tokio::task::spawn_blocking(move || files(&pinned)).await;
+                return read.map_err(|error| error.to_string())?;
+            }
+            let failure = self.failure().clone();
+            if let Some((_, reason)) = failure.filter(|(failed, _)| *failed == checkpoint) {
+                return Err(reason);
+            }
+            if let Some(reason) = self.shown.failure() {
+                return Err(reason);
+            }
+            if is_beyond {
+                return Err("it has begun anew after the checkpoint".to_owned());
+            }
+            if begun.elapsed() > BEHIND_TIMEOUT {
+                return Err(format!("it is more than {BEHIND_TIMEOUT:?} behind"));
+            }
+            sleep(LOOK_INTERVAL).await;
+        }
+    }
+
+    fn failure(&self) -> std::sync::MutexGuard<'_, Option<(CheckpointId, String)>> {
+        // No code that can panic runs under the lock.
+        self.failure.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn files(pinned: &Path) -> Result<Vec<IndexFile>, String> {
+    let files = pinned_files(pinned).map_err(|error| error.to_string())?;
+    let files = files.into_iter();
+    let files = files.map(|file| IndexFile::new(file.path, file.bytes, &file.summary));
+    Ok(files.collect())
+}
+
+fn release(directory: &Path) {
+    if let Err(error) = remove(directory) {
+        warn!(directory = %directory.display(), %error, "an index that was kept for a backup cannot be removed; it takes room until the next backup");
+    }
+}

@@ -1,0 +1,10 @@
+//! Runs the consumers of the partitions' committed logs: exporters and search indexes.
+//!
+//! **Invariant**: a partition never waits for a consumer.
+
+pub mod committed_log;
+mod error;
+pub mod exporters;
+pub mod index;
+
+pub use error::StartError;

@@ -1,0 +1,20 @@
+//! A broker's data directory: its layout, its owner, and how a restore replaces its content.
+
+mod decisions;
+mod directory;
+mod error;
+mod hold;
+mod owner;
+pub mod ownership;
+mod switch;
+mod target;
+
+pub use decisions::{AtStart, Census, Promise};
+pub use directory::{DataDir, given_index, lock_within, partition_directory};
+pub use error::{OpenError, OwnerError};
+pub use hold::{BROKER_LOCK, Hold, is_at};
+pub use owner::Owner;
+pub use switch::{Kept, Places, Stage, Switch};
+pub use target::{
+    DataDirState, Incarnation, RestoreMarker, RestoreTarget, inspect_data_dir, is_to_be_filled,
+};

@@ -1,0 +1,71 @@
+//! The owner of a data directory: `docs/internals/formats/data-owner.md`. A broker records it and
+//! checks it at every start.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+use skep_backup::document::Format;
+use skep_backup::{RestoreError, document};
+
+use crate::target::{read_optional, write_synced};
+
+const OWNER: &str = "owner.json";
+
+const FORMAT: Format = Format {
+    name: "skep-data-owner",
+    version: 1,
+};
+
+/// The broker that a data directory belongs to, and what it knows about its cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Owner {
+    /// Name of the cluster.
+    pub cluster: String,
+    /// Id of the broker.
+    pub node_id: u32,
+    /// Number of brokers of the cluster.
+    pub cluster_size: u32,
+    /// Number of partitions of the cluster.
+    pub partitions_count: u32,
+    /// Number of replicas of each partition.
+    pub replication_factor: u32,
+    /// Partitions with a replica on this broker.
+    pub kept: BTreeSet<u32>,
+    /// Those of them that have started here, so that missing data can be noticed.
+    pub begun: BTreeSet<u32>,
+    /// Partitions of the cluster that have had a leader.
+    pub led: BTreeSet<u32>,
+    /// The unique name of this directory, independent of the configuration. Generated when the file
+    /// is first written.
+    pub directory: String,
+    /// The directories of the other brokers, by node id.
+    pub others: BTreeMap<u32, String>,
+}
+
+impl Owner {
+    /// Reads the owner of a data directory; `None` if there is none.
+    ///
+    /// # Errors
+    /// If the file cannot be read.
+    pub fn read(directory: &Path) -> Result<Option<Owner>, RestoreError> {
+        let path = directory.join(OWNER);
+        let Some(bytes) = read_optional(&path)? else {
+            return Ok(None);
+        };
+        let owner = document::decode(FORMAT, &bytes);
+        owner.map(Some).map_err(|e| RestoreError::OwnerDamaged {
+            path,
+            detail: e.to_string(),
+        })
+    }
+
+    /// Writes the file durably.
+    ///
+    /// # Errors
+    /// If writing fails.
+    pub fn write(&self, directory: &Path) -> Result<(), RestoreError> {
+        write_synced(&directory.join(OWNER), &document::encode(FORMAT, self))
+    }
+}

@@ -1,0 +1,531 @@
+//! The data directory that a restore writes into.
+//!
+//! ```text
+//! {data}/restore-in-progress.json   from the beginning of a restore to its end, locked by it
+//! {data}/restoring-{id}/            where everything is written first
+//! {data}/...                        its entries, moved here when all is written
+//! {data}/restore-marker.json        the restore has succeeded; written last
+//! {data}/owner.json                 whose the directory is; written by the broker
+//! ```
+//!
+//! # Invariants
+//! - A restore begins in a missing or empty directory (except for `lost+found`). So while
+//!   `restore-in-progress.json` exists, everything in the directory belongs to the restore, and a
+//!   failed or interrupted restore is undone by deleting it.
+//! - A restore holds the lock on that file while it changes anything: the second of two restores
+//!   into one directory is refused, and a running restore is never mistaken for an interrupted one.
+//!   Like a running broker, it also locks the directory itself ([`Hold`]), so that no restore can
+//!   start under a running broker, even if the directory was emptied.
+//! - A directory with a marker is complete. A broker never starts in a directory with
+//!   `restore-in-progress.json`.
+//! - Every file and rename is synced before the step that relies on it.
+//!
+//! # Incarnation
+//! A restored cluster is a new *incarnation*, so that nodes with older data cannot join it. All
+//! nodes of a restore must agree on it but cannot communicate during the restore. So it is derived
+//! from what all of them read, the backup's id and the checksum of its cluster manifest, and from a
+//! *nonce*. Restoring the same backup a second time would give the same incarnation. Only the
+//! operator, who has to empty all nodes for this anyway, can distinguish the two restores. To keep
+//! a forgotten node of the first one out, the operator can set a nonce (the same on all nodes),
+//! which is stored in the marker. The incarnation of a restored moment is derived from its timeline
+//! and its cut as well, so that nodes which were restored to different moments refuse each other.
+
+use std::fs::{self, File, TryLockError};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use skep_backup::document::Format;
+use skep_backup::{BackupId, PartitionId, RestoreError, RestorePoint, document};
+use skep_protocol::CutId;
+
+use crate::hold::{Hold, is_at};
+
+pub(crate) const MARKER: &str = "restore-marker.json";
+pub(crate) const IN_PROGRESS: &str = "restore-in-progress.json";
+/// Created by the file system itself in its root directory.
+pub(crate) const IGNORED: &str = "lost+found";
+/// How long to wait until a process that is ending releases the directory.
+const HOLD_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Version 2 says that messages are not spread over all partitions.
+const MARKER_FORMAT: Format = Format {
+    name: "skep-restore-marker",
+    version: 2,
+};
+const IN_PROGRESS_FORMAT: Format = Format {
+    name: "skep-restore-in-progress",
+    version: 1,
+};
+
+/// Identifies a cluster since its last restore; part of every handshake.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Incarnation(pub [u8; 16]);
+
+impl Incarnation {
+    /// The same on every node that restores this backup with this nonce.
+    pub fn derive(backup: BackupId, cluster_manifest_checksum: &str, nonce: &str) -> Self {
+        let number = backup.0.to_le_bytes();
+        let parts = [cluster_manifest_checksum, nonce];
+        Self::hash(b"skep incarnation 1", &number, parts)
+    }
+
+    /// The same on every node that restores this moment of this timeline with this nonce. The backup
+    /// counts, too, since the restored partitions have its checkpoint: if one had a later one than
+    /// others, these would take that checkpoint for a new backup.
+    pub fn of_moment(point: RestorePoint, timeline: &str, nonce: &str) -> Self {
+        let mut number = [0; 16];
+        number[..8].copy_from_slice(&point.backup.0.to_le_bytes());
+        number[8..].copy_from_slice(&point.cut.0.to_le_bytes());
+        Self::hash(b"skep moment 1", &number, [timeline, nonce])
+    }
+
+    /// That of a cluster with this many partitions, which are more than those that were restored.
+    /// The same state may be restored into clusters of several sizes, and none may go on with the
+    /// journal of another.
+    #[must_use]
+    pub fn with_partitions(self, partition_count: u32) -> Self {
+        let number = [&self.0[..], &partition_count.to_le_bytes()].concat();
+        Self::hash(b"skep partitions 1", &number, ["", ""])
+    }
+
+    fn hash(kind: &[u8], number: &[u8], parts: [&str; 2]) -> Self {
+        let mut hasher = blake3::Hasher::new();
+        hasher.update(kind);
+        hasher.update(number);
+        for part in parts {
+            hasher
+                .update(&(part.len() as u64).to_le_bytes())
+                .update(part.as_bytes());
+        }
+        let mut incarnation = [0; 16];
+        hasher.finalize_xof().fill(&mut incarnation);
+        Self(incarnation)
+    }
+}
+
+/// The marker of a successful restore.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RestoreMarker {
+    /// The restored backup; for a moment, the one that its journal continues.
+    pub backup_id: BackupId,
+    /// The cut of the restored moment; 0 for the backup itself.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub cut: i64,
+    /// The timeline that the moment lies on, if the backup store has a journal of it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeline: Option<String>,
+    /// The cluster that the backup was taken from.
+    pub cluster_id: String,
+    /// The new incarnation.
+    pub incarnation: Incarnation,
+    /// The operator's nonce, which distinguishes this restore from others of the same backup.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub nonce: String,
+    /// Number of partitions of the cluster.
+    pub partition_count: u32,
+    /// Number of partitions that messages are spread over, if the cluster has more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message_partitions: Option<u32>,
+    /// Partitions restored into this directory.
+    pub partitions: Vec<PartitionId>,
+    /// Time of the restore, in milliseconds since 1970.
+    pub restored_at_ms: u64,
+    /// When a broker first started here.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub started_at_ms: Option<u64>,
+}
+
+impl RestoreMarker {
+    /// What was restored.
+    pub fn point(&self) -> RestorePoint {
+        RestorePoint {
+            backup: self.backup_id,
+            cut: CutId(self.cut),
+        }
+    }
+
+    /// Since when the restored cluster lives. While a running cluster prepares to go back, it works
+    /// on, and may take backups.
+    pub fn began_ms(&self) -> u64 {
+        self.started_at_ms.unwrap_or(self.restored_at_ms)
+    }
+
+    /// Notes that a broker starts for the first time in the directory that has this marker.
+    pub fn note_start(&mut self, directory: &Path, now_ms: u64) -> Result<(), RestoreError> {
+        self.started_at_ms = Some(now_ms);
+        write_synced(&directory.join(MARKER), &self.encode())
+    }
+
+    /// Readers of version 1 would look for messages elsewhere, so they get that only if they can.
+    fn encode(&self) -> Bytes {
+        document::encode(MARKER_FORMAT.or_1(self.message_partitions.is_none()), self)
+    }
+}
+
+fn is_zero(cut: &i64) -> bool {
+    *cut == 0
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct InProgress {
+    backup_id: BackupId,
+}
+
+impl Serialize for Incarnation {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        skep_backup::chunk::hex_bytes::serialize(&self.0, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Incarnation {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let bytes = skep_backup::chunk::hex_bytes::deserialize(deserializer)?;
+        let bytes = bytes
+            .try_into()
+            .map_err(|_| serde::de::Error::custom("expected 32 hexadecimal digits"))?;
+        Ok(Self(bytes))
+    }
+}
+
+/// The state of a data directory, as a restore sees it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DataDirState {
+    /// Missing, or without relevant entries.
+    Empty,
+    /// It contains an interrupted restore, whose files may be deleted.
+    Interrupted,
+    /// It was restored successfully; a broker may have run on it since.
+    Restored(RestoreMarker),
+    /// It contains other files; `entry` is the first one.
+    Occupied {
+        /// Name of an entry.
+        entry: String,
+    },
+}
+
+/// Determines the state of a data directory without changing it. A broker refuses to start in an
+/// `Interrupted` one.
+pub fn inspect_data_dir(path: &Path) -> Result<DataDirState, RestoreError> {
+    let entries = match fs::read_dir(path) {
+        Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(DataDirState::Empty),
+        Err(e) if e.kind() == io::ErrorKind::NotADirectory => {
+            return Err(RestoreError::NotADirectory {
+                path: path.to_owned(),
+            });
+        }
+        entries => entries.and_then(Iterator::collect::<io::Result<Vec<_>>>),
+    };
+    let entries = entries.map_err(disk("read data directory", path))?;
+    if let Some(bytes) = read_optional(&path.join(MARKER))? {
+        let decoded = document::decode(MARKER_FORMAT, &bytes);
+        return decoded
+            .map(DataDirState::Restored)
+            .map_err(|e| RestoreError::MarkerDamaged {
+                path: path.join(MARKER),
+                detail: e.to_string(),
+            });
+    }
+    // The content of the file does not matter: it may be incomplete.
+    if path.join(IN_PROGRESS).exists() {
+        return Ok(DataDirState::Interrupted);
+    }
+    let names = entries
+        .iter()
+        .map(|entry| entry.file_name().to_string_lossy().into_owned());
+    let mut names: Vec<String> = names.filter(|name| name != IGNORED).collect();
+    names.sort();
+    Ok(match names.into_iter().next() {
+        None => DataDirState::Empty,
+        Some(entry) => DataDirState::Occupied { entry },
+    })
+}
+
+/// A data directory during a restore.
+#[derive(Debug)]
+pub struct RestoreTarget {
+    path: PathBuf,
+    staging: PathBuf,
+    existed: bool,
+    /// Released before the file is, because the file distinguishes a restore from a broker.
+    hold: Hold,
+    /// [`IN_PROGRESS`], locked until this is dropped.
+    in_progress: File,
+}
+
+impl RestoreTarget {
+    /// Begins a restore. `None` if this has already been restored here, so that there is nothing to
+    /// do.
+    pub fn begin(
+        path: &Path,
+        point: impl Into<RestorePoint>,
+        nonce: &str,
+    ) -> Result<Option<Self>, RestoreError> {
+        let point = point.into();
+        let existed = path.exists();
+        let noted = path.join(IN_PROGRESS);
+        if !is_to_be_filled(path, point, nonce)? {
+            // The last step of that restore may be missing.
+            remove_file(&noted)?;
+            return Ok(None);
+        }
+        fs::create_dir_all(path).map_err(disk("create data directory", path))?;
+        let (in_progress, interrupted) = lock(path)?;
+        // Another restore may have ended meanwhile.
+        match is_to_be_filled(path, point, nonce) {
+            Ok(true) => {}
+            ended => {
+                remove_file(&noted)?;
+                return ended.map(|_| None);
+            }
+        }
+        let held = Hold::take(path, HOLD_TIMEOUT).map_err(disk("open data directory", path));
+        let Some(hold) = held? else {
+            if !interrupted {
+                remove_file(&noted)?;
+            }
+            return Err(RestoreError::BrokerRuns {
+                path: path.to_owned(),
+            });
+        };
+        let target = Self {
+            path: path.to_owned(),
+            staging: path.join(format!("restoring-{}", point.backup)),
+            existed,
+            hold,
+            in_progress,
+        };
+        match target.prepare(point.backup, interrupted) {
+            Ok(()) => Ok(Some(target)),
+            Err(error) => Err(target.give_up(error)),
+        }
+    }
+
+    fn prepare(&self, backup: BackupId, interrupted: bool) -> Result<(), RestoreError> {
+        if interrupted {
+            remove_leftovers(&self.path)?;
+        }
+        let bytes = document::encode(IN_PROGRESS_FORMAT, &InProgress { backup_id: backup });
+        let mut file = &self.in_progress;
+        let written = file
+            .set_len(0)
+            .and_then(|()| file.write_all(&bytes))
+            .and_then(|()| file.sync_all());
+        written.map_err(disk("write", &self.path.join(IN_PROGRESS)))?;
+        sync_dir(&self.path)?;
+        fs::create_dir(&self.staging).map_err(disk("create directory", &self.staging))?;
+        sync_dir(&self.path)
+    }
+
+    /// The directory to write to. Its entries become entries of the data directory.
+    pub fn staging(&self) -> &Path {
+        &self.staging
+    }
+
+    /// Called when everything is written below [`Self::staging`]: moves it into place and writes
+    /// the marker. If that fails, the directory is in its previous state.
+    pub fn commit(self, marker: &RestoreMarker) -> Result<(), RestoreError> {
+        if let Err(error) = self.move_into_place(marker) {
+            return Err(self.give_up(error));
+        }
+        drop(self.hold);
+        remove_file(&self.path.join(IN_PROGRESS))?;
+        sync_dir(&self.path)
+    }
+
+    fn move_into_place(&self, marker: &RestoreMarker) -> Result<(), RestoreError> {
+        sync_tree(&self.staging)?;
+        let entries = fs::read_dir(&self.staging).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+        for entry in entries.map_err(disk("read directory", &self.staging))? {
+            let to = self.path.join(entry.file_name());
+            fs::rename(entry.path(), &to).map_err(disk("move into place", &to))?;
+        }
+        fs::remove_dir(&self.staging).map_err(disk("remove directory", &self.staging))?;
+        sync_dir(&self.path)?;
+        write_synced(&self.path.join(MARKER), &marker.encode())
+    }
+
+    /// Returns the directory to its previous state as far as the disk allows; the next run does the
+    /// rest.
+    fn give_up(self, error: RestoreError) -> RestoreError {
+        match self.abort() {
+            // The first error is the one to report.
+            Ok(()) | Err(_) => error,
+        }
+    }
+
+    /// Returns the directory to its previous state.
+    pub fn abort(self) -> Result<(), RestoreError> {
+        remove_leftovers(&self.path)?;
+        drop(self.hold);
+        remove_file(&self.path.join(IN_PROGRESS))?;
+        sync_dir(&self.path)?;
+        if self.existed {
+            return Ok(());
+        }
+        match fs::remove_dir(&self.path) {
+            // Another restore has begun there.
+            Err(e) if e.kind() == io::ErrorKind::DirectoryNotEmpty => Ok(()),
+            removed => removed.map_err(disk("remove data directory", &self.path)),
+        }
+    }
+}
+
+/// Whether a restore of this with this nonce has anything to do.
+///
+/// # Errors
+/// If a restore must not run in this directory.
+pub fn is_to_be_filled(
+    path: &Path,
+    point: impl Into<RestorePoint>,
+    nonce: &str,
+) -> Result<bool, RestoreError> {
+    let wanted = point.into();
+    match inspect_data_dir(path)? {
+        DataDirState::Restored(marker) if wanted == marker.point() && marker.nonce == nonce => {
+            Ok(false)
+        }
+        DataDirState::Restored(marker) if wanted == marker.point() => {
+            Err(RestoreError::RestoredOtherwise {
+                path: path.to_owned(),
+                point: wanted,
+            })
+        }
+        DataDirState::Restored(marker) => Err(RestoreError::RestoredFromAnother {
+            path: path.to_owned(),
+            found: marker.point(),
+            wanted,
+        }),
+        DataDirState::Occupied { entry } => Err(RestoreError::DirectoryNotEmpty {
+            path: path.to_owned(),
+            entry,
+            broker_runs: Hold::is_taken(path),
+        }),
+        DataDirState::Interrupted | DataDirState::Empty => Ok(true),
+    }
+}
+
+/// Locks the file that marks a restore in progress, and creates it if it is missing; true if it
+/// existed.
+fn lock(path: &Path) -> Result<(File, bool), RestoreError> {
+    let noted = path.join(IN_PROGRESS);
+    loop {
+        let created = File::options().write(true).create_new(true).open(&noted);
+        let (file, interrupted) = match created {
+            Err(e) if e.kind() == io::ErrorKind::AlreadyExists => {
+                match File::options().write(true).open(&noted) {
+                    // The restore that it belonged to has just ended.
+                    Err(e) if e.kind() == io::ErrorKind::NotFound => continue,
+                    opened => (opened.map_err(disk("open", &noted))?, true),
+                }
+            }
+            created => (created.map_err(disk("create", &noted))?, false),
+        };
+        match file.try_lock() {
+            Ok(()) => {}
+            Err(TryLockError::WouldBlock) => {
+                return Err(RestoreError::AtWork {
+                    path: path.to_owned(),
+                });
+            }
+            Err(TryLockError::Error(e)) => return Err(disk("lock", &noted)(e)),
+        }
+        // A restore that has ended since the file was opened has deleted it, and the next restore
+        // locks a new file.
+        if is_at(&file, &noted).map_err(disk("look at", &noted))? {
+            return Ok((file, interrupted));
+        }
+    }
+}
+
+/// Deletes everything that a restore has written except that file. The marker, which says that the
+/// rest is complete, is deleted first.
+fn remove_leftovers(path: &Path) -> Result<(), RestoreError> {
+    remove_file(&path.join(MARKER))?;
+    sync_dir(path)?;
+    let entries = fs::read_dir(path).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+    for entry in entries.map_err(disk("read data directory", path))? {
+        let name = entry.file_name();
+        if name == IGNORED || name == IN_PROGRESS {
+            continue;
+        }
+        let entry_path = entry.path();
+        let is_dir = entry
+            .file_type()
+            .map_err(disk("look at", &entry_path))?
+            .is_dir();
+        let removed = if is_dir {
+            fs::remove_dir_all(&entry_path)
+        } else {
+            fs::remove_file(&entry_path)
+        };
+        removed.map_err(disk("remove", &entry_path))?;
+    }
+    sync_dir(path)
+}
+
+pub(crate) fn disk<'a>(
+    action: &'static str,
+    path: &'a Path,
+) -> impl FnOnce(io::Error) -> RestoreError + 'a {
+    move |source| RestoreError::Disk {
+        action,
+        path: path.to_owned(),
+        source,
+    }
+}
+
+pub(crate) fn read_optional(path: &Path) -> Result<Option<Vec<u8>>, RestoreError> {
+    match fs::read(path) {
+        Ok(bytes) => Ok(Some(bytes)),
+        Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(e) => Err(disk("read", path)(e)),
+    }
+}
+
+pub(crate) fn remove_file(path: &Path) -> Result<(), RestoreError> {
+    match fs::remove_file(path) {
+        Err(e) if e.kind() != io::ErrorKind::NotFound => Err(disk("remove", path)(e)),
+        _ => Ok(()),
+    }
+}
+
+/// Writes to a temporary name and renames, so that the file is either complete or missing.
+pub(crate) fn write_synced(path: &Path, bytes: &[u8]) -> Result<(), RestoreError> {
+    let temporary = path.with_extension("json.tmp");
+    let write = || {
+        let mut file = File::create(&temporary)?;
+        file.write_all(bytes)?;
+        file.sync_all()?;
+        fs::rename(&temporary, path)?;
+        path.parent()
+            .map_or(Ok(()), |dir| File::open(dir)?.sync_all())
+    };
+    write().map_err(disk("write", path))
+}
+
+pub(crate) fn sync_dir(path: &Path) -> Result<(), RestoreError> {
+    File::open(path)
+        .and_then(|dir| dir.sync_all())
+        .map_err(disk("sync", path))
+}
+
+/// Syncs every file and directory below `root`, in case the code that wrote them has missed one.
+fn sync_tree(root: &Path) -> Result<(), RestoreError> {
+    let mut pending = vec![root.to_owned()];
+    while let Some(dir) = pending.pop() {
+        let entries = fs::read_dir(&dir).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+        for entry in entries.map_err(disk("read directory", &dir))? {
+            let path = entry.path();
+            if entry.file_type().map_err(disk("look at", &path))?.is_dir() {
+                pending.push(path);
+            } else {
+                sync_dir(&path)?;
+            }
+        }
+        sync_dir(&dir)?;
+    }
+    Ok(())
+}

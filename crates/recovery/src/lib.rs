@@ -1,0 +1,3 @@
+//! Rebuilds state from a backup store.
+
+pub mod restore;

@@ -1,0 +1,461 @@
+//! Restores a data directory: a backup, or a moment after it.
+
+mod added;
+mod index;
+mod journal;
+mod sink;
+#[cfg(test)]
+mod tests;
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use futures::future::join_all;
+use skep_backup::journal::{Moment, Search, Wanted, find_moment, refuse_if_ambiguous};
+use skep_backup::{
+    BackupId, Cancel, PartitionId, PartitionManifest, Progress, RestorableBackup, RestoreError,
+    RestoreOptions, RestorePoint, RetryPolicy, find_restorable, restore_partition,
+};
+use skep_blob::{BlobRef, refuse_if_sealed};
+use skep_config::BrokerConfig;
+use skep_data_dir::{
+    DataDirState, Hold, Incarnation, RestoreMarker, RestoreTarget, inspect_data_dir,
+    is_to_be_filled,
+};
+use skep_partition::Bookkeeping;
+use skep_protocol::CutId;
+use skep_system::clock::now_ms;
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
+
+use crate::restore::index::GivenIndex;
+use crate::restore::journal::{Journal, PARTITIONS_AT_ONCE, source};
+use crate::restore::sink::StoreSink;
+
+/// What is wanted from a restore.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RestoreRequest {
+    /// The state to restore.
+    pub point: WantedPoint,
+    /// Brokers restored with another one do not join this one.
+    pub nonce: String,
+    /// Only checks what would be done.
+    pub dry_run: bool,
+}
+
+/// The state to restore.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WantedPoint {
+    /// This backup.
+    Backup(BackupId),
+    /// The last moment that is not after this time.
+    At(SystemTime),
+    /// The newest moment there is.
+    Newest,
+}
+
+/// The result of a successful restore.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Restored {
+    /// What was done.
+    pub outcome: Outcome,
+    /// What the data directory now has, or would have.
+    pub point: RestorePoint,
+    /// Its place in time, unless a backup was wanted by its id.
+    pub place: Option<Place>,
+    /// Number of partitions that the cluster has and the backup lacks.
+    pub added: u32,
+}
+
+/// What a restore has done.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Outcome {
+    /// The data directory was restored.
+    Done,
+    /// The same had already been restored; nothing was changed.
+    Already {
+        /// Whether a broker has run on it since.
+        has_run: bool,
+    },
+    /// Dry run: it could be restored; nothing was changed.
+    WouldDo {
+        /// Number of partitions.
+        partitions: u32,
+        /// Number of chunks to read.
+        chunks: u64,
+        /// Number of bytes to read.
+        stored_bytes: u64,
+    },
+}
+
+/// Where a moment lies in time, and what the store has after it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Place {
+    /// The time of the moment, in epoch milliseconds.
+    pub time_ms: u64,
+    /// Up to when the store has anything.
+    pub newest_ms: u64,
+    /// Why nothing later can be restored, although there is something.
+    pub gap: Option<String>,
+}
+
+impl Place {
+    fn of(moment: &Moment) -> Place {
+        Place {
+            time_ms: moment.time_ms,
+            newest_ms: moment.newest_ms,
+            gap: moment.gap.as_ref().map(ToString::to_string),
+        }
+    }
+}
+
+/// What was found in the store, with the partitions that this broker keeps.
+struct Found {
+    backup: RestorableBackup,
+    /// The moment, unless it is the backup itself.
+    moment: Option<Arc<Moment>>,
+    point: RestorePoint,
+    place: Option<Place>,
+    /// See [`RestoreMarker`].
+    timeline: Option<String>,
+    /// How many partitions the restored cluster has: those of the backup, or more.
+    partition_count: u32,
+}
+
+impl Found {
+    /// Number of partitions of the backup.
+    fn backed_up(&self) -> u32 {
+        self.backup.cluster.partition_count
+    }
+
+    fn added(&self) -> u32 {
+        self.partition_count - self.backed_up()
+    }
+
+    /// Number of partitions that messages are spread over, if the cluster has more. It never
+    /// changes, so that open subscriptions and stored messages are where they are looked for.
+    fn message_partitions(&self) -> Option<u32> {
+        let first = self.backup.cluster.partitions.first();
+        let known = first.and_then(|first| first.identity.message_partitions);
+        let count = known.unwrap_or_else(|| self.backed_up());
+        (count < self.partition_count).then_some(count)
+    }
+}
+
+/// Restores the data directory, or returns what would be done. After a failure or `cancel`, the
+/// directory is in its previous state.
+pub async fn restore(
+    config: &BrokerConfig,
+    store: &BlobRef,
+    request: &RestoreRequest,
+    progress: Arc<dyn Progress>,
+    cancel: Cancel,
+) -> Result<Restored, RestoreError> {
+    let directory = &config.data.directory;
+    let nonce = request.nonce.as_str();
+    // Checked first: repeating a successful restore of a backup needs no store, and a directory
+    // with other content needs no download.
+    if let WantedPoint::Backup(id) = request.point
+        && !is_to_be_filled(directory, id, nonce)?
+    {
+        return Ok(Restored {
+            outcome: already(directory),
+            point: id.into(),
+            place: None,
+            added: 0,
+        });
+    }
+    let found = match find(config, store, request.point).await {
+        Ok(found) => found,
+        Err(error) => {
+            // Without the key, a store with encrypted backups seems empty.
+            refuse_if_sealed(&**store).await?;
+            return Err(error);
+        }
+    };
+    let restored = |outcome| Restored {
+        outcome,
+        point: found.point,
+        place: found.place.clone(),
+        added: found.added(),
+    };
+    if !is_to_be_filled(directory, found.point, nonce)? {
+        return Ok(restored(already(directory)));
+    }
+    if request.dry_run {
+        return Ok(restored(would_do(directory, &found)?));
+    }
+    let Some(target) = RestoreTarget::begin(directory, found.point, nonce)? else {
+        return Ok(restored(Outcome::Already { has_run: false }));
+    };
+    let options = RestoreOptions {
+        cancel,
+        ..RestoreOptions::default()
+    };
+    let filling = Filling {
+        found: &found,
+        store,
+        staging: target.staging(),
+        progress,
+        options,
+    };
+    match filling.fill(config).await {
+        Ok(()) => {
+            target.commit(&marker(&found, nonce))?;
+            Ok(restored(Outcome::Done))
+        }
+        Err(error) => {
+            target.abort()?;
+            Err(error)
+        }
+    }
+}
+
+fn already(directory: &Path) -> Outcome {
+    // A broker has a log.
+    let has_run = directory.join("log").exists();
+    Outcome::Already { has_run }
+}
+
+fn would_do(directory: &Path, found: &Found) -> Result<Outcome, RestoreError> {
+    let is_empty = inspect_data_dir(directory)? == DataDirState::Empty;
+    if is_empty && Hold::is_taken(directory) {
+        let path = directory.to_owned();
+        return Err(RestoreError::BrokerRuns { path });
+    }
+    let cluster = &found.backup.cluster;
+    let of_journal = |partition| {
+        let moment = found.moment.as_ref();
+        moment.map_or(0, |moment| moment.journal_bytes(partition))
+    };
+    let kept = found.backup.partitions.iter();
+    let read = kept.clone().filter_map(|manifest| {
+        let source = source(manifest.identity.partition, cluster.partition_count);
+        let mut all = cluster.partitions.iter();
+        all.find(|summary| summary.identity.partition == source)
+    });
+    Ok(Outcome::WouldDo {
+        partitions: kept.count() as u32,
+        chunks: read.clone().map(|partition| partition.chunks).sum(),
+        stored_bytes: read
+            .map(|one| one.stored_bytes + of_journal(one.identity.partition))
+            .sum(),
+    })
+}
+
+/// Whether this broker has a partition of the backup. A single broker has all of them, whatever
+/// number is configured.
+fn is_kept(config: &BrokerConfig, partition: PartitionId) -> bool {
+    let cluster = &config.cluster;
+    cluster.size == 1 || cluster.distribution.keeps(config.node_id, partition.0)
+}
+
+async fn find(
+    config: &BrokerConfig,
+    store: &BlobRef,
+    wanted: WantedPoint,
+) -> Result<Found, RestoreError> {
+    let configured = config.partitions_count;
+    let mut found = match find_with(store, wanted, configured).await {
+        Err(RestoreError::PartitionCount { found, .. })
+            if !config.backup.validate_config && config.cluster.size == 1 =>
+        {
+            tracing::warn!(
+                configured,
+                found,
+                "the backup has a different number of partitions; set partitionsCount to it before you start the broker"
+            );
+            find_with(store, wanted, found).await?
+        }
+        found => found?,
+    };
+    let added = added::manifests(&found.backup, found.partition_count);
+    let partitions = &mut found.backup.partitions;
+    partitions.extend(added);
+    partitions.retain(|manifest| is_kept(config, manifest.identity.partition));
+    Ok(found)
+}
+
+async fn find_with(
+    store: &BlobRef,
+    wanted: WantedPoint,
+    partition_count: u32,
+) -> Result<Found, RestoreError> {
+    let retry = RetryPolicy::default();
+    let state_version_max = Bookkeeping::VERSION;
+    let wanted = match wanted {
+        WantedPoint::Backup(id) => {
+            let found = find_restorable(
+                &**store,
+                id,
+                partition_count,
+                state_version_max,
+                now_ms(),
+                &retry,
+            );
+            return Ok(Found {
+                backup: found.await?,
+                moment: None,
+                point: id.into(),
+                place: None,
+                timeline: None,
+                partition_count,
+            });
+        }
+        WantedPoint::At(time) => Wanted::Before(time),
+        WantedPoint::Newest => Wanted::Newest,
+    };
+    let search = Search {
+        partition_count,
+        state_version_max,
+        now_ms: now_ms(),
+        retry,
+    };
+    let moment = find_moment(&**store, wanted, &search).await?;
+    if wanted == Wanted::Newest {
+        refuse_if_ambiguous(&**store, &moment, search.now_ms, &retry).await?;
+    }
+    Ok(Found {
+        backup: moment.base.clone(),
+        point: RestorePoint {
+            backup: moment.base.cluster.backup_id,
+            cut: moment.cut.unwrap_or(CutId::NONE),
+        },
+        place: Some(Place::of(&moment)),
+        timeline: moment.timeline.clone(),
+        partition_count,
+        moment: moment.cut.is_some().then(|| Arc::new(moment)),
+    })
+}
+
+fn marker(found: &Found, nonce: &str) -> RestoreMarker {
+    let RestorePoint { backup, cut } = found.point;
+    let cluster = &found.backup.cluster;
+    let partitions = found.backup.partitions.iter();
+    let incarnation = match (&found.timeline, cut) {
+        (Some(timeline), cut) if cut != CutId::NONE => {
+            Incarnation::of_moment(found.point, timeline, nonce)
+        }
+        _ => Incarnation::derive(backup, &found.backup.checksum, nonce),
+    };
+    RestoreMarker {
+        backup_id: backup,
+        cut: cut.0,
+        timeline: found.timeline.clone(),
+        cluster_id: cluster.cluster_id.clone(),
+        incarnation: match found.added() {
+            0 => incarnation,
+            _ => incarnation.with_partitions(found.partition_count),
+        },
+        nonce: nonce.to_owned(),
+        partition_count: found.partition_count,
+        message_partitions: found.message_partitions(),
+        partitions: partitions
+            .map(|manifest| manifest.identity.partition)
+            .collect(),
+        restored_at_ms: now_ms(),
+        started_at_ms: None,
+    }
+}
+
+/// Fills the data directory.
+struct Filling<'a> {
+    found: &'a Found,
+    store: &'a BlobRef,
+    staging: &'a Path,
+    progress: Arc<dyn Progress>,
+    options: RestoreOptions,
+}
+
+impl Filling<'_> {
+    /// Restores all partitions in parallel. If one fails, the others are cancelled and awaited: no
+    /// thread may still write when the directory is emptied afterwards.
+    async fn fill(&self, config: &BrokerConfig) -> Result<(), RestoreError> {
+        let journals = &Semaphore::new(PARTITIONS_AT_ONCE);
+        let partitions = &self.found.backup.partitions;
+        for manifest in partitions {
+            if let Some(moment) = &self.found.moment {
+                let partition = manifest.identity.partition;
+                let source = source(partition, self.found.backed_up());
+                let feeds_index = config.index.is_some() && manifest.index.is_some();
+                // The state and the index read it one after the other.
+                let bytes = moment.journal_bytes(source) * (1 + u64::from(feeds_index));
+                self.progress.begin_journal(partition, bytes);
+            }
+        }
+        let restored = join_all(partitions.iter().map(|manifest| async move {
+            let restored = self.fill_state(manifest, journals).await;
+            if restored.is_err() {
+                self.options.cancel.cancel();
+            }
+            restored
+        }));
+        first_failure(restored.await)?;
+        let Some(index) = &config.index else {
+            return Ok(());
+        };
+        // When all states are there, so that they have the disk's space for themselves.
+        let restored = join_all(partitions.iter().map(|manifest| async move {
+            let Some(stored) = &manifest.index else {
+                return Ok(());
+            };
+            let _permit = journals.acquire().await;
+            let given = GivenIndex {
+                manifest,
+                stored,
+                hidden_variables: &index.hidden_variables,
+                journal: self.journal(manifest.identity.partition),
+            };
+            given.fill(self.staging, self.store, &self.options).await
+        }));
+        first_failure(restored.await)
+    }
+
+    async fn fill_state(
+        &self,
+        manifest: &PartitionManifest,
+        journals: &Semaphore,
+    ) -> Result<(), RestoreError> {
+        let (store, progress) = (self.store, &*self.progress);
+        let sink = Box::new(StoreSink::begin(self.staging, manifest)?);
+        restore_partition(store, manifest, sink, progress, &self.options).await?;
+        let partition = manifest.identity.partition;
+        let journal = self.journal(partition);
+        let is_added = partition.0 > self.found.backed_up();
+        if journal.is_none() && !is_added {
+            return Ok(());
+        }
+        let _permit = journals.acquire().await;
+        let (staging, runtime) = (self.staging.to_owned(), Handle::current());
+        let completing = tokio::task::spawn_blocking(move || {
+            journal.map_or(Ok(()), |journal| journal.apply(&staging, &runtime))?;
+            match is_added {
+                true => added::complete(&staging, partition),
+                false => Ok(()),
+            }
+        });
+        let completed = completing.await;
+        completed.unwrap_or_else(|error| Err(RestoreError::Internal(error.to_string())))
+    }
+
+    /// What follows the backup; `None` if the backup itself is restored.
+    fn journal(&self, partition: PartitionId) -> Option<Journal> {
+        let moment = self.found.moment.as_ref()?;
+        Some(Journal {
+            store: Arc::clone(self.store),
+            moment: Arc::clone(moment),
+            partition,
+            progress: Arc::clone(&self.progress),
+            retry: self.options.retry,
+            cancel: self.options.cancel.clone(),
+        })
+    }
+}
+
+fn first_failure(restored: Vec<Result<(), RestoreError>>) -> Result<(), RestoreError> {
+    let mut failures: Vec<RestoreError> = restored.into_iter().filter_map(Result::err).collect();
+    // The cause comes first, before the restores that were cancelled because of it.
+    failures.sort_by_key(|failure| matches!(failure, RestoreError::Cancelled));
+    failures.into_iter().next().map_or(Ok(()), Err)
+}

@@ -1,0 +1,172 @@
+//! Restores the index of a partition: from the backup, and for a moment with the records of the
+//! journal, so that searches find what had ended right before it.
+//!
+//! **Invariant**: an index that cannot be restored is left out, and the state is not concerned.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use skep_backup::{PartitionManifest, RestoreError, RestoreOptions, StoredIndex, restore_index};
+use skep_blob::BlobRef;
+use skep_data_dir::given_index;
+use skep_exporter::{Exported, Exporter as _, Progress};
+use skep_governor::{Kind, give_way, work};
+use skep_index::{Retention, Settings, given, pinned_mark};
+use skep_partition::{LocalPosition, next_after};
+use skep_protocol::{Epoch, LogEntry, PartitionId, Position, Sequence};
+use tokio::runtime::Handle;
+
+use crate::restore::journal::{Bundles, Journal};
+
+/// An index that is being restored.
+pub struct GivenIndex<'a> {
+    /// The manifest of its partition.
+    pub manifest: &'a PartitionManifest,
+    /// Its part of the backup.
+    pub stored: &'a StoredIndex,
+    /// Patterns of the names of variables whose values it must not have.
+    pub hidden_variables: &'a [String],
+    /// What follows the backup.
+    pub journal: Option<Journal>,
+}
+
+impl GivenIndex<'_> {
+    /// Restores the index, so that it goes on with the first record of the new log. If it is
+    /// damaged, the partition is restored without it.
+    pub async fn fill(
+        self,
+        staging: &Path,
+        store: &BlobRef,
+        options: &RestoreOptions,
+    ) -> Result<(), RestoreError> {
+        let partition = self.manifest.identity.partition;
+        let directory = given_index(staging, partition.0);
+        let restored = restore_index(store, partition, self.stored, &directory, options).await;
+        let completed = match restored {
+            Ok(()) => self.complete(directory.clone()).await,
+            Err(error) => Err(error),
+        };
+        let reason = match completed {
+            Ok(()) => return Ok(()),
+            // It may be there the next time.
+            Err(
+                error @ (RestoreError::Cancelled
+                | RestoreError::Unauthorized(_)
+                | RestoreError::Unreachable(_)
+                | RestoreError::Store(_)),
+            ) => return Err(error),
+            Err(error) => error.to_string(),
+        };
+        tracing::warn!(
+            partition = partition.0,
+            reason,
+            "the index in the backup cannot be restored; the state is not concerned. Searches will find what existed at the checkpoint, but nothing that had ended"
+        );
+        given::remove(&directory).map_err(|error| failed(partition, &error))
+    }
+
+    async fn complete(self, directory: PathBuf) -> Result<(), RestoreError> {
+        let identity = &self.manifest.identity;
+        let partition = identity.partition;
+        let next = next_after(LocalPosition::RESTORED);
+        let Some(journal) = self.journal else {
+            let progress = Progress {
+                next,
+                epoch: Epoch(identity.epoch),
+                sequence: Sequence(0),
+                position: Position(identity.checkpoint_position as i64),
+            };
+            let completed = given::complete(&directory, progress);
+            return completed.map_err(|error| failed(partition, &error));
+        };
+        let hidden_variables = self.hidden_variables.to_vec();
+        let runtime = Handle::current();
+        let feeding = tokio::task::spawn_blocking(move || {
+            let feed = |bundles| feed(&directory, hidden_variables, partition, bundles);
+            let ((), reached) = journal.read(&runtime, feed)?;
+            let progress = Progress {
+                next,
+                epoch: reached.epoch,
+                sequence: reached.sequence,
+                position: reached.position,
+            };
+            given::complete(&directory, progress).map_err(|error| failed(partition, &error))
+        });
+        let fed = feeding.await;
+        fed.unwrap_or_else(|error| Err(RestoreError::Internal(error.to_string())))
+    }
+}
+
+fn failed(partition: skep_backup::PartitionId, error: &dyn std::fmt::Display) -> RestoreError {
+    RestoreError::Sink {
+        partition,
+        detail: error.to_string(),
+    }
+}
+
+/// Adds the records of these batches to an index that was pinned.
+fn feed(
+    directory: &Path,
+    hidden_variables: Vec<String>,
+    partition: skep_backup::PartitionId,
+    bundles: Bundles,
+) -> Result<(), String> {
+    let text = |error: &dyn std::fmt::Display| error.to_string();
+    let mark = pinned_mark(directory).map_err(|error| text(&error))?;
+    // The broker removes what is too old.
+    let retention = Retention {
+        age: Duration::MAX,
+        bytes: u64::MAX,
+        rules: Vec::new(),
+    };
+    let settings = Settings {
+        retention,
+        hidden_variables,
+        ..Settings::default()
+    };
+    let (mut writer, _index) =
+        skep_index::open(directory, settings).map_err(|error| text(&error))?;
+    writer.open(Some(mark)).map_err(|error| text(&error))?;
+    for bundle in bundles {
+        let _work = work(Kind::Index);
+        for entry in bundle {
+            add(&mut writer, PartitionId(partition.0), &entry)?;
+            if writer.is_full() {
+                let mark = writer.flush().map_err(|error| text(&error))?;
+                writer.acknowledged(mark).map_err(|error| text(&error))?;
+            }
+            give_way();
+        }
+    }
+    let mark = writer.flush().map_err(|error| text(&error))?;
+    writer.acknowledged(mark).map_err(|error| text(&error))
+}
+
+fn add(
+    writer: &mut skep_index::IndexWriter,
+    partition: PartitionId,
+    entry: &[u8],
+) -> Result<(), String> {
+    let header = LogEntry::decode_header(entry).map_err(|error| error.to_string())?;
+    let header = header.ok_or("the journal has an entry that is no batch")?;
+    let mut records = LogEntry::records(entry).map_err(|error| error.to_string())?;
+    let mut position = header.first_position;
+    loop {
+        let next = records.next(|record_type, intent| writer.needs(record_type, intent));
+        let Some((_, record)) = next.map_err(|error| error.to_string())? else {
+            writer.reached(Position(position.0 - 1));
+            return Ok(());
+        };
+        if let Some(record) = record {
+            let exported = Exported {
+                partition,
+                position,
+                timestamp: header.time,
+                record: &record,
+            };
+            let exported = writer.export(&exported);
+            exported.map_err(|error| error.to_string())?;
+        }
+        position = position.next();
+    }
+}
