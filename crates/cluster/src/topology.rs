@@ -58,6 +58,11 @@ struct Peer {
 }
 
 impl ClusterView {
+    /// The feature level of the cluster.
+    pub fn feature_level(&self) -> skep_protocol::FeatureLevel {
+        skep_protocol::FeatureLevel::LATEST
+    }
+
     /// The view of a broker with these partitions. `message_partitions` is `None` if messages are
     /// spread over all of the cluster.
     pub fn of_broker(

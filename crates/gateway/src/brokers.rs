@@ -10,6 +10,11 @@ use tokio::sync::broadcast;
 
 /// The brokers of the cluster.
 pub trait Brokers: Send + Sync + 'static {
+    /// The feature level of the cluster.
+    fn feature_level(&self) -> skep_protocol::FeatureLevel {
+        skep_protocol::FeatureLevel::LATEST
+    }
+
     /// Sends a command to the leader of a partition and waits for its answer: the resulting event,
     /// or the rejection.
     ///

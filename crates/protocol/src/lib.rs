@@ -15,6 +15,7 @@ mod batch;
 mod command;
 mod cut;
 mod error;
+mod feature_level;
 mod ids;
 mod intent;
 pub mod marks;
@@ -33,6 +34,7 @@ pub use batch::{Batch, BatchHeader, BatchRecords, EpochEntry, LogEntry, WriteOp}
 pub use command::{Command, Envelope, EnvelopeBody, RequestId, Response, ResponseResult};
 pub use cut::{CUT_KEY, Cut};
 pub use error::DecodeError;
+pub use feature_level::FeatureLevel;
 pub use ids::{
     CheckpointId, CutId, Epoch, Index, Key, NodeId, OperationReference, PartitionId, Position,
     Sequence,
