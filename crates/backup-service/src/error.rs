@@ -6,6 +6,14 @@ use thiserror::Error;
 /// Why the backup settings cannot be used.
 #[derive(Debug, Error)]
 pub enum SetupError {
+    /// The other brokers have repeated this broker's restore without it.
+    #[error("the data directory {} is from an earlier attempt of a restore that other brokers have repeated since (timeline {timeline}). Empty it and restore this broker like the others. To continue with the earlier attempt instead, stop those brokers and remove backup-store.json from this directory", .directory.display())]
+    Superseded {
+        /// The data directory.
+        directory: std::path::PathBuf,
+        /// The timeline of the other brokers.
+        timeline: u32,
+    },
     /// The backup store cannot be used.
     #[error("Failed configuring backup store {kind}: {reason}")]
     BackupStore {

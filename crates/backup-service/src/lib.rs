@@ -5,6 +5,7 @@ pub mod archive;
 pub mod content;
 mod error;
 pub mod metrics;
+pub mod recoverability;
 pub mod scheduler;
 pub mod settings;
 pub mod store;

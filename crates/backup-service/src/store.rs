@@ -1,6 +1,8 @@
 //! Opens and monitors the configured backup store.
 
+mod activation;
 mod check;
+mod claim;
 pub mod key;
 mod open;
 mod owner;
@@ -10,7 +12,6 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use open::open_for_broker;
-use owner::OwnedStore;
 use skep_backup::{RetryPolicy, list_backups};
 use skep_blob::{BlobError, BlobRef, GuardedStore, probe, refuse_if_sealed};
 use skep_config::{BackupStoreConfig, BrokerConfig};
@@ -21,10 +22,12 @@ use tracing::{info, warn};
 
 use crate::error::SetupError;
 
+pub use activation::{StartingData, activate};
 pub use check::check_store;
+pub use claim::Peers;
 pub use key::read_key;
 pub use open::{Purpose, open_blob_store, open_keys, open_store};
-pub use owner::Peers;
+pub use owner::OwnedStore;
 
 /// How long a broker without data waits for the store to report a wrong configuration.
 const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -71,7 +74,7 @@ pub async fn open_configured_store(
     {
         return Err(refused(store, reason));
     }
-    let cluster = (config.cluster_name.as_str(), config.cluster.size == 1);
+    let cluster = (config.cluster_name.as_str(), config.cluster.size);
     let owned = Arc::new(OwnedStore::new(Arc::clone(&opened), cluster, data, &found));
     Ok(Some(StoreOfBroker {
         blobs: Arc::new(GuardedStore::new(opened, owned.clone())),
@@ -99,7 +102,7 @@ async fn blamed_configuration(store: &BackupStoreConfig) -> Option<String> {
 
 /// Rejects a store that belongs to a cluster with a different name than the configured one.
 pub async fn check_store_owner(store: &BlobRef, config: &BrokerConfig) -> Result<(), BlobError> {
-    let cluster = (config.cluster_name.as_str(), true);
+    let cluster = (config.cluster_name.as_str(), 1);
     let (data, found) = (&config.data.directory, DataDirState::Empty);
     let owned = OwnedStore::new(Arc::clone(store), cluster, data, &found);
     owned.check_name().await

@@ -37,6 +37,7 @@ pub mod chunk;
 mod content;
 mod error;
 mod format;
+pub mod history;
 mod ids;
 mod inventory;
 pub mod journal;

@@ -93,6 +93,15 @@ pub(crate) const TIMELINES_MAX: usize = 10_000;
 /// one before a backup was taken.
 pub(crate) const RESTORES_CHAINED_MAX: usize = 32;
 
+/// Maximum number of key floors: each broker publishes one for each timeline.
+pub(crate) const KEY_FLOORS_MAX: usize = 1_000_000;
+
+/// Other timelines that a plan examines and names, the most recent first.
+pub(crate) const ALTERNATIVES_MAX: usize = 8;
+
+/// Backups of one log after which an overview examines the archive, the most recent first.
+pub(crate) const RANGES_MAX: usize = 50;
+
 /// Maximum number of partitions. Zeebe's protocol has 13 bits for the partition in a key.
 pub(crate) const PARTITIONS_MAX: u32 = 8192;
 

@@ -126,17 +126,32 @@ pub enum RestoreError {
         /// The time of the oldest completed backup, if there is one.
         oldest: Option<String>,
     },
-    /// The newest state is one of a cluster that began without data, beside the backups of another.
+    /// Only the operator can tell which restore point is wanted.
+    #[error("{reason}. Choose one of these restore points ('skep backup timeline' shows all): {}", .candidates.join(" or "))]
+    Ambiguous {
+        /// Why there is a choice.
+        reason: String,
+        /// The arguments for each restore point.
+        candidates: Vec<String>,
+    },
+    /// The history has no such timeline.
     #[error(
-        "the newest state is one of a cluster that began without data at {began}, when the backup store already had backup {last} of the cluster before. Say which one you want: --to={began} for the cluster before, --to={newest} for the newer one"
+        "there is no timeline {number}; the backup store has {count}. 'skep backup timeline' lists them"
     )]
-    TwoClusters {
-        /// When the newer one began.
-        began: String,
-        /// The last backup of the one before.
-        last: BackupId,
-        /// The time of the newest state.
-        newest: String,
+    NoTimeline {
+        /// The requested timeline.
+        number: u32,
+        /// The number of timelines.
+        count: usize,
+    },
+    /// The store may have newer backups that cannot be read with these encryption settings.
+    #[error("{0}")]
+    Hidden(String),
+    /// The last verification of the backup found damage.
+    #[error("backup {backup} is damaged; 'skep backup verify {backup} --repair' may repair it")]
+    KnownDamaged {
+        /// The backup.
+        backup: BackupId,
     },
     /// The store rejects the credentials.
     #[error(transparent)]
@@ -263,16 +278,16 @@ impl RestoreError {
     pub fn exit_code(&self) -> u8 {
         match self {
             Self::Internal(_) => 1,
-            Self::NotFound { .. } | Self::NothingBefore { .. } => 10,
+            Self::NotFound { .. } | Self::NothingBefore { .. } | Self::NoTimeline { .. } => 10,
             Self::Incomplete { .. } => 11,
             Self::InProgress { .. } => 12,
             Self::Failed { .. } => 13,
             Self::PartitionCount { .. } => 14,
             Self::StateTooNew { .. } => 15,
             Self::FormatTooNew { .. } => 16,
-            Self::TwoClusters { .. } => 17,
+            Self::Ambiguous { .. } | Self::Hidden(_) => 17,
             Self::ManifestDamaged { .. } => 20,
-            Self::ChunkDamaged { .. } => 21,
+            Self::ChunkDamaged { .. } | Self::KnownDamaged { .. } => 21,
             Self::JournalDamaged { .. } => 22,
             Self::Unauthorized(_) => 30,
             Self::Unreachable(_) => 31,

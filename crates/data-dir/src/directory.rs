@@ -16,6 +16,7 @@
 //! partitions/{p}.index/  an index that came with its content, until the partition takes it
 //! partitions/{p}.chunks/ what has come of another replica's content, while this one is given it
 //! exporting              PAUSED or SOFT_PAUSED while exporting is paused
+//! activation.json        the broker's token and key floor
 //! restore-marker.json    if it was restored
 //! in-place-restore.json  a restore of the running cluster that this broker takes part in
 //! next-restore/          what it puts into place

@@ -1,5 +1,6 @@
 //! A broker's data directory: its layout, its owner, and how a restore replaces its content.
 
+mod activation;
 mod decisions;
 mod directory;
 mod error;
@@ -9,6 +10,7 @@ pub mod ownership;
 mod switch;
 mod target;
 
+pub use activation::Activation;
 pub use decisions::{AtStart, Census, Promise};
 pub use directory::{DataDir, given_index, lock_within, partition_directory};
 pub use error::{OpenError, OwnerError};

@@ -136,6 +136,12 @@ pub struct RestoreMarker {
     /// When a broker first started here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started_at_ms: Option<u64>,
+    /// The highest key counter that the store knew of, for a start that cannot reach it.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub key_ceiling: u64,
+    /// The number of the store's next timeline, for the same case.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub next_timeline: u32,
 }
 
 impl RestoreMarker {
@@ -145,12 +151,6 @@ impl RestoreMarker {
             backup: self.backup_id,
             cut: CutId(self.cut),
         }
-    }
-
-    /// Since when the restored cluster lives. While a running cluster prepares to go back, it works
-    /// on, and may take backups.
-    pub fn began_ms(&self) -> u64 {
-        self.started_at_ms.unwrap_or(self.restored_at_ms)
     }
 
     /// Notes that a broker starts for the first time in the directory that has this marker.
@@ -165,8 +165,8 @@ impl RestoreMarker {
     }
 }
 
-fn is_zero(cut: &i64) -> bool {
-    *cut == 0
+fn is_zero<T: Default + PartialEq>(number: &T) -> bool {
+    *number == T::default()
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -356,6 +356,8 @@ fn marker(found: &Found, nonce: &str) -> RestoreMarker {
             .collect(),
         restored_at_ms: now_ms(),
         started_at_ms: None,
+        key_ceiling: 0,
+        next_timeline: 0,
     }
 }
 

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
-use skep_backup::journal::{Origin, end_timeline, record_origin};
+use skep_backup::history::{Cause, Origin, Recorded, Timeline};
 use skep_backup::{
     BackupId, Base, BaseBackup, Cancel, LogOfCheckpoint, PartitionIdentity, Progress,
     RestorableBackup, RestoreOptions, RestoreSink, RetryPolicy, SinkError, StoreOwner, UploadDraft,
@@ -110,15 +110,27 @@ impl Backups {
 
     /// Takes the store over.
     pub fn take_over(&self) {
+        if !self.own_the_store() {
+            self.begin(Timeline::new(Cause::Start, &self.timeline, 0));
+        }
+    }
+
+    fn begin(&self, timeline: Timeline) {
         let owner = StoreOwner {
             cluster: "simulated".to_owned(),
             key: self.timeline.clone(),
             place: "simulated".to_owned(),
+            revision: None,
         };
-        let store = self.stores.read();
-        let put = store.put(StoreOwner::PATH, owner.encode());
-        let put = self.stores.wait(put);
-        put.expect("a store without faults takes everything");
+        let (store, retry) = (self.stores.read(), RetryPolicy::never());
+        let begun = self.stores.wait(async {
+            let recorded = Recorded::read(&*store, timeline.began_ms, &retry).await?;
+            recorded.begin(&*store, timeline, owner, &retry).await
+        });
+        assert!(
+            matches!(begun, Ok(Some(_))),
+            "a store without faults takes everything"
+        );
     }
 
     /// Whether the store belongs to this life of the cluster.
@@ -146,29 +158,23 @@ impl Backups {
     }
 
     /// Takes the store back from the life of a cluster that was undone.
-    pub fn take_back(&self, undone: &str) {
-        let (store, retry) = (self.stores.read(), RetryPolicy::never());
-        let ended = end_timeline(&*store, undone, &retry);
-        let ended = self.stores.wait(ended);
-        ended.expect("a store without faults takes everything");
-        self.take_over();
+    pub fn take_back(&self, now: i64) {
+        self.begin(Timeline::new(Cause::Undo, &self.timeline, now as u64));
     }
 
     /// Begins another life of the cluster in the store: it was restored from a backup, and the
     /// journal of a timeline behind it up to a cut.
     pub fn begin_life(&self, (backup, cut, from): (CheckpointId, CutId, Option<String>), now: i64) {
-        self.take_over();
-        let origin = Origin {
-            timeline: self.timeline.clone(),
-            began_ms: now as u64,
+        let origin = Some(Origin {
             backup_id: backup_id(backup),
             cut: cut.0,
             from,
             partition_count: self.partitions,
-        };
-        let (store, retry) = (self.stores.read(), RetryPolicy::never());
-        let recorded = self.stores.wait(record_origin(&*store, &origin, &retry));
-        recorded.expect("a store without faults takes everything");
+        });
+        self.begin(Timeline {
+            origin,
+            ..Timeline::new(Cause::Restore, &self.timeline, now as u64)
+        });
     }
 
     /// Reads a partition's state from the store.

@@ -6,9 +6,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
-use skep_backup::journal::{
-    Moment, Reached, Search, Wanted, find_moment, needs_base, read_journal, trim,
-};
+use skep_backup::history::{Planner, Search, Wanted, find_moment, trim};
+use skep_backup::journal::{Moment, Reached, read_journal};
 use skep_backup::{RestoreError, RetryPolicy, SinkError};
 use skep_partition::Bookkeeping;
 use skep_protocol::{CutId, Epoch, Index, LogEntry, PartitionId, Position, Sequence, WriteOp};
@@ -135,7 +134,7 @@ impl World {
         let stores = &self.backups.stores;
         let (store, search) = (stores.read(), self.search());
         match stores.wait(find_moment(&*store, wanted, &search)) {
-            Err(RestoreError::NothingBefore { .. })
+            Err(RestoreError::NothingBefore { .. } | RestoreError::Ambiguous { .. })
                 if wanted != Wanted::Newest || self.backups.good.is_empty() =>
             {
                 Ok(None)
@@ -302,7 +301,13 @@ impl World {
         }
         let stores = &self.backups.stores;
         let (store, search) = (stores.read(), self.search());
-        let needed = stores.wait(needs_base(&*store, &self.backups.timeline, &search));
+        let needed = stores.wait(async {
+            let mut planner = Planner::open(&*store, search).await?;
+            Ok::<_, RestoreError>(match planner.coverage(&self.backups.timeline).await? {
+                Some(coverage) => coverage.gap.map(|gap| gap.to_string()),
+                None => Some("there is none".to_owned()),
+            })
+        });
         if let Some(reason) = needed.map_err(|error| violation(error.to_string()))? {
             self.note(|| format!("a backup is needed: {reason}"));
             self.request_backup();

@@ -25,7 +25,7 @@ pub async fn check_store(
         if let Some(key) = check.key {
             store = Arc::new(SealedStore::new(store, key));
         }
-        let cluster = (broker.cluster_name.as_str(), true);
+        let cluster = (broker.cluster_name.as_str(), 1);
         let owned = OwnedStore::new(store, cluster, &broker.data.directory, &DataDirState::Empty);
         let outcome = match owned.check_name().await.and(owned.unproven_owner().await) {
             Ok(None) => CheckOutcome::Passed,

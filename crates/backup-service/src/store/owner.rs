@@ -1,32 +1,27 @@
-//! The owner of a backup store, so that two clusters neither use nor delete each other's backups.
+//! Guards a backup store, so that two clusters neither use nor delete each other's backups.
 //!
-//! `owner.json` in the store contains the name of the cluster and its *key*, a number that the
-//! cluster's brokers also keep beside their data. A cluster that finds a store without an owner
-//! takes ownership. If it finds another key, all its requests are refused, unless it is a successor
-//! of the owner:
-//! - another of its brokers has the key: that broker was the first one to use the store;
-//! - it was restored from a backup of the owner. Its key is its incarnation, which all of its
-//!   brokers know. From then on the original cluster is refused, if it still runs;
-//! - it has never had a store, and its data is in the same place as the owner's data was: that
-//!   cluster no longer exists, or the two could not both run. Pods of different namespaces have the
-//!   same host names and paths, so this does not count in Kubernetes.
-//!
-//! An operator may transfer the ownership explicitly.
+//! `owner.json` in the store has the key of the current timeline's log, and each broker keeps a copy
+//! beside its data. If they differ, `claim` decides whether the broker may use the store.
 
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use skep_backup::journal::{end_timeline, note_empty};
-use skep_backup::{BackupError, BackupState, RetryPolicy, StoreOwner, list_backups, read_backup};
-use skep_blob::{BlobError, BlobErrorKind, BlobRef, Guard, PutOutcome};
-use skep_data_dir::DataDirState;
-use skep_system::clock::{now_ms, process_nonce};
+use skep_backup::history::{Cause, Origin, Recorded, publish_key_floor, read_owner};
+use skep_backup::{BackupError, RetryPolicy, StoreOwner};
+use skep_blob::{BlobError, BlobErrorKind, BlobRef, Guard};
+use skep_data_dir::{Activation, DataDirState};
+use skep_system::clock::{Clock, SystemClock};
 use tokio::sync::Mutex;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, timeout};
+
+use crate::error::SetupError;
+use crate::store::activation::{STORE_TIMEOUT, StartingData, activate, blank, save};
+use crate::store::claim::{Claim, ClaimError, Peers, Restored, Settled, line};
 
 const OWNER: &str = StoreOwner::PATH;
 
@@ -42,17 +37,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// How long a refusal is valid; its cause may be resolved soon.
 const REFUSAL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How many times the other brokers of a new cluster are asked whether they have just taken
-/// ownership, and the pause between two questions.
+/// How many times a broker without a key asks the others, which may still be connecting.
 const QUESTIONS: u32 = 25;
-const QUESTION_PAUSE: Duration = Duration::from_millis(200);
-
-/// The backup that this broker was restored from.
-#[derive(Debug)]
-struct Restored {
-    cluster: String,
-    key: String,
-}
 
 type Checked = (Instant, Result<(), BlobError>);
 
@@ -60,29 +46,20 @@ type Checked = (Instant, Result<(), BlobError>);
 #[derive(Debug)]
 pub struct OwnedStore {
     store: BlobRef,
+    clock: Arc<dyn Clock>,
     cluster: String,
+    cluster_size: u32,
     place: String,
-    key_file: PathBuf,
+    directory: PathBuf,
     restored: Option<Restored>,
-    is_alone: bool,
+    activation: std::sync::Mutex<Activation>,
+    timeline: Arc<AtomicU32>,
     others: OnceLock<Arc<dyn Peers>>,
     last: Mutex<Option<Checked>>,
 }
 
-/// The other brokers of the cluster.
-pub trait Peers: std::fmt::Debug + Send + Sync {
-    /// The store keys of the brokers that are connected and answer in time.
-    fn store_keys(&self) -> BoxFuture<'_, Vec<String>>;
-}
-
-/// A single line, whatever characters the name of a cluster or directory contains.
-fn line(text: &str) -> String {
-    text.chars()
-        .map(|c| if c.is_control() { ' ' } else { c })
-        .collect()
-}
-
-/// Whether this process runs in a pod of Kubernetes.
+/// Whether this process runs in a pod of Kubernetes. Pods of different namespaces have the same
+/// host names and paths.
 fn is_pod() -> bool {
     std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
 }
@@ -105,31 +82,86 @@ fn hexadecimal(bytes: &[u8]) -> String {
 }
 
 impl OwnedStore {
-    /// For the cluster with this name; `is_alone` if this broker is its only one. `found` is the
-    /// state in which its data directory was found.
+    /// For the cluster with this name and number of brokers. `found` is the state in which the
+    /// broker's data directory was found.
     pub fn new(
         store: BlobRef,
-        (cluster, is_alone): (&str, bool),
+        (cluster, cluster_size): (&str, u32),
         data: &Path,
         found: &DataDirState,
     ) -> OwnedStore {
-        let restored = match found {
-            DataDirState::Restored(marker) => Some(Restored {
-                cluster: line(&marker.cluster_id),
-                key: hexadecimal(&marker.incarnation.0),
-            }),
+        let marker = match found {
+            DataDirState::Restored(marker) => Some(marker),
             _ => None,
         };
         OwnedStore {
             store,
+            clock: Arc::new(SystemClock),
             cluster: line(cluster),
+            cluster_size,
             place: place(data),
-            key_file: data.join(KEY_FILE),
-            restored,
-            is_alone,
+            directory: data.to_owned(),
+            restored: marker.map(|marker| Restored {
+                cluster: line(&marker.cluster_id),
+                incarnation: hexadecimal(&marker.incarnation.0),
+                origin: Origin {
+                    backup_id: marker.backup_id,
+                    cut: marker.cut,
+                    from: marker.timeline.clone(),
+                    partition_count: marker.partition_count,
+                },
+            }),
+            activation: blank(marker, true).into(),
+            timeline: Arc::default(),
             others: OnceLock::new(),
             last: Mutex::new(None),
         }
+    }
+
+    /// The same with another clock than the system's.
+    #[must_use]
+    pub fn with_clock(self, clock: Arc<dyn Clock>) -> OwnedStore {
+        OwnedStore { clock, ..self }
+    }
+
+    /// Prepares the start of the broker, and returns its key floor.
+    pub async fn activate(&self, data: StartingData<'_>) -> Result<u64, SetupError> {
+        let activation = activate(data, Some(&*self.store), self.clock.now_ms()).await;
+        let known = self
+            .key()
+            .and_then(|key| activation.timelines.get(&key).copied());
+        self.timeline
+            .store(known.unwrap_or(activation.next_timeline), Ordering::Relaxed);
+        let floor = activation.key_floor;
+        *self.activation() = activation;
+        match timeout(STORE_TIMEOUT, self.repetition()).await {
+            Ok(Some(timeline)) => Err(SetupError::Superseded {
+                directory: self.directory.clone(),
+                timeline,
+            }),
+            _ => Ok(floor),
+        }
+    }
+
+    /// The timeline of other brokers that have repeated this broker's restore. They have the same
+    /// incarnation, so they would accept it as a member.
+    async fn repetition(&self) -> Option<u32> {
+        let restored = self.restored.as_ref().filter(|_| self.cluster_size > 1)?;
+        let key = self.key()?;
+        self.unproven_owner().await.ok()??;
+        let recorded = Recorded::read(&*self.store, self.clock.now_ms(), &RetryPolicy::never())
+            .await
+            .ok()?;
+        let current = recorded.history.current()?;
+        let is_other =
+            current.log != key && current.members.len() > 1 && !current.members.contains(&key);
+        (is_other && current.incarnation.as_ref() == Some(&restored.incarnation))
+            .then_some(current.number)
+    }
+
+    /// The number of the timeline in which the cluster's log began.
+    pub fn timeline(&self) -> Arc<AtomicU32> {
+        Arc::clone(&self.timeline)
     }
 
     /// Enables questions to other brokers.
@@ -157,34 +189,38 @@ impl OwnedStore {
 
     /// Whether a broker has run in the data directory and does not have this key.
     fn has_another(&self, key: &str) -> bool {
-        self.key_file.with_file_name(DATA_OWNER).exists() && self.key().as_deref() != Some(key)
+        self.directory.join(DATA_OWNER).exists() && self.key().as_deref() != Some(key)
     }
 
     /// The key in this broker's data directory, if there is one.
     pub fn key(&self) -> Option<String> {
-        let kept = fs::read(&self.key_file).ok()?;
+        let kept = fs::read(self.directory.join(KEY_FILE)).ok()?;
         StoreOwner::decode(&kept).map(|owner| owner.key)
+    }
+
+    /// What this broker answers to [`Peers::store_keys`].
+    pub fn key_or_token(&self) -> String {
+        self.key()
+            .unwrap_or_else(|| self.activation().token.clone())
     }
 
     /// Transfers the ownership to this cluster, whoever the present owner is.
     pub async fn take_over(&self) -> Result<(), BlobError> {
-        let mut last = self.last.lock().await;
-        match self.key() {
-            None if self.restored.is_none() => self.own_without_data().await?,
-            key => self.own(key).await?,
-        }
-        *last = None;
-        Ok(())
+        self.take(Cause::TakeOver).await
     }
 
-    /// The same after the undo of a restore, whose cluster owns the store: what that one has stored
-    /// is not looked for any more.
+    /// The same after the undo of a restore, whose cluster owns the store.
     pub async fn take_over_from_undone(&self) -> Result<(), BackupError> {
-        if let Some(undone) = self.unproven_owner().await? {
-            // This comes first: after a crash, nobody would know the key any more.
-            end_timeline(&*self.store, &undone.key, &RetryPolicy::default()).await?;
-        }
-        Ok(self.take_over().await?)
+        Ok(self.take(Cause::Undo).await?)
+    }
+
+    async fn take(&self, cause: Cause) -> Result<(), BlobError> {
+        let mut last = self.last.lock().await;
+        let settled = self.claim().take_over(cause).await;
+        self.keep(settled.map_err(|error| self.failed(error))?)
+            .await?;
+        *last = None;
+        Ok(())
     }
 
     /// Checks whether this cluster may use the store.
@@ -212,30 +248,49 @@ impl OwnedStore {
         answer
     }
 
-    /// Checks the owner. Asks the other brokers up to `questions` times for the owner's key.
     async fn check(&self, questions: u32) -> Result<(), BlobError> {
-        let kept = self.key();
-        let Some(owner) = self.owner().await? else {
-            return self.take_unowned(kept, questions).await;
+        let retry = RetryPolicy::never();
+        let owner = match read_owner(&*self.store, &retry).await {
+            // The history has a copy.
+            Err(BackupError::Damaged { .. }) => None,
+            read => read.map_err(|error| self.failed(error.into()))?,
         };
-        let own = kept.as_ref().or(self.restored.as_ref().map(|of| &of.key));
-        if own == Some(&owner.key) {
-            return self.keep(&owner);
+        if owner.is_none_or(|owner| Some(owner.key) != self.key()) {
+            let settled = Box::pin(self.claim().settle(questions)).await;
+            if let Some(settled) = settled.map_err(|error| self.failed(error))? {
+                self.keep(settled).await?;
+            }
         }
-        let is_new = kept.is_none();
-        let restored = self.restored.as_ref().filter(|_| is_new);
-        if restored.is_some_and(|of| [&of.cluster, &self.cluster].contains(&&owner.cluster)) {
-            return self.own(None).await;
+        let floor = self.activation().key_floor;
+        match publish_key_floor(&*self.store, floor, &retry).await {
+            Err(error) if error.is_transient() => Err(self.failed(error.into())),
+            // A full store can still be read and emptied; the next check tries again.
+            _ => Ok(()),
         }
-        let questions = if is_new { questions } else { 1 };
-        if self.others_have(&owner.key, questions).await {
-            return self.keep(&owner);
+    }
+
+    fn claim(&self) -> Claim<'_> {
+        let activation = self.activation();
+        Claim {
+            store: &*self.store,
+            peers: self.others.get().map(|peers| &**peers),
+            cluster: &self.cluster,
+            cluster_size: self.cluster_size,
+            place: &self.place,
+            is_place_unique: !is_pod(),
+            key: self.key(),
+            token: activation.token.clone(),
+            is_first_run: activation.is_first_run,
+            restored: self.restored.as_ref(),
+            now_ms: self.clock.now_ms(),
         }
-        let is_new = is_new && self.restored.is_none();
-        if is_new && owner.place == self.place && !is_pod() {
-            return self.own_without_data().await;
-        }
-        Err(self.refusal(&owner))
+    }
+
+    fn activation(&self) -> MutexGuard<'_, Activation> {
+        // Every change leaves the value consistent.
+        self.activation
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn owner(&self) -> Result<Option<StoreOwner>, BlobError> {
@@ -250,105 +305,36 @@ impl OwnedStore {
             .ok_or_else(|| self.error(damaged.to_owned()))
     }
 
-    /// Takes ownership of a store that is new, or was used by versions that did not record an
-    /// owner.
-    async fn take_unowned(&self, kept: Option<String>, questions: u32) -> Result<(), BlobError> {
-        let ancestor = self.restored.as_ref().map(|of| &of.cluster);
-        if kept.is_none()
-            && let Some(cluster) = self.newest_cluster().await?
-            && cluster != self.cluster
-            && Some(&cluster) != ancestor
-        {
-            let (key, place) = (String::new(), "an unknown place".to_owned());
-            return Err(self.refusal(&StoreOwner {
-                cluster,
-                key,
-                place,
-            }));
+    /// Records the owner beside the data, and in the store if its broker was interrupted.
+    async fn keep(&self, (owner, timeline): Settled) -> Result<(), BlobError> {
+        let stated = self.owner().await.ok().flatten();
+        if stated.is_none_or(|stated| stated.revision < owner.revision) {
+            self.store.put(OWNER, owner.encode()).await?;
         }
-        let owner = self.as_owner(kept);
-        let bytes = owner.encode();
-        match self.store.put_if_absent(OWNER, bytes).await {
-            Ok(PutOutcome::Created) => self.keep(&owner),
-            // Another broker was faster, either of this cluster or of another one.
-            Ok(PutOutcome::AlreadyExists) => Box::pin(self.check(questions)).await,
-            Err(e) if e.kind() == BlobErrorKind::NotSupported => self.own(Some(owner.key)).await,
-            Err(e) if e.is_transient() => Err(e),
-            // The store has no other owner. A full store can still be read and emptied.
-            Err(_) => Ok(()),
-        }
+        let mut activation = self.activation();
+        let timeline = *activation
+            .timelines
+            .entry(owner.key.clone())
+            .or_insert(timeline);
+        self.timeline.store(timeline, Ordering::Relaxed);
+        save(&activation, &self.directory);
+        let file = self.directory.join(KEY_FILE);
+        let written = skep_system::durable::write(&file, &owner.encode());
+        written.map_err(|error| self.error(format!("write {}: {error}", file.display())))
     }
 
-    /// The cluster of the newest complete backup.
-    async fn newest_cluster(&self) -> Result<Option<String>, BlobError> {
-        let retry = RetryPolicy::never();
-        let all = match list_backups(&*self.store, 1, now_ms(), &retry).await {
-            Err(BackupError::Store(error)) if error.is_transient() => return Err(error),
-            // Unreadable backups are ignored here; listing the backups reports the reason.
-            all => all.unwrap_or_default(),
-        };
-        let mut complete = all.iter().rev().filter(|backup| {
-            let mut parts = backup.details.iter();
-            parts.all(|part| part.state == BackupState::Completed)
-        });
-        let Some(newest) = complete.next() else {
-            return Ok(None);
-        };
-        match read_backup(&*self.store, newest.backup_id, &retry).await {
-            Err(BackupError::Store(error)) if error.is_transient() => Err(error),
-            read => Ok(read.ok().map(|(manifest, _)| line(&manifest.cluster_id))),
+    fn failed(&self, error: ClaimError) -> BlobError {
+        match error {
+            ClaimError::Foreign(owner) => self.refusal(&owner),
+            ClaimError::Store(BackupError::Store(error)) => error,
+            ClaimError::Store(error) => self.error(error.to_string()),
+            ClaimError::Undecided => BlobError::new(
+                BlobErrorKind::Unreachable,
+                &self.store.location(),
+                OWNER,
+                error.to_string(),
+            ),
         }
-    }
-
-    fn as_owner(&self, key: Option<String>) -> StoreOwner {
-        let restored = || self.restored.as_ref().map(|of| of.key.clone());
-        let new = || format!("{:016x}{:016x}", process_nonce(), process_nonce());
-        StoreOwner {
-            cluster: self.cluster.clone(),
-            key: key.or_else(restored).unwrap_or_else(new),
-            place: self.place.clone(),
-        }
-    }
-
-    async fn own(&self, key: Option<String>) -> Result<(), BlobError> {
-        let owner = self.as_owner(key);
-        self.store.put(OWNER, owner.encode()).await?;
-        self.keep(&owner)
-    }
-
-    /// The same for a cluster that has never had a backup store. If it only began because a disk
-    /// was lost, a restore must not take its state for the one that is missed.
-    async fn own_without_data(&self) -> Result<(), BlobError> {
-        let key = self.as_owner(None).key;
-        note_empty(&*self.store, &key, now_ms(), &RetryPolicy::never()).await?;
-        self.own(Some(key)).await
-    }
-
-    fn keep(&self, owner: &StoreOwner) -> Result<(), BlobError> {
-        if self.key().as_ref() == Some(&owner.key) {
-            return Ok(());
-        }
-        fs::write(&self.key_file, owner.encode()).map_err(|e| {
-            let text = format!("write {}: {e}", self.key_file.display());
-            self.error(text)
-        })
-    }
-
-    /// Whether another broker of this cluster has the key. In a cluster that is new to the store, a
-    /// broker may be about to save it, so the question is repeated.
-    async fn others_have(&self, key: &str, questions: u32) -> bool {
-        let Some(peers) = self.others.get().filter(|_| !self.is_alone) else {
-            return false;
-        };
-        for question in 0..questions {
-            if question > 0 {
-                sleep(QUESTION_PAUSE).await;
-            }
-            if peers.store_keys().await.iter().any(|theirs| theirs == key) {
-                return true;
-            }
-        }
-        false
     }
 
     fn refusal(&self, owner: &StoreOwner) -> BlobError {
@@ -398,9 +384,11 @@ mod tests {
                 partitions: Vec::new(),
                 restored_at_ms: 1,
                 started_at_ms: None,
+                key_ceiling: 0,
+                next_timeline: 0,
             }),
         };
-        OwnedStore::new(Arc::clone(store), (cluster, true), data, &found)
+        OwnedStore::new(Arc::clone(store), (cluster, 1), data, &found)
     }
 
     async fn may_use(store: &OwnedStore) {
@@ -453,5 +441,62 @@ mod tests {
         may_use(&broker(&store, "orders", &data, None)).await;
         fs::remove_dir_all(&data).unwrap();
         may_use(&broker(&store, "orders", &data, None)).await;
+    }
+
+    #[derive(Debug)]
+    struct Connected(Vec<Arc<OwnedStore>>);
+
+    impl Peers for Connected {
+        fn store_keys(&self) -> BoxFuture<'_, Vec<String>> {
+            Box::pin(async { self.0.iter().map(|peer| peer.key_or_token()).collect() })
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_late_broker_joins_its_restore_and_a_repetition_gets_a_new_timeline() {
+        let directory = tempfile::tempdir().unwrap();
+        let store: BlobRef = Arc::new(MemoryBlobStore::new());
+        may_use(&broker(
+            &store,
+            "orders",
+            &directory.path().join("old"),
+            None,
+        ))
+        .await;
+        let restored = |name: &str, peers: &[&Arc<OwnedStore>]| {
+            let one = broker(
+                &store,
+                "orders",
+                &directory.path().join(name),
+                Some(("orders", 7)),
+            );
+            one.meet_others(Arc::new(Connected(
+                peers.iter().copied().cloned().collect(),
+            )));
+            Arc::new(OwnedStore {
+                cluster_size: 3,
+                ..one
+            })
+        };
+        let timeline = async |broker: &OwnedStore| {
+            may_use(broker).await;
+            broker.timeline().load(Ordering::Relaxed)
+        };
+        let b = restored("b", &[]);
+        assert!(
+            b.checked()
+                .await
+                .unwrap_err()
+                .to_string()
+                .contains("quorum")
+        );
+        let a = restored("a", &[&b]);
+        assert_eq!(timeline(&a).await, 2);
+        // The first broker is gone before the second one has seen the timeline.
+        assert_eq!(timeline(&restored("c", &[&b])).await, 2);
+        assert_eq!((timeline(&b).await, a.repetition().await), (2, None));
+
+        assert_eq!(timeline(&restored("b2", &[&restored("c2", &[])])).await, 3);
+        assert_eq!(a.repetition().await, Some(3));
     }
 }

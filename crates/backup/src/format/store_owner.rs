@@ -20,9 +20,14 @@ pub struct StoreOwner {
     pub key: String,
     /// Host and data directory of the broker that took ownership.
     pub place: String,
+    /// The revision of the history that made it the owner; missing in documents of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<u32>,
 }
 
 impl StoreOwner {
+    pub(crate) const FORMAT: Format = FORMAT;
+
     /// The path of the document in the store.
     pub const PATH: &str = "owner.json";
 

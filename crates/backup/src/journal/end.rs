@@ -5,7 +5,8 @@ use skep_blob::BlobStore;
 use skep_protocol::{DecodeError, Index};
 
 use crate::error::BackupError;
-use crate::journal::names::{JournalName, list_from};
+use crate::journal::listing::list_before;
+use crate::journal::names::JournalName;
 use crate::journal::place::LogPlace;
 use crate::journal::segment::{self, Segment, StoredForm};
 use crate::retry::RetryPolicy;
@@ -68,25 +69,29 @@ impl JournalEnd {
     }
 }
 
-/// Finds the end of a journal; `None` if it has nothing that can be read.
+/// Finds the end of a journal, which is expected `near` this index; `None` if it has nothing that
+/// can be read.
 pub async fn find_end(
     store: &dyn BlobStore,
     journal: &JournalName,
+    near: Index,
     retry: &RetryPolicy,
 ) -> Result<Option<JournalEnd>, BackupError> {
-    let mut names = list_from(store, journal, 0, retry).await?;
-    names.sort_unstable_by_key(|name| std::cmp::Reverse((name.last, name.first)));
-    for name in names.into_iter().take(DAMAGED_MAX) {
-        let read = segment::read(store, journal, name, retry).await?;
-        let ended = read.and_then(|segment| {
-            let mut walk = segment.walk();
-            let end = Index(segment.last.0 + 1);
-            walk.pass_until(end).map_err(|error| error.to_string())?;
-            let place = walk.place;
-            Ok(JournalEnd { segment, place })
-        });
-        if let Ok(end) = ended {
-            return Ok(Some(end));
+    let (mut range, mut damaged) = ((near.0, u64::MAX), 0);
+    while damaged < DAMAGED_MAX {
+        let mut names = list_before(store, journal, range, retry).await?.names;
+        let Some(earliest) = names.first() else { break };
+        range = (earliest.first, earliest.first);
+        names.sort_unstable_by_key(|name| std::cmp::Reverse((name.last, name.first)));
+        for name in names.into_iter().take(DAMAGED_MAX) {
+            if let Ok(segment) = segment::read(store, journal, name, retry).await? {
+                let mut walk = segment.walk();
+                if walk.pass_until(Index(u64::MAX)).is_ok() {
+                    let place = walk.place;
+                    return Ok(Some(JournalEnd { segment, place }));
+                }
+            }
+            damaged += 1;
         }
     }
     Ok(None)

@@ -4,7 +4,6 @@ use std::fmt;
 
 use skep_protocol::{CutId, Index};
 
-use crate::format::manifest::PartitionManifest;
 use crate::ids::PartitionId;
 use crate::journal::names::{JournalName, SegmentName, cover};
 use crate::journal::place::LogPlace;
@@ -32,9 +31,7 @@ pub struct Moment {
 impl Moment {
     /// The backup itself.
     pub(crate) fn of(base: RestorableBackup) -> Moment {
-        let times = base.partitions.iter();
-        let time_ms = times.map(PartitionManifest::restored_time_ms).max();
-        let time_ms = time_ms.unwrap_or(base.cluster.created_at_ms);
+        let time_ms = base.time_ms();
         Moment {
             timeline: timeline_of(&base).map(str::to_owned),
             base,
@@ -111,6 +108,8 @@ pub struct JournalGap {
     pub after_ms: u64,
     /// What is missing.
     pub reason: String,
+    /// Whether it is stored, but damaged.
+    pub is_damage: bool,
 }
 
 impl fmt::Display for JournalGap {
@@ -119,7 +118,7 @@ impl fmt::Display for JournalGap {
         let reason = &self.reason;
         write!(
             f,
-            "the journal of partition {partition} has a gap after {after}: {reason}"
+            "the log archive of partition {partition} has a gap after {after}: {reason}"
         )
     }
 }

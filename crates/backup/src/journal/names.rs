@@ -2,15 +2,17 @@
 //! there are, without reading any segment.
 
 use futures::StreamExt;
-use skep_blob::{BlobError, BlobErrorKind, BlobStore};
+use skep_blob::{BlobError, BlobStore};
 use skep_protocol::CutId;
 
 use crate::ids::PartitionId;
-use crate::limits::{LIVES_MAX, SEGMENTS_LISTED_MAX};
+use crate::limits::LIVES_MAX;
 use crate::retry::RetryPolicy;
 
 pub(crate) const JOURNAL: &str = "journal";
 const SUFFIX: &str = ".log";
+/// Appended to the path of a segment in which a reader has found damage.
+pub(crate) const SUSPECT: &str = ".damaged";
 
 /// The journal of one log: that of a partition in a timeline.
 ///
@@ -70,6 +72,12 @@ impl JournalName {
         (journal.directory() == directory).then_some(journal)
     }
 
+    /// Whether the store has any of its segments.
+    pub(crate) async fn exists(&self, store: &dyn BlobStore) -> Result<bool, BlobError> {
+        let first = store.list(&self.directory()).next().await;
+        Ok(first.transpose()?.is_some())
+    }
+
     /// The journals of a partition in a timeline, the latest first.
     pub async fn all(
         store: &dyn BlobStore,
@@ -80,9 +88,7 @@ impl JournalName {
         let mut found = Vec::new();
         let mut name = JournalName::first(timeline, partition);
         while found.len() < LIVES_MAX {
-            let directory = name.directory();
-            let look = || async { store.list(&directory).next().await.transpose() };
-            if retry.run(look).await?.is_none() {
+            if !retry.run(|| name.exists(store)).await? {
                 break;
             }
             let next = name.next();
@@ -135,56 +141,6 @@ impl SegmentName {
             bytes,
         })
     }
-}
-
-/// The segments that have an entry from this index on, in order.
-pub(crate) async fn list_from(
-    store: &dyn BlobStore,
-    journal: &JournalName,
-    from: u64,
-    retry: &RetryPolicy,
-) -> Result<Vec<SegmentName>, BlobError> {
-    Ok(list_counted(store, journal, from, retry).await?.0)
-}
-
-/// The same with the number of all names, which is what the listing costs.
-pub(crate) async fn list_counted(
-    store: &dyn BlobStore,
-    journal: &JournalName,
-    from: u64,
-    retry: &RetryPolicy,
-) -> Result<(Vec<SegmentName>, usize), BlobError> {
-    let directory = journal.directory();
-    retry.run(|| list_once(store, &directory, from)).await
-}
-
-async fn list_once(
-    store: &dyn BlobStore,
-    directory: &str,
-    from: u64,
-) -> Result<(Vec<SegmentName>, usize), BlobError> {
-    let (mut names, mut all) = (Vec::new(), 0);
-    let mut listing = store.list(directory);
-    while let Some(meta) = listing.next().await {
-        let meta = meta?;
-        all += 1;
-        let name = SegmentName::parse(&meta.path, meta.size);
-        names.extend(name.filter(|name| name.last >= from));
-        if names.len() > SEGMENTS_LISTED_MAX {
-            let detail = format!(
-                "there are more than {SEGMENTS_LISTED_MAX} segments behind the backup; take a new one"
-            );
-            let location = store.location();
-            return Err(BlobError::new(
-                BlobErrorKind::Other,
-                &location,
-                directory,
-                detail,
-            ));
-        }
-    }
-    names.sort_unstable();
-    Ok((names, all))
 }
 
 /// Segments that together have every entry from `from` on, up to the first one that is missing.

@@ -3,25 +3,26 @@
 //! The leader that stores a journal reads its latest segments again while its log still has their
 //! entries: damage is then made good ([`Hole`]). Whoever keeps the backups reads all segments later
 //! on, in the same parts as the chunks. What is damaged by then is gone, and the journal needs a
-//! new backup to go on from ([`SegmentsRead::needs_base`]).
+//! new backup to go on from. Both mark the segment, from which the planner learns of the gap.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::StreamExt;
-use skep_blob::{BlobError, BlobStore};
+use skep_blob::{BlobError, BlobRef, BlobStore};
 use skep_protocol::Index;
 use tokio::time::Instant;
 
 use crate::error::BackupError;
-use crate::ids::{BackupId, PartitionId};
-use crate::inventory::status::read_backup;
-use crate::journal::names::{JOURNAL, JournalName, SegmentName, cover, list_counted, list_from};
+use crate::journal::listing::{NO_END, list_from};
+use crate::journal::moment::Moment;
+use crate::journal::names::{JOURNAL, JournalName, SUSPECT, SegmentName, cover};
 use crate::journal::place::LogPlace;
+use crate::journal::read::read_journal;
 use crate::journal::segment::{self, SegmentDraft, append};
-use crate::journal::trim::present_timeline;
 use crate::limits::{SEGMENTS_LISTED_MAX, SEGMENTS_READ_BACK_MAX};
+use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;
 
 /// A part of a journal that is damaged, between two whole segments.
@@ -90,7 +91,10 @@ pub async fn read_recent(
     from: Index,
     retry: &RetryPolicy,
 ) -> Result<RecentRead, BackupError> {
-    let (names, listed) = list_counted(store, journal, from.0, retry).await?;
+    let names = list_from(store, journal, (from.0, NO_END), retry)
+        .await?
+        .names;
+    let listed = names.len();
     let mut read = RecentRead {
         holes: Vec::new(),
         next: from,
@@ -108,6 +112,7 @@ pub async fn read_recent(
         });
         match whole {
             Err(reason) => {
+                mark(store, &name.path(journal)).await?;
                 damaged.get_or_insert(format!("{}: {reason}", name.path(journal)));
             }
             Ok((begin, end)) => {
@@ -140,8 +145,6 @@ pub struct DamagedSegment {
     pub path: String,
     /// What is wrong with it.
     pub reason: String,
-    journal: JournalName,
-    last: u64,
 }
 
 /// What was found in some parts of all journals.
@@ -166,18 +169,16 @@ pub async fn read_segments(
         let path = name.path(&journal);
         if let Err(reason) = segment::read(store, &journal, name, retry).await? {
             // It may have been trimmed meanwhile.
-            let mut names = list_from(store, &journal, name.first, retry).await?;
+            let mut names = list_from(store, &journal, (name.first, name.cut), retry)
+                .await?
+                .names;
             let there = names.len();
             names.retain(|one| one.path(&journal) != path);
             let reaches = cover(&names, name.first);
             let is_replaced = reaches.last().is_some_and(|last| last.last >= name.last);
             if names.len() < there && !is_replaced {
-                read.damaged.push(DamagedSegment {
-                    path,
-                    reason,
-                    last: name.last,
-                    journal,
-                });
+                retry.run(|| mark(store, &path)).await?;
+                read.damaged.push(DamagedSegment { path, reason });
             }
         }
         read.bytes += name.bytes;
@@ -208,34 +209,42 @@ async fn list_parts(
     Ok(found)
 }
 
-impl SegmentsRead {
-    /// Whether the present cluster needs something behind its newest backup that is damaged.
-    pub async fn needs_base(
-        &self,
-        store: &dyn BlobStore,
-        newest: Option<BackupId>,
-        retry: &RetryPolicy,
-    ) -> Result<bool, BackupError> {
-        let present = present_timeline(store, retry).await?;
-        let mut own = self.damaged.clone();
-        own.retain(|one| Some(&one.journal.timeline) == present.as_ref());
-        if own.is_empty() {
-            return Ok(false);
+/// Marks a segment, so that the planner checks it before it relies on it.
+async fn mark(store: &dyn BlobStore, path: &str) -> Result<(), BlobError> {
+    store.put(&format!("{path}{SUSPECT}"), Bytes::new()).await
+}
+
+/// Reads the archive of a restore point as a restore does, and marks damaged segments if the store
+/// allows it.
+pub async fn verify_archive(
+    store: &BlobRef,
+    moment: &Moment,
+    retry: &RetryPolicy,
+) -> Result<(), RestoreError> {
+    let mut verified = Ok(());
+    for manifest in &moment.base.partitions {
+        let partition = manifest.identity.partition;
+        match read_journal(store, moment, partition, retry, &mut |_| Ok(())).await {
+            Ok(_) => continue,
+            Err(error @ RestoreError::JournalDamaged { .. }) => verified = verified.and(Err(error)),
+            Err(error) => return Err(error),
         }
-        let manifests = match newest {
-            Some(newest) => read_backup(store, newest, retry).await?.1,
-            None => Vec::new(),
-        };
-        // The entries up to this one are in the backup.
-        let backed_up = |timeline: &str, partition: PartitionId| {
-            let mut manifests = manifests.iter();
-            let manifest = manifests.find(|one| one.identity.partition == partition)?;
-            let log = manifest.log.as_ref()?;
-            (log.timeline == timeline).then_some(log.index)
-        };
-        Ok(own.iter().any(|one| {
-            let index = backed_up(&one.journal.timeline, one.journal.partition);
-            index.is_none_or(|index| one.last > index)
-        }))
+        let parts: Vec<_> = moment
+            .stretches
+            .iter()
+            .filter_map(|one| one.part(partition))
+            .collect();
+        for part in parts {
+            for name in &part.names {
+                if segment::read(&**store, &part.journal, *name, retry)
+                    .await?
+                    .is_err()
+                {
+                    // Read permission is enough for a verification.
+                    let _ = mark(&**store, &name.path(&part.journal)).await;
+                }
+            }
+        }
     }
+    verified
 }

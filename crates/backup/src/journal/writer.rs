@@ -104,7 +104,7 @@ impl JournalWriter {
             return Ok((writer, Continued::Whole));
         };
         writer.journal = latest;
-        let Some(end) = find_end(store, &writer.journal, retry).await? else {
+        let Some(end) = find_end(store, &writer.journal, log.end(), retry).await? else {
             return Ok((writer, Continued::Whole));
         };
         let next = end.place().next;

@@ -24,14 +24,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
-use skep_blob::{BlobErrorKind, BlobRef, BlobStore, PutOutcome};
+use skep_blob::{BlobErrorKind, BlobRef, PutOutcome};
 
 use crate::chunk::StoredObject;
 use crate::error::BackupError;
 use crate::format::layout::{BackupObject, CHUNKS, ChunkName, MARKS};
 use crate::format::manifest::{ClusterManifest, PartitionManifest};
 use crate::format::marker::{Started, is_deleted, mark_started};
-use crate::format::store_owner::StoreOwner;
+use crate::history::{History, Recorded, Timeline, highest_key_floor, publish_key_floor};
 use crate::ids::{BackupId, PartitionId};
 use crate::inventory::complete::complete_backup;
 use crate::inventory::fetch::{DamageKind, FetchError, fetch_checked};
@@ -157,7 +157,7 @@ pub async fn copy_backup(
         progress,
         options,
     };
-    copy.own().await?;
+    let history = copy.history().await?;
     let mut parts = Vec::with_capacity(manifests.len());
     for manifest in manifests {
         let part = copy.part(manifest.identity.partition).await?;
@@ -176,7 +176,24 @@ pub async fn copy_backup(
             .unwrap_or(Err(CopyError::Target(BackupError::Deadline { limit })))?;
     }
     copy.complete(&parts).await?;
-    copy.journal(&parts, &mut report).await?;
+    let manifests: Vec<_> = parts.into_iter().map(|part| part.manifest).collect();
+    let archive = journal::ArchiveCopy {
+        from,
+        to,
+        backup,
+        parallelism: options.parallelism,
+        retry,
+    };
+    let (segments, bytes) =
+        archive
+            .run(&history, &manifests)
+            .await
+            .map_err(|failed| match failed {
+                journal::Failed::Source(error) => CopyError::Source(error),
+                journal::Failed::Target(error) => CopyError::Target(error),
+            })?;
+    report.segments = segments;
+    report.bytes_copied += bytes;
     Ok(report)
 }
 
@@ -200,29 +217,64 @@ struct Copy<'a> {
 }
 
 impl Copy<'_> {
-    /// Copies who owns the backups, unless the other store belongs to somebody else.
-    async fn own(&self) -> Result<(), CopyError> {
-        let [ours, theirs] = [
-            owner(self.from.as_ref()).await.map_err(CopyError::source)?,
-            owner(self.to.as_ref()).await.map_err(CopyError::target)?,
-        ];
-        let Some(ours) = ours else {
-            return Ok(());
+    /// Copies the history and the owner, unless the other store belongs to another cluster. This
+    /// comes first, so that an interrupted copy never presents an abandoned timeline as current.
+    async fn history(&self) -> Result<History, CopyError> {
+        let CopyOptions { now_ms, retry, .. } = self.options;
+        let (from, to) = (self.from.as_ref(), self.to.as_ref());
+        let ours = Recorded::read(from, *now_ms, retry)
+            .await
+            .map_err(CopyError::Source)?;
+        let Some((owner, current)) = ours.owner.as_ref().zip(ours.history.current()) else {
+            return Ok(ours.history);
         };
-        if let Some(theirs) = theirs {
-            if theirs.key == ours.key {
-                return Ok(());
+        let is_current = |one: &Timeline| {
+            (&one.log, one.cause, one.began_ms) == (&current.log, current.cause, current.began_ms)
+        };
+        for _ in 0..LISTINGS_MAX {
+            let theirs = Recorded::read(to, *now_ms, retry)
+                .await
+                .map_err(CopyError::Target)?;
+            // It may know more: a backup can be copied back, or a cluster be restored from there.
+            if theirs.owner.is_some() && theirs.history.all().iter().any(is_current) {
+                break;
             }
-            // A restored cluster has another key than before, and goes on with its backups.
-            if !self.have_a_backup_in_common().await? {
+            if let Some(other) = &theirs.owner
+                && ours.history.first_of(&other.key).is_none()
+                && (other.revision.is_some() || !self.have_a_backup_in_common().await?)
+            {
                 return Err(CopyError::Foreign {
-                    place: self.to.location(),
-                    cluster: theirs.cluster,
+                    place: to.location(),
+                    cluster: other.cluster.clone(),
                 });
             }
+            let mut merged = History::default();
+            let is_unknown =
+                |one: &&Timeline| !one.log.is_empty() && ours.history.first_of(&one.log).is_none();
+            for timeline in theirs
+                .history
+                .all()
+                .iter()
+                .filter(is_unknown)
+                .chain(ours.history.all())
+            {
+                merged.push(timeline.clone());
+            }
+            if theirs
+                .replace(to, merged, owner.clone(), retry)
+                .await
+                .map_err(CopyError::Target)?
+            {
+                break;
+            }
         }
-        let put = self.to.put(StoreOwner::PATH, ours.encode()).await;
-        put.map_err(CopyError::target)
+        let floor = highest_key_floor(from, retry)
+            .await
+            .map_err(CopyError::Source)?;
+        publish_key_floor(to, floor, retry)
+            .await
+            .map_err(CopyError::Target)?;
+        Ok(ours.history)
     }
 
     async fn have_a_backup_in_common(&self) -> Result<bool, CopyError> {
@@ -420,7 +472,11 @@ impl Copy<'_> {
                 });
             }
         };
-        self.put(&object.name().path(), &bytes).await?;
+        let path = object.name().path();
+        retry
+            .run(|| self.to.put(&path, bytes.clone()))
+            .await
+            .map_err(CopyError::target)?;
         Ok(bytes.len() as u64)
     }
 
@@ -474,14 +530,5 @@ impl Copy<'_> {
             }
             put => put.map_err(CopyError::target),
         }
-    }
-}
-
-/// Who owns a store; `None` if nobody has taken it, or in words that this version does not know.
-async fn owner(store: &dyn BlobStore) -> Result<Option<StoreOwner>, BackupError> {
-    match store.get(StoreOwner::PATH).await {
-        Ok(bytes) => Ok(StoreOwner::decode(&bytes)),
-        Err(error) if error.kind() == BlobErrorKind::NotFound => Ok(None),
-        Err(error) => Err(error.into()),
     }
 }

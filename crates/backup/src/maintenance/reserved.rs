@@ -8,8 +8,8 @@ use skep_blob::BlobStore;
 
 use crate::error::BackupError;
 use crate::format::marker::is_deleted;
+use crate::history::Recorded;
 use crate::ids::BackupId;
-use crate::journal::timelines::read_origins;
 use crate::retry::RetryPolicy;
 
 /// The first id from `from` on that is not reserved; `None` if there is none.
@@ -18,14 +18,13 @@ pub async fn first_unreserved(
     from: BackupId,
     retry: &RetryPolicy,
 ) -> Result<Option<BackupId>, BackupError> {
-    let origins = match read_origins(store, retry).await {
+    let bases = match Recorded::restored_ids(store, retry).await {
         // No restore follows timelines then, and a new backup is needed all the more.
-        Err(error) if error.is_of_one_document() => Vec::new(),
-        origins => origins?,
+        Err(error) if error.is_of_one_document() => Default::default(),
+        bases => bases?,
     };
     for id in (from.0..=BackupId::MAX.0).map(BackupId) {
-        let is_base = origins.iter().any(|origin| origin.backup_id == id);
-        if !is_base && !is_deleted(store, id, retry).await? {
+        if !bases.contains(&id) && !is_deleted(store, id, retry).await? {
             return Ok(Some(id));
         }
     }

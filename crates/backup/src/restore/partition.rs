@@ -92,6 +92,47 @@ pub struct RestorableBackup {
 }
 
 impl RestorableBackup {
+    /// The time of the last partition's checkpoint, in epoch milliseconds.
+    pub fn time_ms(&self) -> u64 {
+        let times = self
+            .partitions
+            .iter()
+            .map(PartitionManifest::restored_time_ms);
+        times.max().unwrap_or(self.cluster.created_at_ms)
+    }
+
+    /// Checks that it suits a cluster with this many partitions and this state version.
+    pub(crate) fn check(
+        &self,
+        partition_count: u32,
+        state_version_max: u32,
+    ) -> Result<(), RestoreError> {
+        let RestorableBackup {
+            cluster,
+            partitions,
+            ..
+        } = self;
+        if cluster.partition_count > partition_count {
+            return Err(RestoreError::PartitionCount {
+                expected: partition_count,
+                found: cluster.partition_count,
+            });
+        }
+        let newest = partitions
+            .iter()
+            .max_by_key(|manifest| manifest.identity.state_version);
+        if let Some(newest) =
+            newest.filter(|manifest| manifest.identity.state_version > state_version_max)
+        {
+            return Err(RestoreError::StateTooNew {
+                found: newest.identity.state_version,
+                supported: state_version_max,
+                broker_version: newest.identity.broker_version.clone(),
+            });
+        }
+        Ok(())
+    }
+
     /// The manifest of a partition.
     pub fn partition(&self, partition: PartitionId) -> Option<&PartitionManifest> {
         self.partitions
@@ -137,39 +178,21 @@ pub async fn find_restorable(
         }
         BackupState::Completed => {}
     }
-    if ClusterManifest::read(store, backup, retry).await?.is_none()
-        && crate::complete_backup(store, backup, retry)
-            .await?
-            .is_none()
-    {
-        let missing = lacking(store, &status, retry).await?;
-        return Err(RestoreError::Incomplete { backup, missing });
-    }
-    let (cluster, partitions) = read_backup(store, backup, retry).await?;
-    if cluster.partition_count > partition_count {
-        return Err(RestoreError::PartitionCount {
-            expected: partition_count,
-            found: cluster.partition_count,
-        });
-    }
-    let newest = partitions
-        .iter()
-        .max_by_key(|manifest| manifest.identity.state_version);
-    if let Some(newest) =
-        newest.filter(|manifest| manifest.identity.state_version > state_version_max)
-    {
-        return Err(RestoreError::StateTooNew {
-            found: newest.identity.state_version,
-            supported: state_version_max,
-            broker_version: newest.identity.broker_version.clone(),
-        });
-    }
+    let (cluster, partitions) = match read_backup(store, backup, retry).await {
+        Err(crate::error::BackupError::NotFound { .. }) => {
+            let missing = lacking(store, &status, retry).await?;
+            return Err(RestoreError::Incomplete { backup, missing });
+        }
+        read => read?,
+    };
     let checksum = cluster.checksum();
-    Ok(RestorableBackup {
+    let found = RestorableBackup {
         cluster,
         partitions,
         checksum,
-    })
+    };
+    found.check(partition_count, state_version_max)?;
+    Ok(found)
 }
 
 /// The partitions that the store has no objects of. The manifests of the others contain the number

@@ -145,6 +145,7 @@ async fn copies_of_two_clusters_are_kept_apart() {
         cluster: "orders".to_owned(),
         key: key.to_owned(),
         place: "here".to_owned(),
+        revision: None,
     };
     let put = async |store: &BlobRef, key| {
         store

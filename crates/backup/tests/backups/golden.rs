@@ -212,6 +212,7 @@ async fn store_of_format_1_is_still_read() {
         cluster: "orders".to_owned(),
         key: "17".to_owned(),
         place: "host:/data".to_owned(),
+        revision: None,
     };
     written.put(StoreOwner::PATH, owner.encode()).await.unwrap();
     write_golden("backup-store-v1", &memory).await;

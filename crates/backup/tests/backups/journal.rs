@@ -5,6 +5,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
+use skep_backup::history::legacy::{end_timeline, record_origin};
+use skep_backup::history::*;
 use skep_backup::journal::*;
 use skep_backup::*;
 use skep_blob::{BlobRef, MemoryBlobStore};
@@ -42,7 +44,7 @@ impl Log {
     }
 
     /// Of a partition that goes on from this epoch and position.
-    fn from(partition: u32, next: u64, (epoch, position): (u64, i64), time: i64) -> Log {
+    pub fn from(partition: u32, next: u64, (epoch, position): (u64, i64), time: i64) -> Log {
         let begin = LogPlace {
             next: Index(next),
             epoch: Epoch(epoch),
@@ -379,14 +381,16 @@ pub fn restored(epoch: u64, position: i64) -> [Log; 2] {
     })
 }
 
-pub fn origin(timeline: &str, began_ms: u64, cut: i64, from: &str) -> Origin {
-    Origin {
-        timeline: timeline.to_owned(),
-        began_ms,
+pub fn origin(timeline: &str, began_ms: u64, cut: i64, from: &str) -> Timeline {
+    let origin = Some(Origin {
         backup_id: BackupId(7),
         cut,
-        from: Some(from.to_owned()),
+        from: (!from.is_empty()).then(|| from.to_owned()),
         partition_count: 0,
+    });
+    Timeline {
+        origin,
+        ..Timeline::new(Cause::Restore, timeline, began_ms)
     }
 }
 
@@ -432,10 +436,7 @@ async fn the_first_cut_of_a_restored_cluster_may_lie_in_a_later_segment() {
     let (_, store) = store();
     let logs = cluster(20_000);
     back_up(&store, 7, CLUSTER, [&logs[0], &logs[1]], [2, 2]).await;
-    let plain = Origin {
-        from: None,
-        ..origin("c2", 29_000, 0, "")
-    };
+    let plain = origin("c2", 29_000, 0, "");
     let retry = RetryPolicy::never();
     record_origin(&*store, &plain, &retry).await.unwrap();
     let [one, two] = restored(1, 2);
@@ -474,11 +475,7 @@ async fn journals_of_a_repeated_restore_are_not_mixed() {
     let retry = RetryPolicy::never();
     let logs = cluster(20_000);
     back_up(&store, 7, CLUSTER, [&logs[0], &logs[1]], [2, 2]).await;
-    let plain = Origin {
-        cut: 0,
-        from: None,
-        ..origin("c2", 29_000, 0, "")
-    };
+    let plain = origin("c2", 29_000, 0, "");
     record_origin(&*store, &plain, &retry).await.unwrap();
     // The second partition has still the journal of the first restore.
     let [mut one, two] = restored(1, 0);
@@ -513,10 +510,18 @@ async fn a_new_leader_finds_where_the_journal_ends() {
     let journal = JournalName::first(CLUSTER, log.partition);
     let all = || JournalName::all(&*store, CLUSTER, log.partition, &retry);
     assert_eq!(all().await.unwrap(), []);
-    assert!(find_end(&*store, &journal, &retry).await.unwrap().is_none());
+    assert!(
+        find_end(&*store, &journal, Index(0), &retry)
+            .await
+            .unwrap()
+            .is_none()
+    );
     log.store(&store, CLUSTER, &[(0, 4), (4, 7), (2, 6), (7, 9)])
         .await;
-    let end = find_end(&*store, &journal, &retry).await.unwrap().unwrap();
+    let end = find_end(&*store, &journal, Index(0), &retry)
+        .await
+        .unwrap()
+        .unwrap();
     assert_eq!(end.place(), log.place(9));
 
     let entries = |log: &Log| -> Vec<_> { (0..).map(Index).zip(log.entries.clone()).collect() };
@@ -529,7 +534,10 @@ async fn a_new_leader_finds_where_the_journal_ends() {
     // What follows the last whole segment is stored again.
     let last = memory.paths().pop().unwrap();
     store.put(&last, Bytes::from_static(b"half")).await.unwrap();
-    let end = find_end(&*store, &journal, &retry).await.unwrap().unwrap();
+    let end = find_end(&*store, &journal, Index(0), &retry)
+        .await
+        .unwrap()
+        .unwrap();
     assert_eq!(end.place(), log.place(7));
 
     // The partition begins another log.
@@ -571,7 +579,7 @@ async fn a_journal_of_version_1_is_still_readable() {
     }
     for log in &logs {
         let journal = JournalName::first(CLUSTER, log.partition);
-        let end = find_end(&*store, &journal, &retry).await;
+        let end = find_end(&*store, &journal, Index(0), &retry).await;
         let end = end.unwrap().unwrap();
         assert_eq!(end.place(), log.place(log.next()));
         let entries: Vec<_> = (0..).map(Index).zip(log.entries.clone()).collect();

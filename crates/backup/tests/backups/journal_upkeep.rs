@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use skep_backup::history::legacy::record_origin;
+use skep_backup::history::*;
 use skep_backup::journal::*;
 use skep_backup::*;
 use skep_blob::{BlobRef, MemoryBlobStore};
@@ -47,15 +49,6 @@ async fn trimming_keeps_what_moments_of_kept_backups_need() {
     let moment = find(&store, Wanted::Newest).await.unwrap();
     assert_eq!(moment.cut, Some(CutId(72 * hour_ms)));
     assert_eq!(read(&store, &moment).await.unwrap()[1].len(), 31);
-
-    // A cluster that was restored from the first backup needs it, and what follows.
-    let origin = Origin {
-        backup_id: BackupId(40),
-        ..origin("c2", 71 * hour_ms as u64, 60 * hour_ms, CLUSTER)
-    };
-    record_origin(&*store, &origin, &retry).await.unwrap();
-    let needed = needed_by_restored(&*store, now, &retry).await.unwrap();
-    assert_eq!(needed, [BackupId(40)]);
 }
 
 /// Readers count the logs of a partition from the first one.
@@ -82,32 +75,13 @@ async fn trimming_hides_no_log_behind_the_one_before() {
         cluster: "orders".to_owned(),
         key: CLUSTER.to_owned(),
         place: "here".to_owned(),
+        revision: None,
     };
     store.put(StoreOwner::PATH, owner.encode()).await.unwrap();
     let now = 4 * day as u64 + 1_000;
     assert_eq!(trim(&*store, 0, now, &retry).await.unwrap().segments, 1);
     let all = JournalName::all(&*store, "c0", one.partition, &retry).await;
     assert_eq!(all.unwrap(), [next, first]);
-}
-
-#[tokio::test]
-async fn backups_of_a_lost_cluster_are_not_those_of_an_empty_one() {
-    let (_, store) = store();
-    let retry = RetryPolicy::never();
-    let logs = cluster(20_000);
-    back_up(&store, 7, CLUSTER, [&logs[0], &logs[1]], [2, 2]).await;
-    let restored = origin("c2", 29_000, 13_000, CLUSTER);
-    record_origin(&*store, &restored, &retry).await.unwrap();
-    for (key, left) in [(CLUSTER, &[][..]), ("c2", &[]), ("c3", &[BackupId(7)])] {
-        let owner = StoreOwner {
-            cluster: "orders".to_owned(),
-            key: key.to_owned(),
-            place: "here".to_owned(),
-        };
-        store.put(StoreOwner::PATH, owner.encode()).await.unwrap();
-        let found = left_by_others(&*store, &[BackupId(7)], &retry).await;
-        assert_eq!(found.unwrap(), left, "{key}");
-    }
 }
 
 #[tokio::test]
@@ -216,6 +190,7 @@ async fn damage_in_the_journal_needs_a_new_backup() {
         cluster: "orders".to_owned(),
         key: CLUSTER.to_owned(),
         place: "here".to_owned(),
+        revision: None,
     };
     store.put(StoreOwner::PATH, owner.encode()).await.unwrap();
     let all = (0..PARTS).collect();
@@ -223,8 +198,8 @@ async fn damage_in_the_journal_needs_a_new_backup() {
         let read = read_segments(&*store, &all, u64::MAX, &retry)
             .await
             .unwrap();
-        let newest = Some(BackupId(7));
-        let needs_base = read.needs_base(&*store, newest, &retry).await.unwrap();
+        let gap = find(&store, Wanted::Newest).await.unwrap().gap;
+        let needs_base = gap.is_some_and(|gap| gap.is_damage);
         (read.damaged.len(), needs_base)
     };
     assert_eq!(check().await, (0, false));

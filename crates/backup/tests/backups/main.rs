@@ -7,6 +7,7 @@ mod collector;
 mod collector_model;
 mod copy;
 mod golden;
+mod history;
 mod index;
 mod journal;
 mod journal_upkeep;

@@ -22,6 +22,8 @@ fn marker(backup: u64) -> RestoreMarker {
         partitions: vec![PartitionId(1)],
         restored_at_ms: 5,
         started_at_ms: None,
+        key_ceiling: 0,
+        next_timeline: 0,
     }
 }
 

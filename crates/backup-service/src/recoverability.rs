@@ -1,0 +1,161 @@
+//! Whether the present state of a cluster can be restored, and how much work a restore would lose.
+//!
+//! **Invariant**: the answer comes from the planner that a restore uses. What the leaders have
+//! uploaded counts only as far as the planner can reach it from a base backup.
+
+use skep_admin::RecoveryStatus;
+use skep_backup::history::{Coverage, Planner, Recorded, Search};
+use skep_backup::{BackupState, RestoreError, RetryPolicy};
+use skep_blob::BlobStore;
+
+/// Age at which a base backup is replaced: a long archive is slow to restore.
+const BASE_AGE_MS_MAX: u64 = 24 * 60 * 60 * 1000;
+
+/// The running cluster.
+#[derive(Clone, Debug)]
+pub struct Present {
+    /// The key of its log; `None` if it has no timeline yet.
+    pub log: Option<String>,
+    /// With a continuous backup, what each partition's leader reports, if it answers. This must be
+    /// read before the store is.
+    pub archives: Option<Vec<Option<skep_admin::ArchiveProgress>>>,
+    /// The time, in epoch milliseconds.
+    pub now_ms: u64,
+}
+
+/// Compares the present with the store. A store that cannot be read is a problem, not an error.
+pub async fn assess(store: &dyn BlobStore, present: &Present) -> RecoveryStatus {
+    let planning = async {
+        let search = Search::any(present.now_ms, RetryPolicy::never());
+        let mut planner = Planner::open(store, search).await?;
+        let current = planner
+            .recorded()
+            .history
+            .current()
+            .map(|current| current.log.clone());
+        let coverage = match current.filter(|log| Some(log) == present.log.as_ref()) {
+            Some(log) => planner.coverage(&log).await?,
+            None => None,
+        };
+        Ok::<_, RestoreError>(judge(&planner, coverage.as_ref(), present))
+    };
+    planning
+        .await
+        .unwrap_or_else(|error| unknown(present, &error.to_string()))
+}
+
+/// The status while the store cannot be read.
+pub fn unknown(present: &Present, reason: &str) -> RecoveryStatus {
+    RecoveryStatus {
+        continuous: present.archives.is_some(),
+        milliseconds_behind: lag_ms(present).filter(|lag| *lag > 0),
+        problem: Some(format!(
+            "The backup store cannot be read, so nothing can be restored from it: {reason}"
+        )),
+        ..RecoveryStatus::default()
+    }
+}
+
+/// The highest lag; `None` unless all leaders report theirs.
+fn lag_ms(present: &Present) -> Option<u64> {
+    let mut all = present.archives.as_ref()?.iter();
+    all.try_fold(0, |highest, one| Some(one.as_ref()?.lag_ms.max(highest)))
+}
+
+fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) -> RecoveryStatus {
+    let recorded = planner.recorded();
+    let current = recorded.history.current();
+    let is_own = current.is_some_and(|current| Some(&current.log) == present.log.as_ref());
+    let mut status = RecoveryStatus {
+        continuous: present.archives.is_some(),
+        restorable: coverage.is_some(),
+        timeline: current.filter(|_| is_own).map(|current| current.number),
+        base_backup_id: coverage.map(|coverage| coverage.base),
+        restore_point_ms: coverage.map(|coverage| coverage.time_ms),
+        ..RecoveryStatus::default()
+    };
+    if let Some(other) = current.filter(|_| !is_own && present.log.is_some()) {
+        status.problem = Some(format!(
+            "Another cluster has taken the backup store over (timeline {}), so new work is not backed up. To take it back: POST /actuator/backupStore/takeOver",
+            other.number
+        ));
+        return status;
+    }
+    let unusable = planner
+        .latest_backup()
+        .filter(|id| is_own && planner.is_unusable(*id));
+    status.needs_backup = unusable.is_some() || coverage.is_none();
+    status.problem = unusable
+        .map(|id| format!("The latest backup, {id}, is damaged. Take a new one, or run 'skep backup verify {id} --repair'"))
+        .or_else(|| failed_backup(recorded));
+    let Some(archives) = &present.archives else {
+        return status;
+    };
+    let reason = match coverage {
+        None => Some("this timeline has no usable base backup".to_owned()),
+        Some(coverage) => interruption(coverage, archives),
+    };
+    if let Some(reason) = reason {
+        let since_ms = status
+            .restore_point_ms
+            .or(current.map(|current| current.began_ms));
+        let age_ms = since_ms
+            .filter(|since| *since > 0)
+            .map_or(0, |since| present.now_ms.saturating_sub(since));
+        status.milliseconds_behind = Some(age_ms.max(lag_ms(present).unwrap_or(0)).max(1));
+        status.problem = Some(format!(
+            "The present state cannot be restored: {reason}. Point-in-time recovery resumes with the next backup"
+        ));
+        (status.restorable, status.needs_backup) = (false, true);
+    } else if let Some(coverage) = coverage {
+        // A cut counts only when all partitions have archived it.
+        let is_partial = coverage.newest_ms > coverage.time_ms;
+        status.milliseconds_behind = lag_ms(present).map(|lag| lag.max(u64::from(is_partial)));
+        status.needs_backup |= present.now_ms.abs_diff(coverage.base_ms) > BASE_AGE_MS_MAX;
+        let failure = archives
+            .iter()
+            .flatten()
+            .find_map(|archive| archive.failure.as_ref());
+        if let Some(failure) = failure {
+            status.problem = Some(format!(
+                "Log archiving fails, so new work cannot be restored: {failure}"
+            ));
+            status.restorable = false;
+        }
+    }
+    status
+}
+
+/// Why the archive does not lead from the base to the leaders' positions.
+fn interruption(
+    coverage: &Coverage,
+    archives: &[Option<skep_admin::ArchiveProgress>],
+) -> Option<String> {
+    if let Some(gap) = &coverage.gap {
+        return Some(gap.to_string());
+    }
+    if coverage.reached.len() < archives.len() {
+        return Some(format!(
+            "the log archive does not continue backup {}",
+            coverage.base
+        ));
+    }
+    (1..)
+        .zip(archives.iter().zip(&coverage.reached))
+        .find_map(|(partition, (archive, reached))| {
+            let is_missing = archive.as_ref()?.next_index > *reached;
+            is_missing
+                .then(|| format!("the log archive of partition {partition} lacks entry {reached}"))
+        })
+}
+
+fn failed_backup(recorded: &Recorded) -> Option<String> {
+    let last = recorded
+        .backups
+        .last()
+        .filter(|last| last.state == BackupState::Failed)?;
+    let id = last.backup_id;
+    Some(format!(
+        "The last backup, {id}, has failed. 'skep backup show {id}' gives the reason"
+    ))
+}

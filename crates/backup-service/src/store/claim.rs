@@ -1,0 +1,264 @@
+//! How a broker finds its cluster's timeline in a backup store, or begins one.
+//!
+//! Brokers are restored one by one, so a restore cannot know whether it repeats an earlier one or
+//! completes it. The running brokers decide: if one of them belongs to the current timeline, all
+//! do. Otherwise a quorum begins a new one and records its members' tokens, so that every later
+//! quorum finds one of them.
+//!
+//! A cluster may succeed the owner if it was restored from the owner's backups, or if it has no data
+//! and runs in the owner's place. Otherwise only an operator can give it the store.
+
+use std::fmt::Debug;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use skep_backup::history::{Cause, Origin, Planner, Recorded, Search, Timeline};
+use skep_backup::{BackupError, BackupState, RetryPolicy, StoreOwner, read_backup};
+use skep_blob::BlobStore;
+use tokio::time::sleep;
+use tracing::info;
+
+/// Pause between two questions to the other brokers.
+const QUESTION_PAUSE: Duration = Duration::from_millis(200);
+/// How often the history is read again after another broker has changed it first.
+const ATTEMPTS: u32 = 8;
+
+/// The other brokers of the cluster.
+pub trait Peers: Debug + Send + Sync {
+    /// For each one that answers, the key of its log, or its token if it has no key yet.
+    fn store_keys(&self) -> BoxFuture<'_, Vec<String>>;
+}
+
+/// The restore that a broker's data comes from.
+#[derive(Clone, Debug)]
+pub(super) struct Restored {
+    /// The name of the cluster that took the backup.
+    pub cluster: String,
+    pub incarnation: String,
+    pub origin: Origin,
+}
+
+/// Why a broker cannot use a store.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ClaimError {
+    #[error("it belongs to another cluster")]
+    Foreign(StoreOwner),
+    #[error("the cluster has not begun its timeline yet: that needs a quorum of its brokers")]
+    Undecided,
+    #[error(transparent)]
+    Store(#[from] BackupError),
+}
+
+/// The owner that a broker belongs to, and the timeline in which its log began.
+pub(super) type Settled = (StoreOwner, u32);
+
+/// A broker that wants to use a store.
+pub(super) struct Claim<'a> {
+    pub store: &'a dyn BlobStore,
+    pub peers: Option<&'a dyn Peers>,
+    pub cluster: &'a str,
+    pub cluster_size: u32,
+    pub place: &'a str,
+    /// Whether no other cluster can run in the same place at the same time.
+    pub is_place_unique: bool,
+    /// The key of its log, if it has one.
+    pub key: Option<String>,
+    pub token: String,
+    pub is_first_run: bool,
+    pub restored: Option<&'a Restored>,
+    pub now_ms: u64,
+}
+
+impl Claim<'_> {
+    /// Joins or begins a timeline, and asks the other brokers up to `questions` times. `None` if the
+    /// store has no owner and accepts no writes: a full one can still be read and emptied.
+    pub async fn settle(&self, questions: u32) -> Result<Option<Settled>, ClaimError> {
+        for _ in 0..ATTEMPTS {
+            let recorded = Recorded::read(self.store, self.now_ms, &RetryPolicy::never()).await?;
+            let Some((owner, current)) = recorded.owner.as_ref().zip(recorded.history.current())
+            else {
+                self.check_unowned(&recorded).await?;
+                match self.begin(&recorded, Cause::TakeOver, Vec::new()).await {
+                    Ok(None) => continue,
+                    Err(error) if !error.is_transient() => return Ok(None),
+                    begun => return Ok(begun?),
+                }
+            };
+            let may_succeed = self.may_succeed(owner);
+            let Some(answers) = self.ask(current, may_succeed, questions).await else {
+                return Ok(Some(settled(&recorded, owner.clone())));
+            };
+            if !may_succeed {
+                return Err(ClaimError::Foreign(owner.clone()));
+            }
+            if !self.is_quorum(&answers) {
+                break;
+            }
+            if let Some(begun) = self.begin(&recorded, Cause::EmptyStart, answers).await? {
+                return Ok(Some(begun));
+            }
+        }
+        Err(ClaimError::Undecided)
+    }
+
+    /// Makes this cluster the owner, whichever cluster owns the store now.
+    pub async fn take_over(&self, cause: Cause) -> Result<Settled, ClaimError> {
+        for _ in 0..ATTEMPTS {
+            let recorded = Recorded::read(self.store, self.now_ms, &RetryPolicy::never()).await?;
+            if let Some(owner) = recorded
+                .owner
+                .as_ref()
+                .filter(|owner| owner.key == self.log())
+            {
+                return Ok(settled(&recorded, owner.clone()));
+            }
+            if let Some(begun) = self.begin(&recorded, cause, Vec::new()).await? {
+                return Ok(begun);
+            }
+        }
+        Err(ClaimError::Undecided)
+    }
+
+    fn log(&self) -> &str {
+        self.key.as_ref().unwrap_or(&self.token)
+    }
+
+    fn is_quorum(&self, answers: &[String]) -> bool {
+        answers.len() + 1 > self.cluster_size as usize / 2
+    }
+
+    fn is_related(&self, cluster: &str) -> bool {
+        cluster == self.cluster || self.restored.is_some_and(|from| from.cluster == cluster)
+    }
+
+    fn may_succeed(&self, owner: &StoreOwner) -> bool {
+        self.key.is_none()
+            && match self.restored {
+                Some(_) => self.is_related(&owner.cluster),
+                None => self.is_place_unique && owner.place == self.place,
+            }
+    }
+
+    /// `None` if this broker or another one belongs to the timeline; otherwise the others' answers.
+    async fn ask(
+        &self,
+        current: &Timeline,
+        may_succeed: bool,
+        questions: u32,
+    ) -> Option<Vec<String>> {
+        let belongs =
+            |key: &str| key == current.log || current.members.iter().any(|one| one == key);
+        // Release 6db3a4c5 used the incarnation as the key.
+        let theirs = current.incarnation.as_ref().unwrap_or(&current.log);
+        let is_new_restore = self.restored.is_some_and(|own| own.incarnation != *theirs);
+        if belongs(self.log()) {
+            return None;
+        }
+        let mut answers = Vec::new();
+        for question in 0..questions {
+            if question > 0 {
+                sleep(QUESTION_PAUSE).await;
+            }
+            if let Some(peers) = self.peers {
+                answers = peers.store_keys().await;
+            }
+            if answers.iter().any(|answer| belongs(answer)) {
+                return None;
+            }
+            // Otherwise a broker that is still connecting may be the only one with data.
+            let is_enough = may_succeed && is_new_restore && self.is_quorum(&answers);
+            if is_enough || self.key.is_some() || answers.len() + 1 >= self.cluster_size as usize {
+                break;
+            }
+        }
+        Some(answers)
+    }
+
+    /// Release fd00b61 recorded no owner, so the name in its newest backup counts.
+    async fn check_unowned(&self, recorded: &Recorded) -> Result<(), ClaimError> {
+        let newest = recorded
+            .backups
+            .iter()
+            .rfind(|one| one.state == BackupState::Completed);
+        let Some(newest) = newest.filter(|_| self.key.is_none()) else {
+            return Ok(());
+        };
+        match read_backup(self.store, newest.backup_id, &RetryPolicy::never()).await {
+            Ok((manifest, _)) if !self.is_related(&line(&manifest.cluster_id)) => {
+                Err(ClaimError::Foreign(StoreOwner {
+                    cluster: line(&manifest.cluster_id),
+                    key: String::new(),
+                    place: "an unknown place".to_owned(),
+                    revision: None,
+                }))
+            }
+            Err(error) if error.is_transient() => Err(error.into()),
+            _ => Ok(()),
+        }
+    }
+
+    /// Begins a timeline; `None` if another broker has changed the history first.
+    async fn begin(
+        &self,
+        recorded: &Recorded,
+        cause: Cause,
+        mut members: Vec<String>,
+    ) -> Result<Option<Settled>, BackupError> {
+        let (log, retry, history) = (self.log(), RetryPolicy::never(), &recorded.history);
+        let is_resumed = history.first_of(log).is_some();
+        let is_first = history.all().iter().all(|one| one.log.is_empty());
+        let cause = match (&self.key, self.restored) {
+            _ if history.all().is_empty() => Cause::Start,
+            (None, Some(_)) => Cause::Restore,
+            (None, None) if self.is_first_run || !is_first => Cause::EmptyStart,
+            _ if is_first => Cause::Start,
+            _ => cause,
+        };
+        members.push(self.token.clone());
+        let mut timeline = Timeline {
+            incarnation: self.restored.map(|from| from.incarnation.clone()),
+            members,
+            legacy: is_first && !self.is_first_run,
+            ..Timeline::new(cause, log, self.now_ms)
+        };
+        if is_resumed {
+            let mut planner = Planner::new(
+                self.store,
+                recorded.clone(),
+                Search::any(self.now_ms, retry),
+            );
+            // Without it, the start time separates the two timelines.
+            let end = planner.coverage(log).await.ok().flatten();
+            timeline.resumed_ms = end.map(|end| end.time_ms);
+        } else {
+            timeline.origin = self.restored.map(|from| from.origin.clone());
+        }
+        let owner = StoreOwner {
+            cluster: self.cluster.to_owned(),
+            key: log.to_owned(),
+            place: self.place.to_owned(),
+            revision: None,
+        };
+        let Some(begun) = recorded.begin(self.store, timeline, owner, &retry).await? else {
+            return Ok(None);
+        };
+        info!(
+            timeline = begun.history.all().len(),
+            ?cause,
+            "began a timeline in the backup store"
+        );
+        Ok(begun.owner.clone().map(|owner| settled(&begun, owner)))
+    }
+}
+
+fn settled(recorded: &Recorded, owner: StoreOwner) -> Settled {
+    let first = recorded.history.first_of(&owner.key);
+    (owner, first.map_or(1, |first| first.number))
+}
+
+/// A single line, whatever characters the name of a cluster or directory contains.
+pub(super) fn line(text: &str) -> String {
+    text.chars()
+        .map(|c| if c.is_control() { ' ' } else { c })
+        .collect()
+}

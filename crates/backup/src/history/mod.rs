@@ -1,0 +1,30 @@
+//! The history of a backup store, and the planner that says what can be restored from it:
+//! `docs/internals/decisions/timelines.md`.
+//!
+//! # Invariants
+//! - The store records which timeline is current. Clocks only translate a time that an operator
+//!   gives into a restore point.
+//! - Only [`Planner`] chooses a restore point. Its rules (`plan`, `protection`) do no I/O.
+//! - Planning writes nothing, and lists only the part of the log archive that the plan needs.
+
+mod bases;
+mod key_floors;
+pub mod legacy;
+mod overview;
+mod plan;
+mod planner;
+mod protection;
+mod record;
+mod timeline;
+mod trim;
+
+pub use key_floors::{highest_key_floor, key_ceiling, next_key_floor, publish_key_floor};
+pub use overview::{
+    BackupOverview, GapOverview, Overview, Relation, RestorableRange, TimelineOverview,
+};
+pub use plan::{Target, Wanted};
+pub use planner::{Coverage, Plan, Planner, Search, find_moment};
+pub use protection::Expiry;
+pub use record::{Recorded, read_owner};
+pub use timeline::{Cause, History, Origin, Timeline};
+pub use trim::{TrimReport, trim};

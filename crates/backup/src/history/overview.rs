@@ -1,0 +1,230 @@
+//! The history as operators see it: timelines, backups, restorable ranges and gaps. Pure. Times are
+//! epoch milliseconds.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::history::plan::{Facts, Need, Route};
+use crate::history::record::Recorded;
+use crate::history::timeline::{Cause, Timeline};
+use crate::ids::BackupId;
+use crate::journal::survey::Until;
+use crate::limits::RANGES_MAX;
+
+/// The history of a store.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Overview {
+    /// All timelines, the current one last.
+    pub timelines: Vec<TimelineOverview>,
+    /// The completed backups, the oldest first.
+    pub backups: Vec<BackupOverview>,
+    /// The backup that `latest` stands for.
+    pub latest_backup_id: Option<BackupId>,
+    /// The periods in which every cut can be restored.
+    pub ranges: Vec<RestorableRange>,
+    /// Where the archive is interrupted.
+    pub gaps: Vec<GapOverview>,
+    /// Ranges and gaps before this time may be missing: the archive was not examined there.
+    pub examined_since_ms: u64,
+}
+
+/// How a timeline or a backup is related to the current state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum Relation {
+    /// It is the current timeline, or one of its backups.
+    Current,
+    /// The current state descends from it.
+    Ancestor,
+    /// The current state does not descend from it.
+    Abandoned,
+}
+
+/// A timeline.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct TimelineOverview {
+    /// Its number.
+    pub timeline: u32,
+    /// The timeline that it branched from.
+    pub parent: Option<u32>,
+    /// Why it began.
+    pub cause: Cause,
+    /// Its relation to the current state.
+    pub relation: Relation,
+    /// When it began, if that is known.
+    pub began_ms: Option<u64>,
+    /// The time of the branch point in the parent.
+    pub branch_ms: Option<u64>,
+    /// The backup that its restore began with.
+    pub base_backup_id: Option<BackupId>,
+}
+
+/// A completed backup.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BackupOverview {
+    /// Its id.
+    pub backup_id: BackupId,
+    /// The timeline in which it was taken.
+    pub timeline: u32,
+    /// The time of its checkpoint in partition 1.
+    pub time_ms: u64,
+    /// Its relation to the current state.
+    pub relation: Relation,
+    /// Whether it is known to be damaged.
+    pub damaged: bool,
+}
+
+/// A period of a timeline that can be restored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RestorableRange {
+    /// The timeline.
+    pub timeline: u32,
+    /// The first time.
+    pub from_ms: u64,
+    /// The last restore point.
+    pub to_ms: u64,
+}
+
+/// A period of a timeline that cannot be restored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct GapOverview {
+    /// The timeline.
+    pub timeline: u32,
+    /// The last restore point before it.
+    pub from_ms: u64,
+    /// The next backup; `None` if there is none.
+    pub to_ms: Option<u64>,
+    /// What is missing.
+    pub reason: String,
+    /// Whether the cause is a damaged object.
+    pub damaged: bool,
+}
+
+impl Facts {
+    /// Describes the history, with the ranges since a time; `u64::MAX` for none.
+    pub(crate) fn overview(&self, since_ms: u64) -> Result<Overview, Need> {
+        let Recorded { history, bases, .. } = &self.recorded;
+        let mut overview = Overview {
+            examined_since_ms: since_ms,
+            ..Overview::default()
+        };
+        let Some(current) = history.current() else {
+            return Ok(overview);
+        };
+        let relation = |number, is_ancestor| match is_ancestor {
+            true if number == current.number => Relation::Current,
+            true => Relation::Ancestor,
+            false => Relation::Abandoned,
+        };
+        for timeline in history.all() {
+            let is_ancestor = history
+                .ancestry(current)
+                .any(|one| one.number == timeline.number);
+            overview.timelines.push(TimelineOverview {
+                timeline: timeline.number,
+                parent: timeline.parent,
+                cause: timeline.cause,
+                relation: relation(timeline.number, is_ancestor),
+                began_ms: Some(timeline.began_ms).filter(|began| *began > 0),
+                branch_ms: self.branch_ms(timeline),
+                base_backup_id: timeline.origin.as_ref().map(|origin| origin.backup_id),
+            });
+            let last = history.last_of(&timeline.log).unwrap_or(timeline);
+            let ended_ms = history
+                .get(last.number + 1)
+                .map_or(u64::MAX, |next| next.began_ms);
+            if history.first_of(&timeline.log) == Some(timeline) && ended_ms > since_ms {
+                self.add_ranges(timeline, since_ms, &mut overview)?;
+            }
+        }
+        let lineage = bases.lineage(history, current);
+        let lineage: BTreeSet<BackupId> = lineage.iter().map(|base| base.id).collect();
+        for base in &bases.all {
+            let timeline = history
+                .of(base.log_in(history), base.time_ms)
+                .unwrap_or(current)
+                .number;
+            overview.backups.push(BackupOverview {
+                backup_id: base.id,
+                timeline,
+                time_ms: base.time_ms,
+                relation: relation(timeline, lineage.contains(&base.id)),
+                damaged: base.damaged || matches!(self.checkpoints.get(&base.id), Some(Err(_))),
+            });
+        }
+        overview.latest_backup_id = self.latest().map(|base| base.id);
+        Ok(overview)
+    }
+
+    /// Follows the log that began in this timeline from base to gap, and from the next base on.
+    fn add_ranges(
+        &self,
+        first: &Timeline,
+        since_ms: u64,
+        overview: &mut Overview,
+    ) -> Result<(), Need> {
+        let Recorded { history, bases, .. } = &self.recorded;
+        let mut own = bases.of(history, &first.log, None);
+        own.retain(|base| !base.damaged);
+        let recent = own
+            .iter()
+            .take_while(|base| base.time_ms > since_ms)
+            .count();
+        let mut found: Vec<(u64, Route)> = Vec::new();
+        if recent > RANGES_MAX {
+            overview.examined_since_ms = overview.examined_since_ms.max(own[RANGES_MAX].time_ms);
+        } else if recent == own.len() {
+            let from_ms = first.began_ms.max(self.branch_ms(first).unwrap_or(0));
+            let route = self.after_origin(&first.log, Until::END, 0)?;
+            found.extend(route.map(|route| (from_ms, route)));
+        }
+        for base in own.iter().take(recent.min(RANGES_MAX) + 1).rev() {
+            if found
+                .last()
+                .is_none_or(|(_, route)| route.time_ms < base.time_ms)
+                && let Some(route) = self.after_base(base.id, Until::END)?
+                && let Some(Ok(checkpoint)) = self.checkpoints.get(&base.id)
+            {
+                found.push((checkpoint.time_ms, route));
+            }
+        }
+        for (at, (from_ms, route)) in found.iter().enumerate() {
+            for timeline in history.all().iter().filter(|one| one.log == first.log) {
+                let resumed_ms = timeline.resumed_ms.unwrap_or(0).max(timeline.began_ms);
+                let from_ms = match timeline == first {
+                    true => *from_ms,
+                    false => resumed_ms.max(*from_ms),
+                };
+                let to_ms = route
+                    .time_ms
+                    .min(history.end_of(timeline).unwrap_or(u64::MAX));
+                if from_ms < to_ms {
+                    overview.ranges.push(RestorableRange {
+                        timeline: timeline.number,
+                        from_ms,
+                        to_ms,
+                    });
+                }
+            }
+            overview.gaps.extend(route.gap.as_ref().map(|gap| {
+                GapOverview {
+                    timeline: history
+                        .of(&first.log, route.time_ms + 1)
+                        .unwrap_or(first)
+                        .number,
+                    from_ms: route.time_ms,
+                    to_ms: found.get(at + 1).map(|(from_ms, _)| *from_ms),
+                    reason: format!("partition {}: {}", gap.partition, gap.reason),
+                    damaged: gap.is_damage,
+                }
+            }));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,354 @@
+//! Answers what can be restored from a store, and from which objects: fetches the facts that the
+//! rules ask for.
+
+use std::collections::BTreeMap;
+
+use skep_blob::BlobStore;
+
+use crate::history::overview::Overview;
+use crate::history::plan::{Checkpoint, Choice, Facts, Need, Refusal, Route, Target, Wanted};
+use crate::history::protection::{Expiry, Rules};
+use crate::history::record::Recorded;
+use crate::ids::BackupId;
+use crate::journal::moment::{JournalGap, Moment, shown, timeline_of};
+use crate::journal::survey::{Surveyor, Until};
+use crate::limits::PARTITIONS_MAX;
+use crate::restore::check::verify_state;
+use crate::restore::partition::{RestorableBackup, find_restorable};
+use crate::restore_error::RestoreError;
+use crate::retry::RetryPolicy;
+
+/// What a restore point has to suit, and how to look for it.
+#[derive(Clone, Copy, Debug)]
+pub struct Search {
+    /// Number of partitions of the cluster.
+    pub partition_count: u32,
+    /// The latest version of tables and values that this broker reads.
+    pub state_version_max: u32,
+    /// The time, in epoch milliseconds. It only tells failed uploads from running ones.
+    pub now_ms: u64,
+    /// Applies to each call to the store.
+    pub retry: RetryPolicy,
+}
+
+impl Search {
+    /// For callers that restore nothing, so that every backup suits.
+    pub const fn any(now_ms: u64, retry: RetryPolicy) -> Search {
+        Search {
+            partition_count: PARTITIONS_MAX,
+            state_version_max: u32::MAX,
+            now_ms,
+            retry,
+        }
+    }
+}
+
+/// What a restore would do.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    /// The restore point and its objects.
+    pub moment: Moment,
+    /// The timeline that names the restore point together with its time.
+    pub timeline: u32,
+    /// The work in the store that it leaves out, in sentences without a full stop.
+    pub notes: Vec<String>,
+}
+
+/// How far a log can be restored.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Coverage {
+    /// The base backup of the newest restore point.
+    pub base: BackupId,
+    /// When that backup began, in epoch milliseconds.
+    pub base_ms: u64,
+    /// The time of the restore point.
+    pub time_ms: u64,
+    /// The latest cut that any partition has archived.
+    pub newest_ms: u64,
+    /// Why nothing later can be restored.
+    pub gap: Option<JournalGap>,
+    /// For each partition, the first log index that cannot be reached from the base. Empty if the
+    /// archive of this log cannot continue the base.
+    pub reached: Vec<u64>,
+}
+
+/// A view of a store at one time.
+#[derive(Debug)]
+pub struct Planner<'a> {
+    store: &'a dyn BlobStore,
+    search: Search,
+    facts: Facts,
+    backups: BTreeMap<BackupId, RestorableBackup>,
+    rechecks: bool,
+}
+
+impl<'a> Planner<'a> {
+    /// Reads the history and the list of backups.
+    pub async fn open(
+        store: &'a dyn BlobStore,
+        search: Search,
+    ) -> Result<Planner<'a>, RestoreError> {
+        let recorded = Recorded::read(store, search.now_ms, &search.retry).await?;
+        Ok(Planner::new(store, recorded, search))
+    }
+
+    /// For a history that has been read.
+    pub fn new(store: &'a dyn BlobStore, recorded: Recorded, search: Search) -> Planner<'a> {
+        Planner {
+            store,
+            search,
+            facts: Facts {
+                recorded,
+                checkpoints: BTreeMap::new(),
+                surveys: BTreeMap::new(),
+            },
+            backups: BTreeMap::new(),
+            rechecks: false,
+        }
+    }
+
+    /// Reads a backup that is recorded as damaged before it is rejected: its objects may have been
+    /// put back since.
+    #[must_use]
+    pub fn rechecking(self) -> Planner<'a> {
+        Planner {
+            rechecks: true,
+            ..self
+        }
+    }
+
+    /// The history and the backups.
+    pub fn recorded(&self) -> &Recorded {
+        &self.facts.recorded
+    }
+
+    /// The newest completed backup that the current state descends from.
+    pub fn latest_backup(&self) -> Option<BackupId> {
+        self.facts.latest().map(|base| base.id)
+    }
+
+    /// Whether an earlier question has found that this backup cannot be restored.
+    pub fn is_unusable(&self, id: BackupId) -> bool {
+        matches!(self.facts.checkpoints.get(&id), Some(Err(_)))
+    }
+
+    /// Plans a restore. Fails if the target is ambiguous, or lies behind known damage.
+    pub async fn plan(&mut self, target: Target) -> Result<Plan, RestoreError> {
+        let Choice {
+            timeline,
+            route,
+            mut notes,
+            objection,
+        } = self.choose(target).await?;
+        if let Some(objection) = objection {
+            return Err(objection);
+        }
+        if let Some(leg) = route
+            .examined
+            .as_ref()
+            .filter(|leg| leg.until == Until::END)
+        {
+            let records = self
+                .surveyor()
+                .records_left(&self.facts.surveys[leg])
+                .await?;
+            notes.extend((records > 0).then(|| {
+                format!("{records} archived records follow this restore point. They cannot be restored, because not all partitions have archived a cut after them")
+            }));
+        }
+        Ok(Plan {
+            moment: self.moment(route)?,
+            timeline,
+            notes,
+        })
+    }
+
+    /// Plans the restore of a backup alone.
+    pub async fn plan_backup(&mut self, id: BackupId) -> Result<Plan, RestoreError> {
+        let base = self.read_backup(id).await?;
+        base.check(self.search.partition_count, self.search.state_version_max)?;
+        let overview = self.overview(u64::MAX).await?;
+        let listed = overview.backups.iter().find(|one| one.backup_id == id);
+        let moment = Moment::of(base);
+        let mut notes = Vec::new();
+        // Trouble with other objects must not prevent the restore of an intact backup.
+        if let Ok(Choice {
+            timeline, route, ..
+        }) = self.choose(Wanted::Newest.into()).await
+            && (route.base != id || route.cut.is_some())
+        {
+            notes.push(format!(
+                "Backup {id} is not the newest restore point. That is --timeline={timeline} --to={}",
+                shown(route.time_ms)
+            ));
+        }
+        Ok(Plan {
+            moment,
+            timeline: listed.map_or(0, |one| one.timeline),
+            notes,
+        })
+    }
+
+    /// The newest restore point, even if a restore would ask the operator first.
+    pub async fn newest(&mut self) -> Result<Plan, RestoreError> {
+        let Choice {
+            timeline,
+            route,
+            notes,
+            ..
+        } = self.choose(Wanted::Newest.into()).await?;
+        Ok(Plan {
+            moment: self.moment(route)?,
+            timeline,
+            notes,
+        })
+    }
+
+    /// How far a log can be restored; `None` if it has no restore point.
+    pub async fn coverage(&mut self, log: &str) -> Result<Option<Coverage>, RestoreError> {
+        let tip = self.solve(&|facts| facts.tip(log)).await?;
+        Ok(tip.map(|tip| {
+            let leg = tip.examined.filter(|leg| leg.log == log);
+            Coverage {
+                base: tip.base,
+                base_ms: self.backups[&tip.base].cluster.created_at_ms,
+                time_ms: tip.time_ms,
+                newest_ms: tip.newest_ms,
+                gap: tip.gap,
+                reached: leg.map_or_else(Vec::new, |leg| self.facts.surveys[&leg].reached()),
+            }
+        }))
+    }
+
+    /// Which backups can be deleted. `rules` returns those of the given ones that no rule keeps.
+    pub async fn expiry(&mut self, rules: &Rules<'_>) -> Result<Expiry, RestoreError> {
+        self.solve(&|facts| facts.expiry(rules)).await
+    }
+
+    /// Describes the history. The archive is examined from `since_ms` on; not at all for `u64::MAX`.
+    pub async fn overview(&mut self, since_ms: u64) -> Result<Overview, RestoreError> {
+        self.solve(&|facts| facts.overview(since_ms)).await
+    }
+
+    async fn choose(&mut self, target: Target) -> Result<Choice, RestoreError> {
+        match self.solve(&|facts| facts.choose(target)).await? {
+            Ok(choice) => Ok(choice),
+            Err(Refusal::Other(error)) => Err(error),
+            Err(Refusal::Base(backup)) => {
+                self.read_backup(backup).await?;
+                Err(RestoreError::InProgress { backup })
+            }
+        }
+    }
+
+    async fn solve<T>(
+        &mut self,
+        rule: &(dyn Fn(&Facts) -> Result<T, Need> + Sync),
+    ) -> Result<T, RestoreError> {
+        loop {
+            let need = match rule(&self.facts) {
+                Ok(answer) => return Ok(answer),
+                Err(need) => need,
+            };
+            Box::pin(self.fetch(need)).await?;
+        }
+    }
+
+    async fn fetch(&mut self, need: Need) -> Result<(), RestoreError> {
+        let is_new = match need {
+            Need::Manifests(id) => {
+                let checkpoint = match self.read_backup(id).await {
+                    Ok(backup) => {
+                        let checkpoint = Checkpoint {
+                            time_ms: backup.time_ms(),
+                            partitions: backup.cluster.partition_count,
+                            log: timeline_of(&backup).map(str::to_owned),
+                        };
+                        self.backups.insert(id, backup);
+                        Ok(checkpoint)
+                    }
+                    Err(error) if is_of_one_backup(&error) => Err(error.to_string()),
+                    Err(error) => return Err(error),
+                };
+                self.facts.checkpoints.insert(id, checkpoint).is_none()
+            }
+            Need::Archive(leg) => {
+                let (surveyor, base) = (self.surveyor(), &self.backups[&leg.base]);
+                let survey = surveyor
+                    .survey(base, &leg.log, leg.start, leg.until)
+                    .await?;
+                self.facts.surveys.insert(leg, survey).is_none()
+            }
+        };
+        assert!(is_new, "a rule asks for each fact once");
+        Ok(())
+    }
+
+    async fn read_backup(&self, id: BackupId) -> Result<RestorableBackup, RestoreError> {
+        let Search { now_ms, retry, .. } = &self.search;
+        let backup =
+            find_restorable(self.store, id, PARTITIONS_MAX, u32::MAX, *now_ms, retry).await?;
+        if self
+            .recorded()
+            .bases
+            .get(id)
+            .is_some_and(|base| base.damaged)
+        {
+            if !self.rechecks {
+                return Err(RestoreError::KnownDamaged { backup: id });
+            }
+            verify_state(self.store, &backup.partitions, retry).await?;
+        }
+        Ok(backup)
+    }
+
+    fn surveyor(&self) -> Surveyor<'_> {
+        Surveyor {
+            store: self.store,
+            retry: &self.search.retry,
+        }
+    }
+
+    fn moment(&self, route: Route) -> Result<Moment, RestoreError> {
+        let base = &self.backups[&route.base];
+        base.check(self.search.partition_count, self.search.state_version_max)?;
+        let stretches = route
+            .legs
+            .iter()
+            .filter_map(|leg| self.facts.surveys[leg].stretch.clone());
+        let log = route.legs.last().map(|leg| leg.log.as_str());
+        Ok(Moment {
+            base: base.clone(),
+            cut: route.cut,
+            timeline: log.or(timeline_of(base)).map(str::to_owned),
+            time_ms: route.time_ms,
+            newest_ms: route.newest_ms,
+            stretches: stretches.collect(),
+            gap: route.gap,
+        })
+    }
+}
+
+/// The last state at or before a time, for callers that only read it. Unlike a restore, this takes
+/// the later of two candidates, and stops before a gap or damage, which the result names.
+pub async fn find_moment(
+    store: &dyn BlobStore,
+    wanted: Wanted,
+    search: &Search,
+) -> Result<Moment, RestoreError> {
+    let mut planner = Planner::open(store, *search).await?;
+    let choice = planner.choose(wanted.into()).await?;
+    planner.moment(choice.route)
+}
+
+/// Whether another backup may be of use nevertheless.
+const fn is_of_one_backup(error: &RestoreError) -> bool {
+    matches!(
+        error,
+        RestoreError::ManifestDamaged { .. }
+            | RestoreError::ChunkDamaged { .. }
+            | RestoreError::KnownDamaged { .. }
+            | RestoreError::NotFound { .. }
+            | RestoreError::Incomplete { .. }
+    )
+}

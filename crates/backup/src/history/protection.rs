@@ -1,0 +1,155 @@
+//! What retention may delete. Pure.
+//!
+//! **Invariant**: the rules apply only to backups that the current state descends from. Work that
+//! it does not contain stays restorable until an operator deletes its backups.
+
+use std::collections::BTreeSet;
+
+use skep_protocol::CutId;
+
+use crate::history::bases::BaseBackup;
+use crate::history::plan::{Facts, Need};
+use crate::history::record::Recorded;
+use crate::history::timeline::Timeline;
+use crate::ids::BackupId;
+use crate::inventory::status::{BackupState, BackupStatus};
+
+/// Returns those of the given backups that no retention rule keeps.
+pub(crate) type Rules<'a> = dyn Fn(&[&BackupStatus]) -> Vec<BackupId> + Sync + 'a;
+
+/// The backups that no retention rule keeps.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Expiry {
+    /// Those that can be deleted.
+    pub superfluous: Vec<BackupId>,
+    /// Those that stay, because they lead to work that the current timeline does not contain.
+    pub foreign: Vec<BackupId>,
+}
+
+impl Facts {
+    /// Applies retention rules.
+    pub(crate) fn expiry(&self, rules: &Rules<'_>) -> Result<Expiry, Need> {
+        let Recorded {
+            history,
+            bases,
+            backups,
+            ..
+        } = &self.recorded;
+        let Some(current) = history.current() else {
+            return Ok(Expiry::default());
+        };
+        let lineage = bases.lineage(history, current);
+        let lineage: BTreeSet<BackupId> = lineage.iter().map(|base| base.id).collect();
+        let is_own = |one: &&BackupStatus| {
+            one.state != BackupState::Completed || lineage.contains(&one.backup_id)
+        };
+        let (own, others): (Vec<_>, Vec<_>) = backups.iter().partition(is_own);
+        let mut superfluous = rules(&own);
+        let mut foreign = rules(&backups.iter().collect::<Vec<_>>());
+        foreign.retain(|id| others.iter().any(|other| other.backup_id == *id));
+        if superfluous.is_empty() {
+            return Ok(Expiry {
+                superfluous,
+                foreign,
+            });
+        }
+        // The newest backup may turn out to be unusable.
+        let present = self.tip(&current.log)?.map(|tip| tip.base);
+        superfluous.retain(|id| Some(*id) != present);
+        for timeline in history.all() {
+            if let Some(base) = branch_base(&self.recorded, timeline)
+                && superfluous.contains(&base.id)
+                && self.has_abandoned_work(timeline, current)?
+            {
+                superfluous.retain(|id| *id != base.id);
+                foreign.push(base.id);
+            }
+        }
+        foreign.sort_unstable();
+        Ok(Expiry {
+            superfluous,
+            foreign,
+        })
+    }
+
+    /// Whether one side of a restore's branch point has work that the current timeline lacks.
+    fn has_abandoned_work(&self, restored: &Timeline, current: &Timeline) -> Result<bool, Need> {
+        let history = &self.recorded.history;
+        let is_ancestor = history.ancestry(current).any(|one| one.log == restored.log);
+        let left = match is_ancestor {
+            true => restored.parent.and_then(|parent| history.get(parent)),
+            false => Some(restored),
+        };
+        let Some(left) = left else {
+            return Ok(false);
+        };
+        let tip = self.tip(&left.log)?;
+        Ok(tip.is_some_and(|tip| !self.descends_from(current, &tip)))
+    }
+}
+
+/// The backup that a restored timeline began with, if it still exists.
+fn branch_base<'a>(recorded: &'a Recorded, timeline: &Timeline) -> Option<&'a BaseBackup> {
+    recorded.bases.get(timeline.origin.as_ref()?.backup_id)
+}
+
+/// A part of a log's archive that must stay.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Span {
+    pub(crate) log: String,
+    /// `None` for the beginning of the log.
+    pub(crate) after: Option<BackupId>,
+    /// `None` for its end.
+    pub(crate) until: Option<CutId>,
+}
+
+/// The parts of the archive that lead to the restore points since a time and to abandoned work,
+/// and the oldest base of the former. `None` if the current timeline has no base.
+pub(crate) fn needed_archive(
+    recorded: &Recorded,
+    since_ms: u64,
+) -> Option<(BTreeSet<Span>, &BaseBackup)> {
+    let Recorded { history, bases, .. } = recorded;
+    let current = history.current()?;
+    let lineage = bases.lineage(history, current);
+    let is_enough =
+        |base: &&&BaseBackup| !base.damaged && base.time_ms.max(base.begun_ms) <= since_ms;
+    let oldest = *lineage.iter().find(is_enough).or(lineage.last())?;
+    let span = |log: &str, base: &BaseBackup, until| Span {
+        log: log.to_owned(),
+        after: (base.log.as_deref() == Some(log)).then_some(base.id),
+        until,
+    };
+    let mut spans = BTreeSet::new();
+    for timeline in history.ancestry(current) {
+        spans.insert(span(&timeline.log, oldest, None));
+        if timeline.log == oldest.log_in(history) {
+            break;
+        }
+    }
+    let lineage: BTreeSet<BackupId> = lineage.iter().map(|base| base.id).collect();
+    let mut logs = BTreeSet::new();
+    for base in bases.all.iter().filter(|base| !lineage.contains(&base.id)) {
+        if logs.insert(base.log_in(history)) {
+            spans.insert(span(base.log_in(history), base, None));
+        }
+    }
+    for timeline in history.all() {
+        let Some((origin, base)) = timeline
+            .origin
+            .as_ref()
+            .zip(branch_base(recorded, timeline))
+        else {
+            continue;
+        };
+        if let Some(from) = &origin.from {
+            // The current log grows, so only the way to the branch point stays.
+            let until = (*from == current.log).then_some(CutId(origin.cut));
+            spans.insert(span(from, base, until));
+        }
+        if history.ancestry(current).all(|one| one.log != timeline.log) {
+            spans.insert(span(&timeline.log, base, None));
+        }
+    }
+    Some((spans, oldest))
+}

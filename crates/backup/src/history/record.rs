@@ -1,0 +1,255 @@
+//! The history as it is stored: `docs/internals/formats/history.md`.
+//!
+//! Each change creates the next `history/{revision}.json`, which contains all timelines, by a
+//! conditional write. So concurrent changes have one winner, and nothing is overwritten.
+//! `owner.json` follows, for the brokers' frequent check and for earlier releases.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use skep_blob::{BlobErrorKind, BlobStore, PutOutcome, list_sorted};
+
+use crate::error::BackupError;
+use crate::format::document::{self, Format};
+use crate::format::store_owner::StoreOwner;
+use crate::history::bases::Bases;
+use crate::history::legacy::{self, Traces};
+use crate::history::timeline::{Cause, History, Timeline};
+use crate::ids::BackupId;
+use crate::inventory::status::BackupStatus;
+use crate::limits::TIMELINES_MAX;
+use crate::retry::RetryPolicy;
+
+const DIRECTORY: &str = "history";
+const FORMAT: Format = Format {
+    name: "skep-history",
+    version: 1,
+};
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Revision {
+    /// The owner from this revision on.
+    owner: Option<StoreOwner>,
+    /// The key in the `owner.json` that this revision supersedes.
+    replaces: Option<String>,
+    timelines: History,
+}
+
+fn path(revision: u32) -> String {
+    format!("{DIRECTORY}/{revision:010}.json")
+}
+
+/// The newest revision that can be read, and the number of the newest one of all.
+async fn read_revision(
+    store: &dyn BlobStore,
+    retry: &RetryPolicy,
+) -> Result<(Revision, u32), BackupError> {
+    let listed = retry
+        .run(|| list_sorted(store, DIRECTORY, TIMELINES_MAX))
+        .await?;
+    let numbers = listed.iter().rev().filter_map(|meta| {
+        let number = meta.path.rsplit('/').next()?.strip_suffix(".json")?;
+        number
+            .parse()
+            .ok()
+            .filter(|number| path(*number) == meta.path)
+    });
+    let numbers: Vec<u32> = numbers.collect();
+    let newest = numbers.first().copied().unwrap_or(0);
+    for number in numbers {
+        match document::read::<Revision>(store, &path(number), FORMAT, retry).await {
+            Ok(Some((read, _))) if read.timelines.is_ordered() => return Ok((read, newest)),
+            Ok(_) | Err(BackupError::Damaged { .. }) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok((Revision::default(), newest))
+}
+
+/// Reads `owner.json`; `None` if it does not exist.
+pub async fn read_owner(
+    store: &dyn BlobStore,
+    retry: &RetryPolicy,
+) -> Result<Option<StoreOwner>, BackupError> {
+    let read = document::read(store, StoreOwner::PATH, StoreOwner::FORMAT, retry).await?;
+    Ok(read.map(|(owner, _)| owner))
+}
+
+/// What a store records about its history.
+#[derive(Clone, Debug)]
+pub struct Recorded {
+    /// All timelines, including those that were inferred.
+    pub history: History,
+    /// The cluster of the current timeline, if it is known.
+    pub owner: Option<StoreOwner>,
+    /// All backups in any state, by id.
+    pub backups: Vec<BackupStatus>,
+    pub(crate) bases: Bases,
+    revision: u32,
+}
+
+impl Recorded {
+    /// Reads the history and the list of backups.
+    pub async fn read(
+        store: &dyn BlobStore,
+        now_ms: u64,
+        retry: &RetryPolicy,
+    ) -> Result<Recorded, BackupError> {
+        let (backups, _) = BackupStatus::list("", store, 0, now_ms, retry).await?;
+        Recorded::with_backups(store, backups, retry).await
+    }
+
+    /// The same for a caller that has just listed the backups.
+    pub async fn with_backups(
+        store: &dyn BlobStore,
+        backups: Vec<BackupStatus>,
+        retry: &RetryPolicy,
+    ) -> Result<Recorded, BackupError> {
+        let bases = Bases::read(store, &backups, retry).await?;
+        // It is written after its revision, so it must be read before.
+        let stated = match read_owner(store, retry).await {
+            Err(BackupError::Damaged { .. }) => None,
+            read => read?,
+        };
+        let (read, revision) = read_revision(store, retry).await?;
+        let traces = Traces::read(store, &read.timelines, retry).await?;
+        let owner = match (stated, read.owner) {
+            (Some(stated), Some(recorded)) => {
+                let is_superseded = match stated.revision {
+                    Some(_) => stated.revision <= recorded.revision,
+                    // An earlier release wrote it, before or after the revision.
+                    None => {
+                        read.replaces.as_ref() == Some(&stated.key)
+                            && !traces.ended.contains(&recorded.key)
+                    }
+                };
+                Some(if is_superseded { recorded } else { stated })
+            }
+            (stated, recorded) => stated.or(recorded),
+        };
+        let mut history = read.timelines;
+        let key = owner.as_ref().map(|owner| owner.key.as_str());
+        traces.complete(&mut history, &bases, key);
+        let lasting = history
+            .all()
+            .iter()
+            .rfind(|one| !traces.ended.contains(&one.log));
+        if let Some((log, last)) = key
+            .or(lasting.map(|one| one.log.as_str()))
+            .zip(history.current())
+            && log != last.log
+        {
+            history.push(Timeline::new(Cause::Undo, log, last.began_ms));
+        }
+        Ok(Recorded {
+            history,
+            owner,
+            backups,
+            bases,
+            revision,
+        })
+    }
+
+    /// The ids of the backups that restores began with, also of deleted ones.
+    pub(crate) async fn restored_ids(
+        store: &dyn BlobStore,
+        retry: &RetryPolicy,
+    ) -> Result<BTreeSet<BackupId>, BackupError> {
+        let history = read_revision(store, retry).await?.0.timelines;
+        let traces = Traces::read(store, &history, retry).await?;
+        let origins = history.all().iter().filter_map(|one| one.origin.as_ref());
+        Ok(origins
+            .map(|origin| origin.backup_id)
+            .chain(traces.bases())
+            .collect())
+    }
+
+    /// Saves what the next reader would otherwise have to look up in many manifests.
+    pub async fn cache(&self, store: &dyn BlobStore) {
+        self.bases.cache(store).await;
+    }
+
+    /// Begins a timeline, whose cluster becomes the owner. Returns the new history, or `None` if
+    /// it has changed since it was read.
+    pub async fn begin(
+        &self,
+        store: &dyn BlobStore,
+        mut timeline: Timeline,
+        owner: StoreOwner,
+        retry: &RetryPolicy,
+    ) -> Result<Option<Recorded>, BackupError> {
+        assert_eq!(timeline.log, owner.key, "the owner writes the current log");
+        let mut history = self.history.clone();
+        if timeline.cause == Cause::Start && history.all().iter().all(|one| one.log.is_empty()) {
+            // The cluster was upgraded from a release whose backups name no log.
+            history = History::default();
+        }
+        if let Some(origin) = &mut timeline.origin {
+            origin.from = legacy::source(origin, &history, &self.bases);
+        }
+        history.push(timeline.clone());
+        if !self
+            .replace(store, history.clone(), owner.clone(), retry)
+            .await?
+        {
+            return Ok(None);
+        }
+        match self.history.last_of(&timeline.log) {
+            Some(resumed) => {
+                for left in &self.history.all()[resumed.number as usize..] {
+                    legacy::end_timeline(store, &left.log, retry).await?;
+                }
+            }
+            None => legacy::record_origin(store, &timeline, retry).await?,
+        }
+        let revision = self.revision.saturating_add(1);
+        let owner = Some(StoreOwner {
+            revision: Some(revision),
+            ..owner
+        });
+        Ok(Some(Recorded {
+            history,
+            owner,
+            revision,
+            ..self.clone()
+        }))
+    }
+
+    /// Writes the next revision. Returns false if it exists.
+    pub(crate) async fn replace(
+        &self,
+        store: &dyn BlobStore,
+        timelines: History,
+        mut owner: StoreOwner,
+        retry: &RetryPolicy,
+    ) -> Result<bool, BackupError> {
+        let number = self.revision.saturating_add(1);
+        owner.revision = Some(number);
+        let revision = Revision {
+            owner: Some(owner.clone()),
+            replaces: self.owner.as_ref().map(|owner| owner.key.clone()),
+            timelines,
+        };
+        let (path, bytes) = (path(number), document::encode(FORMAT, &revision));
+        let outcome = match retry
+            .run(|| store.put_if_absent(&path, bytes.clone()))
+            .await
+        {
+            Err(error) if error.kind() == BlobErrorKind::NotSupported => {
+                if !document::exists(store, &path, retry).await? {
+                    retry.run(|| store.put(&path, bytes.clone())).await?;
+                }
+                PutOutcome::AlreadyExists
+            }
+            outcome => outcome?,
+        };
+        // The object may be that of an earlier attempt whose response was lost.
+        if outcome == PutOutcome::AlreadyExists && retry.run(|| store.get(&path)).await? != bytes {
+            return Ok(false);
+        }
+        retry
+            .run(|| store.put(StoreOwner::PATH, owner.encode()))
+            .await?;
+        Ok(true)
+    }
+}

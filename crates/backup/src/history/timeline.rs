@@ -1,0 +1,186 @@
+//! Timelines and their ancestry. Pure.
+
+use std::collections::BTreeSet;
+use std::iter::successors;
+
+use serde::{Deserialize, Serialize};
+
+use crate::ids::BackupId;
+
+/// Why a timeline began.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum Cause {
+    /// The first cluster began to use the store.
+    Start,
+    /// A restored cluster started.
+    Restore,
+    /// An in-place restore was undone.
+    Undo,
+    /// An operator gave the store to a cluster.
+    TakeOver,
+    /// A cluster without data replaced another one, usually after the loss of a disk.
+    EmptyStart,
+}
+
+/// The restore point at which a log begins.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Origin {
+    /// The base backup.
+    pub backup_id: BackupId,
+    /// The cut up to which the archive was applied; 0 for the backup itself.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub cut: i64,
+    /// The log that contains the restore point, if it is known.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub from: Option<String>,
+    /// Number of partitions of the restored cluster; 0 if it is unknown.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub partition_count: u32,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+/// A period in which one cluster wrote to the store.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Timeline {
+    /// Its place in the history, from 1.
+    pub number: u32,
+    /// The timeline whose state it began with.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub parent: Option<u32>,
+    /// Why it began.
+    pub cause: Cause,
+    /// The key under which its partitions' logs are archived. After an undo or a take-over, a
+    /// timeline continues the log of its parent.
+    pub log: String,
+    /// When it began, in epoch milliseconds, by the clock of one broker.
+    pub began_ms: u64,
+    /// The branch point of a restore.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub origin: Option<Origin>,
+    /// The branch point of a timeline that continues a log: the time of its parent's last restore
+    /// point.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub resumed_ms: Option<u64>,
+    /// The incarnation of a restored cluster, in hexadecimal.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub incarnation: Option<String>,
+    /// The tokens of the brokers that began it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub members: Vec<String>,
+    /// Whether it may have backups that name no log, as those of release fd00b61 do.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub legacy: bool,
+}
+
+impl Timeline {
+    /// A timeline for [`History::push`], which gives it a number and a parent.
+    pub fn new(cause: Cause, log: &str, began_ms: u64) -> Timeline {
+        Timeline {
+            number: 0,
+            parent: None,
+            cause,
+            log: log.to_owned(),
+            began_ms,
+            origin: None,
+            resumed_ms: None,
+            incarnation: None,
+            members: Vec::new(),
+            legacy: false,
+        }
+    }
+}
+
+/// All timelines of a store, in the order in which they began. The last one is current.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct History(Vec<Timeline>);
+
+impl History {
+    /// All timelines.
+    pub fn all(&self) -> &[Timeline] {
+        &self.0
+    }
+
+    /// The timeline of the cluster that used the store last.
+    pub fn current(&self) -> Option<&Timeline> {
+        self.0.last()
+    }
+
+    /// The timeline with this number.
+    pub fn get(&self, number: u32) -> Option<&Timeline> {
+        self.0.get(number.checked_sub(1)? as usize)
+    }
+
+    /// The timeline in which a log began.
+    pub fn first_of(&self, log: &str) -> Option<&Timeline> {
+        self.0.iter().find(|timeline| timeline.log == log)
+    }
+
+    /// The last timeline that wrote a log.
+    pub fn last_of(&self, log: &str) -> Option<&Timeline> {
+        self.0.iter().rfind(|timeline| timeline.log == log)
+    }
+
+    /// The timeline that wrote the part of a log with this time.
+    pub(crate) fn of(&self, log: &str, time_ms: u64) -> Option<&Timeline> {
+        let has_begun = |one: &Timeline| one.resumed_ms.unwrap_or(one.began_ms) < time_ms;
+        let found = self.0.iter().rfind(|one| one.log == log && has_begun(one));
+        found.or_else(|| self.first_of(log))
+    }
+
+    /// The time of a timeline's last restore point, if a later timeline continues its log.
+    pub(crate) fn end_of(&self, timeline: &Timeline) -> Option<u64> {
+        let mut later = self.0.iter().skip(timeline.number as usize);
+        let next = later.find(|one| one.log == timeline.log)?;
+        Some(next.resumed_ms.unwrap_or(next.began_ms))
+    }
+
+    /// Appends a timeline, which becomes current.
+    pub fn push(&mut self, mut timeline: Timeline) {
+        let restored = timeline.origin.as_ref().and_then(|origin| {
+            let from = origin.from.as_deref()?;
+            match u64::try_from(origin.cut) {
+                Ok(0) | Err(_) => self.last_of(from),
+                Ok(cut) => self.of(from, cut),
+            }
+        });
+        let parent = self.last_of(&timeline.log).or(restored);
+        timeline.parent = parent.map(|parent| parent.number);
+        timeline.number = self.0.len() as u32 + 1;
+        self.0.push(timeline);
+    }
+
+    /// Whether numbers and parents are in order, which every walk through the history relies on.
+    pub(crate) fn is_ordered(&self) -> bool {
+        (1..).zip(&self.0).all(|(number, timeline)| {
+            let is_earlier = |parent| (1..number).contains(&parent);
+            timeline.number == number && timeline.parent.is_none_or(is_earlier)
+        })
+    }
+
+    /// A timeline, its parent, and so on.
+    pub fn ancestry<'a>(&'a self, of: &'a Timeline) -> impl Iterator<Item = &'a Timeline> {
+        successors(Some(of), |timeline| self.get(timeline.parent?))
+    }
+
+    /// The timelines in which a time is looked up, the latest first: all but those that were undone.
+    /// Ancestors of the current timeline are always among them.
+    pub(crate) fn succession(&self) -> Vec<&Timeline> {
+        let Some(current) = self.current() else {
+            return Vec::new();
+        };
+        let predecessors = successors(Some(current), |timeline| {
+            let parent = timeline.parent.and_then(|parent| self.get(parent));
+            let resumed = parent.filter(|parent| parent.log == timeline.log);
+            resumed.or_else(|| self.get(timeline.number - 1))
+        });
+        let all = predecessors.chain(self.ancestry(current));
+        let numbers: BTreeSet<u32> = all.map(|timeline| timeline.number).collect();
+        let latest_first = numbers.into_iter().rev();
+        latest_first.filter_map(|number| self.get(number)).collect()
+    }
+}

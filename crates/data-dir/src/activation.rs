@@ -1,0 +1,52 @@
+//! `activation.json`: what a broker chose when it first started with the present content of its
+//! data directory. It stays in place during an in-place restore, so the next choice can build on it.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+use skep_backup::RestoreError;
+use skep_backup::document::{self, Format};
+
+use crate::target::{Incarnation, read_optional, write_synced};
+
+const FILE: &str = "activation.json";
+const FORMAT: Format = Format {
+    name: "skep-activation",
+    version: 1,
+};
+
+/// The first start of a broker after an installation, a restore or an undo.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Activation {
+    /// The incarnation of the content.
+    pub incarnation: Incarnation,
+    /// A random name, which tells this start from every other one with the same content.
+    pub token: String,
+    /// Whether no broker had run on the content before.
+    pub is_first_run: bool,
+    /// Key counters start above this value.
+    pub key_floor: u64,
+    /// The number that a new timeline was expected to get.
+    pub next_timeline: u32,
+    /// The timelines in which this broker's logs began, by key.
+    pub timelines: BTreeMap<String, u32>,
+}
+
+impl Activation {
+    /// Reads the file; `None` if there is none.
+    pub fn read(directory: &Path) -> Result<Option<Activation>, RestoreError> {
+        let path = directory.join(FILE);
+        let read = read_optional(&path)?.map(|bytes| document::decode(FORMAT, &bytes));
+        read.transpose()
+            .map_err(|error| RestoreError::OwnerDamaged {
+                path,
+                detail: error.to_string(),
+            })
+    }
+
+    /// Writes the file durably.
+    pub fn write(&self, directory: &Path) -> Result<(), RestoreError> {
+        write_synced(&directory.join(FILE), &document::encode(FORMAT, self))
+    }
+}
