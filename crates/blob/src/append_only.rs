@@ -57,6 +57,10 @@ impl BlobStore for AppendOnlyStore {
         self.0.list(prefix)
     }
 
+    fn list_after(&self, prefix: &str, after: &str) -> BoxStream<'static, Result<BlobMeta>> {
+        self.0.list_after(prefix, after)
+    }
+
     async fn delete(&self, paths: &[String]) -> Result<()> {
         match paths.first() {
             Some(first) => {

@@ -38,7 +38,7 @@ const FIRST: Bytes = Bytes::from_static(b"Test object of skep backup check-store
 const SECOND: Bytes = Bytes::from_static(b"Replaced test object of skep backup check-store.\n");
 
 /// Each step with the steps that must have passed before it.
-const PLAN: [(CheckStep, &[CheckStep]); 14] = [
+const PLAN: [(CheckStep, &[CheckStep]); 15] = [
     (CheckStep::List, &[]),
     (CheckStep::Write, &[]),
     (CheckStep::Read, &[CheckStep::Write]),
@@ -52,6 +52,7 @@ const PLAN: [(CheckStep, &[CheckStep]); 14] = [
         CheckStep::ListAfterWrite,
         &[CheckStep::List, CheckStep::Write],
     ),
+    (CheckStep::OrderedList, &[CheckStep::ListAfterWrite]),
     (CheckStep::ServerSideEncryption, &[CheckStep::Read]),
     (CheckStep::ObjectLock, &[CheckStep::Read]),
     (CheckStep::EncryptionKey, &[CheckStep::List]),
@@ -211,6 +212,7 @@ impl Run<'_> {
                     "a new object is missing from the listing or has a wrong size there; Skep requires strongly consistent listings",
                 )
             }
+            CheckStep::OrderedList => self.ordered_list().await?,
             CheckStep::ServerSideEncryption => {
                 let mut names = self.headers.keys().map(http::HeaderName::as_str);
                 require(
@@ -266,6 +268,34 @@ impl Run<'_> {
             }
         }
         Ok(sizes)
+    }
+
+    /// Examines the server's own answer, which `list_after` would correct.
+    async fn ordered_list(&self) -> Result<CheckOutcome> {
+        let after = format!("{}-", self.small);
+        let mut listing = match &self.check.cloud {
+            Some(cloud) => cloud.request_listing(&self.directory, Some(&after)),
+            None => self.check.store.list_after(&self.directory, &after),
+        };
+        let mut listed = Vec::new();
+        let accepted = loop {
+            match listing.try_next().await {
+                Ok(Some(meta)) if self.written.contains_key(&meta.path) => listed.push(meta.path),
+                Ok(Some(_)) => {}
+                Err(error) if error.is_transient() => return Err(error),
+                end => break end.is_ok(),
+            }
+        };
+        let expected = self
+            .listed()
+            .await?
+            .into_keys()
+            .filter(|path| *path > after);
+        if accepted && expected.eq(listed) {
+            return Ok(Passed);
+        }
+        let text = "the store does not sort listings or cannot start them at a given name. Skep lists whole directories instead, so restarts and restores slow down as the log archive grows; limit it with a retention rule";
+        Ok(Warning(text.to_owned()))
     }
 
     async fn metadata(&mut self) -> Result<CheckOutcome> {

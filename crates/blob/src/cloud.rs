@@ -26,6 +26,7 @@ use tokio::sync::Semaphore;
 
 use crate::azure_container::Container;
 use crate::connect::ResponseHeaders;
+use crate::ordered::{Directory, Listing, Support};
 use crate::provider::Provider;
 use crate::reason::{Answer, status};
 use crate::s3_writer::S3Writer;
@@ -65,6 +66,7 @@ pub struct CloudBlobStore {
     single: Arc<dyn ObjectStore>,
     /// Whether the store has turned out not to support deleting several objects at once.
     deletes_singly: Arc<AtomicBool>,
+    ordering: Arc<Support>,
     s3_writer: Option<Arc<S3Writer>>,
     base: BasePath,
     location: String,
@@ -103,6 +105,7 @@ impl CloudBlobStore {
                 .unwrap_or_else(|| Arc::clone(&clients.client)),
             client: clients.client,
             deletes_singly: Arc::new(AtomicBool::new(deletes_singly)),
+            ordering: Arc::default(),
             s3_writer: clients.s3_writer,
             base,
             location: format!("{place}{prefix}{server}"),
@@ -187,6 +190,41 @@ impl CloudBlobStore {
             size: meta.size,
             modified: meta.last_modified.into(),
         })
+    }
+
+    /// The listing as the server returns it; the server may mishandle `after`.
+    pub(crate) fn request_listing(&self, prefix: &str, after: Option<&str>) -> Listing {
+        if !prefix.is_empty()
+            && let Err(e) = path::check(&self.location, prefix)
+        {
+            return stream::once(async { Err(e) }).boxed();
+        }
+        let key = Path::from(self.base.join(prefix));
+        // Unlike `Path::from`, this escapes nothing, which could move the position forward.
+        let listing = match after.and_then(|after| Path::parse(self.base.join(after)).ok()) {
+            Some(offset) => self.client.list_with_offset(Some(&key), &offset),
+            None => self.client.list(Some(&key)),
+        };
+        let state = (self.clone(), listing, prefix.to_owned());
+        stream::unfold(Some(state), |state| async move {
+            let (store, mut listing, prefix) = state?;
+            loop {
+                let next = store
+                    .call(&prefix, async { listing.next().await.transpose() })
+                    .await;
+                match next.map(|found| found.map(|meta| store.meta(meta))) {
+                    Ok(None) => return None,
+                    Ok(Some(Some(meta))) => {
+                        return Some((Ok(meta), Some((store, listing, prefix))));
+                    }
+                    // A listing cannot contain a key outside of the base path; skipped rather than
+                    // trusted.
+                    Ok(Some(None)) => {}
+                    Err(e) => return Some((Err(e), None)),
+                }
+            }
+        })
+        .boxed()
     }
 
     /// Deletes with one request, or with one for each object.
@@ -326,33 +364,18 @@ impl BlobStore for CloudBlobStore {
     }
 
     fn list(&self, prefix: &str) -> BoxStream<'static, Result<BlobMeta>> {
-        if !prefix.is_empty()
-            && let Err(e) = path::check(&self.location, prefix)
-        {
-            return stream::once(async { Err(e) }).boxed();
-        }
-        let key = Path::from(self.base.join(prefix));
-        let listing = self.client.list(Some(&key));
-        let state = (self.clone(), listing, prefix.to_owned());
-        stream::unfold(Some(state), |state| async move {
-            let (store, mut listing, prefix) = state?;
-            loop {
-                let next = store
-                    .call(&prefix, async { listing.next().await.transpose() })
-                    .await;
-                match next.map(|found| found.map(|meta| store.meta(meta))) {
-                    Ok(None) => return None,
-                    Ok(Some(Some(meta))) => {
-                        return Some((Ok(meta), Some((store, listing, prefix))));
-                    }
-                    // A listing cannot contain a key outside of the base path; skipped rather than
-                    // trusted.
-                    Ok(Some(None)) => {}
-                    Err(e) => return Some((Err(e), None)),
-                }
-            }
-        })
-        .boxed()
+        self.request_listing(prefix, None)
+    }
+
+    fn list_after(&self, prefix: &str, after: &str) -> BoxStream<'static, Result<BlobMeta>> {
+        let (store, listed) = (self.clone(), prefix.to_owned());
+        let directory = Directory {
+            request: Box::new(move |after| store.request_listing(&listed, after)),
+            support: Arc::clone(&self.ordering),
+            location: self.location(),
+            prefix: prefix.to_owned(),
+        };
+        directory.list_after(after)
     }
 
     async fn delete(&self, paths: &[String]) -> Result<()> {

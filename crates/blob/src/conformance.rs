@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures::TryStreamExt;
 
 use crate::{BlobErrorKind, BlobRef, Capabilities, PutOutcome, Result, list_sorted, probe};
 
@@ -114,6 +115,11 @@ async fn lists_many(store: &BlobRef, count: u32) {
     }
     let found: BTreeSet<String> = paths(store, "many").await.into_iter().collect();
     assert_eq!(found, many);
+    for after in ["", "many/1", "many/25-"] {
+        lists_after(store, "many", after).await;
+    }
+    // Here, because a cloud store uses start positions only after it has seen a full page.
+    lists_in_order(store).await;
     assert!(
         list_sorted(store.as_ref(), "many", count as usize - 1)
             .await
@@ -129,4 +135,32 @@ async fn lists_many(store: &BlobRef, count: u32) {
 async fn paths(store: &BlobRef, prefix: &str) -> Vec<String> {
     let listed = list_sorted(store.as_ref(), prefix, 10_000).await.unwrap();
     listed.into_iter().map(|meta| meta.path).collect()
+}
+
+async fn lists_in_order(store: &BlobRef) {
+    let hashes = ["1", "2", "3"].map(|digit| digit.repeat(64));
+    // An encrypted store changes the hashes in only one of these directories.
+    for top in ["history", "other"] {
+        let names = ["p/2.log", "p/1.log.damaged", "p/1.log", "p.1/1", "p-", "p0"];
+        for name in names.into_iter().chain(hashes.iter().map(String::as_str)) {
+            store
+                .put(&format!("{top}/{name}"), "x".into())
+                .await
+                .unwrap();
+        }
+        for after in ["", &hashes[0], "p", "p/", "p/1", "p/1.log", "p/~", "q"] {
+            let after = format!("{top}/{after}");
+            lists_after(store, top, &after).await;
+            lists_after(store, &format!("{top}/p"), &after).await;
+        }
+    }
+    lists_after(store, "", "other/p").await;
+    lists_after(store, "none", "").await;
+}
+
+async fn lists_after(store: &BlobRef, prefix: &str, after: &str) {
+    let mut expected = list_sorted(&**store, prefix, 10_000).await.unwrap();
+    expected.retain(|meta| meta.path.as_str() > after);
+    let listed: Vec<_> = store.list_after(prefix, after).try_collect().await.unwrap();
+    assert_eq!(listed, expected, "'{prefix}' after '{after}'");
 }

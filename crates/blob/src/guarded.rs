@@ -81,6 +81,15 @@ impl BlobStore for GuardedStore {
         admitted.try_flatten().boxed()
     }
 
+    fn list_after(&self, prefix: &str, after: &str) -> BoxStream<'static, Result<BlobMeta>> {
+        let (this, prefix, after) = (self.clone(), prefix.to_owned(), after.to_owned());
+        let admitted = stream::once(async move {
+            this.guard.admit().await?;
+            Ok(this.store.list_after(&prefix, &after))
+        });
+        admitted.try_flatten().boxed()
+    }
+
     async fn delete(&self, paths: &[String]) -> Result<()> {
         self.guard.admit().await?;
         self.store.delete(paths).await

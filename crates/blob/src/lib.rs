@@ -35,6 +35,7 @@ mod guarded;
 mod local;
 mod memory;
 mod object_lock;
+mod ordered;
 mod pace;
 mod path;
 mod probe;
@@ -59,7 +60,7 @@ use std::time::SystemTime;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
+use futures::stream::{BoxStream, StreamExt};
 
 pub use append_only::AppendOnlyStore;
 pub use azure::{AzureConfig, AzureConfigError, AzureCredentials};
@@ -153,17 +154,10 @@ pub trait BlobStore: Debug + Send + Sync + 'static {
 
     /// The objects below the directory `prefix` whose paths sort after `after`, in ascending order.
     /// A cloud store starts the listing there, and loads pages only as they are consumed.
+    /// `after` is relative to the store, like a path, but need not name an object. The default
+    /// reads the whole directory, so a wrapper must forward this call.
     fn list_after(&self, prefix: &str, after: &str) -> BoxStream<'static, Result<BlobMeta>> {
-        let after = after.to_owned();
-        let later = self
-            .list(prefix)
-            .try_filter(move |meta| std::future::ready(meta.path > after));
-        let sorted = async {
-            let mut found: Vec<BlobMeta> = later.try_collect().await?;
-            found.sort_unstable_by(|a, b| a.path.cmp(&b.path));
-            Ok::<_, BlobError>(stream::iter(found).map(Ok))
-        };
-        stream::once(sorted).try_flatten().boxed()
+        ordered::sorted(self.list(prefix), self.location(), after.to_owned())
     }
 
     /// Deletes the objects; missing ones count as deleted.

@@ -11,6 +11,8 @@
 //! `NotSupported`), and the removal of empty directories (a concurrent writer might be about to use
 //! them).
 
+mod walk;
+
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Seek, SeekFrom};
@@ -365,6 +367,29 @@ impl BlobStore for LocalBlobStore {
             Ok::<_, BlobError>(Some((page, (store, pending))))
         });
         pages.try_flatten().boxed()
+    }
+
+    fn list_after(&self, prefix: &str, after: &str) -> BoxStream<'static, Result<BlobMeta>> {
+        if !prefix.is_empty()
+            && let Err(e) = path::check(&self.location(), prefix)
+        {
+            return stream::once(async { Err(e) }).boxed();
+        }
+        let start = (self.clone(), walk::Walk::new(prefix, after));
+        let batches = stream::try_unfold(start, |(store, mut walk)| async move {
+            if walk.is_finished() {
+                return Ok(None);
+            }
+            let (inner, pace) = (Arc::clone(&store.inner), Pace::of_call());
+            let read = tokio::task::spawn_blocking(move || {
+                let _work = pace.of_many_objects();
+                Ok((step_aside(|| walk.next_batch(&inner))?, walk))
+            });
+            let stopped = |e| store.inner.error("", &io::Error::other(e));
+            let (batch, walk) = read.await.unwrap_or_else(|e| Err(stopped(e)))?;
+            Ok::<_, BlobError>(Some((stream::iter(batch).map(Ok), (store, walk))))
+        });
+        batches.try_flatten().boxed()
     }
 
     async fn delete(&self, paths: &[String]) -> Result<()> {

@@ -4,8 +4,8 @@
 //! that depends on the store's clock is deterministic.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::ops::{Bound, Range};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
@@ -31,7 +31,7 @@ struct Inner {
 /// A blob store that keeps its objects in an ordered map.
 #[derive(Debug)]
 pub struct MemoryBlobStore {
-    inner: Mutex<Inner>,
+    inner: Arc<Mutex<Inner>>,
 }
 
 impl Default for MemoryBlobStore {
@@ -42,7 +42,7 @@ impl Default for MemoryBlobStore {
             writes: 0,
         };
         Self {
-            inner: Mutex::new(inner),
+            inner: Arc::new(Mutex::new(inner)),
         }
     }
 }
@@ -148,16 +148,25 @@ impl BlobStore for MemoryBlobStore {
     }
 
     fn list(&self, prefix: &str) -> BoxStream<'static, Result<BlobMeta>> {
-        let below = |path: &str| {
-            prefix.is_empty()
-                || path
-                    .strip_prefix(prefix)
-                    .is_some_and(|rest| rest.starts_with('/'))
-        };
+        let directory = path::directory(prefix);
         let inner = self.lock();
-        let found = inner.objects.iter().filter(|(path, _)| below(path));
+        let found = inner.objects.range(directory.clone()..);
+        let found = found.take_while(|(path, _)| path.starts_with(&directory));
         let metas: Vec<_> = found.map(|(path, stored)| Ok(meta(path, stored))).collect();
         stream::iter(metas).boxed()
+    }
+
+    fn list_after(&self, prefix: &str, after: &str) -> BoxStream<'static, Result<BlobMeta>> {
+        let (inner, directory) = (Arc::clone(&self.inner), path::directory(prefix));
+        let mut last = after.max(directory.as_str()).to_owned();
+        let next = move || {
+            let inner = inner.lock().unwrap_or_else(PoisonError::into_inner);
+            let later = (Bound::Excluded(last.as_str()), Bound::Unbounded);
+            let (path, stored) = inner.objects.range::<str, _>(later).next()?;
+            last.clone_from(path);
+            path.starts_with(&directory).then(|| Ok(meta(path, stored)))
+        };
+        stream::iter(std::iter::from_fn(next)).boxed()
     }
 
     async fn delete(&self, paths: &[String]) -> Result<()> {

@@ -92,6 +92,14 @@ pub(crate) fn check(location: &str, path: &str) -> crate::Result<()> {
     Err(BlobError::new(BlobErrorKind::Other, location, path, detail))
 }
 
+/// The text with which all paths below the directory `prefix` begin.
+pub(crate) fn directory(prefix: &str) -> String {
+    match prefix {
+        "" => String::new(),
+        prefix => format!("{prefix}/"),
+    }
+}
+
 fn is_valid(path: &str) -> bool {
     let segment_is_valid = |segment: &str| {
         !segment.is_empty()

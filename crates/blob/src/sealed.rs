@@ -21,7 +21,7 @@ use std::ops::Range;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use futures::stream::{BoxStream, StreamExt};
+use futures::stream::{BoxStream, StreamExt, TryStreamExt};
 use skep_governor::step_aside;
 use tokio::sync::OnceCell;
 
@@ -175,6 +175,29 @@ impl BlobStore for SealedStore {
             })
             .flatten()
             .boxed()
+    }
+
+    fn list_after(&self, prefix: &str, after: &str) -> BoxStream<'static, Result<BlobMeta>> {
+        if !names::keeps_order(prefix) {
+            return crate::ordered::sorted(self.list(prefix), self.location(), after.to_owned());
+        }
+        let (store, master, known) = (
+            self.store.clone(),
+            self.master.clone(),
+            self.data_key.initialized(),
+        );
+        let (prefix, after) = (format!("{SEALED}/{prefix}"), format!("{SEALED}/{after}"));
+        let listed = async move {
+            if !known {
+                has_data_key(&*store, &master).await?;
+            }
+            Ok::<_, BlobError>(store.list_after(&prefix, &after).map_ok(|meta| {
+                let path = meta.path.strip_prefix(SEALED).unwrap_or_default();
+                let path = path.trim_start_matches('/').to_owned();
+                shown(meta, path)
+            }))
+        };
+        futures::stream::once(listed).try_flatten().boxed()
     }
 
     async fn delete(&self, paths: &[String]) -> Result<()> {

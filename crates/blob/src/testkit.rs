@@ -14,6 +14,7 @@ use futures::future;
 use futures::stream::{self, BoxStream, StreamExt};
 
 pub use crate::conformance::conforms;
+use crate::ordered::{Listing, PAGE_OBJECTS};
 pub use crate::s3_checker::{S3Checker, Transport};
 use crate::{BlobError, BlobErrorKind, BlobMeta, BlobRef, BlobStore, PutOutcome, Result, Version};
 
@@ -30,7 +31,7 @@ pub enum Op {
     PutIfAbsent,
     /// `put_if_match`.
     PutIfMatch,
-    /// `list`.
+    /// `list`, `list_after`.
     List,
     /// `delete`.
     Delete,
@@ -125,6 +126,23 @@ impl FaultyBlobStore {
         }
     }
 
+    fn run_listing(&self, prefix: &str, list: &dyn Fn() -> Listing) -> Listing {
+        let error = |kind| BlobError::new(kind, &self.location(), prefix, "injected");
+        match self.next_fault(Op::List, prefix) {
+            None => list(),
+            Some(Fault::Refuse(kind)) => stream::iter([Err(error(kind))]).boxed(),
+            Some(Fault::LoseAnswer) => stream::iter([Err(error(BlobErrorKind::Timeout))]).boxed(),
+            Some(Fault::Hang) => stream::pending().boxed(),
+            Some(Fault::Slow(time)) => {
+                let listing = list();
+                stream::once(tokio::time::sleep(time))
+                    .flat_map(move |()| stream::empty())
+                    .chain(listing)
+                    .boxed()
+            }
+        }
+    }
+
     async fn run<T: Send>(
         &self,
         op: Op,
@@ -188,20 +206,11 @@ impl BlobStore for FaultyBlobStore {
     }
 
     fn list(&self, prefix: &str) -> BoxStream<'static, Result<BlobMeta>> {
-        let error = |kind| BlobError::new(kind, &self.location(), prefix, "injected");
-        match self.next_fault(Op::List, prefix) {
-            None => self.inner.list(prefix),
-            Some(Fault::Refuse(kind)) => stream::iter([Err(error(kind))]).boxed(),
-            Some(Fault::LoseAnswer) => stream::iter([Err(error(BlobErrorKind::Timeout))]).boxed(),
-            Some(Fault::Hang) => stream::pending().boxed(),
-            Some(Fault::Slow(time)) => {
-                let listing = self.inner.list(prefix);
-                stream::once(tokio::time::sleep(time))
-                    .flat_map(move |()| stream::empty())
-                    .chain(listing)
-                    .boxed()
-            }
-        }
+        self.run_listing(prefix, &|| self.inner.list(prefix))
+    }
+
+    fn list_after(&self, prefix: &str, after: &str) -> BoxStream<'static, Result<BlobMeta>> {
+        self.run_listing(prefix, &|| self.inner.list_after(prefix, after))
     }
 
     async fn delete(&self, paths: &[String]) -> Result<()> {
@@ -224,9 +233,6 @@ pub struct Call {
     /// Number of bytes to write.
     pub bytes: u64,
 }
-
-/// Objects per page of an S3 listing.
-const PAGE_OBJECTS: usize = 1000;
 
 /// A store that records every call. A listing counts once for each page that S3 would return.
 #[derive(Clone, Debug)]
@@ -252,6 +258,18 @@ impl RecordingBlobStore {
     /// Number of bytes to write since the last [`Self::take_calls`].
     pub fn bytes_written(&self) -> u64 {
         lock(&self.calls).iter().map(|call| call.bytes).sum()
+    }
+
+    fn note_pages(&self, prefix: &str, list: &dyn Fn() -> Listing) -> Listing {
+        self.note(Op::List, prefix, 0);
+        let (this, prefix) = (self.clone(), prefix.to_owned());
+        let listing = list().enumerate();
+        let noted = listing.inspect(move |(number, _)| {
+            if *number > 0 && number % PAGE_OBJECTS == 0 {
+                this.note(Op::List, &prefix, 0);
+            }
+        });
+        noted.map(|(_, found)| found).boxed()
     }
 
     fn note(&self, op: Op, path: &str, bytes: usize) {
@@ -305,15 +323,11 @@ impl BlobStore for RecordingBlobStore {
     }
 
     fn list(&self, prefix: &str) -> BoxStream<'static, Result<BlobMeta>> {
-        self.note(Op::List, prefix, 0);
-        let (this, prefix) = (self.clone(), prefix.to_owned());
-        let listing = self.inner.list(&prefix).enumerate();
-        let noted = listing.inspect(move |(number, _)| {
-            if *number > 0 && number % PAGE_OBJECTS == 0 {
-                this.note(Op::List, &prefix, 0);
-            }
-        });
-        noted.map(|(_, found)| found).boxed()
+        self.note_pages(prefix, &|| self.inner.list(prefix))
+    }
+
+    fn list_after(&self, prefix: &str, after: &str) -> BoxStream<'static, Result<BlobMeta>> {
+        self.note_pages(prefix, &|| self.inner.list_after(prefix, after))
     }
 
     async fn delete(&self, paths: &[String]) -> Result<()> {

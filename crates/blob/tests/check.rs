@@ -58,7 +58,7 @@ impl Bucket {
                 self.objects
                     .retain(|key, _| !keys.contains(&format!(">{key}<")));
             }
-            _ if key.contains("prefix=probe") => return plain(200, &self.listing()),
+            _ if key.contains("prefix=probe") => return plain(200, &self.listing(key)),
             _ if key.contains("list-type") => {}
             (_, None) => return plain(404, ""),
             (_, Some((headers, content))) => {
@@ -75,9 +75,14 @@ impl Bucket {
         done
     }
 
-    fn listing(&self) -> String {
+    fn listing(&self, query: &str) -> String {
+        let after = query
+            .split('&')
+            .find_map(|pair| pair.strip_prefix("start-after="));
+        let after = after.unwrap_or_default().replace("%2F", "/");
+        let later = self.objects.iter().filter(|(key, _)| **key > after);
         let time = format!("<LastModified>{}</LastModified>", jiff::Timestamp::now());
-        let entries = self.objects.iter().map(|(key, (_, content))| {
+        let entries = later.map(|(key, (_, content))| {
             format!(
                 "<Contents><Key>{key}</Key><Size>{}</Size>{time}</Contents>",
                 content.len()
@@ -217,4 +222,19 @@ async fn check_stops_when_the_store_is_unavailable() {
     let report = check(Defect::Rejects("HTTP", 503), false).await;
     assert_eq!(report.failed(), [CheckStep::List]);
     assert!(report.is_unavailable());
+}
+
+#[tokio::test]
+async fn check_warns_if_listings_cannot_start_at_a_name() {
+    let name = "start-after";
+    for defect in [
+        Defect::IgnoresHeader(name),
+        Defect::Drops(name),
+        Defect::Rejects(name, 400),
+    ] {
+        let report = check(defect, false).await;
+        let warns = |step: &_| matches!(step, (CheckStep::OrderedList, CheckOutcome::Warning(_)));
+        assert!(report.steps.iter().any(warns), "{report:#?}");
+        assert_eq!(report.failed(), []);
+    }
 }

@@ -28,6 +28,8 @@ pub enum CheckStep {
     LargeObject,
     /// A listing includes the objects that were just written.
     ListAfterWrite,
+    /// A listing is sorted and starts at the requested position.
+    OrderedList,
     /// S3 applies the configured server-side encryption.
     ServerSideEncryption,
     /// S3 applies the configured retention.
@@ -53,6 +55,7 @@ impl CheckStep {
             Self::Overwrite => "overwrite",
             Self::LargeObject => "large object",
             Self::ListAfterWrite => "list after write",
+            Self::OrderedList => "ordered list",
             Self::ServerSideEncryption => "server-side encryption",
             Self::ObjectLock => "object lock",
             Self::Delete => "delete",
@@ -74,7 +77,7 @@ impl CheckStep {
         );
         let [s3, gcs, azure, directory] = match self {
             // Without permission to list, S3 answers 403 instead of 404.
-            Self::List | Self::ListAfterWrite | Self::MissingObject => [
+            Self::List | Self::ListAfterWrite | Self::OrderedList | Self::MissingObject => [
                 "s3:ListBucket",
                 "storage.objects.list",
                 "blobs/read (SAS permission l)",

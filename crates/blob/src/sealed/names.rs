@@ -12,6 +12,23 @@ const DIGITS: usize = 64;
 const HALF: usize = 16;
 const ROUNDS: [u8; 4] = [0, 1, 2, 3];
 
+/// Top-level directories whose names contain no content hashes and are stored unchanged.
+const ORDERED: [&str; 6] = [
+    "backups",
+    "history",
+    "journal",
+    "key-floors",
+    "scheduled",
+    "timelines",
+];
+
+/// Whether the names at and below `path` have the same order in the store.
+pub fn keeps_order(path: &str) -> bool {
+    path.split('/')
+        .next()
+        .is_some_and(|top| ORDERED.contains(&top))
+}
+
 /// The form of a path in the store.
 pub fn hide(key: &DataKey, path: &str) -> String {
     mapped(path, |hash| permuted(key, hash, ROUNDS.into_iter()))
@@ -26,6 +43,9 @@ pub fn show(key: &DataKey, path: &str) -> String {
 }
 
 fn mapped(path: &str, map: impl Fn([u8; 32]) -> [u8; 32]) -> String {
+    if keeps_order(path) {
+        return path.to_owned();
+    }
     let mut segments: Vec<String> = path.split('/').map(str::to_owned).collect();
     for index in 0..segments.len() {
         let Some(hash) = hash_of(&segments[index]) else {
