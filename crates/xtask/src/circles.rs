@@ -7,6 +7,7 @@ use crate::repository::{Crate, Repository};
 
 /// Crates whose files form no circles. Those of other crates may: BPMN itself is recursive.
 const WITHOUT_CIRCLES: &[&str] = &[
+    "backup",
     "backup-service",
     "bpmn",
     "broker",
@@ -19,8 +20,14 @@ const WITHOUT_CIRCLES: &[&str] = &[
     "state",
 ];
 
+/// Crates whose folders form no circles either, not even through re-exports in `lib.rs`.
+const LAYERED: &[&str] = &["backup"];
+
 /// The path of a module within its crate.
 type Module = Vec<String>;
+
+/// The modules that each module uses.
+type Uses = BTreeMap<Module, BTreeSet<Module>>;
 
 /// Finds violations.
 pub fn problems(repository: &Repository) -> Vec<String> {
@@ -34,14 +41,48 @@ fn of_crate(one: &Crate) -> Vec<String> {
     let texts: BTreeMap<Module, &str> = sources
         .filter_map(|source| Some((module(&source.path)?, source.text.as_str())))
         .collect();
-    let uses: BTreeMap<&Module, BTreeSet<Module>> = texts
+    let is_layered = LAYERED.contains(&one.name.as_str());
+    let exported = if is_layered {
+        re_exports(one)
+    } else {
+        Vec::new()
+    };
+    let uses: Uses = texts
         .iter()
-        .map(|(module, text)| (module, used(module, text, &texts)))
+        .map(|(module, text)| (module.clone(), used(module, text, &texts, &exported)))
         .collect();
+    let problems = circles(one, "modules", &uses);
+    match is_layered && problems.is_empty() {
+        true => circles(one, "folders", &by_folder(&uses)),
+        false => problems,
+    }
+}
+
+/// The paths that `lib.rs` re-exports.
+fn re_exports(one: &Crate) -> Vec<Module> {
+    let sources = one.sources.iter();
+    let root = sources.filter(|source| source.path.ends_with("src/lib.rs"));
+    root.flat_map(|source| source.text.split("pub use ").skip(1))
+        .flat_map(paths)
+        .collect()
+}
+
+/// Merges the modules of each top-level folder.
+fn by_folder(uses: &Uses) -> Uses {
+    let mut folders = Uses::new();
+    for (module, used) in uses {
+        let others = used.iter().filter(|other| other[0] != module[0]);
+        let folder = folders.entry(module[..1].to_vec()).or_default();
+        folder.extend(others.map(|other| other[..1].to_vec()));
+    }
+    folders
+}
+
+fn circles(one: &Crate, what: &str, uses: &Uses) -> Vec<String> {
     let mut reported = BTreeSet::new();
     let mut problems = Vec::new();
     for module in uses.keys() {
-        let Some(circle) = circle(module, &uses) else {
+        let Some(circle) = circle(module, uses) else {
             continue;
         };
         if circle.iter().any(|module| reported.contains(module)) {
@@ -49,7 +90,7 @@ fn of_crate(one: &Crate) -> Vec<String> {
         }
         let names: Vec<String> = circle.iter().map(|module| module.join("::")).collect();
         problems.push(format!(
-            "crates/{}: the modules {} use each other in a circle. Move what they share to a module of its own",
+            "crates/{}: the {what} {} use each other in a circle. Move what they share to a module of its own",
             one.name,
             names.join(" → ")
         ));
@@ -72,7 +113,12 @@ fn module(path: &Path) -> Option<Module> {
 }
 
 /// The modules that a module names by `crate::` or `super::`.
-fn used(own: &Module, text: &str, all: &BTreeMap<Module, &str>) -> BTreeSet<Module> {
+fn used(
+    own: &Module,
+    text: &str,
+    all: &BTreeMap<Module, &str>,
+    exported: &[Module],
+) -> BTreeSet<Module> {
     let code: Vec<&str> = text
         .split("#[cfg(test)]\nmod tests {")
         .next()
@@ -90,6 +136,8 @@ fn used(own: &Module, text: &str, all: &BTreeMap<Module, &str>) -> BTreeSet<Modu
             for path in paths(&code[at + prefix.len()..]) {
                 let up = path.iter().take_while(|name| *name == "super").count();
                 let named = [&base[..base.len().saturating_sub(up)], &path[up..]].concat();
+                let origin = exported.iter().find(|path| path.last() == named.first());
+                let named = origin.unwrap_or(&named);
                 let mut lengths = (1..=named.len()).rev();
                 let found = lengths.find(|length| all.contains_key(&named[..*length]));
                 used.extend(found.map(|length| named[..length].to_vec()));
@@ -140,7 +188,7 @@ fn parts(group: &str) -> Vec<&str> {
 }
 
 /// The shortest way from a module back to itself.
-fn circle(from: &Module, uses: &BTreeMap<&Module, BTreeSet<Module>>) -> Option<Vec<Module>> {
+fn circle(from: &Module, uses: &Uses) -> Option<Vec<Module>> {
     let mut ways = VecDeque::from([vec![from.clone()]]);
     let mut seen = BTreeSet::new();
     while let Some(way) = ways.pop_front() {
@@ -170,11 +218,11 @@ mod tests {
 
     fn found(files: &[(&str, &str)]) -> Vec<String> {
         let source = |(name, text): &(&str, &str)| Source {
-            path: format!("crates/broker/src/{name}.rs").into(),
+            path: format!("crates/backup/src/{name}.rs").into(),
             text: (*text).to_owned(),
         };
         of_crate(&Crate {
-            name: "broker".to_owned(),
+            name: "backup".to_owned(),
             dependencies: Vec::new(),
             sources: files.iter().map(source).collect(),
         })
@@ -191,6 +239,19 @@ mod tests {
         let found = found(&files);
         assert_eq!(found.len(), 1, "{found:?}");
         assert!(found[0].contains("a → b → c::inner → a"), "{found:?}");
+    }
+
+    #[test]
+    fn folders_in_a_circle_are_found_through_re_exports() {
+        let found = found(&[
+            ("lib", "pub use a::low::{One, Two};\n"),
+            ("a/high", "use crate::b::low;\n"),
+            ("a/low", ""),
+            ("b/high", "use crate::Two;\n"),
+            ("b/low", ""),
+        ]);
+        assert_eq!(found.len(), 1, "{found:?}");
+        assert!(found[0].contains("folders a → b → a"), "{found:?}");
     }
 
     #[test]

@@ -137,6 +137,13 @@ pub mod hex_bytes {
     }
 }
 
+/// Hash over all chunks.
+pub fn root_hash<'a>(chunks: impl IntoIterator<Item = &'a ChunkInfo>) -> RootHash {
+    let mut hasher = RootHasher::new();
+    chunks.into_iter().for_each(|chunk| hasher.add(chunk));
+    hasher.finish()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -14,8 +14,9 @@
 //! catalogue/{name}.json                      what is said of completed backups, for lists
 //! ```
 
+use serde::{Deserialize, Serialize};
+
 use crate::chunk::ChunkHash;
-use crate::format::verification::Verification;
 use crate::ids::{BackupId, PartitionId};
 
 pub(crate) const BACKUPS: &str = "backups";
@@ -75,6 +76,34 @@ impl ChunkName {
             0 => name,
             generation => format!("{name}.{generation}"),
         }
+    }
+}
+
+/// The result of a complete verification. Later ones compare as greater.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Verification {
+    /// The end of the verification by the clock of the verifying process, in milliseconds
+    /// since 1970.
+    pub at_ms: u64,
+    /// Whether everything existed and was undamaged.
+    pub sound: bool,
+}
+
+impl Verification {
+    /// The last segment of the record's path.
+    pub(crate) fn file_name(self) -> String {
+        let outcome = if self.sound { "verified" } else { "damaged" };
+        format!("{outcome}-{:020}.json", self.at_ms)
+    }
+
+    /// Parses the last segment of a path; `None` for other objects.
+    pub(crate) fn parse(name: &str) -> Option<Self> {
+        let (outcome, at_ms) = name.strip_suffix(".json")?.split_once('-')?;
+        let parsed = Self {
+            at_ms: at_ms.parse().ok()?,
+            sound: outcome == "verified",
+        };
+        (parsed.file_name() == name).then_some(parsed)
     }
 }
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use skep_blob::BlobStore;
 
-use crate::chunk::{RootHash, StoredChunk};
+use crate::chunk::{RootHash, StoredChunk, root_hash};
 use crate::error::BackupError;
 use crate::format::document;
 use crate::format::document::{DocumentError, Format};
@@ -15,8 +15,6 @@ use crate::format::layout::BackupObject;
 use crate::ids::{BackupId, PartitionId};
 use crate::limits::PARTITIONS_MAX;
 use crate::retry::RetryPolicy;
-use crate::upload::index_files::StoredIndex;
-use crate::upload::plan::root_hash;
 
 /// Version 2 of both says that messages are not spread over all partitions.
 pub(crate) const PARTITION_FORMAT: Format = Format {
@@ -110,6 +108,24 @@ pub struct PartitionManifest {
     /// The checkpoint's place in the log, if the uploader knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log: Option<LogOfCheckpoint>,
+}
+
+/// The index in a partition's manifest.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredIndex {
+    /// Its files.
+    pub files: Vec<StoredFile>,
+    /// The pieces of all files, in order.
+    pub chunks: Vec<StoredChunk>,
+}
+
+/// A file in a manifest.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredFile {
+    /// Its name, without a directory.
+    pub name: String,
+    /// Its length.
+    pub bytes: u64,
 }
 
 /// The cluster manifest's entry for a partition.

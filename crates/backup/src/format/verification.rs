@@ -4,12 +4,12 @@
 //! needs, so that listing all backups needs no additional reads. Versions that do not know such
 //! names ignore them.
 
-use serde::{Deserialize, Serialize};
 use skep_blob::{BlobStore, list_sorted};
 
 use crate::error::BackupError;
 use crate::format::document;
 use crate::format::document::Format;
+pub use crate::format::layout::Verification;
 use crate::format::layout::backup_dir;
 use crate::ids::BackupId;
 use crate::limits::PARTITIONS_MAX;
@@ -19,34 +19,6 @@ const FORMAT: Format = Format {
     name: "skep-backup-verified",
     version: 1,
 };
-
-/// The result of a complete verification. Later ones compare as greater.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Verification {
-    /// The end of the verification by the clock of the verifying process, in milliseconds
-    /// since 1970.
-    pub at_ms: u64,
-    /// Whether everything existed and was undamaged.
-    pub sound: bool,
-}
-
-impl Verification {
-    /// The last segment of the record's path.
-    pub(crate) fn file_name(self) -> String {
-        let outcome = if self.sound { "verified" } else { "damaged" };
-        format!("{outcome}-{:020}.json", self.at_ms)
-    }
-
-    /// Parses the last segment of a path; `None` for other objects.
-    pub(crate) fn parse(name: &str) -> Option<Self> {
-        let (outcome, at_ms) = name.strip_suffix(".json")?.split_once('-')?;
-        let parsed = Self {
-            at_ms: at_ms.parse().ok()?,
-            sound: outcome == "verified",
-        };
-        (parsed.file_name() == name).then_some(parsed)
-    }
-}
 
 /// Records the result of a complete verification and removes earlier records.
 pub async fn record_verification(

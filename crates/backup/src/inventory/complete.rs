@@ -1,17 +1,14 @@
 //! The cluster manifest, written by any node that notices that the last partition is complete.
 
-use futures::{StreamExt, TryStreamExt, stream};
 use skep_blob::{BlobErrorKind, BlobStore};
 
 use crate::error::BackupError;
 use crate::format::layout::BackupObject;
-use crate::format::manifest::{ClusterManifest, PartitionManifest, PartitionSummary};
+use crate::format::manifest::ClusterManifest;
 use crate::format::marker::is_deleted;
-use crate::ids::{BackupId, PartitionId};
-use crate::inventory::status::catalogue;
-use crate::limits::MANIFEST_READS;
+use crate::ids::BackupId;
+use crate::inventory::status::{backup_objects, catalogue, gather};
 use crate::retry::RetryPolicy;
-use crate::upload::partition::backup_objects;
 
 /// Writes the cluster manifest if all partitions have their manifests. `None` if some are missing.
 /// Can be called at any time and by several nodes at once, because all write the same bytes.
@@ -32,35 +29,6 @@ pub async fn complete_backup(
     };
     write(store, &manifest, retry).await?;
     catalogue::add(store, &manifest).await;
-    Ok(Some(manifest))
-}
-
-/// The cluster manifest computed from the partition manifests, if all of them exist.
-pub(crate) async fn gather(
-    store: &dyn BlobStore,
-    backup: BackupId,
-    objects: &[BackupObject],
-    retry: &RetryPolicy,
-) -> Result<Option<ClusterManifest>, BackupError> {
-    let partitions: Vec<PartitionId> = objects
-        .iter()
-        .filter_map(|object| match object {
-            BackupObject::Manifest(partition) => Some(*partition),
-            _ => None,
-        })
-        .collect();
-    let Some(first) = partitions.first() else {
-        return Ok(None);
-    };
-    let first = summary(store, backup, *first, retry).await?;
-    if partitions.len() < first.identity.partition_count as usize {
-        return Ok(None);
-    }
-    let summaries =
-        stream::iter(partitions).map(|partition| summary(store, backup, partition, retry));
-    let summaries: Vec<_> = summaries.buffered(MANIFEST_READS).try_collect().await?;
-    let manifest = ClusterManifest::from_partitions(summaries)
-        .map_err(|detail| BackupError::Inconsistent { backup, detail })?;
     Ok(Some(manifest))
 }
 
@@ -92,16 +60,4 @@ async fn write(
         return Err(BackupError::Deleted { backup });
     }
     Ok(())
-}
-
-async fn summary(
-    store: &dyn BlobStore,
-    backup: BackupId,
-    partition: PartitionId,
-    retry: &RetryPolicy,
-) -> Result<PartitionSummary, BackupError> {
-    let read = PartitionManifest::read(store, backup, partition, retry).await?;
-    // The manifest was listed a moment ago, so the backup is being deleted.
-    let (manifest, bytes) = read.ok_or(BackupError::Deleted { backup })?;
-    Ok(manifest.summary(&bytes))
 }

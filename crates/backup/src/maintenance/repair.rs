@@ -30,14 +30,13 @@ use crate::format::layout::{BackupObject, CHUNKS, ChunkName, MARKS};
 use crate::format::manifest::{ClusterManifest, PartitionManifest};
 use crate::format::marker::is_deleted;
 use crate::ids::{BackupId, PartitionId};
-use crate::inventory::complete::{complete_backup, gather};
+use crate::inventory::complete::complete_backup;
 use crate::inventory::lease::Lease;
 use crate::inventory::listing::list_names;
-use crate::inventory::status::{all_backups, read_backup};
+use crate::inventory::status::{all_backups, backup_objects, gather, read_backup};
 use crate::limits::{MANIFEST_READS, MARKS_LISTED_MAX, RAW_BYTES_MAX};
 use crate::maintenance::verify::Damage;
 use crate::retry::RetryPolicy;
-use crate::upload::partition::backup_objects;
 use crate::upload::store_chunk::{ChunkStore, Known};
 
 /// How often the cluster manifest is written again if another process has written the old one

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use crate::ChunkIndex;
 use crate::background::Background;
 use crate::cancel::Cancel;
-use crate::chunk::RootHash;
+use crate::chunk::{RootHash, root_hash};
 use crate::content::{Content, Visit};
 use crate::error::BackupError;
 use crate::upload::base::BaseBackup;
-use crate::upload::plan::{plan_chunks, root_hash};
+use crate::upload::plan::plan_chunks;
 
 /// Reads the changes since the base, or everything if there is no base. Returns the root hash and
 /// the index that a later run can build on.

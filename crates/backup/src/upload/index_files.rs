@@ -9,27 +9,15 @@
 
 use std::fs::File;
 use std::io::{self, Seek as _, SeekFrom};
-use std::os::unix::fs::FileExt as _;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::time::Duration;
+use std::path::PathBuf;
 
-use futures::{StreamExt, TryStreamExt, stream};
-use serde::{Deserialize, Serialize};
-use skep_blob::BlobRef;
 use skep_governor::read_in_pieces;
 
-use crate::background;
 use crate::cancel::Cancel;
 use crate::chunk::{ChunkBuilder, ChunkInfo, EncodedChunk, StoredChunk};
 use crate::content::ContentError;
-use crate::error::BackupError;
-use crate::inventory::fetch::{FetchError, fetch_chunk};
+use crate::format::manifest::{StoredFile, StoredIndex};
 use crate::limits::INDEX_PIECE_BYTES;
-use crate::restore::partition::{RestoreOptions, SinkError};
-use crate::restore_error::RestoreError;
-use crate::upload::partition::UploadOptions;
-use crate::upload::store_chunk::{ChunkStore, Kept};
 
 /// Length of a file's id, with which the keys of its pieces begin.
 const ID_BYTES: usize = 32;
@@ -77,7 +65,7 @@ impl IndexFile {
 #[derive(Clone, Debug, Default)]
 pub struct IndexFiles {
     files: Vec<IndexFile>,
-    hurry: Cancel,
+    pub(crate) hurry: Cancel,
 }
 
 impl IndexFiles {
@@ -115,30 +103,9 @@ impl IndexFiles {
         }
     }
 
-    /// Stores all pieces that are not stored yet, and ensures that the store has them all. Also
-    /// returns how many of them it had lost.
-    pub(crate) async fn store(
-        &self,
-        chunks: &ChunkStore,
-        options: &UploadOptions,
-        time_limit: Duration,
-    ) -> Result<(Vec<Kept>, u64), String> {
-        let keys: Vec<Vec<u8>> = self.files.iter().flat_map(IndexFile::keys).collect();
-        let parallelism = options.parallelism;
-        let stored = async {
-            let pieces = stream::iter(keys).map(|key| chunks.clone().store_piece(key));
-            let pieces = pieces.buffered(parallelism).try_collect().await?;
-            let made_sure = chunks.make_sure(pieces, &options.listings, parallelism);
-            made_sure.await
-        };
-        tokio::select! {
-            biased;
-            () = self.hurry.cancelled() => Err("a newer backup has begun".to_owned()),
-            stored = tokio::time::timeout(time_limit, stored) => match stored {
-                Ok(stored) => stored.map_err(|error: BackupError| error.to_string()),
-                Err(_) => Err(format!("it could not be stored within {time_limit:?}")),
-            },
-        }
+    /// The keys of all pieces, in order.
+    pub(crate) fn keys(&self) -> Vec<Vec<u8>> {
+        self.files.iter().flat_map(IndexFile::keys).collect()
     }
 
     /// What the manifest says about these files, whose pieces are stored like this.
@@ -151,95 +118,5 @@ impl IndexFiles {
             files: files.collect(),
             chunks,
         }
-    }
-}
-
-/// The index in a partition's manifest.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoredIndex {
-    /// Its files.
-    pub files: Vec<StoredFile>,
-    /// The pieces of all files, in order.
-    pub chunks: Vec<StoredChunk>,
-}
-
-/// A file in a manifest.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoredFile {
-    /// Its name, without a directory.
-    pub name: String,
-    /// Its length.
-    pub bytes: u64,
-}
-
-impl StoredFile {
-    /// A manifest comes from outside: its names must not lead out of a directory.
-    fn path_in(&self, directory: &Path) -> Result<PathBuf, SinkError> {
-        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
-        match !self.name.is_empty() && self.name.bytes().all(is_plain) {
-            true => Ok(directory.join(&self.name)),
-            false => Err(SinkError {
-                detail: format!("the manifest names a file '{}'", self.name.escape_debug()),
-            }),
-        }
-    }
-}
-
-/// Writes the files of an index into a new directory. After an error the directory is incomplete.
-pub async fn restore_index(
-    store: &BlobRef,
-    partition: crate::PartitionId,
-    index: &StoredIndex,
-    directory: &Path,
-    options: &RestoreOptions,
-) -> Result<(), RestoreError> {
-    let restored = async {
-        let failed = |detail: String| RestoreError::Sink { partition, detail };
-        let created = std::fs::create_dir_all(directory);
-        created.map_err(|error| failed(error.to_string()))?;
-        let fetched = stream::iter(&index.chunks).map(|chunk| async move {
-            let share = Arc::clone(&options.chunks).acquire_owned().await;
-            let pairs = fetch_chunk(store, chunk, None, &options.retry).await;
-            (pairs, share)
-        });
-        let mut fetched = std::pin::pin!(fetched.buffered(options.parallelism));
-        for file in &index.files {
-            let path = file.path_in(directory);
-            let path = path.map_err(|error| failed(error.detail))?;
-            let created = File::create_new(&path);
-            let out = Arc::new(created.map_err(|error| failed(error.to_string()))?);
-            let mut written = 0;
-            while written < file.bytes {
-                let Some((pairs, _share)) = fetched.next().await else {
-                    return Err(failed("the manifest lacks a part of a file".to_owned()));
-                };
-                let pairs = pairs.map_err(|error| match error {
-                    FetchError::Other(error) => error.into(),
-                    FetchError::Damage { path, kind } => RestoreError::ChunkDamaged {
-                        partition,
-                        path,
-                        kind,
-                    },
-                })?;
-                let (to, at) = (Arc::clone(&out), written);
-                let write = move || {
-                    let mut end = at;
-                    for (_, value) in pairs.iter() {
-                        to.write_all_at(value, end)?;
-                        end += value.len() as u64;
-                    }
-                    Ok::<_, io::Error>(end)
-                };
-                let wrote = background::run(write).await;
-                let wrote = wrote.map_err(|error| failed(error.to_string()))?;
-                written = wrote.map_err(|error| failed(error.to_string()))?;
-            }
-        }
-        Ok(())
-    };
-    tokio::select! {
-        biased;
-        () = options.cancel.cancelled() => Err(RestoreError::Cancelled),
-        restored = restored => restored,
     }
 }

@@ -16,27 +16,28 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt, stream};
-use skep_blob::{BlobErrorKind, BlobRef, BlobStore, PutOutcome, list_sorted};
+use skep_blob::{BlobErrorKind, BlobRef, BlobStore, PutOutcome};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use crate::ChunkIndex;
 use crate::background::Background;
 use crate::cancel::Cancel;
+use crate::chunk::root_hash;
 use crate::content::{Content, Visit};
 use crate::error::BackupError;
-use crate::format::layout::{BackupObject, backup_dir};
+use crate::format::layout::BackupObject;
 use crate::format::manifest::{LogOfCheckpoint, PartitionIdentity, PartitionManifest};
 use crate::format::marker::{Started, is_deleted, mark_started};
-use crate::ids::BackupId;
-use crate::limits::{PARTITIONS_MAX, UPLOAD_DEADLINE_MAX};
+use crate::inventory::status::backup_objects;
+use crate::limits::UPLOAD_DEADLINE_MAX;
 use crate::retry::RetryPolicy;
 use crate::upload::base::Base;
 use crate::upload::index_files::IndexFiles;
 use crate::upload::pace::Pace;
-use crate::upload::plan::{PlanStats, PlannedChunk, plan_chunks, root_hash};
+use crate::upload::plan::{PlanStats, PlannedChunk, plan_chunks};
 use crate::upload::presence::Listings;
-use crate::upload::store_chunk::{ChunkStore, How, Kept, Known};
+use crate::upload::store_chunk::{COMPRESSION_LEVEL, ChunkStore, How, Kept, Known};
 
 /// Chunks that are read in advance; limits memory.
 const CHUNKS_AHEAD: usize = 2;
@@ -66,7 +67,7 @@ impl Default for UploadOptions {
             bytes_per_second: None,
             deadline: Duration::from_secs(60 * 60),
             listings: Listings::default(),
-            compression_level: 1,
+            compression_level: COMPRESSION_LEVEL,
             retry: RetryPolicy::default(),
         }
     }
@@ -271,10 +272,36 @@ async fn store_index(
         return (None, None);
     };
     let time_limit = expires.saturating_duration_since(Instant::now()) / 2;
-    let stored = index.store(chunk_store, options, time_limit);
+    let stored = store_pieces(index, chunk_store, options, time_limit);
     match stored.await {
         Ok(pieces) => (Some(pieces), None),
         Err(failure) => (None, Some(failure)),
+    }
+}
+
+/// Stores all pieces that are not stored yet, and ensures that the store has them all. Also
+/// returns how many of them it had lost.
+async fn store_pieces(
+    index: &IndexFiles,
+    chunks: &ChunkStore,
+    options: &UploadOptions,
+    time_limit: Duration,
+) -> Result<(Vec<Kept>, u64), String> {
+    let keys = index.keys();
+    let parallelism = options.parallelism;
+    let stored = async {
+        let pieces = stream::iter(keys).map(|key| chunks.clone().store_piece(key));
+        let pieces = pieces.buffered(parallelism).try_collect().await?;
+        let made_sure = chunks.make_sure(pieces, &options.listings, parallelism);
+        made_sure.await
+    };
+    tokio::select! {
+        biased;
+        () = index.hurry.cancelled() => Err("a newer backup has begun".to_owned()),
+        stored = tokio::time::timeout(time_limit, stored) => match stored {
+            Ok(stored) => stored.map_err(|error: BackupError| error.to_string()),
+            Err(_) => Err(format!("it could not be stored within {time_limit:?}")),
+        },
     }
 }
 
@@ -436,22 +463,4 @@ async fn publish_within(
         found: existing.root_hash,
         ours: manifest.root_hash,
     })
-}
-
-/// Lists the objects of a backup.
-pub(crate) async fn backup_objects(
-    store: &dyn BlobStore,
-    backup: BackupId,
-    retry: &RetryPolicy,
-) -> Result<Vec<BackupObject>, BackupError> {
-    let objects_max = PARTITIONS_MAX as usize * 3 + 2;
-    let dir = backup_dir(backup);
-    let found = retry.run(|| list_sorted(store, &dir, objects_max)).await?;
-    let parsed = found
-        .iter()
-        .filter_map(|meta| BackupObject::parse(&meta.path));
-    Ok(parsed
-        .filter(|(id, _)| *id == backup)
-        .map(|(_, object)| object)
-        .collect())
 }

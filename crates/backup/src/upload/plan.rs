@@ -9,7 +9,7 @@
 use bytes::Bytes;
 use skep_governor::step_aside;
 
-use crate::chunk::{ChunkBuilder, ChunkInfo, Cutter, EncodedChunk, RootHash, RootHasher};
+use crate::chunk::{ChunkBuilder, ChunkInfo, Cutter, EncodedChunk};
 use crate::content::{Content, ContentError, Visit};
 use crate::limits::PAIR_BYTES_MAX;
 use crate::upload::dirty::DirtyChunks;
@@ -88,13 +88,6 @@ pub fn plan_chunks(
         read_run(content, None, emit, &mut stats)?;
     }
     Ok(stats)
-}
-
-/// Hash over all chunks.
-pub fn root_hash<'a>(chunks: impl IntoIterator<Item = &'a ChunkInfo>) -> RootHash {
-    let mut hasher = RootHasher::new();
-    chunks.into_iter().for_each(|chunk| hasher.add(chunk));
-    hasher.finish()
 }
 
 /// Reads one chunk of the content again, whose info is known.

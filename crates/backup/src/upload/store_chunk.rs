@@ -35,8 +35,10 @@ use crate::upload::index::Derived;
 use crate::upload::index_files::IndexFiles;
 use crate::upload::keys::KeySet;
 use crate::upload::pace::Pace;
-use crate::upload::partition::UploadOptions;
 use crate::upload::plan::{PlannedChunk, PlannedContent, read_chunk, unnoted};
+
+/// The default compression level of zstd.
+pub(crate) const COMPRESSION_LEVEL: i32 = 1;
 
 /// What an upload knows about the store.
 #[derive(Debug, Default)]
@@ -236,7 +238,6 @@ impl Content for NoContent {
 impl ChunkStore {
     /// For chunks whose encodings are available, without content to read them from.
     pub(crate) fn without_content(store: BlobRef, known: Known, retry: RetryPolicy) -> Self {
-        let options = UploadOptions::default();
         Self {
             store,
             content: Arc::new(NoContent),
@@ -245,7 +246,7 @@ impl ChunkStore {
             known: Arc::new(known),
             pace: Arc::new(Pace::new(None)),
             retry,
-            level: options.compression_level,
+            level: COMPRESSION_LEVEL,
         }
     }
 

@@ -7,14 +7,19 @@ use crate::repository::{Document, Source};
 
 pub const PATH: &str = "docs/reference/metrics.md";
 
-/// Directory of the code that registers metrics.
-const OWNER: &str = "crates/broker/src/";
+/// Directories of the code that registers metrics.
+const OWNERS: [&str; 3] = [
+    "crates/backup-service/src/",
+    "crates/broker/src/",
+    "crates/cluster/src/",
+];
 /// Prefixes of their names.
 const FAMILIES: [&str; 5] = ["zeebe_", "atomix_", "grpc_", "http_", "skep_"];
 
 /// Finds violations.
 pub fn problems<'a>(document: &Document, sources: impl Iterator<Item = &'a Source>) -> Vec<String> {
-    let owned = sources.filter(|source| source.path.starts_with(OWNER) && source.is_product());
+    let is_owned = |source: &Source| OWNERS.iter().any(|owner| source.path.starts_with(owner));
+    let owned = sources.filter(|source| is_owned(source) && source.is_product());
     let registered: BTreeSet<&str> = owned.flat_map(|source| names(&source.text)).collect();
     let rows = document.text.lines().filter_map(|line| {
         let (name, _) = line.strip_prefix("| `")?.split_once('`')?;

@@ -15,7 +15,9 @@ use serde::{Deserialize, Serialize};
 use skep_blob::{BlobStore, list_sorted};
 use tokio::sync::Mutex;
 
-use super::{BackupState, PartitionStatus, Print, Stored, by_backup, status_of, stored_backups};
+use super::objects::{Print, Stored, by_backup, stored_backups};
+use super::read::status_of;
+use super::state::{BackupState, PartitionStatus};
 use crate::error::BackupError;
 use crate::format::document;
 use crate::format::document::Format;

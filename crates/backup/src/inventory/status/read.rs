@@ -1,0 +1,227 @@
+//! Reads the manifests and markers of one backup.
+
+use futures::future::try_join;
+use futures::{StreamExt, TryStreamExt, stream};
+use skep_blob::BlobStore;
+
+use super::objects::{backup_objects, verified};
+use super::state::{BackupState, BackupStatus, PartitionStatus};
+use crate::error::BackupError;
+use crate::format::layout::BackupObject;
+use crate::format::manifest::{ClusterManifest, PartitionManifest, PartitionSummary};
+use crate::format::marker::{is_deleted, read_failed, read_started};
+use crate::ids::{BackupId, PartitionId};
+use crate::limits::MANIFEST_READS;
+use crate::retry::RetryPolicy;
+
+/// The status of one backup. `partition_count` is the configured number; if a backup that is not
+/// whole has a different one, the greater number is shown. A damaged manifest is an error.
+pub async fn read_status(
+    store: &dyn BlobStore,
+    backup: BackupId,
+    partition_count: u32,
+    now_ms: u64,
+    retry: &RetryPolicy,
+) -> Result<BackupStatus, BackupError> {
+    let objects = backup_objects(store, backup, retry).await?;
+    let status = status_of(store, backup, &objects, partition_count, now_ms, retry).await?;
+    Ok(BackupStatus {
+        verified: verified(&objects),
+        ..status
+    })
+}
+
+/// The manifests of a completed backup. If all partitions have manifests but the uploader of the
+/// last one has not written the cluster manifest yet, it is computed: the backup already counts as
+/// complete.
+pub async fn read_backup(
+    store: &dyn BlobStore,
+    backup: BackupId,
+    retry: &RetryPolicy,
+) -> Result<(ClusterManifest, Vec<PartitionManifest>), BackupError> {
+    let objects = backup_objects(store, backup, retry).await?;
+    let cluster = match ClusterManifest::read(store, backup, retry).await? {
+        Some((cluster, _)) => Some(cluster),
+        None => gather(store, backup, &objects, retry).await?,
+    };
+    // A deletion writes its marker first and then removes the cluster manifest, perhaps after the
+    // listing.
+    let Some(cluster) = cluster.filter(|_| !objects.contains(&BackupObject::Deleted)) else {
+        return Err(BackupError::NotFound { backup });
+    };
+    if !objects.contains(&BackupObject::Cluster) && is_deleted(store, backup, retry).await? {
+        return Err(BackupError::NotFound { backup });
+    }
+    let partitions = stream::iter(cluster.partitions.clone()).map(|summary| async move {
+        let partition = summary.identity.partition;
+        let path = BackupObject::Manifest(partition).path(backup);
+        let damaged = |detail: &str| BackupError::Damaged {
+            path,
+            detail: detail.to_owned(),
+        };
+        match PartitionManifest::read(store, backup, partition, retry).await? {
+            None => Err(damaged(
+                "the cluster manifest refers to it, but it is missing",
+            )),
+            Some((manifest, bytes)) if summary.is_of(&manifest, &bytes) => Ok(manifest),
+            Some(_) => Err(damaged(
+                "it is another one than the cluster manifest refers to",
+            )),
+        }
+    });
+    let partitions = partitions.buffered(MANIFEST_READS).try_collect().await?;
+    Ok((cluster, partitions))
+}
+
+pub(super) async fn status_of(
+    store: &dyn BlobStore,
+    backup: BackupId,
+    objects: &[BackupObject],
+    partition_count: u32,
+    now_ms: u64,
+    retry: &RetryPolicy,
+) -> Result<BackupStatus, BackupError> {
+    let objects = if objects.contains(&BackupObject::Deleted) {
+        &[]
+    } else {
+        objects
+    };
+    if objects.contains(&BackupObject::Cluster)
+        && let Some((cluster, _)) = ClusterManifest::read(store, backup, retry).await?
+    {
+        let details = cluster.partitions.iter().map(PartitionStatus::completed);
+        // It stays whole when the cluster gets more partitions.
+        return Ok(BackupStatus::aggregate(backup, details.collect()));
+    }
+    let count = expected_partitions(store, backup, objects, partition_count, retry).await?;
+    let partitions = stream::iter(1..=count)
+        .map(|number| partition_status(store, backup, objects, PartitionId(number), now_ms, retry));
+    let details = partitions.buffered(MANIFEST_READS).try_collect().await?;
+    Ok(BackupStatus::aggregate(backup, details))
+}
+
+/// How many partitions a backup without a cluster manifest should have.
+async fn expected_partitions(
+    store: &dyn BlobStore,
+    backup: BackupId,
+    objects: &[BackupObject],
+    partition_count: u32,
+    retry: &RetryPolicy,
+) -> Result<u32, BackupError> {
+    let there = objects.iter().filter_map(|object| object.partition());
+    let highest = there.map(|partition| partition.0).max().unwrap_or(0);
+    let is_done = |number| objects.contains(&BackupObject::Manifest(PartitionId(number)));
+    if highest == 0 || !(1..=highest).all(is_done) {
+        return Ok(highest.max(partition_count));
+    }
+    // Either these are all, whatever the cluster has now, or the others have not begun.
+    let read = PartitionManifest::read(store, backup, PartitionId(1), retry).await?;
+    let own = read.map_or(partition_count, |(manifest, _)| {
+        manifest.identity.partition_count
+    });
+    Ok(highest.max(own))
+}
+
+async fn partition_status(
+    store: &dyn BlobStore,
+    backup: BackupId,
+    objects: &[BackupObject],
+    partition: PartitionId,
+    now_ms: u64,
+    retry: &RetryPolicy,
+) -> Result<PartitionStatus, BackupError> {
+    let has = |object| objects.contains(&object);
+    if has(BackupObject::Manifest(partition))
+        && let Some((manifest, bytes)) =
+            PartitionManifest::read(store, backup, partition, retry).await?
+    {
+        return Ok(PartitionStatus::completed(&manifest.summary(&bytes)));
+    }
+    let started = async {
+        match has(BackupObject::Started(partition)) {
+            true => read_started(store, backup, partition, retry).await,
+            false => Ok(None),
+        }
+    };
+    let failed = async {
+        match has(BackupObject::Failed(partition)) {
+            true => read_failed(store, backup, partition, retry).await,
+            false => Ok(None),
+        }
+    };
+    let (started, failed) = try_join(started, failed).await?;
+    let created_at_ms = started.as_ref().map(|started| started.started_at_ms);
+    if let Some(failed) = failed {
+        return Ok(PartitionStatus {
+            failure_reason: Some(failed.reason),
+            created_at_ms,
+            last_updated_at_ms: Some(failed.failed_at_ms),
+            ..PartitionStatus::new(partition, BackupState::Failed)
+        });
+    }
+    let Some(started) = started else {
+        return Ok(PartitionStatus::new(partition, BackupState::DoesNotExist));
+    };
+    if now_ms > started.deadline_ms {
+        let reason = format!(
+            "the upload by broker {} did not end by its deadline",
+            started.identity.node_id
+        );
+        return Ok(PartitionStatus {
+            failure_reason: Some(reason),
+            created_at_ms,
+            last_updated_at_ms: Some(started.deadline_ms),
+            ..PartitionStatus::new(partition, BackupState::Failed)
+        });
+    }
+    Ok(PartitionStatus {
+        created_at_ms,
+        last_updated_at_ms: created_at_ms,
+        snapshot_id: started.identity.snapshot_id,
+        checkpoint_position: Some(started.identity.checkpoint_position),
+        broker_id: Some(started.identity.node_id),
+        broker_version: Some(started.identity.broker_version),
+        ..PartitionStatus::new(partition, BackupState::InProgress)
+    })
+}
+
+/// The cluster manifest computed from the partition manifests, if all of them exist.
+pub(crate) async fn gather(
+    store: &dyn BlobStore,
+    backup: BackupId,
+    objects: &[BackupObject],
+    retry: &RetryPolicy,
+) -> Result<Option<ClusterManifest>, BackupError> {
+    let partitions: Vec<PartitionId> = objects
+        .iter()
+        .filter_map(|object| match object {
+            BackupObject::Manifest(partition) => Some(*partition),
+            _ => None,
+        })
+        .collect();
+    let Some(first) = partitions.first() else {
+        return Ok(None);
+    };
+    let first = summary(store, backup, *first, retry).await?;
+    if partitions.len() < first.identity.partition_count as usize {
+        return Ok(None);
+    }
+    let summaries =
+        stream::iter(partitions).map(|partition| summary(store, backup, partition, retry));
+    let summaries: Vec<_> = summaries.buffered(MANIFEST_READS).try_collect().await?;
+    let manifest = ClusterManifest::from_partitions(summaries)
+        .map_err(|detail| BackupError::Inconsistent { backup, detail })?;
+    Ok(Some(manifest))
+}
+
+async fn summary(
+    store: &dyn BlobStore,
+    backup: BackupId,
+    partition: PartitionId,
+    retry: &RetryPolicy,
+) -> Result<PartitionSummary, BackupError> {
+    let read = PartitionManifest::read(store, backup, partition, retry).await?;
+    // The manifest was listed a moment ago, so the backup is being deleted.
+    let (manifest, bytes) = read.ok_or(BackupError::Deleted { backup })?;
+    Ok(manifest.summary(&bytes))
+}
