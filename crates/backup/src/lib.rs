@@ -51,12 +51,15 @@ mod upload;
 
 pub use background::{BackgroundError, apart, apart_and_due, run_as};
 pub use cancel::Cancel;
-pub use chunk::{ChunkHash, ChunkInfo, PatchRef, RootHash, Stored, StoredChunk, StoredObject};
+pub use chunk::{
+    ChunkHash, ChunkInfo, PatchRef, RootHash, Stored, StoredChunk, StoredObject, root_hash,
+};
 pub use content::{Content, ContentError, Visit};
 pub use error::BackupError;
 pub use format::document;
 pub use format::manifest::{
     ClusterManifest, LogOfCheckpoint, PartitionIdentity, PartitionManifest, PartitionSummary,
+    StoredFile, StoredIndex,
 };
 pub use format::marker::mark_failed;
 pub use format::scheduled::{ScheduledBackup, forget_scheduled, list_scheduled, note_scheduled};
@@ -80,6 +83,7 @@ pub use maintenance::reserved::first_unreserved;
 pub use maintenance::retention::{Kept, RetentionRules, Worth};
 pub use maintenance::verify::{Damage, Sample, VerifyReport, verify_backup};
 pub use point::RestorePoint;
+pub use restore::index::restore_index;
 pub use restore::look::{Look, SortedPairs};
 pub use restore::partition::{
     Progress, RestorableBackup, RestoreOptions, RestoreSink, SinkError, find_restorable,
@@ -92,11 +96,11 @@ pub use upload::base::{Base, BaseBackup, newest_base};
 pub use upload::compare::hash_content;
 pub use upload::dirty::DirtyChunks;
 pub use upload::index::ChunkIndex;
-pub use upload::index_files::{IndexFile, IndexFiles, StoredFile, StoredIndex, restore_index};
+pub use upload::index_files::{IndexFile, IndexFiles};
 pub use upload::notes::WriteNotes;
 pub use upload::partition::{
     UploadDraft, UploadOptions, UploadRequest, UploadStats, publish, upload_chunks,
 };
 pub use upload::piecewise::{ContentChunk, read_chunk_at};
-pub use upload::plan::{Emit, PlanStats, PlannedChunk, PlannedContent, plan_chunks, root_hash};
+pub use upload::plan::{Emit, PlanStats, PlannedChunk, PlannedContent, plan_chunks};
 pub use upload::presence::Listings;

@@ -14,8 +14,8 @@ use crate::format::document;
 use crate::format::layout::{BackupObject, backup_dir};
 use crate::format::marker::{DELETED_FORMAT, Deleted};
 use crate::ids::BackupId;
+use crate::inventory::status::backup_objects;
 use crate::retry::RetryPolicy;
-use crate::upload::partition::backup_objects;
 
 /// Deletes the backup in any state. Deleting a backup that does not exist succeeds.
 pub async fn delete_backup(

@@ -1,4 +1,5 @@
 //! Reads a backup, completely or by key.
 
+pub mod index;
 pub mod look;
 pub mod partition;
