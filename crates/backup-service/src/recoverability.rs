@@ -3,7 +3,9 @@
 //! **Invariant**: the answer comes from the planner that a restore uses. What the leaders have
 //! uploaded counts only as far as the planner can reach it from a base backup.
 
-use skep_admin::RecoveryStatus;
+pub mod monitor;
+
+use skep_admin::{ArchiveProgress, RecoveryStatus};
 use skep_backup::history::{Coverage, Planner, Recorded, Search};
 use skep_backup::{BackupState, RestoreError, RetryPolicy};
 use skep_blob::BlobStore;
@@ -18,7 +20,7 @@ pub struct Present {
     pub log: Option<String>,
     /// With a continuous backup, what each partition's leader reports, if it answers. This must be
     /// read before the store is.
-    pub archives: Option<Vec<Option<skep_admin::ArchiveProgress>>>,
+    pub archives: Option<Vec<Option<ArchiveProgress>>>,
     /// The time, in epoch milliseconds.
     pub now_ms: u64,
 }
@@ -37,6 +39,7 @@ pub async fn assess(store: &dyn BlobStore, present: &Present) -> RecoveryStatus 
             Some(log) => planner.coverage(&log).await?,
             None => None,
         };
+        planner.recorded().cache(store).await;
         Ok::<_, RestoreError>(judge(&planner, coverage.as_ref(), present))
     };
     planning
@@ -70,7 +73,7 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
         continuous: present.archives.is_some(),
         restorable: coverage.is_some(),
         timeline: current.filter(|_| is_own).map(|current| current.number),
-        base_backup_id: coverage.map(|coverage| coverage.base),
+        base_backup_id: coverage.map(|coverage| coverage.base.0),
         restore_point_ms: coverage.map(|coverage| coverage.time_ms),
         ..RecoveryStatus::default()
     };
@@ -129,7 +132,7 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
 /// Why the archive does not lead from the base to the leaders' positions.
 fn interruption(
     coverage: &Coverage,
-    archives: &[Option<skep_admin::ArchiveProgress>],
+    archives: &[Option<ArchiveProgress>],
 ) -> Option<String> {
     if let Some(gap) = &coverage.gap {
         return Some(gap.to_string());

@@ -17,8 +17,14 @@ pub trait Cluster: Send + Sync + 'static {
     /// All backups, by ascending id.
     fn backups(&self) -> BoxFuture<'_, Result<Vec<BackupStatus>, RequestError>>;
 
-    /// Why the journal continues no backup; `None` if it does. Takes a listing of the journal.
-    fn missing_base(&self, now_ms: u64) -> BoxFuture<'_, Result<Option<String>, RequestError>>;
+    /// Assesses what can be restored now ([`crate::recoverability::assess`]).
+    fn recovery(&self) -> BoxFuture<'_, skep_admin::RecoveryStatus>;
+
+    /// The last assessment of the broker that keeps the backups, if that one answers.
+    fn keepers_recovery(&self) -> BoxFuture<'_, Option<skep_admin::RecoveryStatus>>;
+
+    /// With a continuous backup, what the leader of each partition reports, if it answers.
+    fn archives(&self) -> BoxFuture<'_, Option<Vec<Option<skep_admin::ArchiveProgress>>>>;
 
     /// Takes a backup, or goes on with one that only some partitions know. Nothing happens if all
     /// have it. Returns false if a backup with a higher id was taken meanwhile.

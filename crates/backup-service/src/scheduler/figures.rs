@@ -3,6 +3,9 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use skep_admin::RecoveryStatus;
+use tokio::sync::Notify;
+
 /// How the backups are.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Figures {
@@ -21,9 +24,43 @@ pub struct Shown {
     figures: Mutex<Option<Figures>>,
     /// When that part of the store was read back whose reading is the longest ago.
     read_at_ms: Mutex<Option<u64>>,
+    /// Unlike the figures, every broker has it.
+    recovery: Mutex<Option<RecoveryStatus>>,
+    needs_backup: Notify,
+    store_changed: Notify,
 }
 
 impl Shown {
+    /// The last assessment of what can be restored.
+    pub fn recovery(&self) -> Option<RecoveryStatus> {
+        locked(&self.recovery).clone()
+    }
+
+    /// Replaces it, and wakes the scheduler if the need for a backup has changed.
+    pub fn set_recovery(&self, status: Option<RecoveryStatus>) {
+        let need = |status: &Option<RecoveryStatus>| status.as_ref().map(|one| one.needs_backup);
+        let mut recovery = locked(&self.recovery);
+        if need(&recovery) != need(&status) {
+            self.needs_backup.notify_one();
+        }
+        *recovery = status;
+    }
+
+    /// Waits until the need for a backup has changed.
+    pub async fn need_changed(&self) {
+        self.needs_backup.notified().await;
+    }
+
+    /// Asks for a new assessment, because a backup was started, deleted or found damaged.
+    pub fn note_store_change(&self) {
+        self.store_changed.notify_one();
+    }
+
+    /// Waits for that request.
+    pub async fn store_changed(&self) {
+        self.store_changed.notified().await;
+    }
+
     /// Replaces the figures; `None` if this broker is not the keeper.
     pub fn set(&self, figures: Option<Figures>) {
         *locked(&self.figures) = figures;

@@ -23,12 +23,9 @@ use crate::scheduler::settings::KeeperSettings;
 const ROLE_PAUSE: Duration = Duration::from_secs(1);
 /// How often the backups are looked at when nothing is due, for the metrics.
 const LOOK_PAUSE: Duration = Duration::from_secs(5 * 60);
-/// How often it is asked whether the journal continues a backup, which takes a listing.
-const BASE_MS: u64 = 5 * 60 * 1000;
-/// The same for a new keeper, doubling up to that: a gap shows only once a segment is stored.
-const FIRST_BASE_MS: u64 = 5 * 1000;
-/// Age of the last backup at which the journal gets a new one to continue.
-const BASE_AGE_MS_MAX: u64 = 24 * 60 * 60 * 1000;
+/// Pause after a backup that was needed for recovery. It doubles while the need remains.
+const BASE_PAUSE_MS: u64 = 5_000;
+const BASE_PAUSE_MS_MAX: u64 = 10 * 60_000;
 /// Pause before the first look after a start without a schedule.
 const FIRST_PAUSE: Duration = Duration::from_secs(60);
 /// Pause after the first failure to look at them, and the longest one.
@@ -45,10 +42,10 @@ pub struct Keeper<C> {
     cleaned_at_ms: Option<u64>,
     /// What it has deleted: partitions go on telling of backups that had failed.
     deleted: BTreeSet<BackupId>,
-    /// Backups of another life of this cluster, which was lost or undone. They stay.
+    /// Backups that stay for the work of abandoned timelines, and were reported.
     foreign: BTreeSet<BackupId>,
-    /// When the journal was last seen to continue a backup, and how long that answer is used.
-    has_base_at_ms: Option<(u64, u64)>,
+    /// When the last backup was taken that recovery needed, and the pause after it.
+    base_attempt: Option<(u64, u64)>,
     /// How often it could not look in a row.
     troubles: u32,
 }
@@ -69,7 +66,7 @@ impl<C: Cluster> Keeper<C> {
             cleaned_at_ms: None,
             deleted: BTreeSet::new(),
             foreign: BTreeSet::new(),
-            has_base_at_ms: None,
+            base_attempt: None,
             troubles: 0,
         }
     }
@@ -84,7 +81,8 @@ impl<C: Cluster> Keeper<C> {
             }
             loop {
                 let pause = self.turn().await;
-                tokio::time::sleep(pause).await;
+                // The end of the pause is a reason to look like any other.
+let _ = tokio::time::timeout(pause, self.shown.need_changed()).await;
             }
         }))
     }
@@ -93,22 +91,18 @@ impl<C: Cluster> Keeper<C> {
     async fn turn(&mut self) -> Duration {
         if !self.cluster.is_keeper() {
             self.shown.set(None);
-            (self.cleaned_at_ms, self.has_base_at_ms) = (None, None);
+            (self.cleaned_at_ms, self.base_attempt) = (None, None);
             return ROLE_PAUSE;
         }
         let now = now_ms();
         match self.look(now).await {
             Ok(next) => {
                 self.troubles = 0;
-                let recheck = self.has_base_at_ms.map(|(at, valid_ms)| at + valid_ms);
-                let next = recheck
-                    .filter(|at| *at > now)
-                    .map_or(next, |at| at.min(next));
                 Duration::from_millis(next.saturating_sub(now)).clamp(ROLE_PAUSE, LOOK_PAUSE)
             }
             Err(error) => {
                 if self.troubles == 0 {
-                    warn!(%error, "the backups cannot be looked after; trying again");
+                    warn!(%error, "backup maintenance failed; trying again");
                 }
                 self.troubles = self.troubles.saturating_add(1);
                 self.shown.fails(self.troubles);
@@ -133,9 +127,8 @@ impl<C: Cluster> Keeper<C> {
         let mut due = schedule.map_or(u64::MAX, |schedule| {
             seen.due(schedule, now_ms, &self.settings.zone)
         });
-        if self.lacks_base(&seen, now_ms).await? {
-            due = due.min(seen.base_due(now_ms));
-        }
+        let base_due = self.base_due(now_ms).await;
+        due = due.min(base_due.unwrap_or(u64::MAX));
         let mut next = match seen.step(due, now_ms) {
             Step::Wait(until) => until,
             Step::Resume(id) if usable_id(&self.store, id).await? == id => {
@@ -148,6 +141,9 @@ impl<C: Cluster> Keeper<C> {
             Step::Take(id) | Step::Resume(id) => {
                 let id = usable_id(&self.store, id).await?;
                 take(&*self.cluster, &self.store, id, now_ms).await?;
+                self.shown.note_store_change();
+                let pause_ms = self.base_attempt.map_or(BASE_PAUSE_MS, |(_, last)| BASE_PAUSE_MS_MAX.min(2 * last));
+                self.base_attempt = base_due.map(|_| (now_ms, pause_ms));
                 now_ms
             }
         };
@@ -164,29 +160,29 @@ impl<C: Cluster> Keeper<C> {
         Ok(next)
     }
 
-    /// Whether the partitions' logs are stored, but continue no backup.
-    async fn lacks_base(&mut self, seen: &Seen, now_ms: u64) -> Result<bool, KeeperError> {
-        let is_known = self
-            .has_base_at_ms
-            .is_some_and(|(at, valid_ms)| now_ms < at.saturating_add(valid_ms));
-        if !self.settings.continuous || is_known || seen.is_taking() {
-            return Ok(false);
-        }
-        // A journal of many days is slow to restore, and grows until nothing can read it.
-        let last = seen.last_good().and_then(taken_at_ms);
-        if last.is_some_and(|last| last.saturating_add(BASE_AGE_MS_MAX) < now_ms) {
-            info!("the journal needs a new backup to continue, since the last one is a day old");
-            return Ok(true);
-        }
-        let missing = self.cluster.missing_base(now_ms).await?;
-        let valid_ms = self
-            .has_base_at_ms
-            .map_or(FIRST_BASE_MS, |(_, last)| BASE_MS.min(2 * last));
-        self.has_base_at_ms = missing.is_none().then_some((now_ms, valid_ms));
-        if let Some(reason) = &missing {
-            info!(reason, "the journal needs a new backup to continue");
-        }
-        Ok(missing.is_some())
+    /// When to take a backup because the present cannot be restored without one.
+    async fn base_due(&mut self, now_ms: u64) -> Option<u64> {
+        // Without a continuous backup, the schedule itself takes the first one and repeats failed
+        // ones; only the loss of a backup is made up for.
+        let last = self.shown.recovery();
+        let is_suspected = match self.settings.continuous {
+            true => last.is_none_or(|last| last.needs_backup),
+            false => self.settings.schedule.is_some() && last.is_some_and(|last| last.needs_backup) && self.shown.get().0.is_some_and(|figures| figures.failures == 0),
+        };
+        let status = match is_suspected {
+            true => Some(self.cluster.recovery().await),
+            false => None,
+        };
+        let Some(status) = status.filter(|status| status.needs_backup) else {
+            self.base_attempt = None;
+            return None;
+        };
+        let Some((at_ms, pause_ms)) = self.base_attempt else {
+            info!(reason = status.problem, "recovery needs a new base backup");
+            return Some(now_ms);
+        };
+        // The clock may have been set back.
+        Some(if at_ms > now_ms { now_ms } else { at_ms + pause_ms })
     }
 
     fn show(&self, seen: &Seen) {
@@ -207,15 +203,13 @@ impl<C: Cluster> Keeper<C> {
         let there: Vec<_> = there.collect();
         let (store, settings) = (Arc::clone(&self.store), Arc::clone(&self.settings));
         let seen_of = (&*there, &*seen.scheduled);
-        let Decided {
-            superfluous,
-            foreign,
-        } = decide(&*store, &settings, seen_of, &self.foreign, now_ms).await?;
+        let Decided { superfluous, mut foreign } = decide(&*store, &settings, seen_of, now_ms).await?;
+foreign.retain(|id| !self.foreign.contains(id));
         if !foreign.is_empty() {
             let ids: Vec<u64> = foreign.iter().map(|id| id.0).collect();
             warn!(
                 backups = ?ids,
-                "these backups are of another life of this cluster, which was lost or undone, so they stay. If data is missing, restore one of them; otherwise delete them"
+                "retention keeps these backups, because they lead to work that the current timeline does not contain ('skep backup timeline'). Delete them if it is not needed"
             );
             self.foreign.extend(foreign);
         }

@@ -23,6 +23,7 @@ pub mod settings;
 use std::sync::Arc;
 
 use skep_blob::BlobRef;
+use skep_system::shutdown;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
@@ -35,7 +36,7 @@ pub fn start<C: cluster::Cluster>(
         &Arc<figures::Shown>,
     ),
     stopped: &watch::Receiver<bool>,
-) -> [JoinHandle<()>; 2] {
+) -> [JoinHandle<()>; 3] {
     let keeper = keeping::Keeper::new(
         Arc::clone(cluster),
         Arc::clone(store),
@@ -48,5 +49,7 @@ pub fn start<C: cluster::Cluster>(
         settings: Arc::clone(settings),
         shown: Arc::clone(shown),
     };
-    [keeper.start(stopped), reader.start(stopped)]
+    let monitor = crate::recoverability::monitor::run(Arc::clone(cluster) as _, Arc::clone(store), Arc::clone(shown));
+let monitor = shutdown::unless(shutdown::requested(stopped.clone()), monitor);
+[keeper.start(stopped), reader.start(stopped), tokio::spawn(monitor)]
 }

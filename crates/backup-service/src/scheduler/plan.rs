@@ -16,8 +16,6 @@ use crate::scheduler::schedule::Schedule;
 const PAUSE_MS: u64 = 60_000;
 /// The longest pause: a store that was away for a night is used soon after it is back.
 const PAUSE_MS_MAX: u64 = 60 * 60_000;
-/// Pause after a backup that the journal should have continued, and did not.
-const BASE_MS: u64 = 10 * 60_000;
 /// Pause before a running backup is looked at again.
 const RUNNING_MS: u64 = 10_000;
 
@@ -119,23 +117,10 @@ impl Seen {
         }
     }
 
-    /// When a backup may be taken that the journal can continue.
-    pub fn base_due(&self, now_ms: u64) -> u64 {
-        let last = self.scheduled.last().map(|record| record.asked_at_ms);
-        let pause_ms = self.pause_ms().unwrap_or(BASE_MS);
-        last.map_or(now_ms, |last| last.min(now_ms) + pause_ms)
-    }
-
     /// The pause after the last backup if that has failed.
     fn pause_ms(&self) -> Option<u64> {
         let failures = self.failures().checked_sub(1)?;
         Some(PAUSE_MS_MAX.min(PAUSE_MS << failures.min(16)))
-    }
-
-    /// Whether the last scheduled backup is still being taken.
-    pub fn is_taking(&self) -> bool {
-        let last = self.scheduled.last().and_then(|record| self.state(record));
-        last == Some(BackupState::InProgress)
     }
 
     /// Whether some partitions were not asked for the latest scheduled backup. One that the store
@@ -156,7 +141,9 @@ impl Seen {
             if self.is_interrupted(record.backup_id, state) {
                 return Step::Resume(record.backup_id);
             }
-            if due_ms <= now_ms && state == Some(BackupState::InProgress) {
+            // No partition knows an upload that the cluster before a restore has left behind.
+            let is_running = state == Some(BackupState::InProgress) && self.latest.highest >= record.backup_id.0;
+            if due_ms <= now_ms && is_running {
                 return Step::Wait(now_ms + RUNNING_MS);
             }
         }

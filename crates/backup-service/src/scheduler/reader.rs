@@ -106,7 +106,7 @@ impl<C: Cluster> Reader<C> {
         let ids: Vec<BackupId> = complete.iter().map(|status| status.backup_id).collect();
         let rate = (stored / period.as_secs().max(1)).max(RATE_MIN);
         let read = read_parts(&self.store, &ids, &parts, rate, &retry).await?;
-        let bytes = read.bytes + self.read_journals(&parts, rate, &ids).await?;
+        let bytes = read.bytes + self.read_journals(&parts, rate).await?;
         let hopeless = complete.iter().filter(|status| {
             let verified = status.verified;
             verified.is_some_and(|verified| !verified.sound)
@@ -134,13 +134,12 @@ impl<C: Cluster> Reader<C> {
         Ok(parts.len())
     }
 
-    /// Reads back these parts of the journals. If the present cluster needs what is damaged, takes
-    /// a new backup, from which its journal goes on. Returns the number of bytes.
+    /// Reads back these parts of the journals. The scheduler takes a new backup if the present
+    /// depends on what is damaged. Returns the number of bytes.
     async fn read_journals(
         &self,
         parts: &BTreeSet<usize>,
         rate: u64,
-        complete: &[BackupId],
     ) -> Result<u64, KeeperError> {
         if !self.settings.continuous {
             return Ok(0);
@@ -154,11 +153,9 @@ impl<C: Cluster> Reader<C> {
                 "a part of the journal is damaged: what was done between this moment and the next backup can only be restored with that backup"
             );
         }
-        let newest = complete.last().copied();
-        if read.needs_base(store, newest, &retry).await? {
-            info!("taking a new backup, from which the journal goes on");
-            self.upload_again().await?;
-        }
+        if !read.damaged.is_empty() {
+self.shown.note_store_change();
+}
         Ok(read.bytes)
     }
 

@@ -22,6 +22,9 @@ pub enum KeeperError {
     /// The store could not be read or written.
     #[error(transparent)]
     Store(#[from] BackupError),
+    /// The history of the store could not be read.
+    #[error(transparent)]
+    History(#[from] skep_backup::RestoreError),
     /// No higher id is left.
     #[error(
         "no backup can be taken, because the highest possible id has been used. {}",

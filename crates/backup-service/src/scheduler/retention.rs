@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use skep_backup::journal::{TrimReport, left_by_others, needed_by_restored, trim};
+use skep_backup::RestoreError;
+use skep_backup::history::{Planner, Recorded, Search, TrimReport, trim};
 use skep_backup::{
     BackupError, BackupId, BackupStatus, Kept, RetryPolicy, ScheduledBackup, delete_backup,
     forget_scheduled, list_backups, list_scheduled,
@@ -18,40 +19,22 @@ use crate::scheduler::settings::KeeperSettings;
 const RECORD_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// What the rules say.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub struct Decided {
-    /// Backups that no rule keeps and nobody needs.
-    pub superfluous: Vec<BackupId>,
-    /// Backups that no rule keeps, of another life of this cluster, which was lost or undone. They
-    /// stay: they may be all that is left of it.
-    pub foreign: Vec<BackupId>,
-}
+pub type Decided = skep_backup::history::Expiry;
 
-/// Decides which of these backups are superfluous. Those in `spared` are not looked at again.
-pub async fn decide(
-    store: &dyn BlobStore,
-    settings: &KeeperSettings,
-    (backups, scheduled): (&[&BackupStatus], &[ScheduledBackup]),
-    spared: &BTreeSet<BackupId>,
-    now_ms: u64,
-) -> Result<Decided, BackupError> {
+/// Decides which of these backups are superfluous.
+pub async fn decide(store: &dyn BlobStore, settings: &KeeperSettings, (backups, scheduled): (&[&BackupStatus], &[ScheduledBackup]), now_ms: u64) -> Result<Decided, RestoreError> {
     let scheduled: BTreeSet<BackupId> = scheduled.iter().map(|one| one.backup_id).collect();
-    let all = backups.iter();
-    let all = all.filter_map(|status| Kept::new(status, scheduled.contains(&status.backup_id)));
-    let all: Vec<Kept> = all.collect();
-    let mut superfluous = settings.rules.superfluous(&all, now_ms, &settings.zone);
-    if superfluous.is_empty() {
+    let rules = |some: &[&BackupStatus]| {
+        let kept = some.iter().filter_map(|status| Kept::new(status, scheduled.contains(&status.backup_id)));
+        settings.rules.superfluous(&kept.collect::<Vec<_>>(), now_ms, &settings.zone)
+    };
+    if !settings.rules.are_given() {
         return Ok(Decided::default());
     }
-    let retry = RetryPolicy::default();
-    let needed = needed_by_restored(store, now_ms, &retry).await?;
-    superfluous.retain(|id| !needed.contains(id) && !spared.contains(id));
-    let foreign = left_by_others(store, &superfluous, &retry).await?;
-    superfluous.retain(|id| !foreign.contains(id));
-    Ok(Decided {
-        superfluous,
-        foreign,
-    })
+    let search = Search::any(now_ms, RetryPolicy::default());
+    let backups = backups.iter().copied().cloned().collect();
+    let recorded = Recorded::with_backups(store, backups, &search.retry).await?;
+    Planner::new(store, recorded, search).expiry(&rules).await
 }
 
 /// Removes what only deleted backups needed beside their chunks: their records, and the journal
@@ -97,6 +80,9 @@ pub enum RetentionError {
     /// The store could not be read or written.
     #[error(transparent)]
     Store(#[from] BackupError),
+    /// The history of the store could not be read.
+    #[error(transparent)]
+    History(#[from] skep_backup::RestoreError),
 }
 
 /// Deletes the backups that no rule of the configuration keeps, straight from the store; with
@@ -116,8 +102,7 @@ pub async fn clean_store(
     let backups = list_backups(store, config.partitions_count, now_ms, &retry).await?;
     let scheduled = list_scheduled(store, &retry).await?;
     let all: Vec<&BackupStatus> = backups.iter().collect();
-    let spared = BTreeSet::new();
-    let decided = decide(store, &settings, (&all, &scheduled), &spared, now_ms).await?;
+    let decided = decide(store, &settings, (&all, &scheduled), now_ms).await?;
     if dry_run {
         return Ok(decided);
     }

@@ -19,9 +19,6 @@ mod timeline;
 mod trim;
 
 pub use key_floors::{highest_key_floor, key_ceiling, next_key_floor, publish_key_floor};
-pub use overview::{
-    BackupOverview, GapOverview, Overview, Relation, RestorableRange, TimelineOverview,
-};
 pub use plan::{Target, Wanted};
 pub use planner::{Coverage, Plan, Planner, Search, find_moment};
 pub use protection::Expiry;

@@ -1,110 +1,15 @@
-//! The history as operators see it: timelines, backups, restorable ranges and gaps. Pure. Times are
-//! epoch milliseconds.
+//! The history as operators see it: timelines, backups, restorable ranges and gaps. Pure.
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
+use skep_admin::{BackupOverview, GapOverview, Overview, Relation, RestorableRange, TimelineOverview};
 
 use crate::history::plan::{Facts, Need, Route};
 use crate::history::record::Recorded;
-use crate::history::timeline::{Cause, Timeline};
+use crate::history::timeline::Timeline;
 use crate::ids::BackupId;
 use crate::journal::survey::Until;
 use crate::limits::RANGES_MAX;
-
-/// The history of a store.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Overview {
-    /// All timelines, the current one last.
-    pub timelines: Vec<TimelineOverview>,
-    /// The completed backups, the oldest first.
-    pub backups: Vec<BackupOverview>,
-    /// The backup that `latest` stands for.
-    pub latest_backup_id: Option<BackupId>,
-    /// The periods in which every cut can be restored.
-    pub ranges: Vec<RestorableRange>,
-    /// Where the archive is interrupted.
-    pub gaps: Vec<GapOverview>,
-    /// Ranges and gaps before this time may be missing: the archive was not examined there.
-    pub examined_since_ms: u64,
-}
-
-/// How a timeline or a backup is related to the current state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-pub enum Relation {
-    /// It is the current timeline, or one of its backups.
-    Current,
-    /// The current state descends from it.
-    Ancestor,
-    /// The current state does not descend from it.
-    Abandoned,
-}
-
-/// A timeline.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct TimelineOverview {
-    /// Its number.
-    pub timeline: u32,
-    /// The timeline that it branched from.
-    pub parent: Option<u32>,
-    /// Why it began.
-    pub cause: Cause,
-    /// Its relation to the current state.
-    pub relation: Relation,
-    /// When it began, if that is known.
-    pub began_ms: Option<u64>,
-    /// The time of the branch point in the parent.
-    pub branch_ms: Option<u64>,
-    /// The backup that its restore began with.
-    pub base_backup_id: Option<BackupId>,
-}
-
-/// A completed backup.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct BackupOverview {
-    /// Its id.
-    pub backup_id: BackupId,
-    /// The timeline in which it was taken.
-    pub timeline: u32,
-    /// The time of its checkpoint in partition 1.
-    pub time_ms: u64,
-    /// Its relation to the current state.
-    pub relation: Relation,
-    /// Whether it is known to be damaged.
-    pub damaged: bool,
-}
-
-/// A period of a timeline that can be restored.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct RestorableRange {
-    /// The timeline.
-    pub timeline: u32,
-    /// The first time.
-    pub from_ms: u64,
-    /// The last restore point.
-    pub to_ms: u64,
-}
-
-/// A period of a timeline that cannot be restored.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct GapOverview {
-    /// The timeline.
-    pub timeline: u32,
-    /// The last restore point before it.
-    pub from_ms: u64,
-    /// The next backup; `None` if there is none.
-    pub to_ms: Option<u64>,
-    /// What is missing.
-    pub reason: String,
-    /// Whether the cause is a damaged object.
-    pub damaged: bool,
-}
 
 impl Facts {
     /// Describes the history, with the ranges since a time; `u64::MAX` for none.
@@ -133,7 +38,7 @@ impl Facts {
                 relation: relation(timeline.number, is_ancestor),
                 began_ms: Some(timeline.began_ms).filter(|began| *began > 0),
                 branch_ms: self.branch_ms(timeline),
-                base_backup_id: timeline.origin.as_ref().map(|origin| origin.backup_id),
+                base_backup_id: timeline.origin.as_ref().map(|origin| origin.backup_id.0),
             });
             let last = history.last_of(&timeline.log).unwrap_or(timeline);
             let ended_ms = history
@@ -151,14 +56,14 @@ impl Facts {
                 .unwrap_or(current)
                 .number;
             overview.backups.push(BackupOverview {
-                backup_id: base.id,
+                backup_id: base.id.0,
                 timeline,
                 time_ms: base.time_ms,
                 relation: relation(timeline, lineage.contains(&base.id)),
                 damaged: base.damaged || matches!(self.checkpoints.get(&base.id), Some(Err(_))),
             });
         }
-        overview.latest_backup_id = self.latest().map(|base| base.id);
+        overview.latest_backup_id = self.latest().map(|base| base.id.0);
         Ok(overview)
     }
 

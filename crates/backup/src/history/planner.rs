@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use skep_admin::Overview;
 use skep_blob::BlobStore;
 
-use crate::history::overview::Overview;
 use crate::history::plan::{Checkpoint, Choice, Facts, Need, Refusal, Route, Target, Wanted};
 use crate::history::protection::{Expiry, Rules};
 use crate::history::record::Recorded;
@@ -117,6 +117,11 @@ impl<'a> Planner<'a> {
         }
     }
 
+    /// The store.
+    pub fn store(&self) -> &'a dyn BlobStore {
+self.store
+}
+
     /// The history and the backups.
     pub fn recorded(&self) -> &Recorded {
         &self.facts.recorded
@@ -168,7 +173,7 @@ impl<'a> Planner<'a> {
         let base = self.read_backup(id).await?;
         base.check(self.search.partition_count, self.search.state_version_max)?;
         let overview = self.overview(u64::MAX).await?;
-        let listed = overview.backups.iter().find(|one| one.backup_id == id);
+        let listed = overview.backups.iter().find(|one| one.backup_id == id.0);
         let moment = Moment::of(base);
         let mut notes = Vec::new();
         // Trouble with other objects must not prevent the restore of an intact backup.

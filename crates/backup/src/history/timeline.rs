@@ -4,24 +4,9 @@ use std::collections::BTreeSet;
 use std::iter::successors;
 
 use serde::{Deserialize, Serialize};
+pub use skep_admin::Cause;
 
 use crate::ids::BackupId;
-
-/// Why a timeline began.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-pub enum Cause {
-    /// The first cluster began to use the store.
-    Start,
-    /// A restored cluster started.
-    Restore,
-    /// An in-place restore was undone.
-    Undo,
-    /// An operator gave the store to a cluster.
-    TakeOver,
-    /// A cluster without data replaced another one, usually after the loss of a disk.
-    EmptyStart,
-}
 
 /// The restore point at which a log begins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -26,7 +26,18 @@ impl Collector for KeeperCollector {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), Error> {
         let (figures, read_at_ms) = self.0.get();
         let completed = figures.and_then(|one| one.completed_at_ms).map(seconds);
+        let recovery = self.0.recovery();
         for (name, help, value) in [
+            (
+                "skep_backup_restorable",
+                "1 if new work becomes restorable, or without a continuous backup, if the current timeline has a restore point; otherwise 0",
+                recovery.as_ref().map(|one| i64::from(one.restorable)),
+            ),
+            (
+                "skep_backup_timeline",
+                "The number of the current timeline",
+                recovery.as_ref().and_then(|one| one.timeline).map(i64::from),
+            ),
             (
                 "skep_backup_last_completed_timestamp_seconds",
                 "When the last backup was begun that can be restored, in seconds since 1970; 0 if there is none",

@@ -90,12 +90,15 @@ impl Cluster for Scripted {
         Box::pin(async move { Ok(backups) })
     }
 
-    fn missing_base(&self, _: u64) -> BoxFuture<'_, Result<Option<String>, RequestError>> {
+    fn recovery(&self) -> BoxFuture<'_, skep_admin::RecoveryStatus> {
         let world = self.world();
         let is_complete = |one: &BackupStatus| one.state == BackupState::Completed;
         let missing = world.has_gap || !world.backups.iter().any(is_complete);
-        Box::pin(async move { Ok(missing.then(|| "there is none".to_owned())) })
-    }
+        Box::pin(async move { skep_admin::RecoveryStatus { needs_backup: missing, ..Default::default() } }) }
+
+    fn keepers_recovery(&self) -> BoxFuture<'_, Option<skep_admin::RecoveryStatus>> { Box::pin(async { None }) }
+
+    fn archives(&self) -> BoxFuture<'_, Option<Vec<Option<skep_admin::ArchiveProgress>>>> { Box::pin(async { None }) }
 
     fn take(&self, id: BackupId) -> BoxFuture<'_, Result<bool, RequestError>> {
         let mut world = self.world();
@@ -367,11 +370,24 @@ async fn the_journal_gets_a_backup_to_continue_without_a_schedule() {
     test.pass(3 * HOUR_MS).await;
     assert_eq!(test.cluster.ids(), [1]);
     test.cluster.world().has_gap = true;
-    test.pass(5 * MINUTE_MS).await;
+    test.pass(1_000).await;
+    assert_eq!(test.cluster.ids(), [1, 2], "it is taken at once");
+    // Backups that do not help become rare.
+    test.pass(HOUR_MS).await;
+    let before = test.cluster.ids().len();
+    test.pass(30 * MINUTE_MS).await;
+    assert_eq!(test.cluster.ids().len(), before + 3);
+}
+
+#[tokio::test]
+async fn an_upload_of_the_lost_cluster_does_not_delay_the_restored_one() {
+    let mut test = Test::hourly();
+    test.settings.continuous = true;
+    test.look().await.unwrap();
+    test.cluster.world().latest = [0; 2];
+    test.take_over();
+    test.look().await.unwrap();
     assert_eq!(test.cluster.ids(), [1, 2]);
-    // Backups do not follow one another if they do not help.
-    test.pass(29 * MINUTE_MS).await;
-    assert_eq!(test.cluster.ids().len(), 4);
 }
 
 /// A broker that believes to be the keeper, between two of its steps.

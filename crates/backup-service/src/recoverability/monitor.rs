@@ -1,0 +1,61 @@
+//! Keeps the recovery status up to date, for health, metrics and the scheduler.
+//!
+//! The broker that runs the scheduler assesses the store: soon after every change, then less and
+//! less often. The other brokers copy its result.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use skep_backup::{BackupId, BackupState, RetryPolicy, read_status};
+use skep_blob::BlobRef;
+use tokio::time::{Instant, timeout};
+
+use crate::scheduler::cluster::Cluster;
+use crate::scheduler::figures::Shown;
+
+/// How often the leaders are asked for news, which costs no request to the store.
+const POLL: Duration = Duration::from_secs(2);
+/// How often the base backup is checked for a deletion or a record of damage: two requests.
+const BASE_POLL: Duration = Duration::from_secs(15);
+/// Pauses between assessments, each of which lists the archive since the base backup.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+const PAUSE_MAX: Duration = Duration::from_secs(5 * 60);
+const PAUSE_MAX_WITH_PROBLEM: Duration = Duration::from_secs(30);
+const PAUSE_GROWTH: u32 = 3;
+
+/// Works until it is dropped.
+pub async fn run(cluster: Arc<dyn Cluster>, store: BlobRef, shown: Arc<Shown>) {
+    let (mut pause, mut signs) = (PAUSE_MAX_WITH_PROBLEM, Vec::new());
+    let (mut assessed, mut base_checked) = (Instant::now(), Instant::now());
+    loop {
+        let mut has_changed = timeout(POLL, shown.store_changed()).await.is_ok();
+        if !cluster.is_keeper() {
+            shown.set_recovery(cluster.keepers_recovery().await);
+            pause = PAUSE_MIN;
+            continue;
+        }
+        let archives = cluster.archives().await.unwrap_or_default().into_iter();
+        let now: Vec<_> = archives.map(|one| one.map(|one| (one.gaps, one.failure.is_some()))).collect();
+        has_changed |= now != signs;
+        signs = now;
+        let last = shown.recovery().unwrap_or_default();
+        if let Some(base) = last.base_backup_id.filter(|_| last.continuous && base_checked.elapsed() >= BASE_POLL) {
+            base_checked = Instant::now();
+            has_changed |= !is_intact(&store, BackupId(base)).await;
+        }
+        if has_changed {
+            pause = PAUSE_MIN;
+        } else if last.problem.is_some() {
+            pause = pause.min(PAUSE_MAX_WITH_PROBLEM);
+        }
+        if assessed.elapsed() >= pause {
+            shown.set_recovery(Some(cluster.recovery().await));
+            (assessed, pause) = (Instant::now(), PAUSE_MAX.min(pause * PAUSE_GROWTH));
+        }
+    }
+}
+
+async fn is_intact(store: &BlobRef, base: BackupId) -> bool {
+    let read = timeout(BASE_POLL, read_status(&**store, base, 0, 0, &RetryPolicy::never())).await;
+    matches!(read, Ok(Ok(status)) if status.state == BackupState::Completed && status.verified.is_none_or(|verified| verified.sound))
+}

@@ -1,0 +1,92 @@
+//! Turns what an operator asks for into a plan. Restores, dry runs, previews and rehearsals share it.
+
+use std::time::{Duration, SystemTime};
+
+use skep_admin::{Point, RestorePreview, Selection};
+use skep_backup::history::{Plan, Planner, Search, Target, Wanted};
+use skep_backup::{BackupId, RestoreError};
+use skep_blob::{BlobStore, hidden_backups, refuse_if_sealed};
+
+/// The state to restore.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WantedPoint {
+    /// This backup.
+    Backup(BackupId),
+    /// The last restore point that is not after this time.
+    At(SystemTime),
+    /// The newest restore point.
+    Newest,
+}
+
+impl From<Point> for WantedPoint {
+    fn from(point: Point) -> WantedPoint {
+        match point {
+            Point::Backup(id) => WantedPoint::Backup(BackupId(id)),
+            Point::At(ms) => WantedPoint::At(SystemTime::UNIX_EPOCH + Duration::from_millis(ms.max(0).unsigned_abs())),
+            Point::Newest => WantedPoint::Newest,
+        }
+    }
+}
+
+/// Plans a restore from the store that the planner has read.
+pub async fn plan(planner: &mut Planner<'_>, point: WantedPoint, timeline: Option<u32>) -> Result<Plan, RestoreError> {
+    let store = planner.store();
+    let planned = match point {
+        WantedPoint::Backup(id) => planner.plan_backup(id).await,
+        WantedPoint::At(time) => planner.plan(Target { wanted: Wanted::Before(time), timeline }).await,
+        WantedPoint::Newest => planner.plan(Target { wanted: Wanted::Newest, timeline }).await,
+    };
+    if matches!(planned, Err(RestoreError::NotFound { .. } | RestoreError::NothingBefore { .. })) {
+        // Without the key, a store with encrypted backups seems empty.
+        refuse_if_sealed(store).await?;
+    }
+    let Some(hidden) = hidden_backups(store).await? else {
+        return planned;
+    };
+    if matches!(planned, Err(RestoreError::NothingBefore { .. })) {
+        return Err(RestoreError::Hidden(hidden));
+    }
+    let mut plan = planned?;
+    // The hidden part may have a state that is closer to the wanted time.
+    let is_exact = match point {
+        WantedPoint::Backup(_) => true,
+        WantedPoint::At(time) => {
+            let at = SystemTime::UNIX_EPOCH + Duration::from_millis(plan.moment.time_ms);
+            at == time || plan.moment.cut.is_some() && plan.moment.gap.is_none() && plan.moment.newest_ms > plan.moment.time_ms
+        }
+        WantedPoint::Newest => false,
+    };
+    if !is_exact && timeline.is_none() {
+        return Err(RestoreError::Hidden(hidden));
+    }
+    plan.notes.push(hidden);
+    Ok(plan)
+}
+
+/// The backup that `latest` stands for in a restore; `None` if the store has no completed one.
+pub async fn latest(store: &dyn BlobStore, search: Search) -> Result<Option<BackupId>, RestoreError> {
+    let mut planner = Planner::open(store, search).await?;
+    match (plan(&mut planner, WantedPoint::Newest, None).await, planner.latest_backup()) {
+        (Err(RestoreError::NothingBefore { .. }), latest) => Ok(latest),
+        (Err(error @ (RestoreError::Ambiguous { .. } | RestoreError::Hidden(_))), _) | (Err(error), None) => Err(error),
+        (Err(error @ (RestoreError::Unreachable(_) | RestoreError::Store(_))), _) => Err(error),
+        (_, latest) => Ok(latest),
+    }
+}
+
+/// What a restore would do, from manifests and listings alone.
+pub async fn preview(store: &dyn BlobStore, search: Search, selection: Selection) -> Result<RestorePreview, RestoreError> {
+    let mut planner = Planner::open(store, search).await?;
+    let Plan { moment, timeline, notes } = plan(&mut planner, selection.point.into(), selection.timeline).await?;
+    let partitions = moment.base.cluster.partitions.iter();
+    Ok(RestorePreview {
+        timeline,
+        time_ms: moment.time_ms,
+        base_backup_id: moment.base.cluster.backup_id.0,
+        applies_archive: moment.cut.is_some(),
+        read_bytes: partitions.map(|one| one.stored_bytes + moment.journal_bytes(one.identity.partition)).sum(),
+        newest_ms: moment.newest_ms,
+        gap: moment.gap.as_ref().map(ToString::to_string),
+        notes,
+    })
+}
