@@ -62,4 +62,6 @@ pub struct Context {
     pub seed: u64,
     /// Position of the first resulting record.
     pub first_position: Position,
+    /// New keys have a counter above this value, even if the stored counter is lower.
+    pub key_floor: u64,
 }

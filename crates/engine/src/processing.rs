@@ -126,7 +126,7 @@ impl<'a> Processing<'a> {
         let given = match self.keys_given {
             Some(given) => given,
             None => {
-                self.keys_given_before = keys::given(self.txn)?;
+                self.keys_given_before = keys::given(self.txn)?.max(self.context.key_floor);
                 self.keys_given_before
             }
         } + 1;

@@ -88,6 +88,7 @@ impl Partition {
             time: TIME,
             seed: 1,
             first_position: Position(self.position),
+            key_floor: 0,
         };
         let mut outcome = None;
         let begun = Instant::now();

@@ -1,10 +1,12 @@
 //! The counter for keys: each new entity of the partition gets the next one.
+//!
+//! The counter only grows, but it is not dense: it jumps to the leader's key floor after a restore.
 
 use skep_state::{Read, StateError, TableKey, Txn};
 
 use super::{corrupt, prefix};
 
-/// Number of assigned keys.
+/// The counter of the last assigned key.
 pub(crate) fn given(state: &dyn Read) -> Result<u64, StateError> {
     let table_key = TableKey::new(prefix::KEYS);
     Ok(match state.get(table_key.as_bytes())? {
@@ -18,7 +20,7 @@ pub(crate) fn given(state: &dyn Read) -> Result<u64, StateError> {
     })
 }
 
-/// Stores the number of assigned keys.
+/// Stores the counter of the last assigned key.
 pub(crate) fn set_given(txn: &mut dyn Txn, given: u64) {
     txn.put(
         TableKey::new(prefix::KEYS).as_bytes(),

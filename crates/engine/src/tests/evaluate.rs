@@ -72,6 +72,7 @@ impl Evaluator {
             time,
             seed: 1,
             first_position: first,
+            key_floor: 0,
         };
         let (definitions, banned) = (&mut self.definitions, &mut self.banned);
         let remembered = &mut self.remembered;
@@ -97,6 +98,7 @@ impl Evaluator {
             time,
             seed: 1,
             first_position: first,
+            key_floor: 0,
         };
         let mut again = content.clone();
         let outcome = self

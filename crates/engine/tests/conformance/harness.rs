@@ -117,6 +117,7 @@ impl Harness {
             time: self.time,
             seed: 7,
             first_position: Position(self.records.len() as i64 + 1),
+            key_floor: 0,
         }
     }
 
