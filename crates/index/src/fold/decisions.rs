@@ -18,6 +18,13 @@ const UNKNOWN_TYPE: i64 = choice(enums::DECISION_DEFINITION_TYPE, "UNKNOWN");
 const DECISIONS_MAX: usize = 1 << DECISIONS_BITS;
 const DECISIONS_BITS: u32 = 8;
 
+/// First row key for evaluations with a counter of 2^43 or more, as after a restore. It is above
+/// the keys of all 64 partitions.
+const WIDE_ROWS_START: i64 = 1 << 58;
+/// Distance between such rows of adjacent partitions. It is irregular, so that equal or round key
+/// floors do not give two partitions the same row keys.
+const WIDE_ROWS_STRIDE: i64 = 0x019e_3779_b97f_4a04;
+
 /// Requirements graphs of which is remembered whether they name a hidden variable.
 const GRAPHS_MAX: usize = 1_000;
 
@@ -139,9 +146,16 @@ pub(super) fn deleted(fold: &mut Fold, evaluation: i64) -> Result<()> {
 
 /// The key of a decision's row: that of the evaluation, with the decision's place in its last bits.
 fn row_key(evaluation: Key, place: usize) -> i64 {
-    let counter = (evaluation.counter() << DECISIONS_BITS | place as u64) & Key(i64::MAX).counter();
+    let counter = evaluation.counter() << DECISIONS_BITS | place as u64;
     let partition = u32::try_from(evaluation.partition()).unwrap_or(0);
-    Key::new(PartitionId(partition), counter).0
+    if counter <= Key(i64::MAX).counter() {
+        return Key::new(PartitionId(partition), counter).0;
+    }
+    // Partition, counter and place together exceed 63 bits, so the ranges of partitions overlap.
+    // Rows stay unique and ordered within a partition; between partitions the key only breaks ties.
+    WIDE_ROWS_START
+        + i64::from(partition.saturating_sub(1) % 64) * WIDE_ROWS_STRIDE
+        + counter as i64
 }
 
 fn inputs(decision: &EvaluatedDecision, shown: impl Fn(&str) -> String) -> Value {
@@ -208,6 +222,26 @@ fn is_secret(fold: &mut Fold, value: &values::DecisionEvaluation) -> Result<bool
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rows_stay_unique_and_ordered_above_any_key_floor() {
+        let floors = [0].into_iter().chain((37..=50).map(|bits| 1 << bits));
+        let counters: Vec<u64> = floors
+            .map(|floor| floor + 7)
+            .chain([(1 << 51) - 1])
+            .collect();
+        let mut seen = std::collections::BTreeSet::new();
+        for partition in (1..=64).map(PartitionId) {
+            let mut last = 0;
+            for counter in &counters {
+                for place in [0, DECISIONS_MAX - 1] {
+                    let row = row_key(Key::new(partition, *counter), place);
+                    assert!(row > last && seen.insert(row), "{partition}: {counter}");
+                    last = row;
+                }
+            }
+        }
+    }
 
     #[test]
     fn decisions_of_consecutive_evaluations_have_different_rows() {
