@@ -4,14 +4,18 @@
 //! highest epoch counts.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
 use skep_gateway::{BrokerInfo, Health, JobsAvailable, Leader, PartitionInfo, Role, Topology};
 use skep_protocol::node_message::{NodeStatus, ReplicaRole, ReplicaStatus};
-use skep_protocol::{Epoch, NodeId, PartitionId};
-use skep_transport::Shape;
+use skep_protocol::{Epoch, FeatureLevel, FeatureStatus, NodeId, PartitionId};
+use skep_transport::{GATEWAY_MIN, Shape};
 use tokio::sync::{Notify, broadcast};
+use tracing::warn;
+
+use crate::feature_level::{Reports, reported_in};
 
 /// Announcements buffered for a slow receiver.
 const ANNOUNCEMENTS: usize = 1024;
@@ -32,6 +36,9 @@ pub struct ClusterView {
     own: NodeId,
     known: Mutex<Known>,
     topology: RwLock<Arc<Topology>>,
+    /// Derived from `known`, and read for every command.
+    feature_level: AtomicU32,
+    target_feature_level: AtomicU32,
     /// Notified of every change.
     pub changed: Notify,
     announcements: broadcast::Sender<JobsAvailable>,
@@ -46,6 +53,7 @@ struct Known {
     /// The status of this node, if it is a broker.
     own: Option<NodeStatus>,
     peers: BTreeMap<NodeId, Peer>,
+    features: Reports,
 }
 
 /// Another connected node.
@@ -58,11 +66,6 @@ struct Peer {
 }
 
 impl ClusterView {
-    /// The feature level of the cluster.
-    pub fn feature_level(&self) -> skep_protocol::FeatureLevel {
-        skep_protocol::FeatureLevel::LATEST
-    }
-
     /// The view of a broker with these partitions. `message_partitions` is `None` if messages are
     /// spread over all of the cluster.
     pub fn of_broker(
@@ -85,6 +88,12 @@ impl ClusterView {
             addresses: Vec::new(),
             exporters: Vec::new(),
             message_partitions: message_partitions.unwrap_or(0),
+            features: Some(FeatureStatus {
+                supported: FeatureLevel::LATEST,
+                allowed: FeatureLevel::UNRECORDED,
+                committed: FeatureLevel::UNRECORDED,
+                is_new: false,
+            }),
         };
         ClusterView::new(own, shape, Some(status))
     }
@@ -101,7 +110,10 @@ impl ClusterView {
                 shape,
                 own: status,
                 peers: BTreeMap::new(),
+                features: Reports::default(),
             }),
+            feature_level: AtomicU32::default(),
+            target_feature_level: AtomicU32::default(),
             topology: RwLock::default(),
             changed: Notify::new(),
             announcements: broadcast::Sender::new(ANNOUNCEMENTS),
@@ -122,6 +134,7 @@ impl ClusterView {
     fn change(&self, change: impl FnOnce(&mut Known)) {
         let mut known = self.known();
         change(&mut known);
+        self.update_feature_levels(&mut known);
         let new = Arc::new(known.topology(self.own));
         let mut topology = self
             .topology
@@ -132,6 +145,70 @@ impl ClusterView {
         drop(known);
         self.announce_new_leaders(&old, &new);
         self.changed.notify_waiters();
+    }
+
+    fn update_feature_levels(&self, known: &mut Known) {
+        let committed = known.features.committed();
+        if let Some(own) = known.own_features() {
+            own.committed = own.committed.max(committed);
+            let own = *own;
+            let before = known.features.0.insert(self.own, own);
+            if own.committed > own.allowed && own.allowed < own.supported && before != Some(own) {
+                warn!(
+                    feature_level = own.committed.0,
+                    "zeebe.broker.cluster.maxFeatureLevel is below the cluster's feature level, which cannot be lowered; a rollback needs a backup taken before the level rose"
+                );
+            }
+        }
+        let size = known.shape.cluster_size;
+        let peers = known.peers.range(..NodeId(size));
+        let connected = 1 + peers.filter(|(_, peer)| peer.status.is_some()).count();
+        let target = known.features.target(size as usize, connected);
+        // The target comes first: a leader must see it before any command that needs the level.
+        self.target_feature_level.store(target.0, Ordering::Release);
+        self.feature_level
+            .store(known.features.current().0, Ordering::Release);
+    }
+
+    /// The feature level of the cluster. It may be too low until a leader is known.
+    pub fn feature_level(&self) -> FeatureLevel {
+        FeatureLevel(self.feature_level.load(Ordering::Acquire))
+    }
+
+    /// The level to which this broker raises the partitions that it leads.
+    pub fn target_feature_level(&self) -> FeatureLevel {
+        FeatureLevel(self.target_feature_level.load(Ordering::Acquire))
+    }
+
+    /// Lets the level rise up to `max`, or as far as this program supports. `is_new` says that the
+    /// broker knows of no partition that ever had a leader.
+    pub fn allow_feature_level(&self, max: Option<u32>, is_new: bool) {
+        self.change(|known| {
+            if let Some(own) = known.own_features() {
+                own.allowed = max.map_or(own.supported, FeatureLevel).min(own.supported);
+                own.is_new = is_new;
+            }
+        });
+    }
+
+    /// Called when a replica of this broker has applied a level.
+    pub fn feature_level_applied(&self, level: FeatureLevel) {
+        self.change(|known| {
+            if let Some(own) = known.own_features() {
+                own.committed = own.committed.max(level);
+            }
+        });
+    }
+
+    /// Why the sender of a status is too old to be a member, if it is. Gateways refuse no broker,
+    /// because they may outlive a rollback of the cluster.
+    pub fn incompatibility(&self, node: NodeId, status: &NodeStatus) -> Option<String> {
+        let level = self.known().own_features()?.committed;
+        let supported = reported_in(status).supported;
+        let is_too_old = level > supported.max(FeatureLevel::UNRECORDED);
+        (is_too_old && node < GATEWAY_MIN).then(|| format!(
+            "the cluster is at feature level {level}, but broker {node} supports only level {supported}; upgrade that broker"
+        ))
     }
 
     /// This node has not received announcements for the existing jobs of a partition with a new or
@@ -251,6 +328,9 @@ impl ClusterView {
         if is_news {
             self.change(|known| {
                 if let Some(peer) = known.peers.get_mut(&node) {
+                    if node < GATEWAY_MIN {
+                        known.features.0.insert(node, reported_in(&status));
+                    }
                     peer.status = Some(status);
                 }
             });
@@ -312,6 +392,10 @@ impl ClusterView {
 }
 
 impl Known {
+    fn own_features(&mut self) -> Option<&mut FeatureStatus> {
+        self.own.as_mut()?.features.as_mut()
+    }
+
     fn topology(&self, own: NodeId) -> Topology {
         let own = self.own.as_ref().map(|status| (own, status));
         let peers = self
@@ -381,6 +465,9 @@ fn broker(
         partitions: partitions.collect(),
     }
 }
+
+#[cfg(test)]
+mod feature_level_tests;
 
 #[cfg(test)]
 mod tests {

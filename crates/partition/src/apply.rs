@@ -86,6 +86,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             self.freeze(header.checkpoint)?;
         }
         self.drop_ended_views()?;
+        // Only a batch without records can be a barrier.
+        if last < header.first_position.0 {
+            self.apply_feature_level()?;
+        }
         match own {
             Some((batch, _)) => self.take_effect(batch),
             None => Ok(()),

@@ -6,8 +6,8 @@
 use bytes::Bytes;
 use prost::Message;
 use skep_engine::tables::prefix;
-use skep_protocol::{Epoch, Index, Position, Sequence};
-use skep_state::{Op, Overlay, Read, StateError};
+use skep_protocol::{Epoch, FEATURE_LEVEL_KEY, FeatureLevel, Index, Position, Sequence};
+use skep_state::{Layer, Op, Overlay, Read, StateError};
 
 /// Key prefix of these values.
 const PREFIX: u8 = 1;
@@ -15,8 +15,10 @@ const PREFIX: u8 = 1;
 /// Prefixes that a backup's chunks leave out, in order, because the manifest has their values.
 pub const BOOKKEEPING_PREFIXES: [u8; 3] = [PREFIX, prefix::CHECKPOINT, prefix::BACKUPS];
 
-/// Version of the tables that this release writes.
-pub const STATE_VERSION: u32 = 1;
+const _: () = assert!(FEATURE_LEVEL_KEY[0] == PREFIX, "backups leave it out");
+
+/// State version of a partition that has recorded no feature level.
+const FIRST_STATE_VERSION: u32 = 1;
 
 /// A partition's progress, the same on every replica.
 #[derive(Clone, PartialEq, Message)]
@@ -33,28 +35,48 @@ pub struct Bookkeeping {
     /// The partition's clock, in epoch milliseconds.
     #[prost(int64, tag = "4")]
     pub time: i64,
-    /// Version of the tables.
+    /// The recorded feature level, or 1 if there is none. Every release refuses a state or a backup
+    /// with a higher version than it knows.
     #[prost(uint32, tag = "5")]
     pub state_version: u32,
 }
 
 impl Bookkeeping {
-    /// Version of the tables that this release writes.
-    pub const VERSION: u32 = STATE_VERSION;
+    /// The highest state version that this release reads.
+    pub const VERSION: u32 = FeatureLevel::LATEST.0;
 
     /// Reads the progress from `state`; an empty state gives that of a new partition.
     pub fn read(state: &dyn Read) -> Result<Bookkeeping, StateError> {
         let Some(bytes) = state.get(&[PREFIX])? else {
             return Ok(Bookkeeping {
-                state_version: STATE_VERSION,
+                state_version: FIRST_STATE_VERSION,
                 ..Bookkeeping::default()
             });
         };
-        Bookkeeping::decode(bytes).map_err(|error| StateError::Corrupt {
-            place: "the partition's bookkeeping".to_owned(),
-            reason: error.to_string(),
-            mend: "Restore the partition from a backup".to_owned(),
-        })
+        let mut read = Bookkeeping::decode(bytes).map_err(corrupt)?;
+        read.adopt_level(state.get(&FEATURE_LEVEL_KEY)?.as_ref())?;
+        Ok(read)
+    }
+
+    /// The partition's feature level.
+    pub fn feature_level(&self) -> FeatureLevel {
+        FeatureLevel(self.state_version).max(FeatureLevel::UNRECORDED)
+    }
+
+    /// Adopts the feature level among replayed writes that are not in the state yet.
+    pub fn adopt_level_of(&mut self, writes: &Layer) -> Result<(), StateError> {
+        let first = writes.iter().next();
+        let write = first.filter(|(key, _)| key[..] == FEATURE_LEVEL_KEY);
+        self.adopt_level(write.and_then(|(_, op)| op.value()))
+    }
+
+    /// Raises the state version to the value of [`FEATURE_LEVEL_KEY`].
+    pub(crate) fn adopt_level(&mut self, value: Option<&Bytes>) -> Result<(), StateError> {
+        if let Some(value) = value {
+            let level = FeatureLevel::decode(value).map_err(corrupt)?;
+            self.state_version = self.state_version.max(level.0);
+        }
+        Ok(())
     }
 
     /// Key and value to write into a restored store.
@@ -83,6 +105,14 @@ impl Bookkeeping {
     /// Position of the last record.
     pub const fn position(&self) -> Position {
         Position(self.position)
+    }
+}
+
+fn corrupt(error: impl std::fmt::Display) -> StateError {
+    StateError::Corrupt {
+        place: "the partition's bookkeeping".to_owned(),
+        reason: error.to_string(),
+        mend: "Restore the partition from a backup".to_owned(),
     }
 }
 

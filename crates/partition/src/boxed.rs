@@ -2,7 +2,9 @@
 //! compiled in this crate, which is optimised, and not in the broker's, which is not.
 
 use bytes::Bytes;
-use skep_protocol::{CheckpointId, Envelope, Epoch, Index, PartitionId, RequestId, Response};
+use skep_protocol::{
+    CheckpointId, Envelope, Epoch, FeatureLevel, Index, PartitionId, RequestId, Response,
+};
 use skep_state::FlushTicket;
 
 use crate::{
@@ -44,5 +46,10 @@ impl Effects for Box<dyn Effects> {
         content_replaced(applied: &Bookkeeping, log_id: LocalPosition);
         applied(activity: &Activity);
         role_changed(role: Role, epoch: Epoch);
+        feature_level_applied(level: FeatureLevel);
+    }
+
+    fn target_feature_level(&self) -> FeatureLevel {
+        (**self).target_feature_level()
     }
 }

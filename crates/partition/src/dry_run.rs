@@ -93,6 +93,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             time,
             seed: self.next_draw(),
             first_position,
+            key_floor: self.config.key_floor,
         };
         let begun = Instant::now();
         let tried = self.try_safely(dry_run.command, &context)?;

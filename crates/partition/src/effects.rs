@@ -1,6 +1,6 @@
 //! A replica's effects on the outside world. Called on the replica's thread; must not block.
 
-use skep_protocol::{Envelope, Epoch, PartitionId, RequestId, Response};
+use skep_protocol::{Envelope, Epoch, FeatureLevel, PartitionId, RequestId, Response};
 use skep_state::FlushTicket;
 
 use crate::{Activity, Bookkeeping, FrozenBackup, LocalPosition};
@@ -65,6 +65,14 @@ pub trait Effects: Send {
 
     /// A batch of this leader is applied. Batches that other leaders evaluated are not reported.
     fn applied(&mut self, _activity: &Activity) {}
+
+    /// The feature level that a leader raises its partition to. Called often, so it must be cheap.
+    fn target_feature_level(&self) -> FeatureLevel {
+        FeatureLevel::UNRECORDED
+    }
+
+    /// The applied state has this feature level.
+    fn feature_level_applied(&mut self, _level: FeatureLevel) {}
 
     /// The role has changed.
     fn role_changed(&mut self, role: Role, epoch: Epoch);

@@ -5,7 +5,8 @@ use std::time::Instant;
 
 use skep_protocol::Position;
 use skep_protocol::{
-    CheckpointId, Epoch, EpochEntry, LogEntry, PartitionId, RequestId, Response, Sequence,
+    CheckpointId, Epoch, EpochEntry, FeatureLevel, LogEntry, PartitionId, RequestId, Response,
+    Sequence,
 };
 use tracing::{error, info};
 
@@ -60,6 +61,10 @@ pub(crate) struct Leading {
     pub position: Position,
     /// Time of the last proposed batch.
     pub time: i64,
+    /// Feature level as of the last proposed batch.
+    pub feature_level: FeatureLevel,
+    /// False while the barrier at the start of the epoch is in flight.
+    pub is_serving: bool,
     /// What a client has done to the clock, if it may.
     pub clock: Option<Setting>,
     /// Batches proposed and not applied, oldest first.
@@ -197,6 +202,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             sequence: self.applied.sequence(),
             position: self.applied.position(),
             time: self.applied.time,
+            feature_level: self.applied.feature_level(),
+            is_serving: false,
             clock: None,
             in_flight: VecDeque::new(),
             due_at: None,
@@ -209,8 +216,6 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             position = self.applied.position,
             "leads"
         );
-        self.effects
-            .role_changed(Role::Leader, self.applied.epoch());
         if self.config.controls_clock {
             self.read_clock()?;
         } else {
@@ -220,6 +225,17 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.own_work = OwnWork::of(continuations::positions(&self.overlay, usize::MAX)?);
         self.find_crash_loops()?;
         self.begin_epoch_of_cuts()?;
+        if self.raise_feature_level() {
+            return Ok(());
+        }
+        self.start_serving()
+    }
+
+    /// Reports the leadership, and resumes the work of the former leader.
+    pub(crate) fn start_serving(&mut self) -> Result<(), ReplicaError> {
+        self.leading().is_serving = true;
+        self.effects
+            .role_changed(Role::Leader, self.applied.epoch());
         self.resend_all()?;
         self.announce_jobs()?;
         self.take_over_backups()

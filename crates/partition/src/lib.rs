@@ -36,6 +36,7 @@ mod dry_run;
 mod effects;
 mod empty_batch;
 mod error;
+mod feature_level;
 mod inbox;
 mod job_types;
 mod leader;

@@ -3,11 +3,13 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use skep_engine::tables::checkpoint;
 use skep_engine::tables::clock::{self, Setting};
 use skep_engine::{Context, Engine, Failed, Failure, Input, Outcome, Subject};
 use skep_protocol::{
-    Batch, BatchHeader, CheckpointId, LogEntry, Position, Record, RequestId, WriteOp,
+    Batch, BatchHeader, CheckpointId, FEATURE_LEVEL_KEY, FeatureLevel, LogEntry, Position, Record,
+    RequestId, WriteOp,
 };
 use skep_state::{Layer, LimitExceeded, Op, Transaction};
 use tracing::{error, warn};
@@ -51,6 +53,9 @@ impl Building {
 impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Builds and proposes batches while there is work and room for it.
     pub(crate) fn process(&mut self) -> Result<(), ReplicaError> {
+        if self.has_room() {
+            self.raise_feature_level();
+        }
         self.feed_due()?;
         self.feed_bans();
         // What is not proposed takes no room, which would end its turn.
@@ -82,7 +87,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let holds_enough = |last: &InFlight| {
             last.dry_runs.len() >= DRY_RUNS_HELD_MAX || last.requests.len() >= REQUESTS_HELD_MAX
         };
-        leading.in_flight.len() < BATCHES_IN_FLIGHT_MAX
+        leading.is_serving
+            && leading.in_flight.len() < BATCHES_IN_FLIGHT_MAX
             && !leading.in_flight.back().is_some_and(holds_enough)
             && self.overlay.unflushed_bytes() < UNFLUSHED_BYTES_MAX
     }
@@ -180,8 +186,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         Ok(())
     }
 
-    /// Builds a batch and proposes it. If it is empty, returns the time that it took.
-    fn build_batch(&mut self) -> Result<Duration, ReplicaError> {
+    /// Begins the next batch, with a cut if one is due.
+    fn begin_batch(&mut self) -> Building {
         let time = self.batch_time();
         let leading = self.leading();
         let sequence = leading.sequence.next();
@@ -213,6 +219,24 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         };
         self.overlay.begin_batch();
         building.effects.acknowledgements = self.begin_with_cut();
+        building
+    }
+
+    /// Proposes the batch that raises the feature level.
+    pub(crate) fn propose_barrier(&mut self, level: FeatureLevel) {
+        let building = self.begin_batch();
+        let mut write = Layer::default();
+        write.write(
+            Bytes::from_static(&FEATURE_LEVEL_KEY),
+            Op::Put(level.encode()),
+        );
+        self.overlay.absorb(write);
+        self.propose(building);
+    }
+
+    /// Builds a batch and proposes it. If it is empty, returns the time that it took.
+    fn build_batch(&mut self) -> Result<Duration, ReplicaError> {
+        let mut building = self.begin_batch();
         while building.effects.checkpoint == CheckpointId::NONE
             && !building.sets_clock
             && building.commands < BATCH_COMMANDS_MAX
@@ -311,6 +335,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             time: building.time,
             seed: self.draw(),
             first_position: building.next_position(),
+            key_floor: self.config.key_floor,
         };
         let request = request_of(&input);
         let begun = Instant::now();

@@ -10,10 +10,10 @@ use skep_protocol::Epoch;
 use skep_state::{Overlay, StateError, View};
 use tracing::info;
 
-use crate::bookkeeping::STATE_VERSION;
+use crate::feature_level::read_supported;
 use crate::leader::Leadership;
 use crate::replica::Replica;
-use crate::{Bookkeeping, Consensus, Effects, LocalPosition, ReplicaError, Role};
+use crate::{Consensus, Effects, LocalPosition, ReplicaError, Role};
 
 /// A partition's state at exactly one log entry.
 pub struct FrozenContent {
@@ -95,13 +95,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             "a replica that leads has refused to be held back, and was held back until now"
         );
         self.overlay = Overlay::new(self.overlay.store());
-        self.applied = Bookkeeping::read(&self.overlay)?;
-        if self.applied.state_version > STATE_VERSION {
-            return Err(ReplicaError::StateVersion {
-                found: self.applied.state_version,
-                known: STATE_VERSION,
-            });
-        }
+        self.applied = read_supported(&self.overlay)?;
+        self.effects
+            .feature_level_applied(self.applied.feature_level());
         self.local = log_id;
         self.log_bytes_since_rotation = 0;
         for backup in std::mem::take(&mut self.frozen) {

@@ -10,11 +10,11 @@ use skep_protocol::{CheckpointId, Command, Key, NodeId, PartitionId};
 use skep_state::{Applied, Overlay, Store};
 use tracing::{info, warn};
 
-use crate::bookkeeping::STATE_VERSION;
 use crate::clock::Clock;
 use crate::consensus::{ConsensusEvent, Unproposed};
 use crate::crash_marker::{CrashMarker, NoCrashMarker};
 use crate::cuts::Cuts;
+use crate::feature_level::read_supported;
 use crate::job_types::JobTypeNames;
 use crate::leader::{Leadership, Lost};
 use crate::limits::{
@@ -55,6 +55,9 @@ pub struct ReplicaConfig {
     pub has_unique_business_ids: bool,
     /// How often to make a cut while there is work; `None` for never.
     pub cuts: Option<Duration>,
+    /// As leader, it assigns only keys whose counter is above this value, so that a restored
+    /// partition does not reuse the keys of lost work. Below 2^51; it may differ between replicas.
+    pub key_floor: u64,
 }
 
 /// What waits to be evaluated.
@@ -118,7 +121,7 @@ pub struct Replica<C, E> {
     /// The clock's latest reading.
     pub(crate) now: i64,
     pub(crate) log_bytes_since_rotation: usize,
-    rotated_at: i64,
+    pub(crate) rotated_at: i64,
     /// Bytes of applied entries that are not reported to consensus yet.
     untold_bytes: usize,
     draws: u64,
@@ -133,20 +136,15 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         config: ReplicaConfig,
         store: Arc<dyn Store>,
         consensus: C,
-        effects: E,
+        mut effects: E,
     ) -> Result<Replica<C, E>, ReplicaError> {
         let local = match store.meta()? {
             Some(meta) => LocalPosition::read(&meta)?,
             None => LocalPosition::default(),
         };
         let overlay = Overlay::new(store);
-        let applied = Bookkeeping::read(&overlay)?;
-        if applied.state_version > STATE_VERSION {
-            return Err(ReplicaError::StateVersion {
-                found: applied.state_version,
-                known: STATE_VERSION,
-            });
-        }
+        let applied = read_supported(&overlay)?;
+        effects.feature_level_applied(applied.feature_level());
         let engine = new_engine(&config);
         Ok(Replica {
             draws: config.seed,

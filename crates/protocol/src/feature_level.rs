@@ -1,4 +1,13 @@
-//! The feature level of a cluster.
+//! The feature level of a cluster (docs/internals/decisions/feature-level.md).
+
+use std::fmt;
+
+use bytes::Bytes;
+
+use crate::DecodeError;
+
+/// The key that a batch writes to raise its partition's feature level. It sorts before all tables.
+pub const FEATURE_LEVEL_KEY: [u8; 2] = [1, 1];
 
 /// The commands and formats that all members of a cluster support. It never decreases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -13,4 +22,38 @@ impl FeatureLevel {
     pub const TIMELINES: FeatureLevel = FeatureLevel(3);
     /// The highest level that this program supports.
     pub const LATEST: FeatureLevel = FeatureLevel::TIMELINES;
+    /// The level of a partition that has recorded none. Levels up to this one are never recorded,
+    /// because their releases could not read the record.
+    pub const UNRECORDED: FeatureLevel = FeatureLevel::ZEEBE_8_10;
+
+    /// The value of [`FEATURE_LEVEL_KEY`].
+    pub fn encode(self) -> Bytes {
+        Bytes::copy_from_slice(&self.0.to_le_bytes())
+    }
+
+    /// Decodes the value of [`FEATURE_LEVEL_KEY`].
+    pub fn decode(bytes: &[u8]) -> Result<FeatureLevel, DecodeError> {
+        let bytes = bytes.try_into();
+        let bytes = bytes.map_err(|error| DecodeError::invalid("feature level", error))?;
+        Ok(FeatureLevel(u32::from_le_bytes(bytes)))
+    }
+}
+
+impl fmt::Display for FeatureLevel {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(formatter)
+    }
+}
+
+/// The feature levels that a broker reports to other nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FeatureStatus {
+    /// The highest level that its program supports.
+    pub supported: FeatureLevel,
+    /// The highest level that its program supports and its configuration allows.
+    pub allowed: FeatureLevel,
+    /// The highest level that it knows to be committed on any partition.
+    pub committed: FeatureLevel,
+    /// Whether, when it started, it knew of no partition that ever had a leader.
+    pub is_new: bool,
 }

@@ -88,6 +88,9 @@ async fn dial(shared: &Shared, address: &str) -> Result<(Stream, Connection), Re
         stream.set_nodelay(true)?;
         let mut stream = security::dialled(shared.security.as_ref(), address, stream).await?;
         let (peer, payload) = handshake::dial(&mut stream, &shared.own).await?;
+        if let Some(reason) = shared.peers.expulsion(&peer) {
+            return Err(Refusal::Expelled(reason));
+        }
         if let Err(reason) = shared.handler.admits(&peer, payload) {
             return Err(Refusal::Mismatch(Mismatch::Data(reason), peer));
         }

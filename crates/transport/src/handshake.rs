@@ -32,6 +32,8 @@ pub(crate) enum Refusal {
     TooMany,
     #[error("it refuses: {0}")]
     Refused(String),
+    #[error("{0}")]
+    Expelled(String),
 }
 
 impl From<io::Error> for Refusal {
@@ -88,6 +90,10 @@ pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
         // The peer may have noticed the mismatch itself and have gone.
         let _ = put(stream, &verdict(REFUSED, &reason.to_string())).await;
         return Err(Refusal::Mismatch(mismatch, peer));
+    }
+    if let Some(reason) = peers.expulsion(&peer) {
+        put(stream, &verdict(REFUSED, &reason)).await?;
+        return Err(Refusal::Expelled(reason));
     }
     if peers.is_full_for(peer.node) {
         put(stream, &verdict(REFUSED, TOO_MANY)).await?;

@@ -156,6 +156,11 @@ impl Transport {
         self.shared.peers.nodes()
     }
 
+    /// Disconnects a broker and refuses it until it restarts. Both sides log the reason.
+    pub fn expel(&self, broker: NodeId, reason: String) {
+        self.shared.peers.expel(broker, reason);
+    }
+
     /// Sends a message that needs no answer; never waits.
     pub fn tell(&self, node: NodeId, channel: Channel, payload: Bytes) -> Result<(), SendError> {
         match self.shared.peers.get(node) {

@@ -7,6 +7,7 @@ use skep_protocol::NodeId;
 use tokio::sync::Notify;
 
 use crate::connection::Connection;
+use crate::hello::Identity;
 use crate::limits::PEERS_MAX;
 use crate::node::Handler;
 
@@ -14,6 +15,8 @@ pub(crate) struct Peers {
     own: NodeId,
     handler: Arc<dyn Handler>,
     connected: Mutex<BTreeMap<NodeId, Arc<Connection>>>,
+    /// The last expelled process of each broker, with the reason.
+    expelled: Mutex<BTreeMap<NodeId, (u64, String)>>,
     ended: Notify,
 }
 
@@ -23,6 +26,7 @@ impl Peers {
             own,
             handler,
             connected: Mutex::default(),
+            expelled: Mutex::default(),
             ended: Notify::new(),
         }
     }
@@ -35,6 +39,22 @@ impl Peers {
 
     pub fn get(&self, node: NodeId) -> Option<Arc<Connection>> {
         self.connected().get(&node).cloned()
+    }
+
+    /// Closes the connection to a node, and remembers its process.
+    pub fn expel(&self, node: NodeId, reason: String) {
+        if let Some(connection) = self.get(node) {
+            let mut expelled = self.expelled.lock().unwrap_or_else(PoisonError::into_inner);
+            expelled.insert(node, (connection.peer.life, reason));
+            connection.close();
+        }
+    }
+
+    /// Why this process was expelled, if it was.
+    pub fn expulsion(&self, peer: &Identity) -> Option<String> {
+        let expelled = self.expelled.lock().unwrap_or_else(PoisonError::into_inner);
+        let (life, reason) = expelled.get(&peer.node)?;
+        (*life == peer.life).then(|| reason.clone())
     }
 
     pub fn nodes(&self) -> Vec<NodeId> {
@@ -122,7 +142,7 @@ impl Peers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::hello::{GATEWAY_MIN, Identity, Shape};
+    use crate::hello::{GATEWAY_MIN, Shape};
     use crate::testkit::Nothing;
 
     #[test]

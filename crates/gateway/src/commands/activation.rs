@@ -8,7 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skep_protocol::values::{ActivatedJob, JobBatch};
-use skep_protocol::{Command, JobBatchIntent, Key, PartitionId, RecordValue, ResponseResult};
+use skep_protocol::{
+    Command, FeatureLevel, JobBatchIntent, Key, PartitionId, RecordValue, ResponseResult,
+};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -72,7 +74,7 @@ pub async fn activate_on(
 ) -> Result<Activated, NotActivated> {
     let wanted = JobBatch {
         // Earlier releases have no jobs with secrets.
-        fills_secrets: gateway.check_upgraded().is_ok(),
+        fills_secrets: gateway.brokers.feature_level() >= FeatureLevel::ZEEBE_8_10,
         ..wanted
     };
     let command = Command::new(Key::NONE, JobBatchIntent::Activate, wanted);
@@ -101,7 +103,10 @@ fn activated(
     answer: Result<ResponseResult, BrokerError>,
 ) -> Result<Activated, NotActivated> {
     let event = answer
-        .map_err(NotActivated::Unanswered)?
+        .map_err(|error| match error {
+            BrokerError::FeatureLevel { .. } => NotActivated::Failed(error.into()),
+            error => NotActivated::Unanswered(error),
+        })?
         .map_err(|rejection| {
             let intent = JobBatchIntent::Activate.into();
             NotActivated::Failed(Failure::Rejected { intent, rejection })

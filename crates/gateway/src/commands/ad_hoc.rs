@@ -14,7 +14,6 @@ pub async fn activate(
     cancels: bool,
     terms: Terms,
 ) -> Result<(), Failure> {
-    gateway.check_upgraded()?;
     if elements.is_empty() {
         return Err(Failure::Invalid("No elements provided.".to_owned()));
     }

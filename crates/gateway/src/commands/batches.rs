@@ -18,7 +18,6 @@ pub async fn create(
     creation: BatchOperationCreation,
     terms: Terms,
 ) -> Result<Key, Failure> {
-    gateway.check_upgraded()?;
     let intent = Intent::from(BatchOperationCreationIntent::Create);
     let command = terms.sign(Command::new(Key::NONE, intent, creation));
     let start = gateway.creations.next();
@@ -35,7 +34,6 @@ pub async fn manage(
     intent: BatchOperationLifecycleManagementIntent,
     terms: Terms,
 ) -> Result<(), Failure> {
-    gateway.check_upgraded()?;
     let value = BatchOperationLifecycleManagement {
         batch_operation_key: key,
         errors: Vec::new(),
@@ -50,7 +48,6 @@ pub async fn delete_history(
     deletion: HistoryDeletion,
     terms: Terms,
 ) -> Result<(), Failure> {
-    gateway.check_upgraded()?;
     let key = Key(deletion.resource_key);
     let command = Command::new(key, HistoryDeletionIntent::Delete, deletion);
     gateway.on_referred(command, terms).await.map(drop)

@@ -5,7 +5,6 @@ use skep_protocol::values::Clock;
 use skep_protocol::{ClockIntent, Command, Key};
 use tokio::time::Instant;
 
-use super::check_upgraded;
 use crate::brokers::Brokers;
 use crate::failure::Failure;
 use crate::retry;
@@ -27,7 +26,6 @@ pub async fn change(
     change: ClockChange,
     deadline: Instant,
 ) -> Result<Option<i64>, Failure> {
-    check_upgraded(brokers)?;
     let (intent, time, offset) = match change {
         ClockChange::Pin(time) => (ClockIntent::Pin, time, 0),
         ClockChange::Add(offset) => (ClockIntent::Add, 0, offset),

@@ -14,7 +14,6 @@ pub async fn change(
     variable: ClusterVariable,
     terms: Terms,
 ) -> Result<ClusterVariable, Failure> {
-    gateway.check_upgraded()?;
     let command = terms.sign(Command::new(Key::NONE, intent, variable));
     let event = gateway.on_partition(DEPLOYMENT_PARTITION, &command, terms.deadline);
     let event = event.await?;

@@ -18,7 +18,6 @@ pub async fn evaluate(
     mut asked: ConditionalEvaluation,
     terms: Terms,
 ) -> Result<(Key, ConditionalEvaluation), Failure> {
-    gateway.check_upgraded()?;
     asked.variables = variables_of(asked.variables)?;
     let intent = Intent::from(ConditionalEvaluationIntent::Evaluate);
     let command = terms.sign(Command::new(Key::NONE, intent, asked));

@@ -2,7 +2,7 @@
 //!
 //! **Invariant**: no broker ever executes a dry run. It is a request of its own kind, which a
 //! broker of an earlier release refuses as unknown, and none is sent while such a broker is
-//! connected.
+//! a member.
 
 use skep_protocol::Command;
 use skep_protocol::preview::Preview;
@@ -21,7 +21,6 @@ pub async fn preview(
     command: Command,
     terms: Terms,
 ) -> Result<Preview, Failure> {
-    gateway.check_upgraded()?;
     let command = terms.sign(command);
     let partition = routing::of_key(&gateway.brokers.topology(), command.key.0)?;
     let mut obstacle = BrokerError::Timeout;

@@ -13,7 +13,6 @@ pub async fn evaluate(
     mut asked: Expression,
     terms: Terms,
 ) -> Result<Expression, Failure> {
-    gateway.check_upgraded()?;
     asked.variables = variables_of(asked.variables)?;
     let scope = asked.scope_key;
     let intent = Intent::from(ExpressionIntent::Evaluate);

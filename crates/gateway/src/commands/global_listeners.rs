@@ -7,7 +7,7 @@ use skep_protocol::values::{GlobalListener, GlobalListenerBatch};
 use skep_protocol::{Command, GlobalListenerBatchIntent, GlobalListenerIntent, Key, RecordValue};
 use tokio::time::Instant;
 
-use super::{Gateway, Terms, check_name, check_upgraded};
+use super::{Gateway, Terms, check_name};
 use crate::brokers::Brokers;
 use crate::failure::Failure;
 use crate::retry;
@@ -22,7 +22,6 @@ pub async fn change(
     listener: GlobalListener,
     terms: Terms,
 ) -> Result<GlobalListener, Failure> {
-    gateway.check_upgraded()?;
     let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "_~@.+-".contains(letter);
     let id = &listener.id;
     if id.is_empty() || id.len() > ID_CHARACTERS_MAX || !id.chars().all(is_allowed) {
@@ -52,7 +51,6 @@ pub async fn configure(
     time_limit: Duration,
 ) -> Result<(), String> {
     let configured = async {
-        check_upgraded(brokers)?;
         let intent = GlobalListenerBatchIntent::Configure;
         let value = GlobalListenerBatch {
             task_listeners: listeners,

@@ -53,14 +53,6 @@ async fn send(
     check_name("version tag", &creation.version_tag)?;
     creation.variables = variables_of(creation.variables)?;
     creation.process_instance_key = -1;
-    let is_new = |creation: &ProcessInstanceCreation| {
-        let lists = [&creation.tags, &creation.terminate_after];
-        let texts = [&creation.business_id, &creation.version_tag];
-        texts.iter().any(|text| !text.is_empty()) || lists.iter().any(|list| !list.is_empty())
-    };
-    if is_new(&creation) {
-        gateway.check_upgraded()?;
-    }
     // One partition knows all instances with a business id.
     let own = match creation.business_id.as_str() {
         "" => None,
@@ -102,7 +94,6 @@ pub async fn assign_business_id(
     business_id: String,
     terms: Terms,
 ) -> Result<(), Failure> {
-    gateway.check_upgraded()?;
     let assignment = ProcessInstanceBusinessId {
         process_instance_key: key,
         business_id,
@@ -144,19 +135,12 @@ pub async fn modify(
     modification: ProcessInstanceModification,
     terms: Terms,
 ) -> Result<(), Failure> {
-    let command = modification_of(gateway, modification)?;
+    let command = modification_of(modification)?;
     gateway.on_referred(command, terms).await.map(drop)
 }
 
 /// The command that activates, terminates and moves elements of an instance.
-pub fn modification_of(
-    gateway: &Gateway,
-    mut modification: ProcessInstanceModification,
-) -> Result<Command, Failure> {
-    let names_elements = !modification.terminate_element_ids.is_empty();
-    if names_elements || !modification.move_instructions.is_empty() {
-        gateway.check_upgraded()?;
-    }
+pub fn modification_of(mut modification: ProcessInstanceModification) -> Result<Command, Failure> {
     let activations = modification.activate_instructions.iter_mut();
     let activated = activations.map(|one| &mut one.variable_instructions);
     let moves = modification.move_instructions.iter_mut();

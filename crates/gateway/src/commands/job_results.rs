@@ -4,7 +4,7 @@
 use skep_protocol::values::{ActivateElement, JobResult, UserTask, task_attributes};
 
 use super::user_tasks::{checked_date, checked_priority};
-use super::{Gateway, check_name, variables_of};
+use super::{check_name, variables_of};
 use crate::failure::Failure;
 
 /// A result as a client writes it.
@@ -34,7 +34,7 @@ pub struct Corrections {
 
 /// Checks a result. One that decides nothing is `None`, so that brokers of earlier releases can
 /// read the command.
-pub fn checked(gateway: &Gateway, given: Given) -> Result<Option<Box<JobResult>>, Failure> {
+pub fn checked(given: Given) -> Result<Option<Box<JobResult>>, Failure> {
     let is_ad_hoc = match given.kind.as_deref() {
         None | Some("" | "userTask") => false,
         Some("adHocSubProcess") => true,
@@ -66,7 +66,6 @@ pub fn checked(gateway: &Gateway, given: Given) -> Result<Option<Box<JobResult>>
     if result == JobResult::default() {
         return Ok(None);
     }
-    gateway.check_upgraded()?;
     Ok(Some(Box::new(result)))
 }
 

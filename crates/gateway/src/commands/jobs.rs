@@ -23,13 +23,6 @@ pub async fn change(
     mut job: Job,
     terms: Terms,
 ) -> Result<(), Failure> {
-    let is_new = intent == JobIntent::Update
-        || !job.lease_token.is_empty()
-        || !job.business_id.is_empty()
-        || job.result.is_some();
-    if is_new {
-        gateway.check_upgraded()?;
-    }
     job.variables = variables_of(job.variables)?;
     let command = Command::new(Key(key), intent, job);
     gateway.on_referred(command, terms).await.map(drop)

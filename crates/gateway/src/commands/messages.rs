@@ -13,9 +13,6 @@ pub async fn publish(
     mut message: Message,
     terms: Terms,
 ) -> Result<Key, Failure> {
-    if !message.business_id.is_empty() {
-        gateway.check_upgraded()?;
-    }
     check_name("message name", &message.name)?;
     check_name("correlation key", &message.correlation_key)?;
     check_name("message id", &message.message_id)?;
@@ -35,7 +32,6 @@ pub async fn correlate(
     mut message: MessageCorrelation,
     terms: Terms,
 ) -> Result<MessageCorrelation, Failure> {
-    gateway.check_upgraded()?;
     check_name("message name", &message.name)?;
     check_name("correlation key", &message.correlation_key)?;
     message.variables = variables_of(message.variables)?;

@@ -16,6 +16,7 @@ pub mod conditionals;
 pub mod decisions;
 pub mod dry_runs;
 pub mod expressions;
+pub mod feature_gate;
 pub mod global_listeners;
 pub mod incidents;
 pub mod instances;
@@ -51,26 +52,6 @@ use crate::routing::{self, RoundRobin};
 
 /// The only tenant.
 pub const DEFAULT_TENANT: &str = "<default>";
-
-/// The version whose brokers know batch operations, correlation, the clock and tags.
-const WITH_NEW_RECORDS: (u32, u32) = (8, 10);
-
-/// Major and minor number of a version; zeros if it has none.
-fn number_of(version: &str) -> (u32, u32) {
-    let mut numbers = version.split('.').map(|number| number.parse().unwrap_or(0));
-    (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0))
-}
-
-/// Refuses commands that came after 8.6 while a broker of an earlier release could have to
-/// read them. Call it for every command with a value or a field that is new since 8.6.
-pub fn check_upgraded(brokers: &dyn Brokers) -> Result<(), Failure> {
-    let topology = brokers.topology();
-    let mut versions = topology.brokers().iter().map(|broker| &broker.version);
-    match versions.find(|version| number_of(version) < WITH_NEW_RECORDS) {
-        Some(earlier) => Err(Failure::NotUpgraded(earlier.clone())),
-        None => Ok(()),
-    }
-}
 
 /// State shared by all requests of a server.
 pub struct Gateway {
@@ -133,11 +114,6 @@ impl Gateway {
     pub fn actor(&self, header: &[u8]) -> Option<Arc<Actor>> {
         self.config.authenticator.as_ref()?;
         actor::named_in(header)
-    }
-
-    /// As [`check_upgraded`] of this gateway's brokers.
-    pub fn check_upgraded(&self) -> Result<(), Failure> {
-        check_upgraded(&*self.brokers)
     }
 
     /// Sends a command to a partition. Returns the event.

@@ -52,9 +52,6 @@ pub fn activate<J: ClientJob>(
     client_timeout: Option<Duration>,
 ) -> Result<Deliveries<J>, Failure> {
     check_name("job type", &wanted.job_type)?;
-    if wanted.with_lease {
-        gateway.check_upgraded()?;
-    }
     let (out, deliveries) = mpsc::channel(1);
     let poll = Poll {
         gateway: Arc::clone(gateway),

@@ -3,7 +3,9 @@
 
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{Deployment, DeploymentResource, ResourceDeletion};
-use skep_protocol::{Command, DeploymentIntent, Key, RecordValue, ResourceDeletionIntent};
+use skep_protocol::{
+    Command, DeploymentIntent, FeatureLevel, Key, RecordValue, ResourceDeletionIntent,
+};
 use skep_query::{Condition, Entity, Search};
 
 use super::{Gateway, Terms, check_name};
@@ -18,7 +20,6 @@ pub async fn deploy(
     for resource in &resources {
         check_name("name of a resource", &resource.resource_name)?;
     }
-    check_readable(gateway, &resources)?;
     let deployment = Deployment {
         resources,
         is_readable: true,
@@ -37,24 +38,6 @@ pub async fn deploy(
     }
 }
 
-/// While a broker of an earlier release runs, it may have to read what is deployed.
-fn check_readable(gateway: &Gateway, resources: &[DeploymentResource]) -> Result<(), Failure> {
-    let Err(Failure::NotUpgraded(version)) = gateway.check_upgraded() else {
-        return Ok(());
-    };
-    for resource in resources {
-        let found = skep_bpmn::newer_than_release(&resource.resource_name, &resource.resource);
-        if let Some(newer) = found {
-            return Err(Failure::NewerModel {
-                resource: resource.resource_name.clone(),
-                newer,
-                version,
-            });
-        }
-    }
-    Ok(())
-}
-
 /// Deletes a process, a decision requirements graph, a form, or another file. A process with running
 /// instances is gone when the last one has ended; with `and_history`, so are its ended instances, or
 /// the evaluations of the decisions.
@@ -64,14 +47,12 @@ pub async fn delete(
     and_history: bool,
     terms: Terms,
 ) -> Result<(), Failure> {
-    let is_upgraded = gateway.check_upgraded();
     let mut deletion = ResourceDeletion {
         resource_key: key,
-        can_drain: is_upgraded.is_ok(),
+        can_drain: gateway.brokers.feature_level() >= FeatureLevel::ZEEBE_8_10,
         ..ResourceDeletion::default()
     };
     if and_history {
-        is_upgraded?;
         let instances = Entity::ProcessInstance;
         deletion.instance_history = search(instances, "processDefinitionKey", key);
         let evaluations = Entity::DecisionInstance;

@@ -6,10 +6,6 @@ use skep_protocol::{Command, Key, ProcessInstanceCreationIntent, RecordValue};
 use super::{Gateway, Terms};
 use crate::failure::Failure;
 
-/// How a release begins its refusal that cannot bring instances back: for it, the command is one
-/// without a process.
-const UNKNOWN: &str = "Expected at least a bpmnProcessId or a key";
-
 /// The command that brings an instance back. `past` is what the engine has taken out of a backup.
 pub fn restoration_of(key: i64, past: Vec<u8>) -> Command {
     let creation = ProcessInstanceCreation {
@@ -29,13 +25,7 @@ pub async fn bring_back(
     command: Command,
     terms: Terms,
 ) -> Result<ProcessInstanceCreation, Failure> {
-    gateway.check_upgraded()?;
-    let event = match gateway.on_referred(command, terms).await {
-        Err(Failure::Rejected { rejection, .. }) if rejection.reason.starts_with(UNKNOWN) => {
-            return Err(Failure::NotUpgraded("of an earlier release".to_owned()));
-        }
-        answer => answer?,
-    };
+    let event = gateway.on_referred(command, terms).await?;
     match event.value {
         RecordValue::ProcessInstanceCreation(created) => Ok(created),
         _ => Err(Failure::unexpected_answer("CREATE", &event)),

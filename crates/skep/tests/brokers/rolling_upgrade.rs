@@ -13,11 +13,13 @@ use std::time::Duration;
 use crate::common::cluster::{Cluster, Topology};
 use crate::common::orders::incompressible;
 use crate::common::{Place, Running, SKEP};
+use crate::feature_level::{await_latest, level_of};
 use crate::history::client::{Answers, Client};
 use crate::history::ledger::{Cut, Ledger};
 use crate::history::load::{Load, Size};
 use crate::history::restored::{self, Restore};
 use crate::history::{PARTITIONS, process};
+use skep_protocol::FeatureLevel;
 use tokio::runtime::Runtime;
 
 const BROKERS: usize = 3;
@@ -176,7 +178,11 @@ fn rolling_upgrade_loses_and_duplicates_nothing() {
     mixed.upgrade(1);
     mixed.replace(&runtime, 1, SKEP);
     mixed.kill_and_start(2, &previous);
+    for place in &mixed.cluster.places[..2] {
+        assert_eq!(level_of(place), Some(FeatureLevel::ZEEBE_8_10));
+    }
     mixed.upgrade(2);
+    mixed.cluster.places.iter().for_each(await_latest);
 
     let Mixed {
         cluster,

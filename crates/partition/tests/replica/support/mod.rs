@@ -13,9 +13,9 @@ use skep_partition::{
     ReplicaConfig, Role,
 };
 use skep_protocol::{
-    CheckpointId, Command, DeploymentIntent, Envelope, Epoch, Index, JobIntent, Key, NodeId,
-    PartitionId, ProcessInstanceCreationIntent, RecordValue, RequestId, Response, ResponseResult,
-    values,
+    CheckpointId, Command, DeploymentIntent, Envelope, Epoch, FeatureLevel, Index, JobIntent, Key,
+    NodeId, PartitionId, ProcessInstanceCreationIntent, RecordValue, RequestId, Response,
+    ResponseResult, values,
 };
 use skep_state::{FlushTicket, MemoryStore};
 
@@ -52,6 +52,11 @@ pub struct Kept {
     pub uploads: Arc<Mutex<Vec<CheckpointId>>>,
     /// What was sent to other partitions.
     pub sent: Arc<Mutex<Vec<(PartitionId, Envelope)>>>,
+    /// The feature level that the node allows.
+    pub target_level: Option<FeatureLevel>,
+    /// The last reported feature level and role.
+    pub level: Option<FeatureLevel>,
+    pub role: Option<Role>,
 }
 
 impl Effects for Kept {
@@ -75,7 +80,15 @@ impl Effects for Kept {
         self.uploads.lock().unwrap().push(backup.checkpoint_id);
     }
     fn give_up_backup(&mut self, _: CheckpointId) {}
-    fn role_changed(&mut self, _: Role, _: Epoch) {}
+    fn role_changed(&mut self, role: Role, _: Epoch) {
+        self.role = Some(role);
+    }
+    fn target_feature_level(&self) -> FeatureLevel {
+        self.target_level.unwrap_or(FeatureLevel::UNRECORDED)
+    }
+    fn feature_level_applied(&mut self, level: FeatureLevel) {
+        self.level = Some(level);
+    }
 }
 
 /// A replica with its log.
@@ -98,23 +111,29 @@ impl Place {
 
     /// Creates the same for partition 1 of several.
     pub fn among(partition_count: u32, log: &[Bytes]) -> Place {
-        Place::open(partition_count, false, None, log)
+        Place::open(partition_count, false, None, 0, log)
     }
 
     /// Creates the same with a clock that clients may set.
     pub fn with_clock(log: &[Bytes]) -> Place {
-        Place::open(1, true, None, log)
+        Place::open(1, true, None, 0, log)
     }
 
     /// Creates the same for partition 1 of three, with a cut each second.
     pub fn with_cuts(controls_clock: bool, log: &[Bytes]) -> Place {
-        Place::open(3, controls_clock, Some(Duration::from_secs(1)), log)
+        Place::open(3, controls_clock, Some(Duration::from_secs(1)), 0, log)
+    }
+
+    /// Creates the same with a key floor.
+    pub fn with_key_floor(key_floor: u64, log: &[Bytes]) -> Place {
+        Place::open(1, false, None, key_floor, log)
     }
 
     fn open(
         partition_count: u32,
         controls_clock: bool,
         cuts: Option<Duration>,
+        key_floor: u64,
         log: &[Bytes],
     ) -> Place {
         let config = ReplicaConfig {
@@ -128,6 +147,7 @@ impl Place {
             rules: Rules::default(),
             has_unique_business_ids: false,
             cuts,
+            key_floor,
         };
         let kept = Kept::default();
         let store = Arc::new(MemoryStore::default());

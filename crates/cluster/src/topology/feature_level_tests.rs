@@ -1,0 +1,96 @@
+//! How the views of three brokers agree on the feature level.
+
+use super::*;
+
+const SHAPE: Shape = Shape {
+    cluster_size: 3,
+    partitions: 1,
+    replication_factor: 3,
+};
+const OLD: FeatureLevel = FeatureLevel::ZEEBE_8_10;
+const NEW: FeatureLevel = FeatureLevel::LATEST;
+
+fn broker(max: Option<u32>, is_new: bool) -> ClusterView {
+    let view = ClusterView::of_broker(NodeId(0), String::new(), SHAPE, [], None);
+    view.allow_feature_level(max, is_new);
+    view
+}
+
+fn status(view: &ClusterView) -> NodeStatus {
+    view.own_status().expect("it is a broker")
+}
+
+fn released(version: &str) -> NodeStatus {
+    NodeStatus {
+        version: version.to_owned(),
+        ..NodeStatus::default()
+    }
+}
+
+fn join(view: &ClusterView, node: u32, status: NodeStatus) {
+    view.connected(NodeId(node), String::new(), SHAPE);
+    view.heard(NodeId(node), status);
+}
+
+#[test]
+fn level_rises_only_while_all_brokers_allow_it() {
+    let view = broker(None, false);
+    join(&view, 1, status(&view));
+    assert_eq!(view.target_feature_level(), OLD, "one is unknown");
+    for obstacle in [released("8.10.0"), status(&broker(Some(2), false))] {
+        join(&view, 2, obstacle);
+        assert_eq!(view.target_feature_level(), OLD);
+    }
+    view.disconnected(NodeId(1));
+    join(&view, 2, status(&view));
+    assert_eq!(view.target_feature_level(), OLD, "one is down");
+    join(&view, 1, status(&view));
+    assert_eq!(view.target_feature_level(), NEW);
+    assert_eq!(view.feature_level(), OLD, "it is not committed yet");
+}
+
+#[test]
+fn majority_of_new_brokers_starts_at_the_latest_level() {
+    let view = broker(None, true);
+    assert_eq!(view.target_feature_level(), OLD);
+    join(&view, 1, status(&broker(None, false)));
+    assert_eq!(view.target_feature_level(), OLD, "only a disk was replaced");
+    join(&view, 1, status(&view));
+    assert_eq!(view.target_feature_level(), NEW);
+    join(&view, 2, released("8.10.0"));
+    view.disconnected(NodeId(2));
+    assert_eq!(view.target_feature_level(), OLD);
+}
+
+#[test]
+fn committed_level_spreads_and_excludes_older_brokers() {
+    let (raised, view) = (broker(None, false), broker(Some(2), false));
+    assert_eq!(view.incompatibility(NodeId(2), &released("8.6.0")), None);
+    raised.feature_level_applied(NEW);
+    assert_eq!(raised.incompatibility(NodeId(2), &status(&view)), None);
+    join(&view, 1, status(&raised));
+    join(&view, 1, status(&broker(None, true)));
+    view.feature_level_applied(OLD);
+    assert_eq!(
+        (view.feature_level(), view.target_feature_level()),
+        (NEW, NEW)
+    );
+    assert!(
+        view.incompatibility(NodeId(2), &released("8.10.0"))
+            .is_some()
+    );
+    let gateway = ClusterView::of_gateway(GATEWAY_MIN);
+    join(&gateway, 0, status(&view));
+    gateway.disconnected(NodeId(0));
+    assert_eq!(gateway.feature_level(), NEW);
+}
+
+#[test]
+fn broker_of_the_first_release_counts_while_it_is_down() {
+    let view = broker(None, false);
+    join(&view, 1, released("8.6.0"));
+    view.disconnected(NodeId(1));
+    assert_eq!(view.feature_level(), FeatureLevel::INITIAL);
+    join(&view, 1, released("8.10.0"));
+    assert_eq!(view.feature_level(), OLD);
+}

@@ -1,0 +1,87 @@
+//! The feature level that each command requires.
+
+use crate::{
+    CheckpointIntent, Command, FeatureLevel, Intent, JobIntent, ProcessInstanceIntent, RecordValue,
+    ValueType,
+};
+
+impl Command {
+    /// The lowest feature level at which every broker understands this client command.
+    pub fn required_level(&self) -> FeatureLevel {
+        let of_type = level_of_value_type(self.intent.value_type());
+        of_type
+            .max(level_of_intent(self.intent))
+            .max(level_of_fields(&self.value))
+    }
+}
+
+/// The match is exhaustive, so that a new value type cannot be forgotten.
+#[rustfmt::skip]
+const fn level_of_value_type(value_type: ValueType) -> FeatureLevel {
+    use ValueType as V;
+    match value_type {
+        V::Job | V::Deployment | V::ProcessInstance | V::Incident | V::Message
+        | V::MessageSubscription | V::ProcessMessageSubscription | V::JobBatch | V::Timer
+        | V::MessageStartEventSubscription | V::Variable | V::VariableDocument
+        | V::ProcessInstanceCreation | V::Error | V::ProcessInstanceResult | V::Process
+        | V::ProcessEvent | V::Decision | V::DecisionRequirements | V::DecisionEvaluation
+        | V::ProcessInstanceModification | V::Escalation | V::SignalSubscription | V::Signal
+        | V::ResourceDeletion | V::CommandDistribution | V::ProcessInstanceBatch | V::MessageBatch
+        | V::Form | V::UserTask | V::ProcessInstanceMigration | V::CompensationSubscription
+        | V::Checkpoint => FeatureLevel::INITIAL,
+        V::BatchOperationCreation | V::BatchOperationExecution | V::BatchOperationChunk
+        | V::BatchOperationLifecycleManagement | V::BatchOperationPartitionLifecycle
+        | V::HistoryDeletion | V::Clock | V::RuntimeInstruction | V::MessageCorrelation
+        | V::AdHocSubProcessInstruction | V::AsyncRequest | V::ClusterVariable
+        | V::ConditionalSubscription | V::ConditionalEvaluation | V::GlobalListenerBatch
+        | V::Expression | V::GlobalListener | V::MessageStartProcessInstanceRequest
+        | V::MessageStartCorrelationKeyLockRelease | V::ProcessInstanceBusinessId
+        | V::SecretReference | V::BufferedCommand | V::Resource => FeatureLevel::ZEEBE_8_10,
+    }
+}
+
+/// Intents that are newer than their value type.
+const fn level_of_intent(intent: Intent) -> FeatureLevel {
+    match intent {
+        Intent::Checkpoint(CheckpointIntent::ClearState) => FeatureLevel::TIMELINES,
+        Intent::Job(JobIntent::Update)
+        | Intent::ProcessInstance(ProcessInstanceIntent::Suspend | ProcessInstanceIntent::Resume) => {
+            FeatureLevel::ZEEBE_8_10
+        }
+        _ => FeatureLevel::INITIAL,
+    }
+}
+
+/// Fields that an earlier release would silently ignore, highest level first.
+fn level_of_fields(value: &RecordValue) -> FeatureLevel {
+    match value {
+        RecordValue::Checkpoint(checkpoint) if checkpoint.generation > 0 => FeatureLevel::TIMELINES,
+        _ if has_fields_of_zeebe_8_10(value) => FeatureLevel::ZEEBE_8_10,
+        _ => FeatureLevel::INITIAL,
+    }
+}
+
+fn has_fields_of_zeebe_8_10(value: &RecordValue) -> bool {
+    match value {
+        RecordValue::Job(job) => {
+            !job.lease_token.is_empty() || !job.business_id.is_empty() || job.result.is_some()
+        }
+        RecordValue::JobBatch(batch) => batch.with_lease,
+        RecordValue::Message(message) => !message.business_id.is_empty(),
+        RecordValue::ProcessInstanceCreation(creation) => {
+            !creation.tags.is_empty()
+                || !creation.terminate_after.is_empty()
+                || !creation.business_id.is_empty()
+                || !creation.version_tag.is_empty()
+                || !creation.past.is_empty()
+        }
+        RecordValue::ProcessInstanceModification(modification) => {
+            !modification.terminate_element_ids.is_empty()
+                || !modification.move_instructions.is_empty()
+        }
+        RecordValue::ResourceDeletion(deletion) => {
+            !deletion.instance_history.is_empty() || !deletion.decision_history.is_empty()
+        }
+        _ => false,
+    }
+}
