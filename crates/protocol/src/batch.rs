@@ -7,8 +7,8 @@ use bytes::Bytes;
 
 use crate::wire::{Reader, put_bytes, put_i64, put_varint};
 use crate::{
-    CUT_KEY, CheckpointId, Cut, DecodeError, Epoch, Intent, Need, Position, Record, RecordType,
-    Sequence,
+    CUT_KEY, CheckpointId, Cut, DecodeError, Epoch, FEATURE_LEVEL_KEY, FeatureLevel, Intent, Need,
+    Position, Record, RecordType, Sequence,
 };
 
 /// Format version of log entries.
@@ -19,6 +19,8 @@ const KIND_BATCH: u8 = 2;
 const INSERT: u8 = 0;
 const PUT: u8 = 1;
 const DELETE: u8 = 2;
+/// A put of [`FEATURE_LEVEL_KEY`]. Releases without feature levels stop at this code.
+const BARRIER: u8 = 3;
 /// Largest decompressed body of a batch.
 const BODY_BYTES_MAX: usize = 64 << 20;
 
@@ -248,6 +250,7 @@ impl Batch {
         for (key, op) in &self.writes {
             let (code, value) = match op {
                 WriteOp::Insert(value) => (INSERT, Some(value)),
+                WriteOp::Put(value) if *key == FEATURE_LEVEL_KEY[..] => (BARRIER, Some(value)),
                 WriteOp::Put(value) => (PUT, Some(value)),
                 WriteOp::Delete => (DELETE, None),
             };
@@ -308,6 +311,15 @@ fn decode_write(reader: &mut Reader<'_>) -> Result<(Bytes, WriteOp), DecodeError
         INSERT => WriteOp::Insert(Bytes::copy_from_slice(reader.bytes("write value")?)),
         PUT => WriteOp::Put(Bytes::copy_from_slice(reader.bytes("write value")?)),
         DELETE => WriteOp::Delete,
+        BARRIER => match FeatureLevel::decode(reader.bytes("write value")?)? {
+            level if level <= FeatureLevel::LATEST => WriteOp::Put(level.encode()),
+            level => {
+                return Err(DecodeError::Unknown {
+                    what: "feature level",
+                    code: u64::from(level.0),
+                });
+            }
+        },
         code => {
             return Err(DecodeError::Unknown {
                 what: "write",

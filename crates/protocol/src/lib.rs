@@ -24,6 +24,7 @@ pub mod node_message;
 pub mod preview;
 mod record;
 mod rejection;
+mod required_level;
 pub mod routing;
 mod unpacked;
 pub mod values;
@@ -34,7 +35,7 @@ pub use batch::{Batch, BatchHeader, BatchRecords, EpochEntry, LogEntry, WriteOp}
 pub use command::{Command, Envelope, EnvelopeBody, RequestId, Response, ResponseResult};
 pub use cut::{CUT_KEY, Cut};
 pub use error::DecodeError;
-pub use feature_level::FeatureLevel;
+pub use feature_level::{FEATURE_LEVEL_KEY, FeatureLevel, FeatureStatus};
 pub use ids::{
     CheckpointId, CutId, Epoch, Index, Key, NodeId, OperationReference, PartitionId, Position,
     Sequence,

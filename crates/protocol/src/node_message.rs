@@ -1,13 +1,15 @@
 //! Messages between nodes (docs/internals/formats/node-message.md).
 
+mod features;
+
 use prost::Message as _;
 
 use crate::command::{generation, put_generation};
 use crate::preview::Preview;
 use crate::wire::{Reader, put_bytes, put_i64, put_text, put_varint};
 use crate::{
-    CheckpointId, Command, DecodeError, Envelope, Epoch, Index, PartitionId, Position, Rejection,
-    RejectionType, Sequence,
+    CheckpointId, Command, DecodeError, Envelope, Epoch, FeatureStatus, Index, PartitionId,
+    Position, Rejection, RejectionType, Sequence,
 };
 
 /// A message that needs no answer.
@@ -48,6 +50,8 @@ pub struct NodeStatus {
     pub exporters: Vec<ExporterStatus>,
     /// Number of partitions that messages are spread over, if the cluster has more; else 0.
     pub message_partitions: u32,
+    /// Its feature levels; `None` if its release reports none.
+    pub features: Option<FeatureStatus>,
 }
 
 /// Durable progress of an exporter on a partition.
@@ -341,7 +345,7 @@ impl NodeStatus {
         for address in &self.addresses {
             put_text(out, address);
         }
-        put_varint(out, self.exporters.len() as u64);
+        features::encode(self.features, self.exporters.len(), out);
         for exporter in &self.exporters {
             put_varint(out, u64::from(exporter.partition.0));
             put_text(out, &exporter.exporter);
@@ -368,7 +372,8 @@ impl NodeStatus {
         let addresses = (0..reader.varint("addresses")?)
             .map(|_| text(reader, "address"))
             .collect::<Result<_, _>>()?;
-        let exporters = (0..reader.varint("exporters")?)
+        let (features, exporters) = features::decode(reader)?;
+        let exporters = (0..exporters)
             .map(|_| ExporterStatus::decode(reader))
             .collect::<Result<_, _>>()?;
         let message_partitions = match reader.is_empty() {
@@ -386,6 +391,7 @@ impl NodeStatus {
             addresses,
             exporters,
             message_partitions,
+            features,
         })
     }
 }

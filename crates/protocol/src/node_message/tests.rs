@@ -66,6 +66,7 @@ fn messages() -> Vec<NodeMessage> {
                 position: Position(1234),
             }],
             message_partitions: 0,
+            features: None,
         }),
         NodeMessage::JobsAvailable {
             partition: PartitionId(3),
@@ -223,6 +224,28 @@ fn a_status_ends_with_the_partitions_for_messages_if_any() {
     let encoded = message.encode();
     assert_eq!(encoded, [&plain[..], &[2]].concat());
     assert_eq!(NodeMessage::decode(&encoded), Ok(message));
+}
+
+#[test]
+fn feature_levels_look_like_an_exporter_to_earlier_releases() {
+    let levels = FeatureStatus {
+        supported: crate::FeatureLevel(5),
+        allowed: crate::FeatureLevel(4),
+        committed: crate::FeatureLevel(3),
+        is_new: true,
+    };
+    let mut entry = Vec::new();
+    features::encode(Some(levels), 0, &mut entry);
+    assert_eq!(entry, [1, 0, 0, 5, 4, 3, 1]);
+    let reader = &mut Reader::new(&entry[1..]);
+    let exporter = ExporterStatus::decode(reader).unwrap();
+    assert!(exporter.partition == PartitionId(0) && reader.is_empty());
+    let NodeMessage::Status(mut status) = messages().remove(1) else {
+        panic!("the second sample is a status");
+    };
+    status.features = Some(levels);
+    let message = NodeMessage::Status(status);
+    assert_eq!(NodeMessage::decode(&message.encode()), Ok(message));
 }
 
 /// The worst that could happen in a cluster of two versions: a broker that executes a dry run.
