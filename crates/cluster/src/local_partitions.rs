@@ -13,8 +13,8 @@ use skep_partition::{DryRun, Refusal};
 use skep_protocol::node_message::{NodeAnswer, NodeRefusal, NodeRequest, UnfinishedBackup};
 use skep_protocol::preview::Preview;
 use skep_protocol::{
-    CheckpointId, Command, Intent, JobBatchIntent, PartitionId, ProcessInstanceCreationIntent,
-    Rejection, ResponseResult,
+    CheckpointId, Command, FeatureLevel, Intent, JobBatchIntent, PartitionId,
+    ProcessInstanceCreationIntent, Rejection, ResponseResult,
 };
 use skep_query::{Answer, Question};
 use skep_raft::Rebalanced;
@@ -65,6 +65,17 @@ impl LocalPartitions {
         let Some(target) = self.partitions.get(partition) else {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         };
+        // The sender has learned of a higher level before this node. It retries, so that the
+        // command follows the barrier in this partition's log.
+        if command.required_level()
+            > self
+                .partitions
+                .view
+                .feature_level()
+                .max(FeatureLevel::UNRECORDED)
+        {
+            return Err(BrokerError::PartitionLeaderMismatch { partition });
+        }
         let mut waiting = self.requests.begin(partition);
         let begun = takes_one_commit(command.intent).then(Instant::now);
         let submitted = target.inbox.submit(command, Some(waiting.id));

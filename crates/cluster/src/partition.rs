@@ -94,7 +94,7 @@ impl Partition {
 
 /// All partitions of this node.
 pub struct Partitions {
-    view: Arc<ClusterView>,
+    pub(crate) view: Arc<ClusterView>,
     /// Number of partitions of the cluster.
     count: u32,
     /// Ordered by partition id.

@@ -378,6 +378,12 @@ impl NodeHandler {
             NodeMessage::Status(status) => {
                 if let Some(nodes) = self.nodes.upgrade() {
                     nodes.learn(&status.addresses);
+                    if let Some(reason) = self.view.incompatibility(from, &status) {
+                        if let Some(transport) = nodes.transport.get() {
+                            transport.expel(from, reason);
+                        }
+                        return;
+                    }
                 }
                 for told in &status.exporters {
                     if let Some(exporters) = &self.exporters {

@@ -6,12 +6,14 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use skep_gateway::{
-    BrokerError, BrokerInfo, Brokers, JobsAvailable, Queries, QueryError, Topology,
+    BrokerError, BrokerInfo, Brokers, JobsAvailable, Queries, QueryError, Topology, feature_gate,
 };
 use skep_partition::Event;
 use skep_protocol::node_message::{self, NodeAnswer, NodeRefusal, NodeRequest};
 use skep_protocol::preview::Preview;
-use skep_protocol::{Command, Envelope, NodeId, PartitionId, Rejection, ResponseResult};
+use skep_protocol::{
+    Command, Envelope, FeatureLevel, NodeId, PartitionId, Rejection, ResponseResult,
+};
 use skep_query::{Answer, Question};
 use skep_transport::RequestError;
 use tokio::sync::broadcast;
@@ -91,6 +93,7 @@ impl Router {
         partition: PartitionId,
         command: &Command,
     ) -> Result<ResponseResult, BrokerError> {
+        feature_gate::check_command(self.view.feature_level(), command)?;
         let Some(node) = self.elsewhere(partition)? else {
             return self.local.execute(partition, command.clone()).await;
         };
@@ -107,6 +110,7 @@ impl Router {
         partition: PartitionId,
         command: &Command,
     ) -> Result<Result<Preview, Rejection>, BrokerError> {
+        feature_gate::check_dry_run(self.view.feature_level(), command)?;
         let Some(node) = self.elsewhere(partition)? else {
             return self.local.dry_run(partition, command.clone()).await;
         };
@@ -200,6 +204,10 @@ fn unanswered(error: RequestError) -> BrokerError {
 }
 
 impl Brokers for Router {
+    fn feature_level(&self) -> FeatureLevel {
+        self.view.feature_level()
+    }
+
     fn execute<'a>(
         &'a self,
         partition: PartitionId,

@@ -34,6 +34,10 @@ struct Echo {
 }
 
 impl Brokers for Echo {
+    fn feature_level(&self) -> skep_protocol::FeatureLevel {
+        skep_protocol::FeatureLevel::LATEST
+    }
+
     fn execute<'a>(
         &'a self,
         _: PartitionId,

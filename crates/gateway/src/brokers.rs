@@ -4,16 +4,15 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use skep_protocol::preview::Preview;
-use skep_protocol::{Command, NodeId, PartitionId, Rejection, ResponseResult};
+use skep_protocol::{Command, FeatureLevel, NodeId, PartitionId, Rejection, ResponseResult};
 use thiserror::Error;
 use tokio::sync::broadcast;
 
 /// The brokers of the cluster.
 pub trait Brokers: Send + Sync + 'static {
-    /// The feature level of the cluster.
-    fn feature_level(&self) -> skep_protocol::FeatureLevel {
-        skep_protocol::FeatureLevel::LATEST
-    }
+    /// The feature level of the cluster. Commands and dry runs above it are refused, as
+    /// [`crate::feature_gate`] decides.
+    fn feature_level(&self) -> FeatureLevel;
 
     /// Sends a command to the leader of a partition and waits for its answer: the resulting event,
     /// or the rejection.
@@ -98,6 +97,18 @@ pub enum BrokerError {
     ProcessNotFound {
         /// The process that was looked for.
         message: String,
+    },
+    /// The cluster's feature level is too low. The command was not sent.
+    #[error(
+        "{feature} requires feature level {required}, but the cluster is at level {current}. The level rises when all brokers are running, none is of an earlier release, and none sets zeebe.broker.cluster.maxFeatureLevel lower"
+    )]
+    FeatureLevel {
+        /// What was refused.
+        feature: String,
+        /// The level that it requires.
+        required: FeatureLevel,
+        /// The level of the cluster.
+        current: FeatureLevel,
     },
     /// Any other failure of the broker.
     #[error(

@@ -41,24 +41,6 @@ pub enum Failure {
     /// All replicas of the partition are switched off.
     #[error("The partition {0} is currently INACTIVE with no leader.")]
     InactivePartition(PartitionId),
-    /// A broker is of a release that does not know this command. It comes with the version that the
-    /// broker reports.
-    #[error(
-        "Expected every broker to know this command, but one still reports the version {0}; try again once all are upgraded"
-    )]
-    NotUpgraded(String),
-    /// A resource has something that a broker of an earlier release could not read.
-    #[error(
-        "Expected every broker to be able to read '{resource}', but it has {newer}, and one still reports the version {version}; deploy it once all are upgraded"
-    )]
-    NewerModel {
-        /// Its name.
-        resource: String,
-        /// What it has.
-        newer: String,
-        /// The version that the broker reports.
-        version: String,
-    },
     /// Nothing is known about the cluster yet.
     #[error(
         "Expected to pick partition for request, but no topology available; retry once the gateway knows the brokers"
@@ -118,6 +100,7 @@ impl Failure {
             Failure::Broker(error) => match error {
                 BrokerError::PartitionLeaderMismatch { .. }
                 | BrokerError::Unavailable { .. }
+                | BrokerError::FeatureLevel { .. }
                 | BrokerError::ConnectionLost { .. } => Code::Unavailable,
                 BrokerError::ResourceExhausted { .. } => Code::ResourceExhausted,
                 BrokerError::Timeout => Code::DeadlineExceeded,
@@ -129,8 +112,6 @@ impl Failure {
             Failure::TimedOut(_) => Code::DeadlineExceeded,
             Failure::UnknownPartition(_)
             | Failure::InactivePartition(_)
-            | Failure::NotUpgraded(_)
-            | Failure::NewerModel { .. }
             | Failure::NoTopology
             | Failure::Stopping => Code::Unavailable,
             Failure::PartitionsExhausted(_) | Failure::ActivationExhausted(_) => {

@@ -46,6 +46,7 @@ pub use brokers::{
 pub use call_stats::{CallStats, CallsSeen, RequestsSeen};
 pub use commands::batch_items::{item_field, items_of};
 pub use commands::clock::ClockChange;
+pub use commands::feature_gate;
 pub use commands::global_listeners::configure as configure_global_listeners;
 pub use config::{GatewayConfig, LongPollingConfig};
 pub use documents::{DocumentError, document};

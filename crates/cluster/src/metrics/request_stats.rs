@@ -34,7 +34,9 @@ fn failure(error: &BrokerError) -> Option<usize> {
         BrokerError::MalformedRequest { .. } => 2,
         BrokerError::ProcessNotFound { .. } => 3,
         BrokerError::Internal { .. } => 4,
-        BrokerError::Unavailable { .. } | BrokerError::ConnectionLost { .. } => 5,
+        BrokerError::Unavailable { .. }
+        | BrokerError::ConnectionLost { .. }
+        | BrokerError::FeatureLevel { .. } => 5,
     })
 }
 

@@ -87,7 +87,6 @@ pub async fn preview(
     rest: BatchOperationCreation,
     terms: Terms,
 ) -> Result<BatchPreview, Problem> {
-    asked.gateway.check_upgraded()?;
     let unknown = || Problem::invalid_argument("This batch operation has no dry run");
     let (entity, items) = items_of(kind, filter.clone()).ok_or_else(unknown)?;
     let processes = processes_of(asked, kind, filter).await?;

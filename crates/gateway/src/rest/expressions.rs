@@ -52,9 +52,9 @@ pub async fn evaluate(
         scope_key: sent.scope_key.map_or(0, |key| key.0),
         ..values::Expression::default()
     };
-    let evaluated = match asked.gateway.check_upgraded() {
+    let evaluated = match asked.gateway.brokers.feature_level() {
         // Brokers of earlier releases do not evaluate expressions for clients.
-        Err(_) if expression.scope_key == 0 => {
+        skep_protocol::FeatureLevel::INITIAL if expression.scope_key == 0 => {
             // An evaluation may take a moment, in which this thread would serve nobody else.
             let here = tokio::task::spawn_blocking(move || evaluate_here(expression)).await;
             let failed =

@@ -202,7 +202,6 @@ async fn stop_or_go_on(
     intent: ProcessInstanceIntent,
 ) -> Result<Done, Problem> {
     let terms = asked.referred(sent.operation_reference)?;
-    asked.gateway.check_upgraded()?;
     execute(&asked, instances::command_to(asked.key()?, intent), terms).await
 }
 

@@ -92,7 +92,7 @@ requests! {
 /// Completes a job.
 pub async fn complete(asked: Asked, sent: JobCompletion) -> Result<(), Problem> {
     let result = match sent.result {
-        Some(result) => job_results::checked(&asked.gateway, given(result))?,
+        Some(result) => job_results::checked(given(result))?,
         None => None,
     };
     let job = Job {

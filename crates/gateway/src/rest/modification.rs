@@ -93,7 +93,7 @@ pub async fn modify(asked: Asked, sent: Modification) -> Result<Done, Problem> {
         let instruction = move_of(one)?;
         modification.move_instructions.push(instruction);
     }
-    let command = instances::modification_of(&asked.gateway, modification)?;
+    let command = instances::modification_of(modification)?;
     execute(&asked, command, terms).await
 }
 

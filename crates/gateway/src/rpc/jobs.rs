@@ -23,7 +23,7 @@ pub async fn complete(
     let terms = terms(gateway, &request, None);
     let request = request.into_inner();
     let result = match request.result {
-        Some(result) => job_results::checked(gateway, given(result))?,
+        Some(result) => job_results::checked(given(result))?,
         None => None,
     };
     let job = Job {

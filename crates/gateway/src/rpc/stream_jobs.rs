@@ -41,9 +41,6 @@ pub fn open(
     request: Request<StreamActivatedJobsRequest>,
 ) -> Result<Response<PushedJobs>, Status> {
     let registration = registration(request.into_inner())?;
-    if registration.with_lease {
-        gateway.check_upgraded()?;
-    }
     // Subscribe before the client learns that its stream is open, so that no announcement is lost.
     let news = gateway.brokers.jobs_available();
     let joined = gateway.streams.join(&registration);

@@ -5,8 +5,8 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::support::*;
+use skep_gateway::BrokerError;
 use skep_gateway::proto::*;
-use skep_gateway::{BrokerError, Topology};
 use skep_protocol::*;
 use tonic::Code;
 
@@ -94,10 +94,7 @@ async fn newer_models_wait_until_all_brokers_can_read_them() {
     let brokers = Fake::new(1, |_, command| {
         event(key(1, 9), DeploymentIntent::Created, command.value.clone())
     });
-    let now = topology(1, &[1], skep_gateway::Role::Leader);
-    let mut earlier = now.brokers().to_vec();
-    earlier[0].version = "8.6.0".to_owned();
-    brokers.set_topology(Topology::new(earlier, 1, 1, 1));
+    brokers.set_feature_level(skep_protocol::FeatureLevel::INITIAL);
     let mut client = start(brokers.clone()).await.client;
     let mut deploy = async |name: &str, content: &str| {
         let resource = Resource {
@@ -114,7 +111,7 @@ async fn newer_models_wait_until_all_brokers_can_read_them() {
         .await
         .unwrap_err();
     assert_eq!(refused.code(), Code::Unavailable);
-    let named = ["agent.bpmn", "adHocSubProcess", "8.6.0"];
+    let named = ["agent.bpmn", "adHocSubProcess", "feature level 2"];
     assert!(
         named.iter().all(|name| refused.message().contains(name)),
         "{}",

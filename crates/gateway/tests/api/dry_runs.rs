@@ -2,11 +2,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::support;
 use crate::support::key;
 use crate::support::rest::Rest;
 use serde_json::{Value, json};
-use skep_gateway::Topology;
 use skep_protocol::preview::{ElementChange, Fate, Place, Preview, SentCommands, Wait, WaitKind};
 use skep_protocol::values::BpmnElementType;
 use skep_protocol::{PartitionId, Rejection};
@@ -131,15 +129,17 @@ async fn rejection_is_that_of_the_command_itself() {
 async fn no_dry_run_is_sent_while_an_older_broker_is_connected() {
     for (method, path, body, _) in repairs() {
         let rest = Rest::echoing().await;
-        let now = support::topology(2, &[1, 2], skep_gateway::Role::Leader);
-        let mut brokers = now.brokers().to_vec();
-        brokers[0].version = "8.6.0".to_owned();
-        rest.brokers.set_topology(Topology::new(brokers, 1, 2, 1));
+        rest.brokers
+            .set_feature_level(skep_protocol::FeatureLevel::INITIAL);
         let answer = rest
             .call(method, &format!("/v2/{path}?dryRun=true"), body)
             .await;
         assert_eq!(answer.status, 503, "{path}: {:?}", answer.body);
-        assert!(answer.detail().contains("8.6.0"), "{}", answer.detail());
+        assert!(
+            answer.detail().contains("feature level 2"),
+            "{}",
+            answer.detail()
+        );
         assert_eq!(
             (rest.brokers.seen(), rest.brokers.tried()),
             (vec![], vec![])

@@ -5,10 +5,9 @@
 use crate::model::rest::{Rest as Searching, text, values};
 use crate::model::{Model, key as row_key};
 use crate::support::rest::Rest;
-use crate::support::{Fake, batch, echo, job, key, start, topology, wanted};
+use crate::support::{Fake, batch, echo, job, key, start, wanted};
 use serde_json::json;
 use skep_gateway::proto::{ActivateJobsRequest, UserTaskProperties};
-use skep_gateway::{BrokerInfo, Role};
 use skep_protocol::values::{GlobalListener, GlobalListenerSource, JobKind, UserTask};
 use skep_protocol::{Command, GlobalListenerIntent, PartitionId, RecordValue};
 use skep_query::Entity;
@@ -88,13 +87,8 @@ async fn result_that_cannot_be_read_is_refused() {
     assert!(rest.brokers.seen().is_empty());
 
     // Brokers of the first release would complete the job as if nothing had been decided.
-    let current = topology(1, &[1], Role::Leader);
-    let earlier = BrokerInfo {
-        version: "8.6.0".to_owned(),
-        ..current.brokers()[0].clone()
-    };
-    let topology = skep_gateway::Topology::new(vec![earlier], 1, 1, 1);
-    rest.brokers.set_topology(topology);
+    rest.brokers
+        .set_feature_level(skep_protocol::FeatureLevel::INITIAL);
     let body = r#"{"result": {"denied": true}}"#;
     assert_eq!(rest.call("POST", &path, body).await.status, 503);
     assert_eq!(rest.call("POST", &path, "{}").await.status, 204);

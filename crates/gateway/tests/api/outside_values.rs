@@ -1,7 +1,7 @@
 //! Cluster variables, expressions and secrets over the REST API.
 
 use serde_json::{Value, json};
-use skep_gateway::{Brokers, GatewayConfig, SecretStore, Topology};
+use skep_gateway::{GatewayConfig, SecretStore};
 use skep_protocol::values::{ActivatedJob, Expression, Job, JobBatch, SecretPlace};
 use skep_protocol::{
     Command, ExpressionIntent, Intent, JobBatchIntent, Key, RecordValue, SecretReferenceIntent,
@@ -195,10 +195,8 @@ async fn expression_is_evaluated_where_its_scope_is() {
 #[tokio::test]
 async fn expression_is_evaluated_during_an_upgrade_too() {
     let rest = Rest::echoing().await;
-    let topology = rest.brokers.topology();
-    let mut brokers = topology.brokers().to_vec();
-    brokers[0].version = "8.6.0".to_owned();
-    rest.brokers.set_topology(Topology::new(brokers, 1, 2, 1));
+    rest.brokers
+        .set_feature_level(skep_protocol::FeatureLevel::INITIAL);
     let path = "/v2/expression/evaluation";
     let result = async |expression: &str| {
         let body = json!({"expression": expression, "variables": {"a": {"b": [2]}}});

@@ -3,9 +3,8 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use crate::support::rest::Rest;
-use crate::support::{Fake, echo, event, key, topology};
+use crate::support::{Fake, echo, event, key};
 use serde_json::{Value, json};
-use skep_gateway::Topology;
 use skep_protocol::routing::message_partition;
 use skep_protocol::values::{
     BatchOperationCreation, MessageCorrelation, ProcessInstanceModification,
@@ -190,13 +189,16 @@ async fn history_is_deleted_only_if_there_is_some() {
 #[tokio::test]
 async fn new_commands_wait_until_all_brokers_know_them() {
     let rest = Rest::echoing().await;
-    let now = topology(1, &[1], skep_gateway::Role::Leader);
-    let mut brokers = now.brokers().to_vec();
-    brokers[0].version = "8.6.0".to_owned();
-    rest.brokers.set_topology(Topology::new(brokers, 1, 1, 1));
+    rest.brokers
+        .set_feature_level(skep_protocol::FeatureLevel::INITIAL);
     for (method, path, body) in [
         ("POST", "messages/correlation", r#"{"name": "m"}"#),
         ("PUT", "clock", r#"{"timestamp": 1}"#),
+        (
+            "POST",
+            "jobs/activation",
+            r#"{"type": "t", "timeout": 1, "maxJobsToActivate": 1, "withLease": true}"#,
+        ),
         ("POST", "process-instances/cancellation", FIND_P),
         ("POST", "process-instances/2251799813685249/suspension", ""),
         (

@@ -266,6 +266,10 @@ impl Queries for Model {
 }
 
 impl Brokers for Model {
+    fn feature_level(&self) -> skep_protocol::FeatureLevel {
+        skep_protocol::FeatureLevel::LATEST
+    }
+
     fn execute<'a>(
         &'a self,
         _: PartitionId,

@@ -18,8 +18,8 @@ use skep_gateway::{
 use skep_protocol::preview::Preview;
 use skep_protocol::values::{ActivatedJob, Job, JobBatch};
 use skep_protocol::{
-    Command, Intent, JobBatchIntent, Key, NodeId, PartitionId, RecordValue, Rejection,
-    ResponseResult,
+    Command, FeatureLevel, Intent, JobBatchIntent, Key, NodeId, PartitionId, RecordValue,
+    Rejection, ResponseResult,
 };
 use skep_query::{Changes, Found, Group, Item, Question, Reached, Value};
 use skep_tls::{Listener, Protocol};
@@ -35,6 +35,7 @@ type Script = dyn Fn(PartitionId, &Command) -> BoxFuture<'static, Answer> + Send
 pub struct Fake {
     script: Box<Script>,
     topology: Mutex<Arc<Topology>>,
+    feature_level: Mutex<FeatureLevel>,
     pub announce: broadcast::Sender<JobsAvailable>,
     seen: Mutex<Vec<(PartitionId, Command)>>,
     /// Commands that were only tried.
@@ -66,6 +67,7 @@ impl Fake {
         Arc::new(Fake {
             script: Box::new(script),
             topology: Mutex::new(Arc::new(topology(partition_count, &led, Role::Leader))),
+            feature_level: Mutex::new(FeatureLevel::LATEST),
             announce: broadcast::channel(16).0,
             seen: Mutex::default(),
             tried: Mutex::default(),
@@ -89,6 +91,10 @@ impl Fake {
 
     pub fn tried(&self) -> Vec<(PartitionId, Command)> {
         self.tried.lock().unwrap().clone()
+    }
+
+    pub fn set_feature_level(&self, level: FeatureLevel) {
+        *self.feature_level.lock().unwrap() = level;
     }
 
     pub fn set_topology(&self, topology: Topology) {
@@ -140,11 +146,19 @@ impl Fake {
 }
 
 impl Brokers for Fake {
+    fn feature_level(&self) -> FeatureLevel {
+        *self.feature_level.lock().unwrap()
+    }
+
     fn execute<'a>(
         &'a self,
         partition: PartitionId,
         command: &'a Command,
     ) -> BoxFuture<'a, Answer> {
+        if let Err(error) = skep_gateway::feature_gate::check_command(self.feature_level(), command)
+        {
+            return async { Err(error) }.boxed();
+        }
         self.seen.lock().unwrap().push((partition, command.clone()));
         (self.script)(partition, command)
     }
@@ -154,6 +168,10 @@ impl Brokers for Fake {
         partition: PartitionId,
         command: &'a Command,
     ) -> BoxFuture<'a, Result<Result<Preview, Rejection>, BrokerError>> {
+        if let Err(error) = skep_gateway::feature_gate::check_dry_run(self.feature_level(), command)
+        {
+            return async { Err(error) }.boxed();
+        }
         let tried = (partition, command.clone());
         self.tried.lock().unwrap().push(tried);
         let preview = self.preview.lock().unwrap().clone();
