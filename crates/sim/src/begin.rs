@@ -116,7 +116,7 @@ pub fn restored_moment(
             sequence: restored.reached.sequence.0,
             position: restored.reached.position.0,
             time: restored.reached.time,
-            state_version: Bookkeeping::VERSION,
+            state_version: manifest.identity.state_version,
         },
         latest: Checkpoint {
             id,

@@ -82,6 +82,8 @@ impl Journal {
         let folding = |bundles| fold(&store, bundles, RUN_BYTES, is_added);
         let (mut rest, reached) = self.read(runtime, folding)?;
         let mut applied = Bookkeeping::read(&store).map_err(|error| failed(error.to_string()))?;
+        let adopted = applied.adopt_level_of(&rest);
+        adopted.map_err(|error| failed(error.to_string()))?;
         applied.epoch = reached.epoch.0;
         applied.sequence = reached.sequence.0;
         applied.position = reached.position.0;
