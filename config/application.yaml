@@ -15,6 +15,8 @@ zeebe:
       heartbeatInterval: 150ms
       # How long a leader may be silent before another broker starts an election; others wait up to twice as long. At least 5 heartbeats, at most 5m (Zeebe's default is 2500ms). Choose several times the time in which brokers answer each other. The same on all brokers.
       electionTimeout: 1s
+      # Highest feature level that the cluster may rise to, at least 2. Set it to the current level before an upgrade to keep a rollback possible. By default the level rises when all brokers are upgraded. docs/guides/upgrade.md explains it.
+      maxFeatureLevel:
       # Name of the cluster, the same on all brokers. Backups contain it. Clusters that share a bucket need different base paths.
       clusterName: zeebe-cluster
       # Internal addresses (host:port) of some brokers, separated by commas; the others are found through them. The list may be the same on all brokers. Required from two brokers on.

@@ -11,7 +11,9 @@ use skep_partition::consensus::ConsensusEvent;
 use skep_partition::{
     Activity, Bookkeeping, Effects, Event, FrozenBackup, Happened, LocalPosition, Refusal, Role,
 };
-use skep_protocol::{CheckpointId, Envelope, Epoch, PartitionId, RequestId, Response};
+use skep_protocol::{
+    CheckpointId, Envelope, Epoch, FeatureLevel, PartitionId, RequestId, Response,
+};
 use skep_state::{FlushTicket, StateError};
 use skep_store::{Compact, WriteBack};
 
@@ -120,6 +122,14 @@ impl Effects for NodeEffects {
                 partition.batch_operations.notify_one();
             }
         }
+    }
+
+    fn target_feature_level(&self) -> FeatureLevel {
+        self.router.view.target_feature_level()
+    }
+
+    fn feature_level_applied(&mut self, level: FeatureLevel) {
+        self.router.view.feature_level_applied(level);
     }
 
     fn role_changed(&mut self, role: Role, epoch: Epoch) {

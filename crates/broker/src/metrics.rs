@@ -56,6 +56,7 @@ pub struct Metrics {
     checkpoint_position: Family<OfPartition, Gauge>,
     leads: Family<OfPartition, Gauge>,
     waiting: Family<OfPartition, Gauge>,
+    feature_level: Gauge,
     log: LogMetrics,
     background: BackgroundMetrics,
     exporters: ExporterMetrics,
@@ -107,6 +108,7 @@ impl Metrics {
         keeper::register(&mut registry, &kept);
         let calls = register_calls(&mut registry);
         Arc::new(Metrics {
+            feature_level: register(&mut registry, "skep_feature_level", "Feature level"),
             registry: Mutex::new(registry),
             backups,
             kept,
@@ -134,6 +136,7 @@ impl Metrics {
         let registry = self.registry.lock().unwrap_or_else(PoisonError::into_inner);
         self.partitions.set(local);
         self.topology.set(&router.view.topology());
+        self.feature_level.set(router.view.feature_level().0.into());
         self.requests.set(&router.stats);
         self.log.set(log);
         self.background.set();

@@ -189,6 +189,7 @@ fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
         seed: process_nonce() ^ u64::from(id.0),
         time_zone: shared.time_zone.clone(),
         cuts: continuous.map(|continuous| continuous.cut_interval),
+        key_floor: 0,
         controls_clock: shared.config.controls_clock,
         rules: Rules {
             boundary_keys_in_activity_scope: shared.config.boundary_keys_in_activity_scope,

@@ -23,6 +23,8 @@ pub struct ClusterConfig {
     pub kept_entries_max: u64,
     /// Timing of leader elections.
     pub elections: ElectionConfig,
+    /// The feature level above which the cluster must not rise; `None` for no limit.
+    pub max_feature_level: Option<u32>,
 }
 
 /// Timing of leader elections.
@@ -89,6 +91,7 @@ impl ClusterConfig {
             internal: internal(source, size)?,
             kept_entries_max: kept_entries_max(source)?,
             elections: elections(source)?,
+            max_feature_level: max_feature_level(source)?,
         };
         Ok((cluster, node_id, partitions))
     }
@@ -134,6 +137,15 @@ fn elections(source: &Source) -> Result<ElectionConfig, ConfigError> {
         return Err(source.wrong(timeout_key, &source.text(timeout_key)?, &expected));
     }
     Ok(ElectionConfig { heartbeat, timeout })
+}
+
+/// Level 1 cannot be held: no data records the difference between levels 1 and 2.
+fn max_feature_level(source: &Source) -> Result<Option<u32>, ConfigError> {
+    let key = "zeebe.broker.cluster.maxFeatureLevel";
+    Ok(match source.given(key)? {
+        Some(_) => Some(source.number(key, 2, u32::MAX.into())? as u32),
+        None => None,
+    })
 }
 
 /// 0 means that only the size of the log is limited.

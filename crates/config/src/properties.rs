@@ -130,6 +130,11 @@ const BEFORE_BACKUPS: &[Property] = &[
         "How long a leader may be silent before another broker starts an election; others wait up to twice as long. At least 5 heartbeats, at most 5m (Zeebe's default is 2500ms). Choose several times the time in which brokers answer each other. The same on all brokers.",
     ),
     key(
+        "zeebe.broker.cluster.maxFeatureLevel",
+        "",
+        "Highest feature level that the cluster may rise to, at least 2. Set it to the current level before an upgrade to keep a rollback possible. By default the level rises when all brokers are upgraded. docs/guides/upgrade.md explains it.",
+    ),
+    key(
         "zeebe.broker.cluster.clusterName",
         "zeebe-cluster",
         "Name of the cluster, the same on all brokers. Backups contain it. Clusters that share a bucket need different base paths.",

@@ -515,6 +515,13 @@ fn unknown_flow_control_algorithm_is_refused_with_alternatives() {
 }
 
 #[test]
+fn feature_level_can_be_held_from_level_2_on() {
+    let read = |level| config("", &[("ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL", level)]);
+    assert_eq!(read("2").unwrap().cluster.max_feature_level, Some(2));
+    assert!(read("1").is_err() && read("old").is_err());
+}
+
+#[test]
 fn leaders_may_be_silent_for_several_heartbeats() {
     let [heartbeat, timeout] = [
         "ZEEBE_BROKER_CLUSTER_HEARTBEATINTERVAL",

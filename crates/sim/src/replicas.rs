@@ -499,6 +499,7 @@ impl World {
                 controls_clock: false,
                 rules: Rules::default(),
                 has_unique_business_ids: false,
+                key_floor: 0,
                 cuts: cuts_ms.map(Duration::from_millis),
             };
             let plant = self.settings.plant;

@@ -36,6 +36,8 @@ pub async fn start_replicas(
         }
     };
     nodes.answer_roll_calls(Standing::Owner(Arc::clone(&ownership)));
+    let (view, max) = (&shared.router.view, shared.config.cluster.max_feature_level);
+    view.allow_feature_level(max, ownership.led().is_empty());
     let mut replicas = Vec::new();
     let mut waiting = Vec::new();
     for (receiver, partition) in receivers.into_iter().zip(partitions.iter()) {

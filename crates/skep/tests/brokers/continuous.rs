@@ -26,7 +26,7 @@ fn store_of(place: &Place) -> BlobRef {
 async fn newest(store: &BlobRef, partition_count: u32) -> Moment {
     let search = Search {
         partition_count,
-        state_version_max: 1,
+        state_version_max: skep_protocol::FeatureLevel::LATEST.0,
         now_ms: 0,
         retry: RetryPolicy::never(),
     };

@@ -30,6 +30,7 @@ mod dry_runs;
 mod encrypted;
 mod exporter;
 mod failover;
+mod feature_level;
 mod history;
 mod in_place;
 mod keeper;
