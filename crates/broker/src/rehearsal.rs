@@ -170,6 +170,7 @@ pub async fn rehearse(
 
     let begun = Instant::now();
     let request = RestoreRequest {
+        timeline: None,
         point: WantedPoint::Backup(backup),
         nonce: String::new(),
         dry_run: false,

@@ -38,6 +38,8 @@ use crate::restore::sink::StoreSink;
 pub struct RestoreRequest {
     /// The state to restore.
     pub point: WantedPoint,
+    /// The timeline that the time refers to; `None` leaves the choice to the planner.
+    pub timeline: Option<u32>,
     /// Brokers restored with another one do not join this one.
     pub nonce: String,
     /// Only checks what would be done.
@@ -66,6 +68,10 @@ pub struct Restored {
     pub place: Option<Place>,
     /// Number of partitions that the cluster has and the backup lacks.
     pub added: u32,
+    /// The timeline of the restore point.
+    pub timeline: Option<u32>,
+    /// What the operator should know about it.
+    pub notes: Vec<String>,
 }
 
 /// What a restore has done.
@@ -164,6 +170,8 @@ pub async fn restore(
             point: id.into(),
             place: None,
             added: 0,
+            timeline: None,
+            notes: Vec::new(),
         });
     }
     let found = match find(config, store, request.point).await {
@@ -179,6 +187,8 @@ pub async fn restore(
         point: found.point,
         place: found.place.clone(),
         added: found.added(),
+        timeline: None,
+        notes: Vec::new(),
     };
     if !is_to_be_filled(directory, found.point, nonce)? {
         return Ok(restored(already(directory)));

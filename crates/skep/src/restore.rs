@@ -56,6 +56,7 @@ pub async fn restore_configured(
     // restore.
     let store = open_blob_store(store)?;
     let request = RestoreRequest {
+        timeline: None,
         point: choice.wanted(&store).await?,
         nonce: nonce.to_owned(),
         dry_run,

@@ -238,6 +238,7 @@ impl Node {
         let source = Source::new("", "", variables).unwrap();
         let config = BrokerConfig::from_source(&source).unwrap();
         let request = RestoreRequest {
+            timeline: None,
             point,
             nonce: String::new(),
             dry_run: false,

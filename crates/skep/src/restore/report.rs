@@ -141,6 +141,8 @@ mod tests {
 
     fn restored(cut: i64, newest_ms: u64) -> Restored {
         Restored {
+            timeline: None,
+            notes: Vec::new(),
             outcome: Outcome::Done,
             point: RestorePoint {
                 backup: BackupId(7),
