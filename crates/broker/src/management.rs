@@ -1,48 +1,46 @@
-//! The management API's view of this node.
+//! This broker as the admin service, backup operations and health probes use it.
 
 mod behind;
 mod keeping;
 mod report;
+pub mod service;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use futures::future::{BoxFuture, join, join_all};
+use futures::future::{BoxFuture, join_all};
+use skep_admin::RequestError;
 use skep_backup::{
     BackupError, BackupId, BackupStatus, RetryPolicy, delete_backup, first_unreserved,
     forget_scheduled, list_scheduled, read_status,
 };
-use skep_backup_service::scheduler::requests::report_schedule;
+use skep_backup_service::operations::{
+    BackupNode, CheckpointAnswer, KnownBackup, LatestCheckpoint,
+};
 use skep_backup_service::scheduler::settings::KeeperSettings;
 use skep_backup_service::store::StoreOfBroker;
 use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
-use skep_cluster::partition::{Partition, Partitions};
+use skep_cluster::partition::Partitions;
 use skep_cluster::router;
 use skep_cluster::router::Router;
 use skep_config::ClusterConfig;
 use skep_consumers::exporters::Exporters;
-use skep_exporter::Phase;
-use skep_gateway::{BrokerError, Brokers as _, change_clock};
+use skep_gateway::{BrokerError, Brokers as _};
 use skep_log::LogStore;
-use skep_management::{
-    Answered, Asked, BackupSchedule, BrokerReport, CheckpointAnswer, ClockChange, ClusterBroker,
-    ClusterPartition, ExportingChange, Health, KnownBackup, LatestCheckpoint, Node,
-    PartitionReport, RequestError,
-};
+use skep_management::{Health, Node};
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
 use skep_protocol::{
-    CheckpointId, CheckpointIntent, Command, Intent, Key, NodeId, PartitionId, Position,
+    CheckpointId, CheckpointIntent, Command, FeatureLevel, Intent, Key, PartitionId, Position,
     RecordValue, values,
 };
+use skep_recovery::in_place::InPlace;
 use skep_system::clock::now_ms;
 use tokio::time::{Instant, timeout};
 use tracing::info;
 
-use crate::in_place::InPlace;
 use crate::metrics::Metrics;
-use crate::operations::report_of;
 
 /// How long the deletion of a backup waits until its space is free.
 const ROOM_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);
@@ -162,6 +160,19 @@ impl ManagedNode {
         self.with_leader(partition, ask, is_leader_away).await
     }
 
+    /// Deletes a backup, and frees its space if that is possible at once.
+    async fn delete_backup(&self, id: BackupId) -> Result<(), RequestError> {
+        let store = self.store()?;
+        delete_backup(&**store, id, &RetryPolicy::default())
+            .await
+            .map_err(|error| failed(&error))?;
+        let failed = self.failed_backups().await;
+        let freed = tokio::spawn(self.unused_chunks.clone().make_room(store.clone(), failed));
+        // If it takes longer, it continues in the background.
+        let _ = timeout(ROOM_TIMEOUT, freed).await;
+        Ok(())
+    }
+
     /// The backups that a partition has recorded as failed.
     async fn failed_backups(&self) -> BTreeSet<BackupId> {
         let all = join_all((1..=self.partitions.count()).map(|partition| self.known(partition)));
@@ -224,7 +235,7 @@ fn refused(partition: u32, error: &BrokerError) -> RequestError {
         BrokerError::ResourceExhausted { message } => {
             RequestError::Exhausted(format!("Partition {partition}: {message}"))
         }
-        BrokerError::Timeout => RequestError::Timeout(error.to_string()),
+        BrokerError::Timeout => RequestError::timed_out(&error.to_string()),
         _ => RequestError::Failed(error.to_string()),
     }
 }
@@ -239,7 +250,7 @@ fn stopped(partition: u32) -> RequestError {
     ))
 }
 
-impl Node for ManagedNode {
+impl BackupNode for ManagedNode {
     fn partition_count(&self) -> u32 {
         self.partitions.count()
     }
@@ -268,14 +279,8 @@ impl Node for ManagedNode {
         })
     }
 
-    fn supports_generations(&self, broker: u32) -> BoxFuture<'_, Result<bool, RequestError>> {
-        Box::pin(async move {
-            if NodeId(broker) == self.router.own {
-                return Ok(true);
-            }
-            let report = report_of(&self.router, NodeId(broker), LEADER_TIMEOUT).await?;
-            Ok(report["supportsGenerations"] == true)
-        })
+    fn feature_level(&self) -> FeatureLevel {
+        self.router.view.feature_level()
     }
 
     fn first_unreserved(
@@ -346,44 +351,9 @@ impl Node for ManagedNode {
             Ok(backups)
         })
     }
+}
 
-    fn delete_backup(&self, id: BackupId) -> BoxFuture<'_, Result<(), RequestError>> {
-        Box::pin(async move {
-            let store = self.store()?;
-            delete_backup(&**store, id, &RetryPolicy::default())
-                .await
-                .map_err(|error| failed(&error))?;
-            let failed = self.failed_backups().await;
-            let freed = tokio::spawn(self.unused_chunks.clone().make_room(store.clone(), failed));
-            // If it takes longer, it continues in the background.
-            let _ = timeout(ROOM_TIMEOUT, freed).await;
-            Ok(())
-        })
-    }
-
-    fn backup_schedule(&self) -> BoxFuture<'_, Result<BackupSchedule, RequestError>> {
-        Box::pin(async move {
-            let reported = report_schedule(self, self.store()?, &self.keeper, now_ms());
-            let (reported, behind_ms) = join(reported, behind::all(self)).await;
-            let reported = reported.map_err(|error| RequestError::Failed(error.to_string()))?;
-            Ok(BackupSchedule {
-                behind_ms,
-                ..reported
-            })
-        })
-    }
-
-    fn store_key(&self) -> Option<String> {
-        self.store.as_ref().and_then(|store| store.owned.key())
-    }
-
-    fn take_store_over(&self) -> BoxFuture<'_, Result<(), RequestError>> {
-        Box::pin(async move {
-            let taken = self.store_of_broker()?.owned.take_over().await;
-            taken.map_err(|error| RequestError::Failed(error.to_string()))
-        })
-    }
-
+impl Node for ManagedNode {
     fn health(&self) -> Health {
         let partitions = &self.partitions;
         let mut all = partitions.iter();
@@ -403,125 +373,8 @@ impl Node for ManagedNode {
             .collect()
     }
 
-    fn partitions(&self) -> BoxFuture<'_, Vec<(u32, PartitionReport)>> {
-        Box::pin(async move {
-            join_all(self.partitions.iter().map(|partition| async move {
-                (partition.id.0, status(partition, &self.exporters).await)
-            }))
-            .await
-        })
-    }
-
-    fn report(&self) -> BoxFuture<'_, BrokerReport> {
-        Box::pin(report::report(self))
-    }
-
-    fn cluster(&self) -> Vec<ClusterBroker> {
-        let of = |node: u32| {
-            let kept = (1..=self.partitions.count()).filter_map(|id| {
-                let replicas = self.cluster.distribution.replicas(id);
-                let place = replicas.iter().position(|replica| *replica == node)?;
-                Some(ClusterPartition {
-                    id,
-                    state: "ACTIVE",
-                    priority: (replicas.len() - place) as u32,
-                })
-            });
-            ClusterBroker {
-                id: node,
-                state: "ACTIVE",
-                partitions: kept.collect(),
-            }
-        };
-        (0..self.cluster.size).map(of).collect()
-    }
-
-    fn rebalance(&self) -> BoxFuture<'_, Result<(), RequestError>> {
-        Box::pin(async move {
-            let all = (1..=self.partitions.count()).map(|partition| async move {
-                let id = PartitionId(partition);
-                match self.router.ask(id, NodeRequest::Rebalance(id)).await {
-                    Ok(NodeAnswer::Done) => Ok(()),
-                    Ok(answer) => Err(router::unanswered_question(id, answer)),
-                    Err(error) => Err(error),
-                }
-                .map_err(|error| refused(partition, &error))
-            });
-            join_all(all).await.into_iter().collect()
-        })
-    }
-
-    fn change_exporting(&self, change: ExportingChange) -> Result<(), String> {
-        let phase = match change {
-            ExportingChange::Pause => Phase::Paused,
-            ExportingChange::SoftPause => Phase::SoftPaused,
-            ExportingChange::Resume => Phase::Exporting,
-        };
-        let changed = self.exporters.set_phase(phase);
-        changed.map_err(|error| format!("write that exporting is {}: {error}", phase.name()))
-    }
-
-    fn change_clock(&self, change: ClockChange) -> BoxFuture<'_, Result<i64, (u16, String)>> {
-        let change = match change {
-            ClockChange::Pin(time) => skep_gateway::ClockChange::Pin(time),
-            ClockChange::Add(offset) => skep_gateway::ClockChange::Add(offset),
-            ClockChange::Reset => skep_gateway::ClockChange::Reset,
-        };
-        Box::pin(async move {
-            let changed = change_clock(&*self.router, change, LEADER_TIMEOUT).await;
-            match changed {
-                Ok(time) => Ok(time.unwrap_or_else(|| now_ms() as i64)),
-                // Zeebe has this status for a clock that nobody may change.
-                Err((409, reason)) => Err((403, reason)),
-                Err(refused) => Err(refused),
-            }
-        })
-    }
-
-    fn restores(&self, asked: Asked) -> BoxFuture<'_, Answered> {
-        self.in_place.answer(asked)
-    }
-
     fn metrics(&self) -> String {
         self.metrics
             .render(&self.router, &self.log.stats(), &self.exporters)
-    }
-}
-
-async fn status(partition: &Partition, exporters: &Exporters) -> PartitionReport {
-    let seen = partition
-        .inspect(|replica| {
-            (
-                replica.bookkeeping.position,
-                replica.bookkeeping.epoch,
-                replica.waiting,
-                replica.unflushed_bytes,
-            )
-        })
-        .await;
-    let failure = partition.failure();
-    let exporting = exporters.of(partition.id);
-    PartitionReport {
-        role: match (&failure, partition.leads()) {
-            (Some(_), _) => "INACTIVE",
-            (None, true) => "LEADER",
-            (None, false) => "FOLLOWER",
-        },
-        processed_position: seen.map(|(position, ..)| position),
-        stream_processor_phase: match (&failure, partition.leads()) {
-            (Some(_), _) => "FAILED",
-            (None, true) => "PROCESSING",
-            (None, false) => "REPLAY",
-        },
-        epoch: seen.map(|(_, epoch, ..)| epoch),
-        waiting: seen.map_or(0, |(_, _, waiting, _)| waiting),
-        unflushed_bytes: seen.map_or(0, |(.., bytes)| bytes),
-        exporter_phase: match exporting.exported {
-            Some(_) => exporters.phase().name(),
-            None => "CLOSED",
-        },
-        exported_position: exporting.exported.map(|position| position.0),
-        exporter_failure: exporting.failure,
-        failure,
     }
 }

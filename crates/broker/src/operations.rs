@@ -1,22 +1,22 @@
-//! What operators ask of the brokers through the gateway: of any broker, or of each for itself. The
-//! management API of a broker answers, on this node or another.
+//! Reaches the admin service of any broker, or of a certain one, on this node or another.
 
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use skep_admin::{Access, Admin, Reply, RequestError};
 use skep_cluster::router::Router;
-use skep_gateway::{Operated, Operation, Operations};
-use skep_management::{Answered, Asked, ForClients, RequestError, refused};
-use skep_protocol::NodeId;
+use skep_gateway::Operations;
+use skep_management::{Answered, Asked, Link, remote_admin};
 use skep_protocol::node_message::{ManagementRequest, NodeAnswer, NodeRequest};
+use skep_protocol::{FeatureLevel, NodeId};
 use skep_transport::RequestError as AskError;
 
-/// Reaches the management API of the brokers.
+/// The admin services, as the REST API uses them.
 pub struct Operators {
     /// Answers for this node, and for any broker.
-    pub clients: ForClients,
+    pub admin: Arc<dyn Admin>,
     /// Reaches the other nodes.
     pub router: Arc<Router>,
     /// Timeout of another node's answer.
@@ -30,45 +30,70 @@ impl fmt::Debug for Operators {
 }
 
 impl Operations for Operators {
-    fn ask(&self, broker: Option<NodeId>, operation: Operation) -> BoxFuture<'_, Operated> {
-        let asked = Asked {
-            method: operation.method.to_owned(),
-            target: operation.target,
-            body: operation.body,
-        };
-        Box::pin(async move {
-            let answered = match broker.filter(|broker| *broker != self.router.own) {
-                None => self.clients.answer(asked).await,
-                Some(broker) => {
-                    let request = request(asked);
-                    let nodes = &self.router.nodes;
-                    let answer = nodes.ask(broker, request, self.time_limit).await;
-                    answered(broker, answer).unwrap_or_else(|error| refused(&error))
-                }
-            };
-            let Answered { status, body } = answered;
-            Operated { status, body }
-        })
+    fn admin(&self, broker: Option<NodeId>) -> Arc<dyn Admin> {
+        match broker.filter(|broker| *broker != self.router.own) {
+            None => Arc::clone(&self.admin),
+            Some(broker) => admin_of(&self.router, broker, self.time_limit),
+        }
     }
 }
 
-/// Another broker's report about itself. It lacks the fields that its release does not know.
-pub async fn report_of(
-    router: &Router,
-    broker: NodeId,
+/// The admin service of another broker.
+pub fn admin_of(router: &Arc<Router>, broker: NodeId, time_limit: Duration) -> Arc<dyn Admin> {
+    remote_admin(link(router, Some(broker), time_limit))
+}
+
+/// The link to another broker, or to any that is connected.
+pub fn link(router: &Arc<Router>, broker: Option<NodeId>, time_limit: Duration) -> Arc<dyn Link> {
+    Arc::new(NodeLink {
+        router: Arc::clone(router),
+        broker,
+        time_limit,
+    })
+}
+
+struct NodeLink {
+    router: Arc<Router>,
+    broker: Option<NodeId>,
     time_limit: Duration,
-) -> Result<serde_json::Value, RequestError> {
-    let asked = Asked {
-        method: "GET".to_owned(),
-        target: "/v2/brokers/own".to_owned(),
-        body: Vec::new(),
-    };
-    let answer = router.nodes.ask(broker, request(asked), time_limit).await;
-    Ok(serde_json::from_slice(&answered(broker, answer)?.body).unwrap_or_default())
+}
+
+impl Link for NodeLink {
+    fn send(&self, asked: Asked, access: Access) -> BoxFuture<'_, Reply<Answered>> {
+        let (nodes, request) = (&self.router.nodes, request(asked));
+        Box::pin(async move {
+            if let Some(broker) = self.broker {
+                return answered(broker, nodes.ask(broker, request, self.time_limit).await);
+            }
+            for broker in nodes.brokers() {
+                match nodes.ask(broker, request.clone(), self.time_limit).await {
+                    Err(error) if may_ask_another(access == Access::Read, &error) => {}
+                    answer => return answered(broker, answer),
+                }
+            }
+            let text = "No broker is connected to this gateway; its log says what it finds at zeebe.gateway.cluster.initialContactPoints";
+            Err(RequestError::NoLeader(text.to_owned()))
+        })
+    }
+
+    fn is_upgraded(&self) -> bool {
+        self.router.view.feature_level() >= FeatureLevel::TIMELINES
+    }
+}
+
+/// An unreachable broker has executed nothing. If the connection was lost, the broker may have
+/// executed the request, which is harmless if the request only reads. A broker that did not answer
+/// has used up the time.
+fn may_ask_another(reads: bool, error: &AskError) -> bool {
+    match error {
+        AskError::NotSent(_) => true,
+        AskError::Lost(_) => reads,
+        AskError::Timeout(_) | AskError::Refused { .. } => false,
+    }
 }
 
 /// The message with which a broker is asked.
-pub fn request(asked: Asked) -> bytes::Bytes {
+fn request(asked: Asked) -> bytes::Bytes {
     let request = NodeRequest::Manage(ManagementRequest {
         method: asked.method,
         target: asked.target,
@@ -78,7 +103,7 @@ pub fn request(asked: Asked) -> bytes::Bytes {
 }
 
 /// Reads the answer of a broker.
-pub fn answered(
+fn answered(
     broker: NodeId,
     answer: Result<bytes::Bytes, AskError>,
 ) -> Result<Answered, RequestError> {
@@ -86,7 +111,7 @@ pub fn answered(
         Ok(answer) => NodeAnswer::decode(&answer),
         Err(AskError::Timeout(_)) => {
             let text = format!("Broker {broker} did not answer in time");
-            return Err(RequestError::Timeout(text));
+            return Err(RequestError::timed_out(&text));
         }
         Err(AskError::Refused { reason, .. }) => {
             let text = format!("Broker {broker} refused: {reason}");
@@ -119,9 +144,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lost_broker_is_reported_as_bad_gateway() {
+    fn a_lost_broker_may_have_executed_the_request() {
         let error = answered(NodeId(1), Err(AskError::Lost(NodeId(1)))).unwrap_err();
-        assert_eq!(error.status(), 502);
+        assert!(matches!(error, RequestError::Lost(_)));
         assert!(error.message().contains("may have been executed"));
+    }
+
+    #[test]
+    fn only_reads_are_retried_elsewhere_after_a_lost_connection() {
+        let lost = AskError::Lost(NodeId(1));
+        assert!(may_ask_another(true, &lost));
+        assert!(!may_ask_another(false, &lost));
+        let away = AskError::NotSent(skep_transport::SendError::NotConnected(NodeId(1)));
+        assert!(may_ask_another(false, &away));
+        assert!(!may_ask_another(true, &AskError::Timeout(NodeId(1))));
     }
 }

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all};
+use skep_admin::GetStoreKey;
 use skep_backup_service::store::Peers;
 use skep_cluster::router::Router;
-use skep_management::Asked;
 use skep_protocol::NodeId;
 
-use crate::operations::{answered, request};
+use crate::operations::admin_of;
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -25,15 +25,8 @@ impl fmt::Debug for StorePeers {
 
 impl StorePeers {
     async fn key_of(&self, broker: NodeId) -> Option<String> {
-        let asked = Asked {
-            method: "GET".to_owned(),
-            target: "/actuator/backupStore/key".to_owned(),
-            body: Vec::new(),
-        };
-        let answer = self.0.nodes.ask(broker, request(asked), TIMEOUT).await;
-        let body = answered(broker, answer).ok()?.body;
-        let body: serde_json::Value = serde_json::from_slice(&body).ok()?;
-        body["key"].as_str().map(str::to_owned)
+        let admin = admin_of(&self.0, broker, TIMEOUT);
+        admin.call(GetStoreKey {}).await.ok()?
     }
 }
 

@@ -3,27 +3,20 @@
 use std::sync::Arc;
 
 use axum::extract::State;
-use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use serde_json::json;
+use skep_admin::{Admin, GetCluster, Rebalance};
 
-use crate::routes::{Shared, json_response};
+use crate::responses::{no_content, ok};
 
 /// `GET /actuator/cluster`: the members of the cluster. They do not change while it runs, so the
 /// version is always 1.
-pub async fn cluster(State(shared): State<Arc<Shared>>) -> Response {
-    let body = json!({"version": 1, "brokers": shared.node.cluster()});
-    json_response(StatusCode::OK, &body)
+pub async fn cluster(State(admin): State<Arc<dyn Admin>>) -> Response {
+    let brokers = admin.call(GetCluster {}).await;
+    ok(brokers.map(|brokers| json!({"version": 1, "brokers": brokers})))
 }
 
 /// `POST /actuator/rebalance`: answers 204 once each partition is led by its preferred broker.
-pub async fn rebalance(State(shared): State<Arc<Shared>>) -> Response {
-    match shared.node.rebalance().await {
-        Ok(()) => StatusCode::NO_CONTENT.into_response(),
-        Err(error) => {
-            let status = StatusCode::from_u16(error.status());
-            let status = status.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-            json_response(status, &json!({"message": error.message()}))
-        }
-    }
+pub async fn rebalance(State(admin): State<Arc<dyn Admin>>) -> Response {
+    no_content(admin.call(Rebalance {}).await)
 }

@@ -3,13 +3,16 @@
 
 use std::sync::Arc;
 
-use axum::routing::{MethodRouter, any, delete, get, patch, post};
+use axum::routing::{MethodRouter, delete, get, patch, post};
+use serde::{Deserialize, Serialize};
+use skep_admin::Admin;
 
-use crate::routes::Shared;
+use crate::responses::nothing;
 use crate::{backups, clock, cluster, exporting, health, in_place};
 
 /// An endpoint, which operators expose or not.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub enum Endpoint {
     /// Backups.
     Backups,
@@ -95,13 +98,24 @@ pub(crate) struct Route {
     /// Without one the route is always served: the cluster's other brokers need it.
     pub endpoint: Option<Endpoint>,
     pub forwarded_by: ForwardedBy,
-    pub methods: fn() -> MethodRouter<Arc<Shared>>,
+    pub methods: fn() -> MethodRouter<Arc<dyn Admin>>,
 }
 
 impl Route {
     /// Whether it is served.
     pub fn is_exposed(&self, exposure: &Exposure) -> bool {
         self.endpoint.is_none_or(|endpoint| exposure.has(endpoint))
+    }
+
+    /// Its handlers, bound to an admin service.
+    pub fn handlers(&self, admin: Arc<dyn Admin>) -> MethodRouter {
+        (self.methods)().with_state(admin)
+    }
+
+    /// The endpoint that a broker must expose to serve this route for a gateway. Below `/v2`, only
+    /// the gateway's exposure counts, as for the REST API.
+    pub fn required_of_broker(&self) -> Option<Endpoint> {
+        self.endpoint.filter(|_| !self.path.starts_with("/v2/"))
     }
 
     /// Whether a path and query belong to it.
@@ -174,25 +188,30 @@ pub(crate) const ROUTES: &[Route] = &[
         path: "/v2/mode",
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
-        methods: || patch(in_place::pass_on),
+        methods: || patch(in_place::mode),
     },
     Route {
         path: "/v2/restore",
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
-        methods: || any(in_place::pass_on),
+        methods: || {
+            get(in_place::progress)
+                .post(in_place::start)
+                .delete(in_place::cancel)
+                .fallback(nothing)
+        },
     },
     Route {
         path: "/v2/restore/kept",
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
-        methods: || any(in_place::pass_on),
+        methods: || get(in_place::previous).fallback(nothing),
     },
     Route {
         path: "/v2/restore/kept/{id}",
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
-        methods: || any(in_place::pass_on),
+        methods: || delete(in_place::discard).fallback(nothing),
     },
     Route {
         path: "/actuator/partitions",

@@ -4,15 +4,14 @@ use std::sync::Arc;
 
 use axum::extract::{Path, RawQuery, State};
 use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
-use serde_json::json;
+use axum::response::Response;
+use skep_admin::{Admin, ChangeExporting, ExportingChange};
 
-use crate::ExportingChange;
-use crate::routes::{Shared, json_response};
+use crate::responses::{message, no_content};
 
 /// `POST /actuator/exporting/{operation}`, as in Zeebe: answers 204, or 500 with a message.
 pub async fn change(
-    State(shared): State<Arc<Shared>>,
+    State(admin): State<Arc<dyn Admin>>,
     Path(operation): Path<String>,
     RawQuery(query): RawQuery,
 ) -> Response {
@@ -23,24 +22,11 @@ pub async fn change(
         ("pause", true) => ExportingChange::SoftPause,
         ("resume", _) => ExportingChange::Resume,
         _ => {
-            return failed(&format!(
+            let text = format!(
                 "exporting has no operation '{operation}'; use pause, pause?soft=true or resume"
-            ));
+            );
+            return message(StatusCode::INTERNAL_SERVER_ERROR, &text);
         }
     };
-    // This writes a small file, which must not block a thread of the runtime.
-    let node = Arc::clone(&shared);
-    let changed = tokio::task::spawn_blocking(move || node.node.change_exporting(change));
-    match changed.await {
-        Ok(Ok(())) => StatusCode::NO_CONTENT.into_response(),
-        Ok(Err(reason)) => failed(&reason),
-        Err(error) => failed(&error.to_string()),
-    }
-}
-
-fn failed(message: &str) -> Response {
-    json_response(
-        StatusCode::INTERNAL_SERVER_ERROR,
-        &json!({"message": message}),
-    )
+    no_content(admin.call(ChangeExporting { change }).await)
 }

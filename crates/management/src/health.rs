@@ -1,5 +1,6 @@
 //! Health probes, status of partitions, and metrics.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
@@ -7,10 +8,11 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
-use serde_json::{Map, Value, json};
+use serde_json::json;
+use skep_admin::{Admin, GetPartitions};
 
 use crate::Health;
-use crate::routes::{Shared, json_response};
+use crate::responses::{json_response, ok};
 
 fn up(health: &Health, probe: &str) -> Option<bool> {
     Some(match probe {
@@ -81,15 +83,9 @@ pub fn routes(now: &HealthNow) -> Router {
 }
 
 /// `GET /actuator/partitions`.
-pub async fn partitions(State(shared): State<Arc<Shared>>) -> Response {
-    let partitions: Map<String, Value> = shared
-        .node
-        .partitions()
-        .await
-        .into_iter()
-        .map(|(partition, report)| (partition.to_string(), json!(report)))
-        .collect();
-    json_response(StatusCode::OK, &partitions.into())
+pub async fn partitions(State(admin): State<Arc<dyn Admin>>) -> Response {
+    let all = admin.call(GetPartitions {}).await;
+    ok(all.map(BTreeMap::from_iter))
 }
 
 /// Returns the current metrics in Prometheus' text format.

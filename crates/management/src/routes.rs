@@ -5,53 +5,23 @@ mod guard;
 use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use axum::extract::{DefaultBodyLimit, Request, State};
-use axum::http::{StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router};
-use serde_json::{Value, json};
-use skep_rate::{Bucket, Rate};
+use skep_admin::Admin;
 use skep_tls::Listener;
-use tokio::sync::Semaphore;
 use tower::ServiceExt;
 
-use crate::endpoints::{Endpoint, Exposure, ROUTES};
+use crate::admission::{Admission, BODY_BYTES_MAX, LimitedAdmin, within};
+use crate::endpoints::{Endpoint, Exposure, ForwardedBy, ROUTES};
 use crate::health::{self, HealthNow, MetricsNow};
-use crate::relay::{self, Answered, Asked, GatewayNode};
-use crate::{ForClients, Loggers, Node, clients, loggers};
-
-/// Largest body: requests about backups contain only a number.
-pub(crate) const BODY_BYTES_MAX: usize = 16 << 10;
-
-/// Concurrent requests about partitions and backups, and as many about loggers; more are refused.
-/// No client needs as many.
-const REQUESTS_MAX: usize = 64;
-
-/// Rate of these requests: far higher than a waiting operator needs, and low enough not to slow
-/// down partitions.
-const REQUESTS: Rate = Rate::new(100, 500);
-
-/// Spring has a media type of its own, which 8.1 uses unless the client asks for plain JSON. Both
-/// are JSON.
-const JSON: &str = "application/json";
-
-/// State shared by all handlers.
-pub struct Shared {
-    /// The node.
-    pub node: Arc<dyn Node>,
-    /// Timeout of a request.
-    pub request_timeout: Duration,
-}
-
-impl Shared {
-    /// Timeout of the backup store if there is an answer without it.
-    pub fn store_timeout(&self) -> Duration {
-        self.request_timeout / 2
-    }
-}
+use crate::link::{Answered, Asked, Link};
+use crate::remote::{self, Remote, remote_admin};
+use crate::responses::{failed, nothing};
+use crate::{Loggers, Node, compatibility, loggers};
 
 /// The management API of a node. Clones share their state.
 #[derive(Clone)]
@@ -59,53 +29,60 @@ pub struct Api {
     router: Router,
     /// Further paths that are served at the same ports.
     beside: Arc<OnceLock<Router>>,
-    clients: ForClients,
+    admin: Arc<dyn Admin>,
+    exposure: Exposure,
 }
 
 impl Api {
     /// Creates the API of a broker.
     pub fn of_broker(
         node: Arc<dyn Node>,
+        admin: Arc<dyn Admin>,
         loggers: Arc<dyn Loggers>,
         exposure: &Exposure,
-        request_timeout: Duration,
+        timeout: Duration,
     ) -> Api {
-        let shared = Arc::new(Shared {
-            node: Arc::clone(&node),
-            request_timeout,
-        });
-        let clients = limited(clients::routes()).with_state(Arc::clone(&shared));
-        let clients = ForClients::Broker(bounded(clients, request_timeout));
-        let of_replicas = limited(of_replicas(exposure)).with_state(shared);
-        let about = Arc::clone(&node);
-        let health = Arc::new(move || (node.health(), node.problems()));
-        let metrics = Arc::new(move || about.metrics());
-        let router = of_process(exposure, health, metrics, loggers).merge(of_replicas);
-        Api::new(bounded(router, request_timeout), clients)
+        let mut routes = Router::new();
+        for route in ROUTES.iter().filter(|route| route.is_exposed(exposure)) {
+            routes = routes.route(route.path, route.handlers(Arc::clone(&admin)));
+        }
+        let router = of_process(exposure, node, loggers).merge(limited(routes));
+        let admin = LimitedAdmin {
+            admin,
+            admission: Admission::default(),
+            timeout,
+        };
+        Api::new(bounded(router, timeout), Arc::new(admin), exposure)
     }
 
-    /// Creates the API of a standalone gateway, which forwards requests about partitions and
-    /// backups to a broker.
+    /// Creates the API of a standalone gateway, which uses the admin service of any broker.
     pub fn of_gateway(
-        node: Arc<dyn GatewayNode>,
+        node: Arc<dyn Node>,
+        link: Arc<dyn Link>,
         loggers: Arc<dyn Loggers>,
         exposure: &Exposure,
-        request_timeout: Duration,
+        timeout: Duration,
     ) -> Api {
-        let relayed = limited(relay::routes(exposure)).with_state(Arc::clone(&node));
-        let clients = ForClients::Gateway(Arc::clone(&node));
-        let about = Arc::clone(&node);
-        let health = Arc::new(move || (node.health(), node.problems()));
-        let metrics = Arc::new(move || about.metrics());
-        let router = of_process(exposure, health, metrics, loggers).merge(relayed);
-        Api::new(bounded(router, request_timeout), clients)
+        let forward = middleware::from_fn_with_state(Arc::clone(&link), compatibility::forward);
+        let exposed = ROUTES.iter().filter(|route| route.is_exposed(exposure));
+        let mut routes = Router::new();
+        for route in exposed.filter(|route| route.forwarded_by == ForwardedBy::Gateways) {
+            let admin = Arc::new(Remote {
+                link: Arc::clone(&link),
+                endpoint: route.required_of_broker(),
+            });
+            routes = routes.route(route.path, route.handlers(admin).layer(forward.clone()));
+        }
+        let router = of_process(exposure, node, loggers).merge(limited(routes));
+        Api::new(bounded(router, timeout), remote_admin(link), exposure)
     }
 
-    fn new(router: Router, clients: ForClients) -> Api {
+    fn new(router: Router, admin: Arc<dyn Admin>, exposure: &Exposure) -> Api {
         Api {
             router,
             beside: Arc::default(),
-            clients,
+            admin,
+            exposure: exposure.clone(),
         }
     }
 
@@ -116,7 +93,7 @@ impl Api {
 
     /// The same API without the further paths, for a port that must not serve them.
     pub fn alone(&self) -> Api {
-        Api::new(self.router.clone(), self.clients.clone())
+        Api::new(self.router.clone(), self.admin(), &self.exposure)
     }
 
     /// Leaves the node's problems out of health responses.
@@ -127,15 +104,15 @@ impl Api {
 
     /// Answers a request that another node has forwarded.
     pub async fn answer(&self, asked: Asked) -> Answered {
-        match asked.target.starts_with(clients::BEGINNING) {
-            true => self.clients.answer(asked).await,
-            false => relay::answer(self.router.clone(), asked).await,
+        match asked.target == remote::TARGET {
+            true => remote::answer(&*self.admin, &self.exposure, &asked.body).await,
+            false => compatibility::answer(&self.admin, self.router.clone(), asked).await,
         }
     }
 
-    /// What answers the clients of this node's REST API.
-    pub fn for_clients(&self) -> ForClients {
-        self.clients.clone()
+    /// The admin service for this node's REST API, whichever endpoints are exposed.
+    pub fn admin(&self) -> Arc<dyn Admin> {
+        Arc::clone(&self.admin)
     }
 }
 
@@ -158,20 +135,11 @@ pub async fn serve<C: Clone + Send + Sync + 'static>(
     skep_tls::serve_http1(listener, router, client, shutdown).await;
 }
 
-async fn nothing() -> Response {
-    json_response(
-        StatusCode::NOT_FOUND,
-        &json!({"message": "There is nothing at this path"}),
-    )
-}
-
 /// Paths that every node has.
-fn of_process(
-    exposure: &Exposure,
-    health: HealthNow,
-    metrics: MetricsNow,
-    loggers: Arc<dyn Loggers>,
-) -> Router {
+fn of_process(exposure: &Exposure, node: Arc<dyn Node>, loggers: Arc<dyn Loggers>) -> Router {
+    let about = Arc::clone(&node);
+    let health: HealthNow = Arc::new(move || (node.health(), node.problems()));
+    let metrics: MetricsNow = Arc::new(move || about.metrics());
     let mut router = Router::new();
     if exposure.has(Endpoint::Health) {
         router = router.merge(health::routes(&health));
@@ -185,41 +153,19 @@ fn of_process(
     router
 }
 
-/// Paths that only brokers have.
-fn of_replicas(exposure: &Exposure) -> Router<Arc<Shared>> {
-    let exposed = ROUTES.iter().filter(|route| route.is_exposed(exposure));
-    exposed.fold(Router::new(), |router, route| {
-        router.route(route.path, (route.methods)())
-    })
-}
-
-/// Limits for the requests of one node.
-struct Turns {
-    places: Semaphore,
-    rate: Bucket,
-}
-
 /// Limits the number of concurrent requests and their rate.
-async fn in_turn(State(turns): State<Arc<Turns>>, request: Request, next: Next) -> Response {
-    if !turns.rate.take(Instant::now()) {
-        let text = "There are too many requests in this second; try again later";
-        return json_response(StatusCode::TOO_MANY_REQUESTS, &json!({"message": text}));
+async fn in_turn(State(limits): State<Arc<Admission>>, request: Request, next: Next) -> Response {
+    match limits.admit() {
+        Ok(_permit) => next.run(request).await,
+        Err(error) => failed(&error),
     }
-    let Ok(_place) = turns.places.try_acquire() else {
-        let text = format!("More than {REQUESTS_MAX} requests are being answered; try again");
-        return json_response(StatusCode::SERVICE_UNAVAILABLE, &json!({"message": text}));
-    };
-    next.run(request).await
 }
 
 /// Limits requests that use partitions or the backup store, or change log levels. Health probes
 /// have no limit.
-fn limited<S: Clone + Send + Sync + 'static>(router: Router<S>) -> Router<S> {
-    let turns = Arc::new(Turns {
-        places: Semaphore::new(REQUESTS_MAX),
-        rate: Bucket::new(REQUESTS, Instant::now()),
-    });
-    router.layer(middleware::from_fn_with_state(turns, in_turn))
+fn limited(router: Router) -> Router {
+    let limits = Arc::new(Admission::default());
+    router.layer(middleware::from_fn_with_state(limits, in_turn))
 }
 
 fn bounded(router: Router, request_timeout: Duration) -> Router {
@@ -231,17 +177,8 @@ fn bounded(router: Router, request_timeout: Duration) -> Router {
 
 /// Answers every request within the timeout.
 async fn within_time(State(timeout): State<Duration>, request: Request, next: Next) -> Response {
-    match tokio::time::timeout(timeout, next.run(request)).await {
-        Ok(response) => response,
-        Err(_) => json_response(
-            StatusCode::GATEWAY_TIMEOUT,
-            &json!({"message": format!("Request from gateway to broker timed out. No answer within {:?}; look at /actuator/partitions and at the backup store", timeout)}),
-        ),
-    }
-}
-
-pub(crate) fn json_response(status: StatusCode, body: &Value) -> Response {
-    (status, [(header::CONTENT_TYPE, JSON)], body.to_string()).into_response()
+    let response = within(timeout, next.run(request)).await;
+    response.unwrap_or_else(|error| failed(&error))
 }
 
 #[cfg(test)]

@@ -1,18 +1,7 @@
 //! JSON of the backup endpoints, in the format of each Zeebe version.
 
-use jiff::Timestamp;
 use serde_json::{Map, Value, json};
-use skep_backup::{BackupState, BackupStatus, PartitionStatus};
-
-use crate::BackupSchedule;
-
-/// A moment as it is answered.
-pub fn timestamp(millis: Option<u64>) -> Option<String> {
-    let millis = i64::try_from(millis?).ok()?;
-    Timestamp::from_millisecond(millis)
-        .ok()
-        .map(|timestamp| timestamp.to_string())
-}
+use skep_admin::{Backup, BackupPart, BackupSchedule, BackupState, timestamp};
 
 /// The state that 8.1 reports for a backup with missing partitions.
 fn old_state(state: BackupState) -> &'static str {
@@ -25,7 +14,7 @@ fn old_state(state: BackupState) -> &'static str {
 /// The status for `GET /actuator/backups/{id}`: the fields of 8.1 (`status`,
 /// `partitions[].description`) together with those of 8.2 and later (`state`, `details`), so that
 /// clients of both versions understand it.
-pub fn either(status: &BackupStatus) -> Value {
+pub fn either(status: &Backup) -> Value {
     let mut body = newer(status);
     if let Value::Object(fields) = &mut body {
         let old_status = match status.state {
@@ -49,7 +38,7 @@ pub fn either(status: &BackupStatus) -> Value {
     body
 }
 
-fn old_partition(detail: &PartitionStatus) -> Value {
+fn old_partition(detail: &BackupPart) -> Value {
     let described = matches!(
         detail.state,
         BackupState::Completed | BackupState::InProgress
@@ -63,87 +52,29 @@ fn old_partition(detail: &PartitionStatus) -> Value {
         })
     });
     json!({
-        "partitionId": detail.partition,
+        "partitionId": detail.partition_id,
         "status": old_state(detail.state),
         "description": description,
         "failureReason": detail.failure_reason,
-        "createdAt": timestamp(detail.created_at_ms),
-        "lastUpdatedAt": timestamp(detail.last_updated_at_ms),
+        "createdAt": detail.created_at,
+        "lastUpdatedAt": detail.last_updated_at,
     })
 }
 
 /// The status in the format of 8.2 and later; missing values are left out.
-pub fn newer(status: &BackupStatus) -> Value {
-    let mut fields = Map::new();
-    fields.insert("backupId".to_owned(), json!(status.backup_id));
-    fields.insert("state".to_owned(), json!(status.state.as_str()));
-    put(&mut fields, "failureReason", &status.failure_reason);
-    put_verified(&mut fields, status);
-    let all = |bytes: fn(&PartitionStatus) -> Option<u64>| -> Option<u64> {
-        status.details.iter().map(bytes).sum()
-    };
-    put(&mut fields, "storedBytes", &all(|part| part.stored_bytes));
-    put(&mut fields, "newBytes", &all(|part| part.new_bytes));
-    fields.insert(
-        "details".to_owned(),
-        status.details.iter().map(newer_partition).collect(),
-    );
-    fields.into()
-}
-
-fn newer_partition(detail: &PartitionStatus) -> Value {
-    let mut fields = listed_partition(detail);
-    put(
-        &mut fields,
-        "lastUpdatedAt",
-        &timestamp(detail.last_updated_at_ms),
-    );
-    put(&mut fields, "snapshotId", &detail.snapshot_id);
-    if detail.state != BackupState::Failed {
-        put(
-            &mut fields,
-            "checkpointPosition",
-            &detail.checkpoint_position,
-        );
-        put(&mut fields, "brokerId", &detail.broker_id);
-    } else {
-        fields.remove("brokerVersion");
-    }
-    fields.into()
+pub fn newer(status: &Backup) -> Value {
+    json!(status.clone().without_failed_descriptors())
 }
 
 /// The status of a backup in a list.
-pub fn listed(status: &BackupStatus) -> Value {
-    let mut fields = Map::new();
-    fields.insert("backupId".to_owned(), json!(status.backup_id));
-    fields.insert("state".to_owned(), json!(status.state.as_str()));
-    put(&mut fields, "failureReason", &status.failure_reason);
-    put_verified(&mut fields, status);
-    let details: Value = status
-        .details
-        .iter()
-        .map(|detail| Value::from(listed_partition(detail)))
-        .collect();
-    fields.insert("details".to_owned(), details);
-    fields.into()
-}
-
-/// Adds when the backup was last verified, and whether it was intact.
-fn put_verified(fields: &mut Map<String, Value>, status: &BackupStatus) {
-    let verified = status.verified;
-    let at = timestamp(verified.map(|verified| verified.at_ms));
-    put(fields, "lastVerifiedAt", &at);
-    put(fields, "sound", &verified.map(|verified| verified.sound));
-}
-
-fn listed_partition(detail: &PartitionStatus) -> Map<String, Value> {
-    let mut fields = Map::new();
-    fields.insert("partitionId".to_owned(), json!(detail.partition));
-    fields.insert("state".to_owned(), json!(detail.state.as_str()));
-    put(&mut fields, "failureReason", &detail.failure_reason);
-    put(&mut fields, "createdAt", &timestamp(detail.created_at_ms));
-    put(&mut fields, "brokerVersion", &detail.broker_version);
-    fields
+pub fn listed(status: &Backup) -> Value {
+    let mut status = status.clone();
+    (status.stored_bytes, status.new_bytes) = (None, None);
+    for part in &mut status.details {
+        (part.last_updated_at, part.snapshot_id) = (None, None);
+        (part.checkpoint_position, part.broker_id) = (None, None);
+    }
+    json!(status)
 }
 
 /// What happens to the backups by itself; missing values are left out.

@@ -4,10 +4,11 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use skep_admin::GetBroker;
 use skep_protocol::PartitionId;
 
 use crate::management::ManagedNode;
-use crate::operations::report_of;
+use crate::operations::admin_of;
 
 /// How long a leader may take to answer. Who asks does without.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -36,8 +37,10 @@ async fn of_cluster(node: &ManagedNode, partition: PartitionId) -> Option<u64> {
     if leader == node.router.own {
         return here(node, partition);
     }
-    let told = report_of(&node.router, leader, TIMEOUT).await.ok()?;
-    let mut replicas = told["replicas"].as_array()?.iter();
-    let replica = replicas.find(|one| one["partitionId"] == partition.0)?;
-    replica["journalDelayMs"].as_u64()
+    let admin = admin_of(&node.router, leader, TIMEOUT);
+    let replicas = admin.call(GetBroker {}).await.ok()?.replicas;
+    let replica = replicas
+        .iter()
+        .find(|one| one.partition_id == partition.0)?;
+    replica.journal_delay_ms
 }

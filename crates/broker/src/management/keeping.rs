@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use skep_admin::RequestError;
 use skep_backup::journal::{Search, needs_base};
 use skep_backup::{BackupId, BackupStatus, RetryPolicy, delete_backup};
+use skep_backup_service::operations::{BackupNode, Checkpoints, TakeError, all_backups, take};
 use skep_backup_service::scheduler::cluster::Cluster;
 use skep_backup_service::scheduler::plan::Latest;
-use skep_management::{Checkpoints, Node, RequestError, TakeError, all_backups, take};
 use skep_partition::Bookkeeping;
 use skep_protocol::PartitionId;
 

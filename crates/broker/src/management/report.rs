@@ -4,9 +4,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use futures::future::join_all;
+use skep_admin::{BrokerReport, PartitionReport, ReplicaReport};
 use skep_cluster::partition::Partition;
+use skep_consumers::exporters::Exporters;
 use skep_data_dir::partition_directory;
-use skep_management::{BrokerReport, ReplicaReport};
 use skep_protocol::NodeId;
 use skep_system::disk::space;
 
@@ -34,15 +35,14 @@ pub async fn report(node: &ManagedNode) -> BrokerReport {
         open.map(|index| index.statistics().disk_bytes).sum()
     });
     BrokerReport {
-        release: VERSION,
+        release: VERSION.to_owned(),
         started_at_ms: node.started_at_ms,
         disk_free_bytes: space.map(|space| space.free),
         disk_bytes: space.map(|space| space.total),
         data_bytes,
         log_bytes: node.log.stats().bytes,
         index_bytes,
-        exporting: node.exporters.phase().name(),
-        supports_generations: true,
+        exporting: Some(node.exporters.phase().name().to_owned()),
         replicas,
     }
 }
@@ -65,6 +65,48 @@ async fn replica(node: &ManagedNode, partition: &Partition) -> ReplicaReport {
             .map(|position| position.0),
         exporter_failure: exporting.failure,
         journal_delay_ms: behind::here(node, partition.id),
+    }
+}
+
+/// The status of a replica, as Zeebe reports it.
+pub async fn status(partition: &Partition, exporters: &Exporters) -> PartitionReport {
+    let seen = partition
+        .inspect(|replica| {
+            (
+                replica.bookkeeping.position,
+                replica.bookkeeping.epoch,
+                replica.waiting,
+                replica.unflushed_bytes,
+            )
+        })
+        .await;
+    let failure = partition.failure();
+    let exporting = exporters.of(partition.id);
+    PartitionReport {
+        role: match (&failure, partition.leads()) {
+            (Some(_), _) => "INACTIVE",
+            (None, true) => "LEADER",
+            (None, false) => "FOLLOWER",
+        }
+        .to_owned(),
+        processed_position: seen.map(|(position, ..)| position),
+        stream_processor_phase: match (&failure, partition.leads()) {
+            (Some(_), _) => "FAILED",
+            (None, true) => "PROCESSING",
+            (None, false) => "REPLAY",
+        }
+        .to_owned(),
+        epoch: seen.map(|(_, epoch, ..)| epoch),
+        waiting: seen.map_or(0, |(_, _, waiting, _)| waiting),
+        unflushed_bytes: seen.map_or(0, |(.., bytes)| bytes),
+        exporter_phase: match exporting.exported {
+            Some(_) => exporters.phase().name(),
+            None => "CLOSED",
+        }
+        .to_owned(),
+        exported_position: exporting.exported.map(|position| position.0),
+        exporter_failure: exporting.failure,
+        failure,
     }
 }
 

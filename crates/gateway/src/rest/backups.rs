@@ -2,15 +2,17 @@
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use serde_json::{Value, json};
+use serde_json::Value;
+use skep_admin::{
+    Backup, BackupPart, BackupState, Checkpoint, DeleteBackup, GetBackup, GetBackupState,
+    ListBackups, ResetBackupState,
+};
 
+use super::admin::call;
 use super::asked::{Answer, Asked, Json};
 use super::older::Older;
 use super::problem::Problem;
 use super::shape::{Key, Schemas, Shape, answers, requests};
-use crate::operations::{Operated, Operation};
-
-const PATH: &str = "/v2/backups/runtime";
 
 requests! {
     /// A backup to take.
@@ -89,60 +91,10 @@ impl<T: Shape + serde::Serialize> Answer for Accepted<T> {
     }
 }
 
-/// Asks any broker.
-async fn ask(
-    asked: &Asked,
-    method: &'static str,
-    below: &str,
-    body: Vec<u8>,
-) -> Result<Value, Problem> {
-    let target = format!("{PATH}{below}");
-    let operation = Operation {
-        method,
-        target,
-        body,
-    };
-    let Some(operations) = &asked.gateway.config.operations else {
-        return Err(Problem::forbidden("This gateway has no way to backups"));
-    };
-    let operated = operations.ask(None, operation).await;
-    // A broker that knows the path says that of a single backup, and never to a deletion.
-    let is_of_backup = String::from_utf8_lossy(&operated.body).contains("There is no backup");
-    let unknown = [StatusCode::NOT_FOUND, StatusCode::METHOD_NOT_ALLOWED];
-    if unknown.iter().any(|status| *status == operated.status) && !is_of_backup {
-        let detail = "The broker that was asked is of an earlier release and does not know this request; try again after the upgrade";
-        let status = StatusCode::SERVICE_UNAVAILABLE;
-        return Err(Problem::new(status, "UNAVAILABLE", detail));
-    }
-    read(&operated)
-}
-
-/// The content of an answer, or why there is none.
-pub fn read(operated: &Operated) -> Result<Value, Problem> {
-    let status = StatusCode::from_u16(operated.status);
-    let status = status.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-    let content: Value = serde_json::from_slice(&operated.body).unwrap_or_default();
-    if status.is_success() {
-        return Ok(content);
-    }
-    let detail = content["message"].as_str().unwrap_or_default();
-    let title = match status {
-        StatusCode::BAD_REQUEST => "INVALID_ARGUMENT",
-        StatusCode::NOT_FOUND => "NOT_FOUND",
-        StatusCode::CONFLICT => "ALREADY_EXISTS",
-        StatusCode::TOO_MANY_REQUESTS => "RESOURCE_EXHAUSTED",
-        StatusCode::SERVICE_UNAVAILABLE => "UNAVAILABLE",
-        StatusCode::GATEWAY_TIMEOUT => "DEADLINE_EXCEEDED",
-        StatusCode::INTERNAL_SERVER_ERROR => "INTERNAL",
-        other => return Err(Problem::of_http(other, detail)),
-    };
-    Err(Problem::new(status, title, detail))
-}
-
 /// The id in the path: a positive number.
-fn id(asked: &Asked) -> Result<String, Problem> {
+fn id(asked: &Asked) -> Result<u64, Problem> {
     match asked.key()? {
-        id @ 1.. => Ok(format!("/{id}")),
+        id @ 1.. => Ok(id.unsigned_abs()),
         id => Err(not_positive(id)),
     }
 }
@@ -158,8 +110,8 @@ pub async fn take(asked: Asked, request: TakeBackup) -> Result<Accepted<TakenBac
         Some(Key(id)) => return Err(not_positive(id)),
         None => return Err(Problem::invalid_argument("No backupId provided.")),
     };
-    let body = json!({ "backupId": backup_id }).to_string();
-    ask(&asked, "POST", "", body.into_bytes()).await?;
+    let id = backup_id.unsigned_abs();
+    call(&asked, skep_admin::TakeBackup { id }).await?;
     Ok(Accepted(TakenBackup { backup_id }))
 }
 
@@ -172,91 +124,80 @@ pub async fn list(asked: Asked, (): ()) -> Result<Json<Vec<RuntimeBackup>>, Prob
             "Expected the first digits of backup ids and a star, such as 12*, but prefix is '{prefix}'"
         )));
     }
-    let all = ask(&asked, "GET", &format!("?prefix={digits}"), Vec::new()).await?;
-    Ok(Json(each(&all, backup).rev().collect()))
+    let prefix = digits.to_owned();
+    let all = call(&asked, ListBackups { prefix }).await?;
+    Ok(Json(all.into_iter().map(backup).rev().collect()))
 }
 
 /// Gets a backup.
 pub async fn get(asked: Asked, (): ()) -> Result<Json<RuntimeBackup>, Problem> {
-    let found = ask(&asked, "GET", &id(&asked)?, Vec::new()).await?;
-    Ok(Json(backup(&found)))
+    let id = id(&asked)?;
+    let found = call(&asked, GetBackup { id }).await?;
+    if found.state == BackupState::DoesNotExist {
+        let detail = format!("There is no backup with the id {id}");
+        return Err(Problem::not_found(detail));
+    }
+    Ok(Json(backup(found)))
 }
 
 /// Deletes a backup.
 pub async fn delete(asked: Asked, (): ()) -> Result<(), Problem> {
-    ask(&asked, "DELETE", &id(&asked)?, Vec::new()).await?;
-    Ok(())
+    call(&asked, DeleteBackup { id: id(&asked)? }).await
 }
 
 /// Gets the latest checkpoint and backup of each partition.
 pub async fn state(asked: Asked, (): ()) -> Result<Json<BackupsState>, Problem> {
-    let state = ask(&asked, "GET", "/state", Vec::new()).await?;
+    let state = call(&asked, GetBackupState {}).await?;
     Ok(Json(BackupsState {
-        checkpoint_states: each(&state["checkpointStates"], checkpoint).collect(),
-        backup_states: each(&state["backupStates"], checkpoint).collect(),
+        checkpoint_states: state.checkpoint_states.iter().map(checkpoint).collect(),
+        backup_states: state.backup_states.iter().map(checkpoint).collect(),
         ranges: Vec::new(),
     }))
 }
 
 /// Resets the backup state, so that the ids of deleted backups no longer restrict new ones.
 pub async fn reset_state(asked: Asked, (): ()) -> Result<(), Problem> {
-    ask(&asked, "DELETE", "/state", Vec::new()).await?;
-    Ok(())
+    call(&asked, ResetBackupState {}).await
 }
 
-fn each<'a, T>(
-    list: &'a Value,
-    read: impl Fn(&Value) -> T + 'a,
-) -> impl DoubleEndedIterator<Item = T> + 'a {
-    list.as_array()
-        .map_or(&[][..], |list| list)
-        .iter()
-        .map(read)
-}
-
-fn text(of: &Value, field: &str) -> Option<String> {
-    of[field].as_str().map(str::to_owned)
-}
-
-fn number(of: &Value, field: &str) -> Option<u32> {
-    of[field].as_u64().and_then(|number| number.try_into().ok())
-}
-
-fn backup(found: &Value) -> RuntimeBackup {
+fn backup(found: Backup) -> RuntimeBackup {
+    let found = found.without_failed_descriptors();
     RuntimeBackup {
-        backup_id: found["backupId"].as_i64().unwrap_or_default(),
-        state: text(found, "state").unwrap_or_default(),
-        failure_reason: text(found, "failureReason"),
-        last_verified_at: text(found, "lastVerifiedAt"),
-        sound: found["sound"].as_bool(),
-        stored_bytes: found["storedBytes"].as_u64(),
-        new_bytes: found["newBytes"].as_u64(),
-        details: each(&found["details"], part).collect(),
+        backup_id: found.backup_id.cast_signed(),
+        state: found.state.as_str().to_owned(),
+        failure_reason: found.failure_reason,
+        last_verified_at: found.last_verified_at,
+        sound: found.sound,
+        stored_bytes: found.stored_bytes,
+        new_bytes: found.new_bytes,
+        details: found.details.into_iter().map(part).collect(),
     }
 }
 
-fn part(found: &Value) -> PartitionBackup {
+fn part(found: BackupPart) -> PartitionBackup {
+    let position = found.checkpoint_position.map(u64::cast_signed);
     PartitionBackup {
-        partition_id: number(found, "partitionId").unwrap_or_default(),
-        state: text(found, "state").unwrap_or_default(),
-        failure_reason: text(found, "failureReason"),
-        created_at: text(found, "createdAt"),
-        last_updated_at: text(found, "lastUpdatedAt"),
-        snapshot_id: text(found, "snapshotId"),
-        first_log_position: found["checkpointPosition"].as_i64(),
-        checkpoint_position: found["checkpointPosition"].as_i64(),
-        broker_id: number(found, "brokerId"),
-        broker_version: text(found, "brokerVersion"),
+        partition_id: found.partition_id,
+        state: found.state.as_str().to_owned(),
+        failure_reason: found.failure_reason,
+        created_at: found.created_at,
+        last_updated_at: found.last_updated_at,
+        snapshot_id: found.snapshot_id,
+        first_log_position: position,
+        checkpoint_position: position,
+        broker_id: found.broker_id,
+        broker_version: found.broker_version,
     }
 }
 
-fn checkpoint(found: &Value) -> PartitionCheckpoint {
+fn checkpoint(found: &Checkpoint) -> PartitionCheckpoint {
+    let position = found.checkpoint_position.map(u64::cast_signed);
     PartitionCheckpoint {
-        partition_id: number(found, "partitionId").unwrap_or_default(),
-        checkpoint_id: found["checkpointId"].as_i64().unwrap_or_default(),
+        partition_id: found.partition_id,
+        checkpoint_id: found.checkpoint_id.cast_signed(),
         checkpoint_type: "MANUAL_BACKUP",
-        checkpoint_position: found["checkpointPosition"].as_i64(),
-        checkpoint_timestamp: text(found, "createdAt"),
-        first_log_position: found["checkpointPosition"].as_i64(),
+        checkpoint_position: position,
+        checkpoint_timestamp: found.created_at.clone(),
+        first_log_position: position,
     }
 }

@@ -7,19 +7,17 @@ use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
 use futures::future::join_all;
-use serde_json::Value;
+use skep_admin::{BrokerReport, GetBroker, ReplicaReport, RequestError};
 use skep_protocol::NodeId;
 use skep_query::shown_instant;
 use tokio::time::timeout;
 
 use super::asked::{Asked, Json};
-use super::backups::read;
 use super::cluster::{Partition, partition};
 use super::problem::Problem;
 use super::shape::answers;
 use crate::brokers::{BrokerInfo, PartitionInfo, Role};
 use crate::limits::BROKER_REPORT_TIMEOUT;
-use crate::operations::Operation;
 
 answers! {
     /// Whether the brokers export records.
@@ -89,7 +87,7 @@ answers! {
 const EARLIER_RELEASE: &str = "The broker is of an earlier release, which does not tell this";
 
 /// What a broker has told, or why it has not.
-type Told = Result<Value, String>;
+type Told = Result<BrokerReport, String>;
 
 /// Gets all brokers with what they know about themselves.
 pub async fn list(asked: Asked, (): ()) -> Result<Json<BrokerList>, Problem> {
@@ -114,9 +112,8 @@ pub async fn exporting(asked: Asked, (): ()) -> Result<Json<ExportingStatus>, Pr
     let reports = join_all(brokers.map(|broker| ask(&asked, NodeId(broker)))).await;
     let mut status = String::new();
     for (broker, report) in reports.into_iter().enumerate() {
-        let own = report.and_then(|report| {
-            text(&report, "exporting").ok_or_else(|| EARLIER_RELEASE.to_owned())
-        });
+        let own =
+            report.and_then(|report| report.exporting.ok_or_else(|| EARLIER_RELEASE.to_owned()));
         let own = own.map_err(|reason| {
             let detail = format!("The exporting status of broker {broker} is unknown. {reason}");
             Problem::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", detail)
@@ -134,32 +131,17 @@ async fn ask(asked: &Asked, broker: NodeId) -> Told {
     let Some(operations) = &asked.gateway.config.operations else {
         return Err("This gateway has no way to ask brokers".to_owned());
     };
-    let operation = Operation {
-        method: "GET",
-        target: "/v2/brokers/own".to_owned(),
-        body: Vec::new(),
-    };
-    let answer = timeout(
-        BROKER_REPORT_TIMEOUT,
-        operations.ask(Some(broker), operation),
-    );
-    match answer.await {
+    let admin = operations.admin(Some(broker));
+    match timeout(BROKER_REPORT_TIMEOUT, admin.call(GetBroker {})).await {
         Err(_) => Err("The broker does not answer".to_owned()),
-        Ok(answer) if answer.status == StatusCode::NOT_FOUND.as_u16() => {
-            Err(EARLIER_RELEASE.to_owned())
-        }
-        Ok(answer) => read(&answer).map_err(|problem| problem.parts().2),
+        Ok(Err(RequestError::Unsupported)) => Err(EARLIER_RELEASE.to_owned()),
+        Ok(report) => report.map_err(|error| error.message()),
     }
 }
 
-fn replica(told: &Told, partition: u32) -> &Value {
-    let all = told
-        .as_ref()
-        .ok()
-        .and_then(|told| told["replicas"].as_array());
-    let mut all = all.into_iter().flatten();
-    all.find(|one| one["partitionId"] == partition)
-        .unwrap_or(&Value::Null)
+fn replica(told: &Told, partition: u32) -> Option<&ReplicaReport> {
+    let mut all = told.as_ref().ok()?.replicas.iter();
+    all.find(|one| one.partition_id == partition)
 }
 
 /// The last record of each partition that is committed: what the leader has applied.
@@ -171,7 +153,7 @@ fn committed(brokers: &[BrokerInfo], told: &[Told]) -> BTreeMap<u32, i64> {
             .iter()
             .filter(|one| one.role == Role::Leader);
         for partition in led.map(|one| one.partition.0) {
-            if let Some(position) = replica(told, partition)["appliedPosition"].as_i64() {
+            if let Some(position) = replica(told, partition).and_then(|one| one.applied_position) {
                 // While the leader changes, a deposed one may still call itself that.
                 let known = positions.entry(partition).or_insert(position);
                 *known = position.max(*known);
@@ -181,59 +163,56 @@ fn committed(brokers: &[BrokerInfo], told: &[Told]) -> BTreeMap<u32, i64> {
     positions
 }
 
-fn text(of: &Value, field: &str) -> Option<String> {
-    of[field].as_str().map(str::to_owned)
-}
-
 fn numbers(broker: &BrokerInfo, told: Told, committed: &BTreeMap<u32, i64>) -> BrokerNumbers {
     let replicas = broker.partitions.iter().map(|info| {
         let committed = committed.get(&info.partition.0).copied();
         replica_numbers(info, replica(&told, info.partition.0), committed)
     });
-    let partitions = replicas.collect();
-    let (told, problem) = match told {
-        Ok(told) => (told, None),
-        Err(problem) => (Value::Null, Some(problem)),
-    };
-    let started = told["startedAtMs"].as_i64();
-    BrokerNumbers {
+    let known = BrokerNumbers {
         is_connected: true,
         host: Some(broker.host.clone()),
         port: Some(broker.port),
         version: Some(broker.version.clone()),
-        release: text(&told, "release"),
-        started_at: started.map(shown_instant),
-        disk_free_bytes: told["diskFreeBytes"].as_u64(),
-        disk_bytes: told["diskBytes"].as_u64(),
-        data_bytes: told["dataBytes"].as_u64(),
-        log_bytes: told["logBytes"].as_u64(),
-        index_bytes: told["indexBytes"].as_u64(),
-        problem,
-        partitions,
+        problem: told.as_ref().err().cloned(),
+        partitions: replicas.collect(),
         ..missing(broker.node.0)
+    };
+    let Ok(report) = told else { return known };
+    BrokerNumbers {
+        release: Some(report.release),
+        started_at: Some(shown_instant(report.started_at_ms.cast_signed())),
+        disk_free_bytes: report.disk_free_bytes,
+        disk_bytes: report.disk_bytes,
+        data_bytes: report.data_bytes,
+        log_bytes: Some(report.log_bytes),
+        index_bytes: report.index_bytes,
+        ..known
     }
 }
 
-fn replica_numbers(info: &PartitionInfo, told: &Value, committed: Option<i64>) -> ReplicaNumbers {
+fn replica_numbers(
+    info: &PartitionInfo,
+    told: Option<&ReplicaReport>,
+    committed: Option<i64>,
+) -> ReplicaNumbers {
     let Partition { role, health, .. } = partition(info);
-    let number = |field: &str| told[field].as_i64();
     // The leader has answered a moment before or after.
     let behind = |position: Option<i64>| Some(committed?.saturating_sub(position?).max(0));
-    let refusal = text(told, "refusal");
+    let report = told.cloned().unwrap_or_default();
     ReplicaNumbers {
         partition_id: info.partition.0,
         role,
         health,
-        takes_commands: told.is_object().then_some(refusal.is_none()),
-        refusal,
+        takes_commands: told.map(|told| told.refusal.is_none()),
+        refusal: report.refusal,
         committed_position: committed,
-        applied_position: number("appliedPosition"),
-        records_behind: behind(number("appliedPosition")),
-        index_records_behind: behind(number("indexedPosition")),
-        index_milliseconds_behind: told["indexDelayMs"].as_u64(),
-        exported_position: number("exportedPosition"),
-        exporter_records_behind: behind(number("exportedPosition")),
-        exporter_failure: text(told, "exporterFailure"),
+        applied_position: report.applied_position,
+        records_behind: behind(report.applied_position),
+        index_records_behind: behind(report.indexed_position),
+        index_milliseconds_behind: report.index_delay_ms,
+        exported_position: report.exported_position,
+        exporter_records_behind: behind(report.exported_position),
+        exporter_failure: report.exporter_failure,
     }
 }
 

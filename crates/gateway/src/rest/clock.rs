@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use skep_admin::RequestError;
 use tokio::time::Instant;
+use tonic::Code;
 
 use super::asked::Asked;
 use super::problem::Problem;
@@ -43,15 +45,24 @@ async fn set(asked: &Asked, change: ClockChange) -> Result<(), Problem> {
 }
 
 /// Changes the clock for the management API, which authenticates nobody. Returns the time that it
-/// shows, `None` for the real time; or the status and the reason of a refusal.
+/// shows, `None` for the real time.
 pub async fn change_clock(
     brokers: &dyn Brokers,
     change: ClockChange,
     time_limit: Duration,
-) -> Result<Option<i64>, (u16, String)> {
+) -> Result<Option<i64>, RequestError> {
     let changed = clock::change(brokers, change, Instant::now() + time_limit).await;
     changed.map_err(|failure| {
-        let (status, _, detail) = Problem::from(failure).parts();
-        (status, detail)
+        let kind = match failure.code() {
+            // The clock is not controllable.
+            Code::FailedPrecondition | Code::AlreadyExists => RequestError::Forbidden,
+            Code::InvalidArgument => RequestError::Invalid,
+            Code::NotFound => RequestError::NotFound,
+            Code::ResourceExhausted => RequestError::Exhausted,
+            Code::Unavailable => RequestError::Unavailable,
+            Code::DeadlineExceeded => RequestError::Timeout,
+            _ => RequestError::Failed,
+        };
+        kind(failure.text())
     })
 }

@@ -2,53 +2,79 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use crate::support::rest::Rest;
 use crate::support::{Fake, echo};
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use serde_json::{Value, json};
-use skep_gateway::{
-    BrokerInfo, GatewayConfig, Health, Operated, Operation, Operations, PartitionInfo, Role,
-    Topology,
+use serde_json::{Value, from_value, json};
+use skep_admin::{
+    Admin, Backup, BrokerReport, DeleteBackup, GetBackup, GetBroker, ListBackups, Reply, Request,
+    RequestError, Response, TakeBackup,
 };
+use skep_gateway::{BrokerInfo, GatewayConfig, Health, Operations, PartitionInfo, Role, Topology};
 use skep_protocol::{NodeId, PartitionId};
 
-/// Answers by broker, method and target, and notes the bodies of requests.
-#[derive(Debug, Default)]
+type Row = (Option<u32>, Request, Reply<Response>);
+
+/// Answers by broker and request, and records the requests.
+#[derive(Debug, Clone, Default)]
 struct Script {
-    answers: BTreeMap<String, (u16, Value)>,
-    bodies: Mutex<Vec<String>>,
+    rows: Vec<Row>,
+    broker: Option<u32>,
+    requests: Arc<Mutex<Vec<Request>>>,
 }
 
 impl Script {
-    fn of(answers: &[(&str, u16, Value)]) -> Arc<Script> {
-        let answers = answers.iter();
-        let answers =
-            answers.map(|(asked, status, body)| (asked.to_string(), (*status, body.clone())));
+    fn of(rows: &[Row]) -> Arc<Script> {
         Arc::new(Script {
-            answers: answers.collect(),
-            bodies: Mutex::default(),
+            rows: rows.to_vec(),
+            ..Script::default()
         })
     }
 }
 
 impl Operations for Script {
-    fn ask(&self, broker: Option<NodeId>, operation: Operation) -> BoxFuture<'_, Operated> {
-        let broker = broker.map_or_else(String::new, |broker| format!("{broker} "));
-        let asked = format!("{broker}{} {}", operation.method, operation.target);
-        let body = String::from_utf8(operation.body).unwrap();
-        self.bodies.lock().unwrap().push(body);
-        let nothing = (404, json!({"message": "There is nothing at this path"}));
-        let (status, body) = self.answers.get(&asked).cloned().unwrap_or(nothing);
-        let body = match body {
-            Value::Null => Vec::new(),
-            body => body.to_string().into_bytes(),
-        };
-        async move { Operated { status, body } }.boxed()
+    fn admin(&self, broker: Option<NodeId>) -> Arc<dyn Admin> {
+        Arc::new(Script {
+            broker: broker.map(|broker| broker.0),
+            ..self.clone()
+        })
     }
+}
+
+impl Admin for Script {
+    fn execute(&self, request: Request) -> BoxFuture<'_, Reply<Response>> {
+        let mut rows = self.rows.iter();
+        let row = rows.find(|row| row.0 == self.broker && row.1 == request);
+        self.requests.lock().unwrap().push(request);
+        let reply = row.map_or(Err(RequestError::Unsupported), |row| row.2.clone());
+        async move { reply }.boxed()
+    }
+}
+
+fn any(request: impl Into<Request>, response: Response) -> Row {
+    (None, request.into(), Ok(response))
+}
+
+fn list(prefix: &str) -> Request {
+    let prefix = prefix.to_owned();
+    ListBackups { prefix }.into()
+}
+
+fn report(broker: u32, replicas: Value, exporting: Option<&str>) -> Row {
+    let report = BrokerReport {
+        log_bytes: 5,
+        exporting: exporting.map(str::to_owned),
+        replicas: from_value(replicas).unwrap(),
+        ..BrokerReport::default()
+    };
+    (
+        Some(broker),
+        GetBroker {}.into(),
+        Ok(Response::GetBroker(report)),
+    )
 }
 
 async fn rest(script: &Arc<Script>, topology: Option<Topology>) -> Rest {
@@ -69,26 +95,26 @@ const BACKUPS: &str = "/v2/backups/runtime";
 async fn backups_are_taken_listed_and_deleted() {
     let detail = json!({"partitionId": 1, "state": "COMPLETED", "createdAt": "2026-01-01T12:00:00Z", "checkpointPosition": 4711, "brokerId": 0});
     let backup = |id: u64| {
-        json!({
+        from_value::<Backup>(json!({
             "backupId": id, "state": "COMPLETED", "details": [detail],
             "lastVerifiedAt": "2026-01-02T12:00:00Z", "sound": false, "storedBytes": 900,
-        })
+        }))
+        .unwrap()
     };
     let script = Script::of(&[
-        ("POST /v2/backups/runtime", 202, Value::Null),
-        (
-            "GET /v2/backups/runtime?prefix=",
-            200,
-            json!([backup(7), backup(12)]),
-        ),
-        ("GET /v2/backups/runtime?prefix=1", 200, json!([backup(12)])),
-        ("GET /v2/backups/runtime/7", 200, backup(7)),
-        ("DELETE /v2/backups/runtime/7", 204, Value::Null),
+        any(TakeBackup { id: 13 }, Response::TakeBackup(())),
+        any(list(""), Response::ListBackups(vec![backup(7), backup(12)])),
+        any(list("1"), Response::ListBackups(vec![backup(12)])),
+        any(GetBackup { id: 7 }, Response::GetBackup(backup(7))),
+        any(DeleteBackup { id: 7 }, Response::DeleteBackup(())),
     ]);
     let rest = rest(&script, None).await;
     let taken = rest.call("POST", BACKUPS, r#"{"backupId": "13"}"#).await;
     assert_eq!((taken.status, taken.body), (202, json!({"backupId": 13})));
-    assert_eq!(*script.bodies.lock().unwrap(), [r#"{"backupId":13}"#]);
+    assert_eq!(
+        *script.requests.lock().unwrap(),
+        [Request::from(TakeBackup { id: 13 })]
+    );
     let ids = |all: &Value| -> Vec<Value> {
         let all = all.as_array().unwrap().iter();
         all.map(|one| one["backupId"].clone()).collect()
@@ -124,27 +150,21 @@ async fn wrong_requests_for_backups_reach_no_broker() {
         assert_eq!(answer.status, 400, "{method} {below} {body}");
         assert!(answer.detail().contains(detail), "{}", answer.detail());
     }
-    assert!(script.bodies.lock().unwrap().is_empty());
+    assert!(script.requests.lock().unwrap().is_empty());
 }
 
 #[tokio::test]
 async fn refusals_of_brokers_become_problems() {
-    let said = |text: &str| json!({ "message": text });
+    let stale = RequestError::Conflict("The latest backup has id 9.".to_owned());
+    let lost = RequestError::Lost("may have been executed".to_owned());
+    let missing = json!({"backupId": 8, "state": "DOES_NOT_EXIST", "details": []});
     let script = Script::of(&[
-        (
-            "GET /v2/backups/runtime?prefix=",
-            403,
-            said("No backup store is configured."),
-        ),
-        (
-            "POST /v2/backups/runtime",
-            409,
-            said("The latest backup has id 9."),
-        ),
-        (
-            "GET /v2/backups/runtime/8",
-            404,
-            said("There is no backup with the id 8"),
+        (None, list(""), Err(RequestError::NoStore)),
+        (None, TakeBackup { id: 8 }.into(), Err(stale)),
+        (None, GetBackup { id: 9 }.into(), Err(lost.in_transport())),
+        any(
+            GetBackup { id: 8 },
+            Response::GetBackup(from_value(missing).unwrap()),
         ),
     ]);
     let rest = rest(&script, None).await;
@@ -152,6 +172,13 @@ async fn refusals_of_brokers_become_problems() {
         ("GET", BACKUPS, 403, "Forbidden", "No backup store"),
         ("POST", BACKUPS, 409, "ALREADY_EXISTS", "id 9"),
         ("GET", "/v2/backups/runtime/8", 404, "NOT_FOUND", "id 8"),
+        (
+            "GET",
+            "/v2/backups/runtime/9",
+            504,
+            "DEADLINE_EXCEEDED",
+            "executed",
+        ),
         // A broker of an earlier release does not know the path.
         (
             "GET",
@@ -200,12 +227,8 @@ async fn brokers_tell_how_far_their_replicas_are() {
     let follower =
         json!({"partitionId": 1, "appliedPosition": 60, "refusal": "Broker 1 leads the partition"});
     let script = Script::of(&[
-        (
-            "0 GET /v2/brokers/own",
-            200,
-            json!({"release": "0.2.0", "startedAtMs": 0, "logBytes": 5, "replicas": [follower]}),
-        ),
-        ("1 GET /v2/brokers/own", 200, json!({"replicas": [leader]})),
+        report(0, json!([follower]), None),
+        report(1, json!([leader]), None),
     ]);
     let brokers = vec![
         broker(0, Role::Follower),
@@ -267,13 +290,13 @@ async fn brokers_tell_how_far_their_replicas_are() {
 #[tokio::test]
 async fn exporting_status_needs_the_status_of_every_broker() {
     for (second, code, status) in [
-        (json!({"exporting": "PAUSED"}), 200, json!("PAUSED")),
-        (json!({"exporting": "EXPORTING"}), 200, json!("MIXED")),
-        (json!({}), 503, json!(503)),
+        (Some("PAUSED"), 200, json!("PAUSED")),
+        (Some("EXPORTING"), 200, json!("MIXED")),
+        (None, 503, json!(503)),
     ] {
         let script = Script::of(&[
-            ("0 GET /v2/brokers/own", 200, json!({"exporting": "PAUSED"})),
-            ("1 GET /v2/brokers/own", 200, second),
+            report(0, json!([]), Some("PAUSED")),
+            report(1, json!([]), second),
         ]);
         let brokers = vec![broker(0, Role::Leader), broker(1, Role::Follower)];
         let rest = rest(&script, Some(Topology::new(brokers, 2, 1, 2))).await;

@@ -16,7 +16,8 @@ use skep_auth::{AllowedHosts, Authenticator, Denied, Peer, is_cross_site};
 use skep_tls::RequestFilter;
 
 use crate::endpoints::{Endpoint, Exposure, ROUTES};
-use crate::routes::{Api, json_response};
+use crate::responses::json_response;
+use crate::routes::Api;
 
 /// Paths that every node answers itself.
 const OF_PROCESS: [(&str, Endpoint); 7] = [

@@ -1,18 +1,20 @@
 use std::collections::BTreeMap;
 use std::sync::Mutex;
+use std::time::Instant;
 
 use axum::body::Body;
+use axum::http::StatusCode;
 use futures::future::BoxFuture;
 use http_body_util::BodyExt;
+use serde_json::{Value, json};
+use skep_admin::{Access, ExportingChange, Reply, RequestError};
 use skep_backup::{BackupId, BackupState, BackupStatus, PartitionId, PartitionStatus};
+use skep_backup_service::operations::{BackupNode, KnownBackup};
 use tower::ServiceExt;
 
 use super::*;
-use crate::{
-    BackupSchedule, BrokerReport, CheckpointAnswer, ClockChange, ClusterBroker, ClusterPartition,
-    ExportingChange, Health, KnownBackup, Level, LoggerLevels, NotSet, PartitionReport,
-    RequestError,
-};
+use crate::admission::REQUESTS_MAX;
+use crate::{Health, Level, LoggerLevels, NotSet};
 
 /// A node with two partitions that answers as the test says.
 #[derive(Default)]
@@ -74,6 +76,7 @@ fn everything() -> Exposure {
 async fn call(fake: &Arc<Fake>, method: &str, path: &str, body: &str) -> (u16, Value) {
     let loggers = Arc::<FakeLoggers>::default();
     let api = Api::of_broker(
+        fake.clone(),
         fake.clone(),
         loggers,
         &everything(),
@@ -425,7 +428,7 @@ async fn exporting_is_paused_softly_or_not_and_resumed() {
     let (status, body) = call(&fake, "POST", "/actuator/exporting/stop", "").await;
     assert_eq!(status, 500);
     assert!(body["message"].as_str().unwrap().contains("resume"));
-    *fake.failure.lock().unwrap() = Some(RequestError::Disabled);
+    *fake.failure.lock().unwrap() = Some(RequestError::Failed("the disk is broken".to_owned()));
     let (status, body) = call(&fake, "POST", "/actuator/exporting/pause", "").await;
     assert_eq!(
         (status, &body["message"]),
@@ -488,6 +491,7 @@ mod clients;
 mod loggers;
 mod node;
 mod process;
+mod remote;
 mod reset;
 mod schedule;
 

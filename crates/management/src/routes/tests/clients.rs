@@ -1,25 +1,27 @@
-//! What clients of the REST API ask of a broker.
+//! What gateways of earlier releases ask of a broker for their REST clients.
 
 use super::*;
 
-async fn ask(api: &Api, method: &str, target: &str, body: &str) -> (u16, Value) {
+pub async fn ask(api: &Api, method: &str, target: &str, body: &str) -> (u16, Value) {
     let asked = Asked {
         method: method.to_owned(),
         target: target.to_owned(),
         body: body.as_bytes().to_vec(),
     };
-    let Answered { status, body } = api.for_clients().answer(asked.clone()).await;
-    // Other nodes get the same answer. Taking a backup twice has two.
-    if method == "GET" {
-        assert_eq!(api.answer(asked).await.status, status);
-    }
+    let Answered { status, body } = api.answer(asked).await;
     (status, serde_json::from_slice(&body).unwrap_or(Value::Null))
 }
 
-fn of(fake: &Arc<Fake>) -> Api {
+pub fn of(fake: &Arc<Fake>) -> Api {
     let nothing = Exposure::of(|_| false);
     let loggers = Arc::<FakeLoggers>::default();
-    Api::of_broker(fake.clone(), loggers, &nothing, Duration::from_secs(30))
+    Api::of_broker(
+        fake.clone(),
+        fake.clone(),
+        loggers,
+        &nothing,
+        Duration::from_secs(30),
+    )
 }
 
 #[tokio::test]

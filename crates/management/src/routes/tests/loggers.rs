@@ -6,7 +6,13 @@ use super::*;
 async fn logger_requests_are_rate_limited_and_probes_are_not() {
     let node: Arc<Fake> = Arc::default();
     let loggers = Arc::<FakeLoggers>::default();
-    let api = Api::of_broker(node, loggers, &everything(), Duration::from_secs(30));
+    let api = Api::of_broker(
+        node.clone(),
+        node,
+        loggers,
+        &everything(),
+        Duration::from_secs(30),
+    );
     let mut refused = false;
     for _ in 0..100_000 {
         let asked = request("GET", "/actuator/loggers/ROOT");

@@ -1,9 +1,16 @@
 //! The answers of the scripted node.
 
-use super::*;
-use crate::LatestCheckpoint;
+use skep_admin::{
+    BackupSchedule, BrokerReport, ClockChange, ClusterBroker, ClusterPartition, Request, Response,
+};
+use skep_backup_service::operations::{self, CheckpointAnswer, LatestCheckpoint};
+use skep_protocol::FeatureLevel;
 
-impl Node for Fake {
+use super::*;
+
+const STORE_TIMEOUT: Duration = Duration::from_millis(25);
+
+impl BackupNode for Fake {
     fn partition_count(&self) -> u32 {
         2
     }
@@ -49,8 +56,11 @@ impl Node for Fake {
         }
         ready(self.check())
     }
-    fn supports_generations(&self, _: u32) -> BoxFuture<'_, Result<bool, RequestError>> {
-        ready(Ok(!self.has_earlier_release))
+    fn feature_level(&self) -> FeatureLevel {
+        match self.has_earlier_release {
+            true => FeatureLevel::ZEEBE_8_10,
+            false => FeatureLevel::LATEST,
+        }
     }
     fn first_unreserved(
         &self,
@@ -98,27 +108,9 @@ impl Node for Fake {
         stored.retain(|status| status.backup_id.to_string().starts_with(prefix));
         ready(self.check().map(|()| stored))
     }
-    fn delete_backup(&self, id: BackupId) -> BoxFuture<'_, Result<(), RequestError>> {
-        self.stored
-            .lock()
-            .unwrap()
-            .retain(|status| status.backup_id != id);
-        ready(self.check())
-    }
-    fn backup_schedule(&self) -> BoxFuture<'_, Result<BackupSchedule, RequestError>> {
-        ready(self.check().map(|()| BackupSchedule {
-            next_ms: Some(1_769_817_600_000),
-            failures: 2,
-            behind_ms: Some(4_200),
-            ..BackupSchedule::default()
-        }))
-    }
-    fn store_key(&self) -> Option<String> {
-        Some("the-key".to_owned())
-    }
-    fn take_store_over(&self) -> BoxFuture<'_, Result<(), RequestError>> {
-        ready(self.check())
-    }
+}
+
+impl Node for Fake {
     fn health(&self) -> Health {
         Health {
             started: true,
@@ -129,51 +121,85 @@ impl Node for Fake {
     fn problems(&self) -> Vec<String> {
         Vec::new()
     }
-    fn partitions(&self) -> BoxFuture<'_, Vec<(u32, PartitionReport)>> {
-        ready(vec![])
+    fn metrics(&self) -> String {
+        "zeebe_checkpoint_id{partition=\"1\"} 7\n".to_owned()
     }
-    fn report(&self) -> BoxFuture<'_, BrokerReport> {
-        ready(BrokerReport {
-            release: "1.2.3",
-            started_at_ms: 5,
-            disk_free_bytes: None,
-            disk_bytes: None,
-            data_bytes: None,
-            log_bytes: 7,
-            index_bytes: None,
-            exporting: "EXPORTING",
-            supports_generations: true,
-            replicas: Vec::new(),
-        })
+}
+
+impl Admin for Fake {
+    fn execute(&self, request: Request) -> BoxFuture<'_, Reply<Response>> {
+        Box::pin(self.of_backups(request))
     }
-    fn cluster(&self) -> Vec<ClusterBroker> {
-        let partition = ClusterPartition {
-            id: 2,
-            state: "ACTIVE",
-            priority: 3,
-        };
-        vec![ClusterBroker {
-            id: 1,
-            state: "ACTIVE",
-            partitions: vec![partition],
-        }]
-    }
-    fn rebalance(&self) -> BoxFuture<'_, Result<(), RequestError>> {
-        ready(self.check())
-    }
-    fn change_exporting(&self, change: ExportingChange) -> Result<(), String> {
-        match &*self.failure.lock().unwrap() {
-            Some(_) => Err("the disk is broken".to_owned()),
-            None => {
-                self.exporting.lock().unwrap().push(change);
-                Ok(())
+}
+
+impl Fake {
+    /// Backup operations run the real code on the scripted partitions and store.
+    async fn of_backups(&self, request: Request) -> Reply<Response> {
+        match request {
+            Request::TakeBackup(it) => {
+                operations::take(self, BackupId(it.id), STORE_TIMEOUT).await?;
+                Ok(Response::TakeBackup(()))
             }
+            Request::GetBackup(it) => operations::get_backup(self, BackupId(it.id), STORE_TIMEOUT)
+                .await
+                .map(Response::GetBackup),
+            Request::ListBackups(it) => operations::list_backups(self, &it.prefix)
+                .await
+                .map(Response::ListBackups),
+            Request::GetBackupState(_) => operations::latest_checkpoints(self)
+                .await
+                .map(Response::GetBackupState),
+            Request::ResetBackupState(_) => operations::reset(self)
+                .await
+                .map(Response::ResetBackupState),
+            other => self.scripted(other),
         }
     }
-    fn change_clock(&self, change: ClockChange) -> BoxFuture<'_, Result<i64, (u16, String)>> {
+
+    fn scripted(&self, request: Request) -> Reply<Response> {
+        self.check()?;
+        Ok(match request {
+            Request::DeleteBackup(it) => {
+                let mut stored = self.stored.lock().unwrap();
+                stored.retain(|status| status.backup_id.0 != it.id);
+                Response::DeleteBackup(())
+            }
+            Request::GetBackupSchedule(_) => Response::GetBackupSchedule(BackupSchedule {
+                next_ms: Some(1_769_817_600_000),
+                failures: 2,
+                behind_ms: Some(4_200),
+                ..BackupSchedule::default()
+            }),
+            Request::GetStoreKey(_) => Response::GetStoreKey(Some("the-key".to_owned())),
+            Request::GetBroker(_) => Response::GetBroker(BrokerReport {
+                release: "1.2.3".to_owned(),
+                log_bytes: 7,
+                ..BrokerReport::default()
+            }),
+            Request::GetCluster(_) => Response::GetCluster(vec![ClusterBroker {
+                id: 1,
+                state: "ACTIVE".to_owned(),
+                partitions: vec![ClusterPartition {
+                    id: 2,
+                    state: "ACTIVE".to_owned(),
+                    priority: 3,
+                }],
+            }]),
+            Request::Rebalance(_) => Response::Rebalance(()),
+            Request::ChangeExporting(it) => {
+                self.exporting.lock().unwrap().push(it.change);
+                Response::ChangeExporting(())
+            }
+            Request::GetClock(_) => Response::GetClock(self.change_clock(ClockChange::Add(0))?),
+            Request::ChangeClock(it) => Response::ChangeClock(self.change_clock(it.change)?),
+            other => panic!("{other:?} is not scripted"),
+        })
+    }
+
+    fn change_clock(&self, change: ClockChange) -> Reply<i64> {
         let mut clock = self.clock.lock().unwrap();
-        let changed = match (&mut *clock, change) {
-            (None, _) => Err((403, "nobody may".to_owned())),
+        match (&mut *clock, change) {
+            (None, _) => Err(RequestError::Forbidden("nobody may".to_owned())),
             (Some(time), ClockChange::Pin(to)) => {
                 *time = to;
                 Ok(*time)
@@ -183,21 +209,9 @@ impl Node for Fake {
                 Ok(*time)
             }
             (Some(_), ClockChange::Reset) => Ok(7),
-        };
-        ready(changed)
+        }
     }
-    fn restores(&self, asked: Asked) -> BoxFuture<'_, Answered> {
-        ready(Answered {
-            status: 202,
-            body: format!("{} {}", asked.method, asked.target).into_bytes(),
-        })
-    }
-    fn metrics(&self) -> String {
-        "zeebe_checkpoint_id{partition=\"1\"} 7\n".to_owned()
-    }
-}
 
-impl Fake {
     fn generation(&self, partition: u32) -> u64 {
         *self
             .generations

@@ -43,7 +43,13 @@ async fn concurrent_requests_are_limited_and_probes_are_not() {
         ..Fake::default()
     });
     let loggers = Arc::<FakeLoggers>::default();
-    let api = Api::of_broker(fake, loggers, &everything(), Duration::from_secs(60));
+    let api = Api::of_broker(
+        fake.clone(),
+        fake,
+        loggers,
+        &everything(),
+        Duration::from_secs(60),
+    );
     let ask = |method: &str, path: &str| {
         let request = Request::builder().method(method).uri(path);
         api.router
@@ -68,7 +74,13 @@ async fn concurrent_requests_are_limited_and_probes_are_not() {
 async fn requests_that_come_too_fast_are_refused_and_probes_never() {
     let fake = Arc::new(Fake::default());
     let loggers = Arc::<FakeLoggers>::default();
-    let api = Api::of_broker(fake, loggers, &everything(), Duration::from_secs(60));
+    let api = Api::of_broker(
+        fake.clone(),
+        fake,
+        loggers,
+        &everything(),
+        Duration::from_secs(60),
+    );
     let ask = async |path: &str| {
         let request = Request::builder().uri(path).body(Body::empty()).unwrap();
         let answer = api.router.clone().oneshot(request).await.unwrap();
@@ -86,10 +98,11 @@ async fn requests_that_come_too_fast_are_refused_and_probes_never() {
     }
 }
 
-/// A gateway that forwards requests to the broker's API in it, or finds no broker.
-struct FakeGateway(Option<Api>);
+/// A gateway that forwards requests to the broker's API in it, or finds no broker. The flag
+/// tells whether all brokers are upgraded.
+struct FakeGateway(Option<Api>, bool);
 
-impl GatewayNode for FakeGateway {
+impl Node for FakeGateway {
     fn health(&self) -> Health {
         Health {
             started: true,
@@ -104,7 +117,13 @@ impl GatewayNode for FakeGateway {
     fn metrics(&self) -> String {
         String::new()
     }
-    fn relay(&self, asked: Asked) -> BoxFuture<'_, Result<Answered, RequestError>> {
+}
+
+impl Link for FakeGateway {
+    fn is_upgraded(&self) -> bool {
+        self.1
+    }
+    fn send(&self, asked: Asked, _: Access) -> BoxFuture<'_, Result<Answered, RequestError>> {
         Box::pin(async move {
             match &self.0 {
                 Some(broker) => Ok(broker.answer(asked).await),
@@ -116,13 +135,24 @@ impl GatewayNode for FakeGateway {
 
 #[tokio::test]
 async fn standalone_gateway_relays_only_broker_requests() {
+    check_gateway(true).await;
+    check_gateway(false).await;
+}
+
+async fn check_gateway(is_upgraded: bool) {
     let fake = Arc::new(Fake::default());
     let time_limit = Duration::from_secs(60);
     let loggers = || Arc::<FakeLoggers>::default();
-    let broker = Api::of_broker(fake.clone(), loggers(), &everything(), time_limit);
+    let broker = Api::of_broker(
+        fake.clone(),
+        fake.clone(),
+        loggers(),
+        &everything(),
+        time_limit,
+    );
     let gateway = |broker: Option<Api>| {
-        let node = Arc::new(FakeGateway(broker));
-        Api::of_gateway(node, loggers(), &everything(), time_limit)
+        let node = Arc::new(FakeGateway(broker, is_upgraded));
+        Api::of_gateway(node.clone(), node, loggers(), &everything(), time_limit)
     };
     for (method, path, body) in [
         ("POST", "/actuator/backups", r#"{"backupId": 7}"#),
@@ -162,6 +192,8 @@ async fn standalone_gateway_relays_only_broker_requests() {
         );
         let (status, _) = ask(gateway(None)).await;
         assert_eq!(status, 502, "{method} {path}");
+        let (status, _) = ask(gateway(Some(clients::of(&fake)))).await;
+        assert_eq!(status, 404, "the broker does not expose {path}");
     }
     let asked = Asked {
         method: "POST".to_owned(),
@@ -173,8 +205,17 @@ async fn standalone_gateway_relays_only_broker_requests() {
 
 #[tokio::test]
 async fn health_details_can_be_hidden() {
-    let (node, loggers) = (Arc::new(FakeGateway(None)), Arc::<FakeLoggers>::default());
-    let api = Api::of_gateway(node, loggers, &everything(), Duration::from_secs(60));
+    let (node, loggers) = (
+        Arc::new(FakeGateway(None, true)),
+        Arc::<FakeLoggers>::default(),
+    );
+    let api = Api::of_gateway(
+        node.clone(),
+        node,
+        loggers,
+        &everything(),
+        Duration::from_secs(60),
+    );
     for (api, is_shown) in [(api.clone(), true), (api.without_health_details(), false)] {
         for path in ["/actuator/health", "/actuator/health/liveness"] {
             let request = Request::get(path).body(Body::empty()).unwrap();

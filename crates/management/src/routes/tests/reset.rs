@@ -23,7 +23,7 @@ async fn an_earlier_release_or_a_running_backup_prevents_a_reset() {
     let busy = Fake::default();
     begin_upload(&busy, 900);
     for (fake, expected, reason) in [
-        (mixed, 503, "broker 1 runs an earlier"),
+        (mixed, 503, "an earlier release"),
         (busy, 409, "backup 900"),
     ] {
         let fake = Arc::new(fake);

@@ -7,14 +7,15 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::join_all;
+use skep_admin::RequestError;
 use skep_backup::{BackupId, BackupState, BackupStatus, PartitionId, PartitionStatus};
 use tokio::time::timeout;
 
-use crate::{KnownBackup, Node, RequestError};
+use crate::operations::node::{BackupNode, KnownBackup};
 
 /// Running and failed backups by id and partition, as the partitions record them. Partitions that
 /// do not answer are left out.
-pub(crate) async fn known(node: &dyn Node) -> BTreeMap<BackupId, BTreeMap<u32, KnownBackup>> {
+pub(crate) async fn known(node: &dyn BackupNode) -> BTreeMap<BackupId, BTreeMap<u32, KnownBackup>> {
     let partitions: Vec<u32> = (1..=node.partition_count()).collect();
     let answers = join_all(
         partitions
@@ -38,7 +39,7 @@ pub(crate) async fn known(node: &dyn Node) -> BTreeMap<BackupId, BTreeMap<u32, K
 /// often why the backup has failed or is still running. Then the partitions' records are more
 /// useful than an error, if they have the backup.
 pub(crate) async fn of(
-    node: &dyn Node,
+    node: &dyn BackupNode,
     id: BackupId,
     time_limit: Duration,
 ) -> Result<BackupStatus, RequestError> {
@@ -56,7 +57,7 @@ pub(crate) async fn of(
 }
 
 /// Status of all backups whose ids begin with these digits, by ascending id.
-pub async fn all(node: &dyn Node, prefix: &str) -> Result<Vec<BackupStatus>, RequestError> {
+pub async fn all(node: &dyn BackupNode, prefix: &str) -> Result<Vec<BackupStatus>, RequestError> {
     let mut known = known(node).await;
     known.retain(|id, _| id.to_string().starts_with(prefix));
     let stored = node.stored_backups(prefix).await?;
@@ -77,7 +78,7 @@ pub async fn all(node: &dyn Node, prefix: &str) -> Result<Vec<BackupStatus>, Req
 }
 
 /// Adds the partitions' records to the status from the store.
-pub fn merge(stored: BackupStatus, known: &BTreeMap<u32, KnownBackup>) -> BackupStatus {
+fn merge(stored: BackupStatus, known: &BTreeMap<u32, KnownBackup>) -> BackupStatus {
     let id = stored.backup_id;
     let details = stored
         .details

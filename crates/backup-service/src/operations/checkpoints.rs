@@ -1,8 +1,9 @@
 //! The latest checkpoints of all partitions, in the newest generation of backup ids.
 
 use futures::future::join_all;
+use skep_admin::RequestError;
 
-use crate::{KnownBackup, Node, RequestError};
+use crate::operations::node::{BackupNode, KnownBackup};
 
 /// The latest checkpoints of all partitions.
 #[derive(Debug)]
@@ -17,7 +18,7 @@ pub struct Checkpoints {
 
 impl Checkpoints {
     /// Asks the leaders of all partitions.
-    pub async fn read(node: &dyn Node) -> Result<Checkpoints, RequestError> {
+    pub async fn read(node: &dyn BackupNode) -> Result<Checkpoints, RequestError> {
         let all = (1..=node.partition_count()).map(|partition| node.latest_checkpoint(partition));
         let all: Vec<_> = join_all(all).await.into_iter().collect::<Result<_, _>>()?;
         let generation = all.iter().map(|one| one.generation).max().unwrap_or(0);
@@ -38,21 +39,21 @@ impl Checkpoints {
 }
 
 /// Brings all partitions to a generation.
-pub async fn begin_generation(node: &dyn Node, generation: u64) -> Result<(), RequestError> {
+pub async fn begin_generation(node: &dyn BackupNode, generation: u64) -> Result<(), RequestError> {
     let all =
         (1..=node.partition_count()).map(|partition| node.begin_generation(partition, generation));
     join_all(all).await.into_iter().collect()
 }
 
 /// The running and failed backups of all partitions. Fails unless every partition answers.
-pub async fn unfinished(node: &dyn Node) -> Result<Vec<KnownBackup>, RequestError> {
+pub async fn unfinished(node: &dyn BackupNode) -> Result<Vec<KnownBackup>, RequestError> {
     let all = (1..=node.partition_count()).map(|partition| node.known_backups(partition));
     let all: Vec<_> = join_all(all).await.into_iter().collect::<Result<_, _>>()?;
     Ok(all.concat())
 }
 
 /// The highest id of any backup in any state; 0 if there is none.
-pub async fn highest_existing(node: &dyn Node) -> Result<u64, RequestError> {
+pub async fn highest_existing(node: &dyn BackupNode) -> Result<u64, RequestError> {
     // In this order: a backup leaves the partition's state only after it has reached the store.
     let known = unfinished(node)
         .await?

@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use skep_admin::RequestError;
 use skep_backup::{BackupId, BackupState};
 use tokio::time::timeout;
 
-use crate::checkpoints::{Checkpoints, begin_generation, highest_existing};
-use crate::{Node, RequestError};
+use crate::operations::checkpoints::{Checkpoints, begin_generation, highest_existing};
+use crate::operations::node::BackupNode;
 
 /// From this distance to the latest id on, a refusal explains how to lower that id. Retries and
 /// races between clients get exactly Zeebe's text.
@@ -56,7 +57,11 @@ impl From<RequestError> for TakeError {
 /// it. If only the store has it, another cluster took the backup, or this one before a restore. If
 /// the store does not answer within `time_limit`, the request continues: the upload will detect the
 /// same. After a reset of the backup state, the store has to answer.
-pub async fn take(node: &dyn Node, id: BackupId, time_limit: Duration) -> Result<(), TakeError> {
+pub async fn take(
+    node: &dyn BackupNode,
+    id: BackupId,
+    time_limit: Duration,
+) -> Result<(), TakeError> {
     let partitions = 1..=node.partition_count();
     let latest = Checkpoints::read(node).await?;
     let (generation, highest) = (latest.generation, latest.highest());
@@ -155,42 +160,13 @@ impl TakeError {
             TakeError::Request(error) => error.message(),
         }
     }
-
-    /// The HTTP status for the newer paths.
-    pub fn status(&self) -> u16 {
-        match self {
-            TakeError::Stale { .. } | TakeError::Foreign { .. } | TakeError::Reserved { .. } => 409,
-            TakeError::Request(error) => error.status(),
-        }
-    }
 }
 
-impl RequestError {
-    /// The error text for the operator.
-    pub fn message(&self) -> String {
-        match self {
-            RequestError::Disabled => {
-                "Backup feature is disabled for this cluster. To use this feature, enable it in the broker configuration and restart the cluster.".to_owned()
-            }
-            RequestError::NoStore => {
-                "Cannot process backup requests. No backup store is configured. To use this feature, configure backup in broker configuration.".to_owned()
-            }
-            RequestError::Timeout(text) => format!("Request from gateway to broker timed out. {text}"),
-            RequestError::NoLeader(text)
-            | RequestError::Lost(text)
-            | RequestError::Exhausted(text)
-            | RequestError::Failed(text) => text.clone(),
-        }
-    }
-
-    /// The HTTP status for the newer paths.
-    pub fn status(&self) -> u16 {
-        match self {
-            RequestError::Disabled | RequestError::NoStore => 400,
-            RequestError::NoLeader(_) | RequestError::Lost(_) => 502,
-            RequestError::Exhausted(_) => 503,
-            RequestError::Timeout(_) => 504,
-            RequestError::Failed(_) => 500,
+impl From<TakeError> for RequestError {
+    fn from(error: TakeError) -> RequestError {
+        match error {
+            TakeError::Request(error) => error,
+            refusal => RequestError::Conflict(refusal.message()),
         }
     }
 }

@@ -1,0 +1,24 @@
+//! The admin service: what operators can ask of a cluster, as typed requests, responses and errors.
+//!
+//! A broker implements [`Service`]. The REST API, the management API and other nodes call it
+//! through [`Admin`], which hides whether the broker is in this process.
+//!
+//! **Invariants**
+//! - Every operation is one row of the table in `operations.rs`.
+//! - These types travel between nodes as JSON, and several are response bodies of the management
+//!   API. Fields are only added, with a default.
+//!
+//! **Absent on purpose**: HTTP, the logic of any operation, and dependencies on other Skep crates.
+
+mod backups;
+mod brokers;
+mod error;
+mod operations;
+pub mod orders;
+mod restores;
+
+pub use backups::*;
+pub use brokers::*;
+pub use error::{Reply, RequestError};
+pub use operations::*;
+pub use restores::*;

@@ -1,0 +1,154 @@
+//! The table of operations, and the traits that follow from it.
+
+use futures::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+
+use crate::error::{Reply, RequestError};
+use crate::{backups, brokers, orders, restores};
+
+/// The admin service of a broker, in this process or another.
+pub trait Admin: Send + Sync + 'static {
+    /// Executes a request. Callers use `call`, which knows the type of the response.
+    fn execute(&self, request: Request) -> BoxFuture<'_, Reply<Response>>;
+}
+
+impl dyn Admin {
+    /// Executes an operation.
+    pub async fn call<O: Operation>(&self, operation: O) -> Reply<O::Output> {
+        O::output(self.execute(operation.into()).await?).ok_or_else(|| {
+            RequestError::Failed("The broker's response does not match the request".to_owned())
+        })
+    }
+}
+
+/// A request whose type determines that of its response.
+pub trait Operation: Into<Request> {
+    /// The result of a success.
+    type Output;
+
+    /// Unpacks the response; `None` if it belongs to another operation.
+    fn output(response: Response) -> Option<Self::Output>;
+}
+
+/// What an operation does to the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Access {
+    /// It changes nothing, so it may be retried on another broker.
+    Read,
+    /// It may change something.
+    Write,
+}
+
+macro_rules! operations {
+    ($($(#[$doc:meta])+ $access:ident $method:ident(
+        $name:ident { $($(#[$attribute:meta])* $field:ident: $type:ty),* $(,)? }
+    ) -> $output:ty;)+) => {
+        $(
+            $(#[$doc])+
+            #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+            // A broker must not ignore an option of a later release.
+            #[serde(rename_all = "camelCase", deny_unknown_fields)]
+            pub struct $name { $($(#[$attribute])* pub $field: $type),* }
+
+            impl From<$name> for Request {
+                fn from(operation: $name) -> Request {
+                    Request::$name(operation)
+                }
+            }
+
+            impl Operation for $name {
+                type Output = $output;
+
+                fn output(response: Response) -> Option<$output> {
+                    match response {
+                        Response::$name(output) => Some(output),
+                        _ => None,
+                    }
+                }
+            }
+        )+
+
+        /// A request for any operation.
+        #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+        #[serde(rename_all = "camelCase")]
+        pub enum Request { $($(#[$doc])+ $name($name)),+ }
+
+        /// The result of the operation with the same name.
+        #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+        #[serde(rename_all = "camelCase")]
+        pub enum Response { $($(#[$doc])+ $name($output)),+ }
+
+        impl Request {
+            /// What it does to the cluster.
+            pub fn access(&self) -> Access {
+                match self { $(Request::$name(_) => Access::$access),+ }
+            }
+        }
+
+        /// The implementation of every operation.
+        pub trait Service: Send + Sync + 'static {
+            $($(#[$doc])+ fn $method(&self, request: $name) -> impl Future<Output = Reply<$output>> + Send;)+
+        }
+
+        impl<S: Service> Admin for S {
+            fn execute(&self, request: Request) -> BoxFuture<'_, Reply<Response>> {
+                match request {
+                    $(Request::$name(request) => Box::pin(async move {
+                        self.$method(request).await.map(Response::$name)
+                    })),+
+                }
+            }
+        }
+    };
+}
+
+operations! {
+    /// Starts a backup, which continues after the response.
+    Write take_backup(TakeBackup { id: u64 }) -> ();
+    /// Gets a backup. An unknown id has the state `DoesNotExist`.
+    Read get_backup(GetBackup { id: u64 }) -> backups::Backup;
+    /// Lists the backups whose ids begin with these digits, by ascending id.
+    Read list_backups(ListBackups { prefix: String }) -> Vec<backups::Backup>;
+    /// Deletes a backup, if it exists.
+    Write delete_backup(DeleteBackup { id: u64 }) -> ();
+    /// Gets the latest checkpoint and completed backup of each partition.
+    Read get_backup_state(GetBackupState {}) -> backups::LatestCheckpoints;
+    /// Begins a new generation of backup ids.
+    Write reset_backup_state(ResetBackupState {}) -> ();
+    /// Gets the status of scheduled backups, scrubbing and log archiving.
+    Read get_backup_schedule(GetBackupSchedule {}) -> backups::BackupSchedule;
+    /// Gets the key that proves ownership of the backup store, if this broker has it.
+    Read get_store_key(GetStoreKey {}) -> Option<String>;
+    /// Makes this cluster the owner of the backup store.
+    Write take_store_over(TakeStoreOver {}) -> ();
+
+    /// Checks an in-place restore on all brokers.
+    Read check_restore(CheckRestore { target: restores::RestoreTarget }) -> restores::RestoreCheck;
+    /// Starts an in-place restore and returns its id.
+    Write start_restore(StartRestore { target: restores::RestoreTarget }) -> String;
+    /// Gets the running in-place restore, or the last failed one.
+    Read get_restore(GetRestore {}) -> restores::RestoreProgress;
+    /// Aborts the running in-place restore, unless it is committed.
+    Write cancel_restore(CancelRestore {}) -> ();
+    /// Lists the data that in-place restores have replaced, oldest first.
+    Read list_previous(ListPrevious {}) -> Vec<restores::PreviousData>;
+    /// Deletes the data that an in-place restore has replaced.
+    Write discard_previous(DiscardPrevious { restore_id: String }) -> ();
+    /// Executes a step of an in-place restore. Only brokers send this.
+    Write restore_step(RestoreStep { order: orders::Order }) -> orders::Report;
+
+    /// Gets the disk usage of this broker and the positions of its replicas.
+    Read get_broker(GetBroker {}) -> brokers::BrokerReport;
+    /// Gets the status of this broker's replicas, by partition.
+    Read get_partitions(GetPartitions {}) -> Vec<(u32, brokers::PartitionReport)>;
+    /// Gets the configured distribution of partitions to brokers.
+    Read get_cluster(GetCluster {}) -> Vec<brokers::ClusterBroker>;
+    /// Transfers the leadership of each partition to its preferred broker.
+    Write rebalance(Rebalance {}) -> ();
+    /// Pauses or resumes exporting on this broker. This persists over restarts.
+    Write change_exporting(ChangeExporting { change: brokers::ExportingChange }) -> ();
+    /// Gets the time of the partitions' clock, in epoch milliseconds. Forbidden like a change.
+    Read get_clock(GetClock {}) -> i64;
+    /// Changes the partitions' clock and returns its time.
+    Write change_clock(ChangeClock { change: brokers::ClockChange }) -> i64;
+}

@@ -1,0 +1,201 @@
+//! The admin service of a broker: passes each operation to the crate that implements it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{join, join_all};
+use skep_admin::{
+    self as admin, ClockChange, ClusterBroker, ClusterPartition, ExportingChange, Reply,
+    RequestError, Service,
+};
+use skep_backup::BackupId;
+use skep_backup_service::operations;
+use skep_backup_service::scheduler::requests::report_schedule;
+use skep_cluster::router;
+use skep_exporter::Phase;
+use skep_gateway::change_clock;
+use skep_protocol::PartitionId;
+use skep_protocol::node_message::{NodeAnswer, NodeRequest};
+use skep_system::clock::now_ms;
+
+use crate::management::{LEADER_TIMEOUT, ManagedNode, behind, refused, report};
+
+/// The admin service of this broker.
+pub struct AdminService {
+    node: Arc<ManagedNode>,
+    /// Timeout of the backup store if there is an answer without it.
+    store_timeout: Duration,
+}
+
+impl AdminService {
+    /// Creates the service for requests with this timeout.
+    pub fn new(node: &Arc<ManagedNode>, request_timeout: Duration) -> AdminService {
+        AdminService {
+            node: Arc::clone(node),
+            store_timeout: request_timeout / 2,
+        }
+    }
+}
+
+fn failed(error: impl ToString) -> RequestError {
+    RequestError::Failed(error.to_string())
+}
+
+impl Service for AdminService {
+    async fn take_backup(&self, request: admin::TakeBackup) -> Reply<()> {
+        Ok(operations::take(&*self.node, BackupId(request.id), self.store_timeout).await?)
+    }
+
+    async fn get_backup(&self, request: admin::GetBackup) -> Reply<admin::Backup> {
+        operations::get_backup(&*self.node, BackupId(request.id), self.store_timeout).await
+    }
+
+    async fn list_backups(&self, request: admin::ListBackups) -> Reply<Vec<admin::Backup>> {
+        operations::list_backups(&*self.node, &request.prefix).await
+    }
+
+    async fn delete_backup(&self, request: admin::DeleteBackup) -> Reply<()> {
+        self.node.delete_backup(BackupId(request.id)).await
+    }
+
+    async fn get_backup_state(&self, _: admin::GetBackupState) -> Reply<admin::LatestCheckpoints> {
+        operations::latest_checkpoints(&*self.node).await
+    }
+
+    async fn reset_backup_state(&self, _: admin::ResetBackupState) -> Reply<()> {
+        operations::reset(&*self.node).await
+    }
+
+    async fn get_backup_schedule(
+        &self,
+        _: admin::GetBackupSchedule,
+    ) -> Reply<admin::BackupSchedule> {
+        let node = &*self.node;
+        let reported = report_schedule(node, node.store()?, &node.keeper, now_ms());
+        let (reported, behind_ms) = join(reported, behind::all(node)).await;
+        Ok(admin::BackupSchedule {
+            behind_ms,
+            ..reported.map_err(failed)?
+        })
+    }
+
+    async fn get_store_key(&self, _: admin::GetStoreKey) -> Reply<Option<String>> {
+        Ok(self.node.store.as_ref().and_then(|store| store.owned.key()))
+    }
+
+    async fn take_store_over(&self, _: admin::TakeStoreOver) -> Reply<()> {
+        let store = self.node.store_of_broker()?;
+        store.owned.take_over().await.map_err(failed)
+    }
+
+    async fn check_restore(&self, request: admin::CheckRestore) -> Reply<admin::RestoreCheck> {
+        self.node.in_place.check(request.target).await
+    }
+
+    async fn start_restore(&self, request: admin::StartRestore) -> Reply<String> {
+        self.node.in_place.begin_to_lead(request.target).await
+    }
+
+    async fn get_restore(&self, _: admin::GetRestore) -> Reply<admin::RestoreProgress> {
+        self.node.in_place.progress().await
+    }
+
+    async fn cancel_restore(&self, _: admin::CancelRestore) -> Reply<()> {
+        self.node.in_place.cancel_anywhere().await
+    }
+
+    async fn list_previous(&self, _: admin::ListPrevious) -> Reply<Vec<admin::PreviousData>> {
+        self.node.in_place.kept().await
+    }
+
+    async fn discard_previous(&self, request: admin::DiscardPrevious) -> Reply<()> {
+        self.node
+            .in_place
+            .discard_previous(&request.restore_id)
+            .await
+    }
+
+    async fn restore_step(&self, request: admin::RestoreStep) -> Reply<admin::orders::Report> {
+        // A timeout must not abandon a step between its write and its change in memory.
+        let in_place = Arc::clone(&self.node.in_place);
+        let step = tokio::spawn(async move { in_place.obey(request.order).await });
+        step.await.map_err(failed)?
+    }
+
+    async fn get_broker(&self, _: admin::GetBroker) -> Reply<admin::BrokerReport> {
+        Ok(report::report(&self.node).await)
+    }
+
+    async fn get_partitions(
+        &self,
+        _: admin::GetPartitions,
+    ) -> Reply<Vec<(u32, admin::PartitionReport)>> {
+        let all =
+            self.node.partitions.iter().map(|one| async move {
+                (one.id.0, report::status(one, &self.node.exporters).await)
+            });
+        Ok(join_all(all).await)
+    }
+
+    async fn get_cluster(&self, _: admin::GetCluster) -> Reply<Vec<ClusterBroker>> {
+        let of = |node: u32| {
+            let kept = (1..=self.node.partitions.count()).filter_map(|id| {
+                let replicas = self.node.cluster.distribution.replicas(id);
+                let place = replicas.iter().position(|replica| *replica == node)?;
+                Some(ClusterPartition {
+                    id,
+                    state: "ACTIVE".to_owned(),
+                    priority: (replicas.len() - place) as u32,
+                })
+            });
+            ClusterBroker {
+                id: node,
+                state: "ACTIVE".to_owned(),
+                partitions: kept.collect(),
+            }
+        };
+        Ok((0..self.node.cluster.size).map(of).collect())
+    }
+
+    async fn rebalance(&self, _: admin::Rebalance) -> Reply<()> {
+        let all = (1..=self.node.partitions.count()).map(|partition| async move {
+            let id = PartitionId(partition);
+            match self.node.router.ask(id, NodeRequest::Rebalance(id)).await {
+                Ok(NodeAnswer::Done) => Ok(()),
+                Ok(answer) => Err(router::unanswered_question(id, answer)),
+                Err(error) => Err(error),
+            }
+            .map_err(|error| refused(partition, &error))
+        });
+        join_all(all).await.into_iter().collect()
+    }
+
+    async fn change_exporting(&self, request: admin::ChangeExporting) -> Reply<()> {
+        let phase = match request.change {
+            ExportingChange::Pause => Phase::Paused,
+            ExportingChange::SoftPause => Phase::SoftPaused,
+            ExportingChange::Resume => Phase::Exporting,
+        };
+        // This writes a small file, which must not block a thread of the runtime.
+        let exporters = Arc::clone(&self.node.exporters);
+        let changed = tokio::task::spawn_blocking(move || exporters.set_phase(phase)).await;
+        changed
+            .map_err(failed)?
+            .map_err(|error| failed(format!("write that exporting is {}: {error}", phase.name())))
+    }
+
+    async fn get_clock(&self, _: admin::GetClock) -> Reply<i64> {
+        let change = ClockChange::Add(0);
+        self.change_clock(admin::ChangeClock { change }).await
+    }
+
+    async fn change_clock(&self, request: admin::ChangeClock) -> Reply<i64> {
+        let change = match request.change {
+            ClockChange::Pin(time) => skep_gateway::ClockChange::Pin(time),
+            ClockChange::Add(offset) => skep_gateway::ClockChange::Add(offset),
+            ClockChange::Reset => skep_gateway::ClockChange::Reset,
+        };
+        let time = change_clock(&*self.node.router, change, LEADER_TIMEOUT).await?;
+        Ok(time.unwrap_or_else(|| now_ms() as i64))
+    }
+}
