@@ -1,25 +1,54 @@
-//! Takes the whole cluster back to a backup while it runs, by one request to any broker, and undoes
-//! it: `docs/internals/in-place-restore.md`.
-//!
-//! The broker that is asked leads ([`lead`]). Each broker restores its partitions beside its data and
-//! still serves; when all have done so, each promises to switch, the leading broker decides, and all
-//! start again with the other content.
-//!
-//! **Invariants**
-//! - Nothing that is served changes before all brokers have everything that they need.
-//! - The leading broker's own file is the decision. A broker that has promised and hears nothing
-//!   finds out from the others: whoever has the new incarnation has it by this decision.
-//! - What was there before is kept until an operator lets it go.
+//! Connects in-place restores (`skep_recovery::in_place`) to this broker's peers and start.
 
 mod census;
-mod content;
-mod lead;
-mod messages;
-mod node;
-mod orders;
-mod own;
-mod read;
-mod requests;
 pub mod startup;
 
-pub use node::InPlace;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use skep_admin::orders::{Order, Report};
+use skep_admin::{Reply, RestoreStep};
+use skep_cluster::router::Router;
+use skep_config::BrokerConfig;
+use skep_data_dir::Incarnation;
+use skep_protocol::{FeatureLevel, NodeId};
+use skep_recovery::in_place::{DataDirectory, Host, InPlace, Peers, SystemClock, places};
+
+use crate::VERSION;
+use crate::operations::admin_of;
+
+/// Timeout for the answer to an order. Only checks take longer than a moment.
+const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Lets this broker take part in restores.
+pub fn start(config: &BrokerConfig, router: &Arc<Router>) -> Arc<InPlace> {
+    let host = Host {
+        id: config.node_id,
+        cluster_size: config.cluster.size,
+        // Several releases have the same version.
+        release: format!("{VERSION} at feature level {}", FeatureLevel::LATEST.0),
+        clock: Arc::new(SystemClock),
+        peers: Arc::new(Brokers(Arc::clone(router))),
+        disk: Arc::new(DataDirectory::new(config)),
+    };
+    // An unreadable record has already failed the start.
+    InPlace::start(host, places(config).switch().ok().flatten())
+}
+
+struct Brokers(Arc<Router>);
+
+impl Peers for Brokers {
+    fn is_connected(&self, broker: u32) -> bool {
+        self.0.nodes.brokers().contains(&NodeId(broker))
+    }
+
+    fn has_refused(&self, incarnation: Incarnation) -> bool {
+        self.0.nodes.has_refused(incarnation.0)
+    }
+
+    fn send(&self, broker: u32, order: Order) -> BoxFuture<'_, Reply<Report>> {
+        let admin = admin_of(&self.0, NodeId(broker), ORDER_TIMEOUT);
+        Box::pin(async move { admin.call(RestoreStep { order }).await })
+    }
+}

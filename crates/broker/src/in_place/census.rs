@@ -12,19 +12,18 @@ use futures::future::{BoxFuture, FutureExt};
 use skep_config::BrokerConfig;
 use skep_data_dir::{Census, Switch};
 use skep_protocol::NodeId;
+use skep_recovery::in_place::{SystemClock, await_verdict};
 use skep_system::clock::process_nonce;
 use skep_transport::{Channel, Handler, Identity, Shape, Transport};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tracing::info;
 
 use crate::BrokerError;
 use crate::certificates::Certificates;
 use crate::servers::{listen, node_security};
 
-/// After this time the answers of most brokers are enough; until then all are awaited.
-const ALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the system may take to release the port, and how often that is tried.
 const RELEASE_ATTEMPTS: u32 = 500;
 const RELEASE_PAUSE: Duration = Duration::from_millis(10);
@@ -90,7 +89,7 @@ pub async fn was_decided(config: &BrokerConfig, switch: &Switch) -> Result<bool,
         },
     };
     let security = node_security(internal.tls.as_ref(), &Certificates::default())?;
-    let (heard, mut news) = watch::channel(Census::default());
+    let (heard, news) = watch::channel(Census::default());
     let handler = Arc::new(Listener {
         incarnation: switch.incarnation.0,
         heard,
@@ -103,14 +102,7 @@ pub async fn was_decided(config: &BrokerConfig, switch: &Switch) -> Result<bool,
         "this broker has promised to take part in a restore: it asks the others what has become of it, and starts then"
     );
     let (size, decided_by) = (config.cluster.size, switch.decided_by);
-    let verdict = |heard: &Census, most| heard.verdict(size, decided_by, most);
-    let all = news.wait_for(|heard| verdict(heard, false).is_some());
-    let all = timeout(ALL_TIMEOUT, all)
-        .await
-        .is_ok_and(|heard| heard.is_ok());
-    // The sender lives as long as the transport.
-    let _ = news.wait_for(|heard| verdict(heard, !all).is_some()).await;
-    let decided = verdict(&news.borrow(), !all).unwrap_or(false);
+    let decided = await_verdict(&SystemClock, news, size, decided_by).await;
     drop(transport);
     for _ in 0..RELEASE_ATTEMPTS {
         if TcpListener::bind(bound).await.is_ok() {

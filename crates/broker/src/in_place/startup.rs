@@ -3,15 +3,16 @@
 
 use std::time::Duration;
 
+use skep_admin::RequestError;
 use skep_backup_service::store::StoreOfBroker;
 use skep_config::BrokerConfig;
-use skep_data_dir::{AtStart, Hold, Stage, Switch};
+use skep_data_dir::{Hold, Stage};
+use skep_recovery::in_place::{self, DataDirectory, places};
 use tokio::time::{sleep, timeout};
-use tracing::{info, warn};
+use tracing::warn;
 
 use crate::BrokerError;
 use crate::in_place::census::was_decided;
-use crate::in_place::node::places;
 
 /// How long to wait until a broker that is being killed releases the directory.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
@@ -21,9 +22,6 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Prepares the data directory for the start of a broker. Returns whether it has other content now.
 pub async fn settle(config: &BrokerConfig) -> Result<bool, BrokerError> {
     let places = places(config);
-    let failed = |error: skep_backup::RestoreError| {
-        BrokerError::DataDirectory(format!("{error}. The next start goes on with the restore"))
-    };
     if places.switch().map_err(failed)?.is_none() && !places.next().exists() {
         return Ok(false);
     }
@@ -33,39 +31,19 @@ pub async fn settle(config: &BrokerConfig) -> Result<bool, BrokerError> {
         // Another broker works there, which is said when this one opens the directory.
         return Ok(false);
     }
-    let switch = places.switch().map_err(failed)?;
-    let is_decided = match (AtStart::of(switch.as_ref(), config.node_id), &switch) {
-        (AtStart::Complete, _) => true,
-        (AtStart::Forget, _) => {
-            places.forget().map_err(failed)?;
-            false
-        }
-        (AtStart::Ask, Some(switch)) => match was_decided(config, switch).await? {
-            true => true,
-            // Nothing has happened so far. The broker keeps its promise while it runs.
-            false => return Ok(false),
-        },
-        (AtStart::Serve | AtStart::Ask, _) => false,
+    let mut unasked = None;
+    let cause = &mut unasked;
+    let ask = move |switch| async move {
+        let decided = was_decided(config, &switch).await;
+        decided.map_err(|error| RequestError::Failed(cause.insert(error).to_string()))
     };
-    match switch.filter(|_| is_decided) {
-        Some(switch) => {
-            let (id, undone) = (switch.id.clone(), switch.undone.clone());
-            let decided = Switch {
-                stage: switch.stage.max(Stage::Keeping),
-                ..switch
-            };
-            places.complete(decided).map_err(failed)?;
-            info!(
-                id,
-                undone, "the data directory has gone back; what was there before is kept"
-            );
-            Ok(true)
-        }
-        None => {
-            places.drop_next().map_err(failed)?;
-            Ok(false)
-        }
-    }
+    let settled = in_place::settle(&DataDirectory::new(config), config.node_id, ask).await;
+    // The kind of a failure to listen determines the exit code.
+    settled.map_err(|error| unasked.unwrap_or_else(|| failed(error)))
+}
+
+fn failed(error: impl std::fmt::Display) -> BrokerError {
+    BrokerError::DataDirectory(format!("{error}. The next start continues the restore"))
 }
 
 /// After an undo, the backup store still belongs to the restore that was undone: takes it over.

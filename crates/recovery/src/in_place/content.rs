@@ -7,16 +7,15 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use skep_admin::{Point, Reply, RequestError, Selection};
 use skep_backup::{BackupId, Cancel, RestoreError};
 use skep_backup_service::store::open_blob_store;
 use skep_config::BrokerConfig;
 use skep_data_dir::{DataDirState, Incarnation, inspect_data_dir};
-use skep_recovery::restore::{RestoreRequest, Restored, WantedPoint, restore};
 use tokio::sync::oneshot;
 
-use crate::in_place::messages::Point;
-use crate::in_place::node::InPlaceError;
 use crate::in_place::read::Read;
+use crate::restore::{RestoreRequest, Restored, WantedPoint, restore};
 
 /// The lowest priority.
 const NICENESS: i32 = 19;
@@ -25,14 +24,14 @@ const NICENESS: i32 = 19;
 /// restore have the same `id`, which no other restore has.
 pub async fn fill(
     config: &BrokerConfig,
-    (point, id): (Point, &str),
+    (selection, id): (Selection, &str),
     (directory, dry_run): (&Path, bool),
     read: Arc<Read>,
     cancel: Cancel,
-) -> Result<Restored, InPlaceError> {
+) -> Reply<Restored> {
     let Some(store) = config.backup.store.clone() else {
         let text = "no backup store is configured (zeebe.broker.data.backup.store)";
-        return Err(InPlaceError::Refused(text.to_owned()));
+        return Err(RequestError::Conflict(text.to_owned()));
     };
     let mut config = config.clone();
     config.data.directory = directory.to_owned();
@@ -41,7 +40,8 @@ pub async fn fill(
         let work = async {
             let store = open_blob_store(&store).map_err(|error| error.to_string())?;
             let request = RestoreRequest {
-                point: wanted(point),
+                point: wanted(selection.point),
+                timeline: selection.timeline,
                 nonce: id,
                 dry_run,
             };
@@ -65,10 +65,10 @@ pub async fn fill(
     let started = std::thread::Builder::new()
         .name("restore".to_owned())
         .spawn(run);
-    started.map_err(|error| InPlaceError::Failed(format!("start a thread: {error}")))?;
+    started.map_err(|error| RequestError::Failed(format!("start a thread: {error}")))?;
     match told.await {
-        Ok(restored) => restored.map_err(InPlaceError::Refused),
-        Err(_) => Err(InPlaceError::Failed(
+        Ok(restored) => restored.map_err(RequestError::Conflict),
+        Err(_) => Err(RequestError::Failed(
             "an internal check has failed, which the log shows".to_owned(),
         )),
     }

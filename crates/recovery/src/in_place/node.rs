@@ -1,0 +1,217 @@
+//! What a broker knows of the restores in place that it takes part in or leads.
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use skep_admin::orders::{FailedRestore, Order, Part, Report};
+use skep_admin::{PartStage, Reply, RequestError, Selection};
+use skep_backup::Cancel;
+use skep_data_dir::Incarnation;
+use tokio::sync::watch;
+
+use crate::in_place::host::Host;
+use crate::in_place::read::Read;
+
+/// An incarnation as orders and reports carry it.
+pub fn hex(incarnation: Incarnation) -> String {
+    format!("{:032x}", u128::from_be_bytes(incarnation.0))
+}
+
+/// This broker's part in restores of the running cluster.
+pub struct InPlace {
+    pub(super) host: Host,
+    part: Mutex<Option<OwnPart>>,
+    led: Mutex<Option<Arc<Led>>>,
+    /// Held during every change of the data directory: orders can overtake each other.
+    pub(super) changing: tokio::sync::Mutex<()>,
+    /// True as soon as this broker has to start again with other content.
+    switches: watch::Sender<bool>,
+}
+
+/// One participation in a restore. Tasks that outlive it recognise it by its address, since two
+/// coordinators can choose the same id.
+pub struct Attempt {
+    /// The restore.
+    pub id: String,
+    /// The coordinator.
+    pub led_by: u32,
+    /// What was read for it.
+    pub read: Arc<Read>,
+    /// Stops the preparation.
+    pub cancel: Cancel,
+}
+
+/// This broker's part in a restore.
+pub struct OwnPart {
+    /// The restore.
+    pub attempt: Arc<Attempt>,
+    /// How far it is.
+    pub stage: PartStage,
+    /// The incarnation of what is prepared.
+    pub incarnation: Option<Incarnation>,
+    /// Why it has failed.
+    pub failure: Option<String>,
+}
+
+impl OwnPart {
+    /// What others see of it.
+    pub fn shown(&self) -> Part {
+        Part {
+            id: self.attempt.id.clone(),
+            stage: self.stage,
+            read_bytes: self.attempt.read.done.load(Ordering::Relaxed),
+            total_bytes: self.attempt.read.total.load(Ordering::Relaxed),
+            incarnation: self.incarnation.map(hex),
+            failure: self.failure.clone(),
+        }
+    }
+}
+
+/// A restore that this broker leads or has led since it started.
+pub struct Led {
+    /// Its id.
+    pub id: String,
+    /// What the cluster goes back to.
+    pub back_to: BackTo,
+    /// Gives it up, unless it is decided.
+    pub cancel: Cancel,
+    /// Why it has ended without a switch.
+    pub ended: Mutex<Option<String>>,
+}
+
+/// What a cluster goes back to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum BackTo {
+    /// What the backup store has.
+    Stored(Selection),
+    /// What was there before a restore, which is undone.
+    Before(String),
+}
+
+impl Led {
+    /// Why it has ended without a switch, if it has.
+    pub fn failure(&self) -> Option<String> {
+        let failure = self.ended.lock();
+        failure.unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Fails if it was given up.
+    pub fn check_cancelled(&self) -> Reply<()> {
+        match self.cancel.is_cancelled() {
+            true => Err(RequestError::Conflict("it was cancelled".to_owned())),
+            false => Ok(()),
+        }
+    }
+}
+
+impl InPlace {
+    /// A broker that has just started.
+    pub(super) fn new(host: Host) -> InPlace {
+        InPlace {
+            host,
+            part: Mutex::default(),
+            led: Mutex::default(),
+            changing: tokio::sync::Mutex::default(),
+            switches: watch::Sender::new(false),
+        }
+    }
+
+    /// Waits until this broker has to start again, with other content.
+    pub async fn switched(&self) {
+        let mut switches = self.switches.subscribe();
+        // The sender lives as long as this.
+        let _ = switches.wait_for(|switches| *switches).await;
+    }
+
+    /// Lets this broker start again, with other content.
+    pub(super) fn leave(&self) {
+        self.switches.send_replace(true);
+    }
+
+    /// Its part in the restore that is in progress.
+    pub(super) fn part(&self) -> MutexGuard<'_, Option<OwnPart>> {
+        // Every change leaves the value consistent.
+        self.part.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The last restore that it leads or has led.
+    pub(super) fn led(&self) -> MutexGuard<'_, Option<Arc<Led>>> {
+        // Every change leaves the value consistent.
+        self.led.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Changes its part, unless it has left that attempt.
+    pub(super) fn update(&self, attempt: &Arc<Attempt>, change: impl FnOnce(&mut OwnPart)) {
+        if let Some(part) = self
+            .part()
+            .as_mut()
+            .filter(|part| Arc::ptr_eq(&part.attempt, attempt))
+        {
+            change(part);
+        }
+    }
+
+    /// The stage of its part, unless it has left that attempt.
+    pub(super) fn stage(&self, attempt: &Arc<Attempt>) -> Option<PartStage> {
+        let part = self.part();
+        let part = part.as_ref()?;
+        Arc::ptr_eq(&part.attempt, attempt).then_some(part.stage)
+    }
+
+    /// The attempt that it takes part in, if that has this id and coordinator.
+    pub(super) fn attempt(&self, id: &str, led_by: Option<u32>) -> Option<Arc<Attempt>> {
+        let attempt = Arc::clone(&self.part().as_ref()?.attempt);
+        (attempt.id == id && led_by.is_none_or(|one| one == attempt.led_by)).then_some(attempt)
+    }
+
+    /// All brokers of the cluster. Fails if one of them is not connected.
+    pub(super) fn everybody(&self) -> Reply<Vec<u32>> {
+        let all = 0..self.host.cluster_size;
+        let is_away = |node: &u32| *node != self.host.id && !self.host.peers.is_connected(*node);
+        let away: Vec<String> = all
+            .clone()
+            .filter(is_away)
+            .map(|node| node.to_string())
+            .collect();
+        if away.is_empty() {
+            return Ok(all.collect());
+        }
+        Err(RequestError::Unavailable(format!(
+            "all brokers must run for this, and there is no connection to nodeId {}",
+            away.join(", ")
+        )))
+    }
+
+    /// Gives another broker an order.
+    pub(super) async fn ask_other(&self, broker: u32, order: &Order) -> Reply<Report> {
+        let report = self.host.peers.send(broker, order.clone()).await;
+        report.map_err(|error| match error {
+            RequestError::Transport(cause) => RequestError::Unavailable(cause.message()),
+            refusal => RequestError::Conflict(format!("broker {broker}: {refusal}")),
+        })
+    }
+
+    /// The restore that this broker leads.
+    pub(super) fn leads(&self) -> Option<String> {
+        let led = self.led();
+        let led = led.as_ref().filter(|led| led.failure().is_none());
+        led.map(|led| led.id.clone())
+    }
+
+    /// The last restore that this broker has led, if that came to nothing.
+    pub(super) fn last_failure(&self) -> Option<FailedRestore> {
+        let led = self.led();
+        let (id, reason) = led.as_ref().map(|led| (led.id.clone(), led.failure()))?;
+        Some(FailedRestore {
+            id,
+            reason: reason?,
+        })
+    }
+
+    /// Gives up the restore that this broker leads, unless it is decided.
+    pub(super) fn cancel(&self) {
+        if let Some(led) = &*self.led() {
+            led.cancel.cancel();
+        }
+    }
+}
