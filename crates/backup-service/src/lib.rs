@@ -6,6 +6,7 @@ pub mod content;
 mod error;
 pub mod metrics;
 pub mod recoverability;
+pub mod operations;
 pub mod scheduler;
 pub mod settings;
 pub mod store;

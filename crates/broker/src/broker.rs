@@ -26,6 +26,7 @@ use skep_log::{LogOptions, LogStatus, LogStore, RealFiles};
 use skep_management::{Api, Loggers};
 use skep_partition::Event;
 use skep_partition::thread::ReplicaThread;
+use skep_recovery::in_place::InPlace;
 use skep_store::{StoreOptions, WriteBack};
 use skep_system::clock::now_ms;
 use skep_system::shutdown;
@@ -36,8 +37,9 @@ use tokio::task::JoinHandle;
 use tracing::{error, info};
 
 use crate::certificates::Certificates;
-use crate::in_place::{InPlace, startup};
+use crate::in_place::{self, startup};
 use crate::management::ManagedNode;
+use crate::management::service::AdminService;
 use crate::metrics::Metrics;
 use crate::replicas::Shared;
 use crate::replicas::startup::start_replicas;
@@ -303,7 +305,7 @@ fn managed(
         data: shared.data.path().to_owned(),
         started_at_ms: now_ms(),
         cluster: config.cluster.clone(),
-        in_place: InPlace::start(config, router),
+        in_place: in_place::start(config, router),
     })
 }
 
@@ -315,7 +317,8 @@ fn management_api(
     let node = managed(shared, store.clone(), keeper, metrics);
     let exposure = exposure(&shared.config.management);
     let time_limit = request_timeout(&shared.config);
-    let api = Api::of_broker(Arc::clone(&node) as _, loggers, &exposure, time_limit);
+    let admin = Arc::new(AdminService::new(&node, time_limit));
+    let api = Api::of_broker(node.clone(), admin, loggers, &exposure, time_limit);
     (node, Arc::new(api))
 }
 

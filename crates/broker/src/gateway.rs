@@ -50,9 +50,10 @@ impl Gateway {
         let admin = Arc::new(GatewayAdmin {
             router: Arc::clone(&router),
             metrics,
-            time_limit,
         });
-        let api = Api::of_gateway(admin, loggers, &exposure(&config.management), time_limit);
+        let link = crate::operations::link(&router, None, time_limit);
+        let exposure = exposure(&config.management);
+        let api = Api::of_gateway(admin, link, loggers, &exposure, time_limit);
         let management = serve_management(
             &config.management,
             api.clone(),

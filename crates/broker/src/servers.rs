@@ -214,7 +214,7 @@ pub async fn serve_clients(
 ) -> Result<(SocketAddr, Option<SocketAddr>), BrokerError> {
     let authenticator = authenticator(gateway.authentication.as_ref()).await?;
     let operations = Operators {
-        clients: management.for_clients(),
+        admin: management.admin(),
         router: Arc::clone(&brokers),
         time_limit: gateway.request_timeout,
     };

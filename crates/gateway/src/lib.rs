@@ -51,7 +51,7 @@ pub use commands::global_listeners::configure as configure_global_listeners;
 pub use config::{GatewayConfig, LongPollingConfig};
 pub use documents::{DocumentError, document};
 pub use incoming::Client;
-pub use operations::{Operated, Operation, Operations};
+pub use operations::Operations;
 pub use queries::{Queries, QueryError};
 pub use rest::{change_clock, rest_routes, serve_rest};
 pub use rpc::topology::GATEWAY_VERSION;

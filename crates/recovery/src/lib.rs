@@ -1,3 +1,4 @@
 //! Rebuilds state from a backup store.
 
+pub mod in_place;
 pub mod restore;

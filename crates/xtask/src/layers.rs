@@ -7,6 +7,7 @@ const LEVELS: &[&[&str]] = &[
     &[
         "protocol",
         "system",
+        "admin",
         "bpmn",
         "feel",
         "dmn",

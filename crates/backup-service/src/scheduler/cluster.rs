@@ -1,8 +1,8 @@
 //! What a keeper needs of the cluster.
 
 use futures::future::BoxFuture;
+use skep_admin::RequestError;
 use skep_backup::{BackupId, BackupStatus};
-use skep_management::RequestError;
 
 use crate::scheduler::plan::Latest;
 

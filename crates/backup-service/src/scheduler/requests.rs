@@ -1,14 +1,15 @@
 //! What the keeper asks of the store and of the partitions, and in which order.
 
+use skep_admin::{BackupSchedule, RequestError};
 use skep_backup::{
     BackupError, BackupId, ReadBack, RetryPolicy, ScheduledBackup, first_unreserved,
     forget_scheduled, list_scheduled, note_scheduled,
 };
 use skep_blob::BlobRef;
-use skep_management::{BackupSchedule, HOW_TO_LOWER_IDS, RequestError};
 use thiserror::Error;
 use tracing::info;
 
+use crate::operations::HOW_TO_LOWER_IDS;
 use crate::scheduler::cluster::Cluster;
 use crate::scheduler::plan::{Seen, taken_at_ms};
 use crate::scheduler::settings::KeeperSettings;

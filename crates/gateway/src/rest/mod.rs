@@ -5,6 +5,7 @@
 
 mod activation;
 mod ad_hoc;
+mod admin;
 mod asked;
 mod backups;
 mod batch_dry_runs;

@@ -5,6 +5,7 @@
 use std::sync::{Mutex, MutexGuard};
 
 use futures::future::BoxFuture;
+use skep_admin::RequestError;
 use skep_backup::{
     BackupState, BackupStatus, PartitionId, PartitionStatus, RetryPolicy, Verification,
     list_scheduled,
@@ -12,7 +13,6 @@ use skep_backup::{
 use skep_blob::MemoryBlobStore;
 use skep_bpmn::timer::TimeZone;
 use skep_config::Recurrence;
-use skep_management::RequestError;
 
 use super::*;
 use crate::scheduler::plan::Latest;

@@ -5,13 +5,13 @@
 use std::sync::Mutex;
 
 use futures::future::BoxFuture;
+use skep_admin::RequestError;
 use skep_backup::{
     Base, Cancel, Content, ContentError, PartitionId, PartitionIdentity, UploadOptions,
     UploadRequest, Visit, complete_backup, list_backups, publish, upload_chunks,
 };
 use skep_blob::MemoryBlobStore;
 use skep_bpmn::timer::TimeZone;
-use skep_management::RequestError;
 
 use super::*;
 use crate::scheduler::plan::Latest;
