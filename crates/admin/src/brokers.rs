@@ -24,6 +24,9 @@ pub struct BrokerReport {
     pub exporting: Option<String>,
     /// Its replicas.
     pub replicas: Vec<ReplicaReport>,
+    /// Its last assessment of what can be restored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<crate::recovery::RecoveryStatus>,
 }
 
 /// How a replica is.
@@ -46,6 +49,9 @@ pub struct ReplicaReport {
     pub exporter_failure: Option<String>,
     /// How much committed work the backup store lacks. Only leaders know, with a continuous backup.
     pub journal_delay_ms: Option<u64>,
+    /// The state of the log archive, under the same conditions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub archive: Option<crate::recovery::ArchiveProgress>,
 }
 
 /// What a test does to the partitions' clock.

@@ -15,10 +15,12 @@ mod brokers;
 mod error;
 mod operations;
 pub mod orders;
+mod recovery;
 mod restores;
 
 pub use backups::*;
 pub use brokers::*;
 pub use error::{Reply, RequestError};
 pub use operations::*;
+pub use recovery::*;
 pub use restores::*;

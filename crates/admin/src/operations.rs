@@ -4,7 +4,7 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Reply, RequestError};
-use crate::{backups, brokers, orders, restores};
+use crate::{backups, brokers, orders, recovery, restores};
 
 /// The admin service of a broker, in this process or another.
 pub trait Admin: Send + Sync + 'static {
@@ -117,7 +117,15 @@ operations! {
     Write reset_backup_state(ResetBackupState {}) -> ();
     /// Gets the status of scheduled backups, scrubbing and log archiving.
     Read get_backup_schedule(GetBackupSchedule {}) -> backups::BackupSchedule;
-    /// Gets the key that proves ownership of the backup store, if this broker has it.
+    /// Gets what a restore would give if all brokers were lost now.
+    Read get_recovery_status(GetRecoveryStatus {}) -> recovery::RecoveryStatus;
+    /// The same, computed on this broker. Only brokers send this.
+    Read assess_recovery(AssessRecovery {}) -> recovery::RecoveryStatus;
+    /// Gets the timelines and backups, and the restorable ranges since a time (default: two days).
+    Read get_backup_history(GetBackupHistory { since_ms: Option<u64> }) -> recovery::Overview;
+    /// Plans a restore without reading any content.
+    Read preview_restore(PreviewRestore { selection: restores::Selection }) -> recovery::RestorePreview;
+    /// Gets this broker's key of the backup store, or its token until it has one.
     Read get_store_key(GetStoreKey {}) -> Option<String>;
     /// Makes this cluster the owner of the backup store.
     Write take_store_over(TakeStoreOver {}) -> ();

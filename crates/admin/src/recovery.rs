@@ -96,6 +96,11 @@ pub struct Overview {
     pub examined_since_ms: u64,
 }
 
+impl Overview {
+    /// How far back the archive is examined by default: each day takes a listing of 17 pages.
+    pub const DEFAULT_PERIOD_MS: u64 = 2 * 24 * 60 * 60 * 1000;
+}
+
 /// How a timeline or a backup is related to the current state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
@@ -171,4 +176,3 @@ pub struct GapOverview {
     /// Whether the cause is a damaged object.
     pub damaged: bool,
 }
-

@@ -12,6 +12,8 @@ pub enum Point {
     At(i64),
     /// The newest restore point there is.
     Newest,
+    /// The newest backup that the current state descends from.
+    LatestBackup,
 }
 
 /// A restore point on a timeline.

@@ -130,10 +130,7 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
 }
 
 /// Why the archive does not lead from the base to the leaders' positions.
-fn interruption(
-    coverage: &Coverage,
-    archives: &[Option<ArchiveProgress>],
-) -> Option<String> {
+fn interruption(coverage: &Coverage, archives: &[Option<ArchiveProgress>]) -> Option<String> {
     if let Some(gap) = &coverage.gap {
         return Some(gap.to_string());
     }

@@ -8,7 +8,7 @@ use skep_backup::Listings;
 use skep_backup_service::scheduler;
 use skep_backup_service::scheduler::settings::KeeperSettings;
 use skep_backup_service::settings::BackupSettings;
-use skep_backup_service::store::{StoreOfBroker, look_after, open_configured_store};
+use skep_backup_service::store::{StoreOfBroker, look_after};
 use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
 use skep_cluster::catch_up::Transfers;
@@ -19,7 +19,6 @@ use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_consumers::index::Indexes;
 use skep_data_dir::DataDir;
-use skep_data_dir::ownership::open_owned;
 use skep_gateway::CallStats;
 use skep_governor::{Commands, Governed};
 use skep_log::{LogOptions, LogStatus, LogStore, RealFiles};
@@ -44,6 +43,7 @@ use crate::metrics::Metrics;
 use crate::replicas::Shared;
 use crate::replicas::startup::start_replicas;
 use crate::servers::{exposure, serve_clients, serve_management};
+use crate::storage::Storage;
 use crate::{BrokerError, batch_operations, cluster, disk, global_listeners, time_zone};
 
 /// How often unused chunks are collected.
@@ -88,8 +88,12 @@ impl Broker {
         loggers: Arc<dyn Loggers>,
     ) -> Result<Broker, BrokerError> {
         let keeper = keeper_settings(&config)?;
-        let store = open_store(&config).await?;
-        let data = open_owned(&config)?;
+        let Storage {
+            store,
+            data,
+            key_floor,
+            timeline,
+        } = Storage::open(&config).await?;
         let exporters = Arc::new(Exporters::open(&config, &data)?);
         let log = open_log(&config, &data)?;
         let governed = govern_by(&log)?;
@@ -106,6 +110,7 @@ impl Broker {
         let shared = Shared {
             config: Arc::new(config.clone()),
             data: data.clone(),
+            key_floor,
             time_zone: keeper.zone.clone(),
             log: log.clone(),
             store_options: StoreOptions::default(),
@@ -264,14 +269,6 @@ fn open_indexes(config: &BrokerConfig, local: &LocalPartitions) -> Result<(), Br
         unreachable!("a broker starts once");
     }
     Ok(())
-}
-
-/// Opens the backup store, once the data directory has what the broker goes on with.
-async fn open_store(config: &BrokerConfig) -> Result<Option<StoreOfBroker>, BrokerError> {
-    startup::settle(config).await?;
-    let store = open_configured_store(config).await?;
-    startup::take_store_over(config, store.as_ref()).await;
-    Ok(store)
 }
 
 /// Time limit for requests of clients and operators.
@@ -457,14 +454,14 @@ fn maintain_store(
     store: StoreOfBroker,
     node: &Arc<ManagedNode>,
     stopped: &watch::Receiver<bool>,
-) -> [JoinHandle<()>; 4] {
+) -> [JoinHandle<()>; 5] {
     let kept = (&store.blobs, &node.keeper, &node.metrics.kept);
-    let [keeping, reading] = scheduler::start(node, kept, stopped);
+    let [keeping, reading, monitoring] = scheduler::start(node, kept, stopped);
     let chunks = node.unused_chunks.clone();
     let collecting = collect_now_and_then(chunks, store.blobs.clone(), stopped.clone());
     let looking = unless(shutdown::requested(stopped.clone()), look_after(store));
     let [looking, collecting] = [tokio::spawn(looking), tokio::spawn(collecting)];
-    [keeping, reading, looking, collecting]
+    [keeping, reading, monitoring, looking, collecting]
 }
 
 /// Collects unused chunks until the broker stops. A running collection is then abandoned, as in a

@@ -30,6 +30,7 @@ mod operations;
 mod rehearsal;
 mod replicas;
 mod servers;
+mod storage;
 mod store_peers;
 pub mod time_zone;
 

@@ -1,7 +1,7 @@
 //! This broker as the admin service, backup operations and health probes use it.
 
-mod behind;
 mod keeping;
+mod recovery;
 mod report;
 pub mod service;
 
@@ -367,6 +367,7 @@ impl Node for ManagedNode {
     fn problems(&self) -> Vec<String> {
         let store = self.store.as_ref();
         let store = store.and_then(|store| store.health.problem());
+        let store = store.or_else(|| self.metrics.kept.recovery()?.problem);
         store
             .into_iter()
             .chain(self.router.view.problems())

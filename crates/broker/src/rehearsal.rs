@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use skep_backup::journal::{Search, Wanted, find_moment};
+use skep_backup::history::Search;
 use skep_backup::{
     BackupError, BackupId, Cancel, PartitionManifest, Progress, RestoreError, RetryPolicy,
     find_restorable, hash_content,
@@ -28,6 +28,7 @@ use skep_engine::running_instances;
 use skep_engine::tables::clock;
 use skep_management::{Level, LoggerLevels, Loggers, NotSet};
 use skep_partition::Bookkeeping;
+use skep_recovery::planning::continuation;
 use skep_recovery::restore::{RestoreRequest, WantedPoint, restore};
 use skep_state::Store;
 use skep_store::{PartitionStore, StoreError, StoreOptions};
@@ -62,6 +63,8 @@ pub struct Rehearsed {
     pub restored_in: Duration,
     /// How long the broker took until it led all partitions.
     pub started_in: Duration,
+    /// What the restore leaves out.
+    pub notes: Vec<String>,
 }
 
 /// Why a backup could not be restored, or is not what was expected.
@@ -165,22 +168,28 @@ pub async fn rehearse(
     let (count, retry) = (config.partitions_count, RetryPolicy::default());
     let version = Bookkeeping::VERSION;
     let found = find_restorable(&**store, backup, count, version, now_ms(), &retry).await?;
+    let continued = continuation(&**store, Search::any(now_ms(), retry), backup).await?;
+    let until_ms = continued.as_ref().map(|plan| plan.moment.time_ms);
     let scratch = Scratch::create(parent)?;
     let config = alone(config, found.cluster.partition_count, &scratch.0);
 
     let begun = Instant::now();
     let request = RestoreRequest {
-        timeline: None,
-        point: WantedPoint::Backup(backup),
+        timeline: continued.map(|plan| plan.timeline),
+        point: until_ms.map_or(WantedPoint::Backup(backup), |ms| {
+            WantedPoint::At(std::time::UNIX_EPOCH + Duration::from_millis(ms))
+        }),
         nonce: String::new(),
         dry_run: false,
     };
-    restore(&config, store, &request, progress, cancel.clone()).await?;
+    let notes = restore(&config, store, &request, progress, cancel.clone())
+        .await?
+        .notes;
     let restored_in = begun.elapsed();
 
     let mut expected = Vec::new();
     for manifest in &found.partitions {
-        expected.push(compare(&scratch.0, manifest, &cancel).await?);
+        expected.push(compare(&scratch.0, manifest, until_ms.is_some(), &cancel).await?);
     }
     let begun = Instant::now();
     let broker = Broker::start(config, Arc::new(NoLoggers)).await?;
@@ -198,22 +207,15 @@ pub async fn rehearse(
     for (process, count) in expected.into_iter().flatten() {
         *running.entry(process).or_default() += count;
     }
-    let search = Search {
-        partition_count: count,
-        state_version_max: version,
-        now_ms: now_ms(),
-        retry,
-    };
-    let newest = find_moment(&**store, Wanted::Newest, &search).await?;
-    let is_continued = newest.cut.is_some() && newest.base.cluster.backup_id == backup;
     Ok(Rehearsed {
         backup,
-        continued_until_ms: is_continued.then_some(newest.time_ms),
+        continued_until_ms: until_ms,
         taken_at_ms: found.cluster.created_at_ms,
         partitions: found.cluster.partition_count,
         running,
         restored_in,
         started_in,
+        notes,
     })
 }
 
@@ -244,6 +246,7 @@ fn alone(config: &BrokerConfig, partitions: u32, directory: &Path) -> BrokerConf
 async fn compare(
     directory: &Path,
     manifest: &PartitionManifest,
+    has_archive: bool,
     cancel: &Cancel,
 ) -> Result<Running, RehearsalError> {
     let partition = manifest.identity.partition.0;
@@ -257,7 +260,8 @@ async fn compare(
         BackupError::Cancelled => RehearsalError::Restore(RestoreError::Cancelled),
         error => RehearsalError::Partition(error.to_string()),
     })?;
-    if root_hash != manifest.root_hash {
+    // The archive has changed the state, so that only shows that all of it can be read.
+    if !has_archive && root_hash != manifest.root_hash {
         return Err(RehearsalError::Differs {
             partition,
             detail: format!("root hash {root_hash} instead of {}", manifest.root_hash),

@@ -46,6 +46,8 @@ pub struct Shared {
     pub config: Arc<BrokerConfig>,
     /// The data directory.
     pub data: DataDir,
+    /// Key counters start above this value.
+    pub key_floor: u64,
     /// The time zone for timers and expressions.
     pub time_zone: TimeZone,
     /// The log.
@@ -189,7 +191,7 @@ fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
         seed: process_nonce() ^ u64::from(id.0),
         time_zone: shared.time_zone.clone(),
         cuts: continuous.map(|continuous| continuous.cut_interval),
-        key_floor: 0,
+        key_floor: shared.key_floor,
         controls_clock: shared.config.controls_clock,
         rules: Rules {
             boundary_keys_in_activity_scope: shared.config.boundary_keys_in_activity_scope,

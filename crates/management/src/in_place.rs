@@ -127,6 +127,9 @@ fn stored(wanted: &Wanted) -> Result<Option<Point>, RequestError> {
             return Err(RequestError::Invalid(text.to_owned()));
         }
     };
+    if id == "latest" {
+        return Ok(Some(Point::LatestBackup));
+    }
     // Newer clients write numbers of 64 bits as texts.
     let text = id.as_str().map(str::parse);
     let number = text.map_or_else(|| id.as_u64(), |parsed| parsed.ok());

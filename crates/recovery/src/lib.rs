@@ -1,4 +1,5 @@
 //! Rebuilds state from a backup store.
 
 pub mod in_place;
+pub mod planning;
 pub mod restore;

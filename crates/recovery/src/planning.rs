@@ -16,27 +16,54 @@ pub enum WantedPoint {
     At(SystemTime),
     /// The newest restore point.
     Newest,
+    /// The newest backup that the current state descends from.
+    LatestBackup,
 }
 
 impl From<Point> for WantedPoint {
     fn from(point: Point) -> WantedPoint {
         match point {
             Point::Backup(id) => WantedPoint::Backup(BackupId(id)),
-            Point::At(ms) => WantedPoint::At(SystemTime::UNIX_EPOCH + Duration::from_millis(ms.max(0).unsigned_abs())),
+            Point::At(ms) => WantedPoint::At(
+                SystemTime::UNIX_EPOCH + Duration::from_millis(ms.max(0).unsigned_abs()),
+            ),
             Point::Newest => WantedPoint::Newest,
+            Point::LatestBackup => WantedPoint::LatestBackup,
         }
     }
 }
 
 /// Plans a restore from the store that the planner has read.
-pub async fn plan(planner: &mut Planner<'_>, point: WantedPoint, timeline: Option<u32>) -> Result<Plan, RestoreError> {
+pub async fn plan(
+    planner: &mut Planner<'_>,
+    point: WantedPoint,
+    timeline: Option<u32>,
+) -> Result<Plan, RestoreError> {
     let store = planner.store();
     let planned = match point {
         WantedPoint::Backup(id) => planner.plan_backup(id).await,
-        WantedPoint::At(time) => planner.plan(Target { wanted: Wanted::Before(time), timeline }).await,
-        WantedPoint::Newest => planner.plan(Target { wanted: Wanted::Newest, timeline }).await,
+        WantedPoint::LatestBackup => plan_latest(planner).await,
+        WantedPoint::At(time) => {
+            planner
+                .plan(Target {
+                    wanted: Wanted::Before(time),
+                    timeline,
+                })
+                .await
+        }
+        WantedPoint::Newest => {
+            planner
+                .plan(Target {
+                    wanted: Wanted::Newest,
+                    timeline,
+                })
+                .await
+        }
     };
-    if matches!(planned, Err(RestoreError::NotFound { .. } | RestoreError::NothingBefore { .. })) {
+    if matches!(
+        planned,
+        Err(RestoreError::NotFound { .. } | RestoreError::NothingBefore { .. })
+    ) {
         // Without the key, a store with encrypted backups seems empty.
         refuse_if_sealed(store).await?;
     }
@@ -52,9 +79,12 @@ pub async fn plan(planner: &mut Planner<'_>, point: WantedPoint, timeline: Optio
         WantedPoint::Backup(_) => true,
         WantedPoint::At(time) => {
             let at = SystemTime::UNIX_EPOCH + Duration::from_millis(plan.moment.time_ms);
-            at == time || plan.moment.cut.is_some() && plan.moment.gap.is_none() && plan.moment.newest_ms > plan.moment.time_ms
+            at == time
+                || plan.moment.cut.is_some()
+                    && plan.moment.gap.is_none()
+                    && plan.moment.newest_ms > plan.moment.time_ms
         }
-        WantedPoint::Newest => false,
+        WantedPoint::Newest | WantedPoint::LatestBackup => false,
     };
     if !is_exact && timeline.is_none() {
         return Err(RestoreError::Hidden(hidden));
@@ -63,28 +93,67 @@ pub async fn plan(planner: &mut Planner<'_>, point: WantedPoint, timeline: Optio
     Ok(plan)
 }
 
-/// The backup that `latest` stands for in a restore; `None` if the store has no completed one.
-pub async fn latest(store: &dyn BlobStore, search: Search) -> Result<Option<BackupId>, RestoreError> {
-    let mut planner = Planner::open(store, search).await?;
-    match (plan(&mut planner, WantedPoint::Newest, None).await, planner.latest_backup()) {
-        (Err(RestoreError::NothingBefore { .. }), latest) => Ok(latest),
-        (Err(error @ (RestoreError::Ambiguous { .. } | RestoreError::Hidden(_))), _) | (Err(error), None) => Err(error),
-        (Err(error @ (RestoreError::Unreachable(_) | RestoreError::Store(_))), _) => Err(error),
-        (_, latest) => Ok(latest),
+/// The latest backup is as ambiguous as the newest restore point, but does not depend on the archive.
+async fn plan_latest(planner: &mut Planner<'_>) -> Result<Plan, RestoreError> {
+    match (
+        planner.plan(Wanted::Newest.into()).await,
+        planner.latest_backup(),
+    ) {
+        (
+            Ok(_) | Err(RestoreError::JournalDamaged { .. } | RestoreError::NothingBefore { .. }),
+            Some(id),
+        ) => planner.plan_backup(id).await,
+        (newest, _) => {
+            planner
+                .plan_backup(newest?.moment.base.cluster.backup_id)
+                .await
+        }
+    }
+}
+
+/// The restore point that a check of this backup has to cover: the newest one, if it is the latest
+/// backup. Fails if a restore would stop before the end of the archive.
+pub async fn continuation(
+    store: &dyn BlobStore,
+    search: Search,
+    backup: BackupId,
+) -> Result<Option<Plan>, RestoreError> {
+    let mut planner = Planner::open(store, search).await?.rechecking();
+    if planner.latest_backup() != Some(backup) {
+        return Ok(None);
+    }
+    let plan = planner.newest().await?;
+    match &plan.moment.gap {
+        _ if plan.moment.base.cluster.backup_id != backup => Ok(None),
+        Some(gap) => Err(RestoreError::JournalDamaged {
+            partition: gap.partition,
+            detail: gap.to_string(),
+        }),
+        None => Ok(plan.moment.cut.is_some().then_some(plan)),
     }
 }
 
 /// What a restore would do, from manifests and listings alone.
-pub async fn preview(store: &dyn BlobStore, search: Search, selection: Selection) -> Result<RestorePreview, RestoreError> {
+pub async fn preview(
+    store: &dyn BlobStore,
+    search: Search,
+    selection: Selection,
+) -> Result<RestorePreview, RestoreError> {
     let mut planner = Planner::open(store, search).await?;
-    let Plan { moment, timeline, notes } = plan(&mut planner, selection.point.into(), selection.timeline).await?;
+    let Plan {
+        moment,
+        timeline,
+        notes,
+    } = plan(&mut planner, selection.point.into(), selection.timeline).await?;
     let partitions = moment.base.cluster.partitions.iter();
     Ok(RestorePreview {
         timeline,
         time_ms: moment.time_ms,
         base_backup_id: moment.base.cluster.backup_id.0,
         applies_archive: moment.cut.is_some(),
-        read_bytes: partitions.map(|one| one.stored_bytes + moment.journal_bytes(one.identity.partition)).sum(),
+        read_bytes: partitions
+            .map(|one| one.stored_bytes + moment.journal_bytes(one.identity.partition))
+            .sum(),
         newest_ms: moment.newest_ms,
         gap: moment.gap.as_ref().map(ToString::to_string),
         notes,

@@ -9,15 +9,15 @@ mod tests;
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::SystemTime;
 
 use futures::future::join_all;
-use skep_backup::journal::{Moment, Search, Wanted, find_moment, refuse_if_ambiguous};
+use skep_backup::history::{Plan, Planner, Search, key_ceiling};
+use skep_backup::journal::Moment;
 use skep_backup::{
-    BackupId, Cancel, PartitionId, PartitionManifest, Progress, RestorableBackup, RestoreError,
-    RestoreOptions, RestorePoint, RetryPolicy, find_restorable, restore_partition,
+    Cancel, PartitionId, PartitionManifest, Progress, RestorableBackup, RestoreError,
+    RestoreOptions, RestorePoint, RetryPolicy, restore_partition,
 };
-use skep_blob::{BlobRef, refuse_if_sealed};
+use skep_blob::BlobRef;
 use skep_config::BrokerConfig;
 use skep_data_dir::{
     DataDirState, Hold, Incarnation, RestoreMarker, RestoreTarget, inspect_data_dir,
@@ -29,6 +29,8 @@ use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
+pub use crate::planning::WantedPoint;
+use crate::planning::plan;
 use crate::restore::index::GivenIndex;
 use crate::restore::journal::{Journal, PARTITIONS_AT_ONCE, source};
 use crate::restore::sink::StoreSink;
@@ -46,17 +48,6 @@ pub struct RestoreRequest {
     pub dry_run: bool,
 }
 
-/// The state to restore.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum WantedPoint {
-    /// This backup.
-    Backup(BackupId),
-    /// The last moment that is not after this time.
-    At(SystemTime),
-    /// The newest moment there is.
-    Newest,
-}
-
 /// The result of a successful restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Restored {
@@ -68,7 +59,7 @@ pub struct Restored {
     pub place: Option<Place>,
     /// Number of partitions that the cluster has and the backup lacks.
     pub added: u32,
-    /// The timeline of the restore point.
+    /// The timeline of a restore point in the archive, if the store has several.
     pub timeline: Option<u32>,
     /// What the operator should know about it.
     pub notes: Vec<String>,
@@ -125,6 +116,11 @@ struct Found {
     place: Option<Place>,
     /// See [`RestoreMarker`].
     timeline: Option<String>,
+    key_ceiling: u64,
+    next_timeline: u32,
+    /// See [`Restored`].
+    number: Option<u32>,
+    notes: Vec<String>,
     /// How many partitions the restored cluster has: those of the backup, or more.
     partition_count: u32,
 }
@@ -174,21 +170,14 @@ pub async fn restore(
             notes: Vec::new(),
         });
     }
-    let found = match find(config, store, request.point).await {
-        Ok(found) => found,
-        Err(error) => {
-            // Without the key, a store with encrypted backups seems empty.
-            refuse_if_sealed(&**store).await?;
-            return Err(error);
-        }
-    };
+    let found = find(config, store, request).await?;
     let restored = |outcome| Restored {
         outcome,
         point: found.point,
         place: found.place.clone(),
         added: found.added(),
-        timeline: None,
-        notes: Vec::new(),
+        timeline: found.number,
+        notes: found.notes.clone(),
     };
     if !is_to_be_filled(directory, found.point, nonce)? {
         return Ok(restored(already(directory)));
@@ -211,9 +200,11 @@ pub async fn restore(
         options,
     };
     match filling.fill(config).await {
-        Ok(()) => {
+        Ok(missing) => {
             target.commit(&marker(&found, nonce))?;
-            Ok(restored(Outcome::Done))
+            let mut restored = restored(Outcome::Done);
+            restored.notes.extend(missing);
+            Ok(restored)
         }
         Err(error) => {
             target.abort()?;
@@ -264,7 +255,7 @@ fn is_kept(config: &BrokerConfig, partition: PartitionId) -> bool {
 async fn find(
     config: &BrokerConfig,
     store: &BlobRef,
-    wanted: WantedPoint,
+    wanted: &RestoreRequest,
 ) -> Result<Found, RestoreError> {
     let configured = config.partitions_count;
     let mut found = match find_with(store, wanted, configured).await {
@@ -289,51 +280,36 @@ async fn find(
 
 async fn find_with(
     store: &BlobRef,
-    wanted: WantedPoint,
+    wanted: &RestoreRequest,
     partition_count: u32,
 ) -> Result<Found, RestoreError> {
-    let retry = RetryPolicy::default();
-    let state_version_max = Bookkeeping::VERSION;
-    let wanted = match wanted {
-        WantedPoint::Backup(id) => {
-            let found = find_restorable(
-                &**store,
-                id,
-                partition_count,
-                state_version_max,
-                now_ms(),
-                &retry,
-            );
-            return Ok(Found {
-                backup: found.await?,
-                moment: None,
-                point: id.into(),
-                place: None,
-                timeline: None,
-                partition_count,
-            });
-        }
-        WantedPoint::At(time) => Wanted::Before(time),
-        WantedPoint::Newest => Wanted::Newest,
-    };
     let search = Search {
         partition_count,
-        state_version_max,
+        state_version_max: Bookkeeping::VERSION,
         now_ms: now_ms(),
-        retry,
+        retry: RetryPolicy::default(),
     };
-    let moment = find_moment(&**store, wanted, &search).await?;
-    if wanted == Wanted::Newest {
-        refuse_if_ambiguous(&**store, &moment, search.now_ms, &retry).await?;
-    }
+    let mut planner = Planner::open(&**store, search).await?.rechecking();
+    let Plan {
+        moment,
+        timeline,
+        notes,
+    } = plan(&mut planner, wanted.point, wanted.timeline).await?;
+    let recorded = planner.recorded();
+    let timelines = recorded.history.all().len() as u32;
+    let is_by_time = matches!(wanted.point, WantedPoint::At(_) | WantedPoint::Newest);
     Ok(Found {
         backup: moment.base.clone(),
         point: RestorePoint {
             backup: moment.base.cluster.backup_id,
             cut: moment.cut.unwrap_or(CutId::NONE),
         },
-        place: Some(Place::of(&moment)),
+        place: is_by_time.then(|| Place::of(&moment)),
         timeline: moment.timeline.clone(),
+        key_ceiling: key_ceiling(&**store, &recorded.backups, &search.retry).await?,
+        next_timeline: timelines + 1,
+        number: (timelines > 1 && moment.cut.is_some()).then_some(timeline),
+        notes,
         partition_count,
         moment: moment.cut.is_some().then(|| Arc::new(moment)),
     })
@@ -366,8 +342,8 @@ fn marker(found: &Found, nonce: &str) -> RestoreMarker {
             .collect(),
         restored_at_ms: now_ms(),
         started_at_ms: None,
-        key_ceiling: 0,
-        next_timeline: 0,
+        key_ceiling: found.key_ceiling,
+        next_timeline: found.next_timeline,
     }
 }
 
@@ -383,7 +359,8 @@ struct Filling<'a> {
 impl Filling<'_> {
     /// Restores all partitions in parallel. If one fails, the others are cancelled and awaited: no
     /// thread may still write when the directory is emptied afterwards.
-    async fn fill(&self, config: &BrokerConfig) -> Result<(), RestoreError> {
+    /// Returns what the search index lacks.
+    async fn fill(&self, config: &BrokerConfig) -> Result<Vec<String>, RestoreError> {
         let journals = &Semaphore::new(PARTITIONS_AT_ONCE);
         let partitions = &self.found.backup.partitions;
         for manifest in partitions {
@@ -405,12 +382,12 @@ impl Filling<'_> {
         }));
         first_failure(restored.await)?;
         let Some(index) = &config.index else {
-            return Ok(());
+            return Ok(Vec::new());
         };
         // When all states are there, so that they have the disk's space for themselves.
         let restored = join_all(partitions.iter().map(|manifest| async move {
             let Some(stored) = &manifest.index else {
-                return Ok(());
+                return Ok(None);
             };
             let _permit = journals.acquire().await;
             let given = GivenIndex {
@@ -421,7 +398,10 @@ impl Filling<'_> {
             };
             given.fill(self.staging, self.store, &self.options).await
         }));
-        first_failure(restored.await)
+        Ok(first_failure(restored.await)?
+            .into_iter()
+            .flatten()
+            .collect())
     }
 
     async fn fill_state(
@@ -465,9 +445,8 @@ impl Filling<'_> {
     }
 }
 
-fn first_failure(restored: Vec<Result<(), RestoreError>>) -> Result<(), RestoreError> {
-    let mut failures: Vec<RestoreError> = restored.into_iter().filter_map(Result::err).collect();
+fn first_failure<T>(mut restored: Vec<Result<T, RestoreError>>) -> Result<Vec<T>, RestoreError> {
     // The cause comes first, before the restores that were cancelled because of it.
-    failures.sort_by_key(|failure| matches!(failure, RestoreError::Cancelled));
-    failures.into_iter().next().map_or(Ok(()), Err)
+    restored.sort_by_key(|one| matches!(one, Err(RestoreError::Cancelled)));
+    restored.into_iter().collect()
 }

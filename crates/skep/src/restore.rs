@@ -57,7 +57,7 @@ pub async fn restore_configured(
     let store = open_blob_store(store)?;
     let request = RestoreRequest {
         timeline: None,
-        point: choice.wanted(&store).await?,
+        point: choice.wanted(),
         nonce: nonce.to_owned(),
         dry_run,
     };

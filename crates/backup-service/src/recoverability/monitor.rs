@@ -35,11 +35,16 @@ pub async fn run(cluster: Arc<dyn Cluster>, store: BlobRef, shown: Arc<Shown>) {
             continue;
         }
         let archives = cluster.archives().await.unwrap_or_default().into_iter();
-        let now: Vec<_> = archives.map(|one| one.map(|one| (one.gaps, one.failure.is_some()))).collect();
+        let now: Vec<_> = archives
+            .map(|one| one.map(|one| (one.gaps, one.failure.is_some())))
+            .collect();
         has_changed |= now != signs;
         signs = now;
         let last = shown.recovery().unwrap_or_default();
-        if let Some(base) = last.base_backup_id.filter(|_| last.continuous && base_checked.elapsed() >= BASE_POLL) {
+        if let Some(base) = last
+            .base_backup_id
+            .filter(|_| last.continuous && base_checked.elapsed() >= BASE_POLL)
+        {
             base_checked = Instant::now();
             has_changed |= !is_intact(&store, BackupId(base)).await;
         }
@@ -56,6 +61,10 @@ pub async fn run(cluster: Arc<dyn Cluster>, store: BlobRef, shown: Arc<Shown>) {
 }
 
 async fn is_intact(store: &BlobRef, base: BackupId) -> bool {
-    let read = timeout(BASE_POLL, read_status(&**store, base, 0, 0, &RetryPolicy::never())).await;
+    let read = timeout(
+        BASE_POLL,
+        read_status(&**store, base, 0, 0, &RetryPolicy::never()),
+    )
+    .await;
     matches!(read, Ok(Ok(status)) if status.state == BackupState::Completed && status.verified.is_none_or(|verified| verified.sound))
 }

@@ -82,7 +82,7 @@ impl<C: Cluster> Keeper<C> {
             loop {
                 let pause = self.turn().await;
                 // The end of the pause is a reason to look like any other.
-let _ = tokio::time::timeout(pause, self.shown.need_changed()).await;
+                let _ = tokio::time::timeout(pause, self.shown.need_changed()).await;
             }
         }))
     }
@@ -142,7 +142,9 @@ let _ = tokio::time::timeout(pause, self.shown.need_changed()).await;
                 let id = usable_id(&self.store, id).await?;
                 take(&*self.cluster, &self.store, id, now_ms).await?;
                 self.shown.note_store_change();
-                let pause_ms = self.base_attempt.map_or(BASE_PAUSE_MS, |(_, last)| BASE_PAUSE_MS_MAX.min(2 * last));
+                let pause_ms = self
+                    .base_attempt
+                    .map_or(BASE_PAUSE_MS, |(_, last)| BASE_PAUSE_MS_MAX.min(2 * last));
                 self.base_attempt = base_due.map(|_| (now_ms, pause_ms));
                 now_ms
             }
@@ -167,7 +169,15 @@ let _ = tokio::time::timeout(pause, self.shown.need_changed()).await;
         let last = self.shown.recovery();
         let is_suspected = match self.settings.continuous {
             true => last.is_none_or(|last| last.needs_backup),
-            false => self.settings.schedule.is_some() && last.is_some_and(|last| last.needs_backup) && self.shown.get().0.is_some_and(|figures| figures.failures == 0),
+            false => {
+                self.settings.schedule.is_some()
+                    && last.is_some_and(|last| last.needs_backup)
+                    && self
+                        .shown
+                        .get()
+                        .0
+                        .is_some_and(|figures| figures.failures == 0)
+            }
         };
         let status = match is_suspected {
             true => Some(self.cluster.recovery().await),
@@ -182,7 +192,11 @@ let _ = tokio::time::timeout(pause, self.shown.need_changed()).await;
             return Some(now_ms);
         };
         // The clock may have been set back.
-        Some(if at_ms > now_ms { now_ms } else { at_ms + pause_ms })
+        Some(if at_ms > now_ms {
+            now_ms
+        } else {
+            at_ms + pause_ms
+        })
     }
 
     fn show(&self, seen: &Seen) {
@@ -203,8 +217,11 @@ let _ = tokio::time::timeout(pause, self.shown.need_changed()).await;
         let there: Vec<_> = there.collect();
         let (store, settings) = (Arc::clone(&self.store), Arc::clone(&self.settings));
         let seen_of = (&*there, &*seen.scheduled);
-        let Decided { superfluous, mut foreign } = decide(&*store, &settings, seen_of, now_ms).await?;
-foreign.retain(|id| !self.foreign.contains(id));
+        let Decided {
+            superfluous,
+            mut foreign,
+        } = decide(&*store, &settings, seen_of, now_ms).await?;
+        foreign.retain(|id| !self.foreign.contains(id));
         if !foreign.is_empty() {
             let ids: Vec<u64> = foreign.iter().map(|id| id.0).collect();
             warn!(

@@ -49,7 +49,15 @@ pub fn start<C: cluster::Cluster>(
         settings: Arc::clone(settings),
         shown: Arc::clone(shown),
     };
-    let monitor = crate::recoverability::monitor::run(Arc::clone(cluster) as _, Arc::clone(store), Arc::clone(shown));
-let monitor = shutdown::unless(shutdown::requested(stopped.clone()), monitor);
-[keeper.start(stopped), reader.start(stopped), tokio::spawn(monitor)]
+    let monitor = crate::recoverability::monitor::run(
+        Arc::clone(cluster) as _,
+        Arc::clone(store),
+        Arc::clone(shown),
+    );
+    let monitor = shutdown::unless(shutdown::requested(stopped.clone()), monitor);
+    [
+        keeper.start(stopped),
+        reader.start(stopped),
+        tokio::spawn(monitor),
+    ]
 }

@@ -142,7 +142,8 @@ impl Seen {
                 return Step::Resume(record.backup_id);
             }
             // No partition knows an upload that the cluster before a restore has left behind.
-            let is_running = state == Some(BackupState::InProgress) && self.latest.highest >= record.backup_id.0;
+            let is_running =
+                state == Some(BackupState::InProgress) && self.latest.highest >= record.backup_id.0;
             if due_ms <= now_ms && is_running {
                 return Step::Wait(now_ms + RUNNING_MS);
             }

@@ -136,11 +136,7 @@ impl<C: Cluster> Reader<C> {
 
     /// Reads back these parts of the journals. The scheduler takes a new backup if the present
     /// depends on what is damaged. Returns the number of bytes.
-    async fn read_journals(
-        &self,
-        parts: &BTreeSet<usize>,
-        rate: u64,
-    ) -> Result<u64, KeeperError> {
+    async fn read_journals(&self, parts: &BTreeSet<usize>, rate: u64) -> Result<u64, KeeperError> {
         if !self.settings.continuous {
             return Ok(0);
         }
@@ -154,8 +150,8 @@ impl<C: Cluster> Reader<C> {
             );
         }
         if !read.damaged.is_empty() {
-self.shown.note_store_change();
-}
+            self.shown.note_store_change();
+        }
         Ok(read.bytes)
     }
 

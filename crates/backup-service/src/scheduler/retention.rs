@@ -22,11 +22,20 @@ const RECORD_MS: u64 = 24 * 60 * 60 * 1000;
 pub type Decided = skep_backup::history::Expiry;
 
 /// Decides which of these backups are superfluous.
-pub async fn decide(store: &dyn BlobStore, settings: &KeeperSettings, (backups, scheduled): (&[&BackupStatus], &[ScheduledBackup]), now_ms: u64) -> Result<Decided, RestoreError> {
+pub async fn decide(
+    store: &dyn BlobStore,
+    settings: &KeeperSettings,
+    (backups, scheduled): (&[&BackupStatus], &[ScheduledBackup]),
+    now_ms: u64,
+) -> Result<Decided, RestoreError> {
     let scheduled: BTreeSet<BackupId> = scheduled.iter().map(|one| one.backup_id).collect();
     let rules = |some: &[&BackupStatus]| {
-        let kept = some.iter().filter_map(|status| Kept::new(status, scheduled.contains(&status.backup_id)));
-        settings.rules.superfluous(&kept.collect::<Vec<_>>(), now_ms, &settings.zone)
+        let kept = some
+            .iter()
+            .filter_map(|status| Kept::new(status, scheduled.contains(&status.backup_id)));
+        settings
+            .rules
+            .superfluous(&kept.collect::<Vec<_>>(), now_ms, &settings.zone)
     };
     if !settings.rules.are_given() {
         return Ok(Decided::default());

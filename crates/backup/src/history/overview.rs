@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use skep_admin::{BackupOverview, GapOverview, Overview, Relation, RestorableRange, TimelineOverview};
+use skep_admin::{
+    BackupOverview, GapOverview, Overview, Relation, RestorableRange, TimelineOverview,
+};
 
 use crate::history::plan::{Facts, Need, Route};
 use crate::history::record::Recorded;

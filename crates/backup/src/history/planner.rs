@@ -119,8 +119,8 @@ impl<'a> Planner<'a> {
 
     /// The store.
     pub fn store(&self) -> &'a dyn BlobStore {
-self.store
-}
+        self.store
+    }
 
     /// The history and the backups.
     pub fn recorded(&self) -> &Recorded {

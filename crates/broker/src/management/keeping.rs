@@ -3,22 +3,20 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use skep_admin::RequestError;
-use skep_backup::journal::{Search, needs_base};
+use skep_admin::{ArchiveProgress, RecoveryStatus, RequestError};
 use skep_backup::{BackupId, BackupStatus, RetryPolicy, delete_backup};
-use skep_backup_service::operations::{BackupNode, Checkpoints, TakeError, all_backups, take};
+use skep_backup_service::operations::{Checkpoints, TakeError, all_backups, take};
 use skep_backup_service::scheduler::cluster::Cluster;
 use skep_backup_service::scheduler::plan::Latest;
-use skep_partition::Bookkeeping;
-use skep_protocol::PartitionId;
 
 use crate::management::ManagedNode;
+use crate::management::recovery::{self, KEEPING};
 
 /// How long to wait for the store before a checkpoint is created; the upload then finds out.
 const STORE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The partition whose leader keeps the backups.
-const KEEPING: PartitionId = PartitionId(1);
+/// How long the store may take for an assessment that no request waits for.
+const ASSESSMENT_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Cluster for ManagedNode {
     fn is_keeper(&self) -> bool {
@@ -40,21 +38,24 @@ impl Cluster for ManagedNode {
         Box::pin(all_backups(self, ""))
     }
 
-    fn missing_base(&self, now_ms: u64) -> BoxFuture<'_, Result<Option<String>, RequestError>> {
-        Box::pin(async move {
-            let store = self.store.as_ref().ok_or(RequestError::NoStore)?;
-            let Some(timeline) = store.owned.key() else {
-                return Ok(Some("the store has no backup of this cluster".to_owned()));
-            };
-            let search = Search {
-                partition_count: self.partition_count(),
-                state_version_max: Bookkeeping::VERSION,
-                now_ms,
-                retry: RetryPolicy::default(),
-            };
-            let needed = needs_base(&*store.blobs, &timeline, &search).await;
-            needed.map_err(|error| RequestError::Failed(error.to_string()))
+    fn recovery(&self) -> BoxFuture<'_, RecoveryStatus> {
+        Box::pin(async {
+            recovery::assess(self, ASSESSMENT_TIMEOUT)
+                .await
+                .unwrap_or_default()
         })
+    }
+
+    fn keepers_recovery(&self) -> BoxFuture<'_, Option<RecoveryStatus>> {
+        Box::pin(async {
+            recovery::report_of(self, self.router.view.leader(KEEPING)?)
+                .await?
+                .recovery
+        })
+    }
+
+    fn archives(&self) -> BoxFuture<'_, Option<Vec<Option<ArchiveProgress>>>> {
+        Box::pin(recovery::archives(self))
     }
 
     fn take(&self, id: BackupId) -> BoxFuture<'_, Result<bool, RequestError>> {

@@ -12,7 +12,7 @@ use skep_protocol::NodeId;
 use skep_system::disk::space;
 
 use crate::VERSION;
-use crate::management::{ManagedNode, behind};
+use crate::management::ManagedNode;
 
 /// The report of this broker. Sizes that cannot be determined are missing.
 pub async fn report(node: &ManagedNode) -> BrokerReport {
@@ -44,6 +44,7 @@ pub async fn report(node: &ManagedNode) -> BrokerReport {
         index_bytes,
         exporting: Some(node.exporters.phase().name().to_owned()),
         replicas,
+        recovery: node.metrics.kept.recovery(),
     }
 }
 
@@ -53,6 +54,7 @@ async fn replica(node: &ManagedNode, partition: &Partition) -> ReplicaReport {
     let lag = indexes.and_then(|indexes| indexes.lag(partition.id));
     let leads = partition.leads();
     let exporting = node.exporters.of(partition.id);
+    let archive = node.journals.progress(partition.id);
     ReplicaReport {
         partition_id: partition.id.0,
         refusal: refusal(partition, node.router.view.leader(partition.id)),
@@ -64,7 +66,8 @@ async fn replica(node: &ManagedNode, partition: &Partition) -> ReplicaReport {
             .filter(|_| leads)
             .map(|position| position.0),
         exporter_failure: exporting.failure,
-        journal_delay_ms: behind::here(node, partition.id),
+        journal_delay_ms: archive.as_ref().map(|archive| archive.lag_ms),
+        archive,
     }
 }
 

@@ -9,6 +9,7 @@ use skep_admin::{
     RequestError, Service,
 };
 use skep_backup::BackupId;
+use skep_backup::history::Planner;
 use skep_backup_service::operations;
 use skep_backup_service::scheduler::requests::report_schedule;
 use skep_cluster::router;
@@ -16,9 +17,10 @@ use skep_exporter::Phase;
 use skep_gateway::change_clock;
 use skep_protocol::PartitionId;
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
+use skep_recovery::planning::preview;
 use skep_system::clock::now_ms;
 
-use crate::management::{LEADER_TIMEOUT, ManagedNode, behind, refused, report};
+use crate::management::{LEADER_TIMEOUT, ManagedNode, recovery, refused, report};
 
 /// The admin service of this broker.
 pub struct AdminService {
@@ -43,7 +45,9 @@ fn failed(error: impl ToString) -> RequestError {
 
 impl Service for AdminService {
     async fn take_backup(&self, request: admin::TakeBackup) -> Reply<()> {
-        Ok(operations::take(&*self.node, BackupId(request.id), self.store_timeout).await?)
+        let taken = operations::take(&*self.node, BackupId(request.id), self.store_timeout).await;
+        self.node.metrics.kept.note_store_change();
+        Ok(taken?)
     }
 
     async fn get_backup(&self, request: admin::GetBackup) -> Reply<admin::Backup> {
@@ -55,7 +59,9 @@ impl Service for AdminService {
     }
 
     async fn delete_backup(&self, request: admin::DeleteBackup) -> Reply<()> {
-        self.node.delete_backup(BackupId(request.id)).await
+        let deleted = self.node.delete_backup(BackupId(request.id)).await;
+        self.node.metrics.kept.note_store_change();
+        deleted
     }
 
     async fn get_backup_state(&self, _: admin::GetBackupState) -> Reply<admin::LatestCheckpoints> {
@@ -72,20 +78,61 @@ impl Service for AdminService {
     ) -> Reply<admin::BackupSchedule> {
         let node = &*self.node;
         let reported = report_schedule(node, node.store()?, &node.keeper, now_ms());
-        let (reported, behind_ms) = join(reported, behind::all(node)).await;
+        let (reported, status) = join(reported, recovery::status(node, self.store_timeout)).await;
+        let behind_ms = status?.milliseconds_behind;
         Ok(admin::BackupSchedule {
             behind_ms,
             ..reported.map_err(failed)?
         })
     }
 
+    async fn get_recovery_status(
+        &self,
+        _: admin::GetRecoveryStatus,
+    ) -> Reply<admin::RecoveryStatus> {
+        recovery::status(&self.node, self.store_timeout).await
+    }
+
+    async fn assess_recovery(&self, _: admin::AssessRecovery) -> Reply<admin::RecoveryStatus> {
+        recovery::assess(&self.node, self.store_timeout).await
+    }
+
+    async fn get_backup_history(&self, request: admin::GetBackupHistory) -> Reply<admin::Overview> {
+        let search = recovery::search(&self.node);
+        let since_ms = request.since_ms.unwrap_or(
+            search
+                .now_ms
+                .saturating_sub(admin::Overview::DEFAULT_PERIOD_MS),
+        );
+        let mut planner = Planner::open(&**self.node.store()?, search)
+            .await
+            .map_err(recovery::refused)?;
+        planner.overview(since_ms).await.map_err(recovery::refused)
+    }
+
+    async fn preview_restore(
+        &self,
+        request: admin::PreviewRestore,
+    ) -> Reply<admin::RestorePreview> {
+        let (store, search) = (self.node.store()?, recovery::search(&self.node));
+        preview(&**store, search, request.selection)
+            .await
+            .map_err(recovery::refused)
+    }
+
     async fn get_store_key(&self, _: admin::GetStoreKey) -> Reply<Option<String>> {
-        Ok(self.node.store.as_ref().and_then(|store| store.owned.key()))
+        Ok(self
+            .node
+            .store
+            .as_ref()
+            .map(|store| store.owned.key_or_token()))
     }
 
     async fn take_store_over(&self, _: admin::TakeStoreOver) -> Reply<()> {
         let store = self.node.store_of_broker()?;
-        store.owned.take_over().await.map_err(failed)
+        let taken = store.owned.take_over().await;
+        self.node.metrics.kept.note_store_change();
+        taken.map_err(failed)
     }
 
     async fn check_restore(&self, request: admin::CheckRestore) -> Reply<admin::RestoreCheck> {

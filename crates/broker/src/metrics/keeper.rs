@@ -36,7 +36,10 @@ impl Collector for KeeperCollector {
             (
                 "skep_backup_timeline",
                 "The number of the current timeline",
-                recovery.as_ref().and_then(|one| one.timeline).map(i64::from),
+                recovery
+                    .as_ref()
+                    .and_then(|one| one.timeline)
+                    .map(i64::from),
             ),
             (
                 "skep_backup_last_completed_timestamp_seconds",

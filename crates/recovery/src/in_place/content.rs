@@ -5,17 +5,16 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
 
-use skep_admin::{Point, Reply, RequestError, Selection};
-use skep_backup::{BackupId, Cancel, RestoreError};
+use skep_admin::{Reply, RequestError, Selection};
+use skep_backup::{Cancel, RestoreError};
 use skep_backup_service::store::open_blob_store;
 use skep_config::BrokerConfig;
 use skep_data_dir::{DataDirState, Incarnation, inspect_data_dir};
 use tokio::sync::oneshot;
 
 use crate::in_place::read::Read;
-use crate::restore::{RestoreRequest, Restored, WantedPoint, restore};
+use crate::restore::{RestoreRequest, Restored, restore};
 
 /// The lowest priority.
 const NICENESS: i32 = 19;
@@ -40,13 +39,17 @@ pub async fn fill(
         let work = async {
             let store = open_blob_store(&store).map_err(|error| error.to_string())?;
             let request = RestoreRequest {
-                point: wanted(selection.point),
+                point: selection.point.into(),
                 timeline: selection.timeline,
                 nonce: id,
                 dry_run,
             };
             let restored = restore(&config, &store, &request, read, cancel).await;
-            restored.map_err(|error| error.to_string())
+            let restored = restored.map_err(|error| error.to_string())?;
+            for note in restored.notes.iter().filter(|_| !dry_run) {
+                tracing::warn!("{note}");
+            }
+            Ok(restored)
         };
         // Somebody waits for the answer of a dry run, which does next to nothing.
         if !dry_run {
@@ -71,17 +74,6 @@ pub async fn fill(
         Err(_) => Err(RequestError::Failed(
             "an internal check has failed, which the log shows".to_owned(),
         )),
-    }
-}
-
-fn wanted(point: Point) -> WantedPoint {
-    match point {
-        Point::Backup(id) => WantedPoint::Backup(BackupId(id)),
-        Point::At(ms) => {
-            let since = Duration::from_millis(ms.max(0).unsigned_abs());
-            WantedPoint::At(SystemTime::UNIX_EPOCH + since)
-        }
-        Point::Newest => WantedPoint::Newest,
     }
 }
 

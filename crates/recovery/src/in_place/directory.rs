@@ -102,7 +102,13 @@ impl DataDirectory {
                 needed_bytes,
                 free_bytes,
             },
-            notes: found.notes,
+            notes: found
+                .place
+                .and_then(|place| place.gap)
+                .map(|gap| format!("Nothing later can be restored: {gap}"))
+                .into_iter()
+                .chain(found.notes)
+                .collect(),
         })
     }
 }

@@ -23,7 +23,7 @@ use skep_backup_service::scheduler::retention::Decided;
 use crate::backup::api::Api;
 pub use crate::backup::arguments::BackupArguments;
 use crate::backup::arguments::{BackupCommand, BackupSource};
-pub use crate::backup::reference::{BackupReference, backup_reference, to_restore};
+pub use crate::backup::reference::{BackupReference, backup_reference};
 use crate::backup::report::Report;
 pub use crate::backup::schedule::behind;
 use crate::backup::store::Store;
@@ -227,7 +227,7 @@ async fn clean(source: &BackupSource, dry_run: bool) -> Result<(), Failure> {
     }
     if !foreign.is_empty() {
         eprintln!(
-            "note: these backups are of another life of this cluster, so they stay: {}. If nothing of it is missing, delete them",
+            "note: these backups stay, because they lead to work that the current timeline does not contain: {}. Delete them if it is not needed ('skep backup timeline')",
             joined(&foreign)
         );
     }

@@ -1,8 +1,6 @@
 //! References to backups: an id, or the latest one.
 
-use skep_backup::{BackupId, BackupState, RestoreError, RetryPolicy, list_backups};
-use skep_blob::BlobRef;
-use skep_system::clock::now_ms;
+use skep_backup::BackupId;
 
 use crate::backup::report::Report;
 use crate::failure::{Code, Failure};
@@ -15,7 +13,8 @@ const LATEST: &str = "latest";
 pub enum BackupReference {
     /// By its id.
     Id(BackupId),
-    /// The backup with the highest id; for reading, the completed backup with the highest id.
+    /// The backup with the highest id; for reading, the newest one that the current state
+    /// descends from.
     Latest,
 }
 
@@ -44,26 +43,6 @@ pub fn highest(all: &[Report], counts: impl Fn(&Report) -> bool) -> Result<Backu
         let text = "there is no such backup yet. 'skep backup list' lists all backups";
         Failure::new(Code::NotFound, text)
     })
-}
-
-/// The id of the backup to restore; `latest` stands for the latest completed one in the store.
-pub async fn to_restore(store: &BlobRef, named: BackupReference) -> Result<BackupId, Failure> {
-    match named {
-        BackupReference::Id(id) => Ok(id),
-        BackupReference::Latest => {
-            let all = list_backups(&**store, 0, now_ms(), &RetryPolicy::default()).await;
-            let all = all.map_err(RestoreError::from)?;
-            let completed = all.iter().filter(|one| one.state == BackupState::Completed);
-            completed.map(|one| one.backup_id).max().ok_or_else(|| {
-                let code = RestoreError::NotFound {
-                    backup: BackupId(0),
-                }
-                .exit_code();
-                let text = format!("there is no completed backup in {}", store.location());
-                Failure::new(Code::Restore(code), text)
-            })
-        }
-    }
 }
 
 #[cfg(test)]

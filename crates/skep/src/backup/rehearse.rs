@@ -51,6 +51,9 @@ pub async fn run(
         }
     };
     let rehearsed = rehearsed.map_err(|error| failure(&error))?;
+    for note in &rehearsed.notes {
+        eprintln!("note: {}", crate::text::line(note));
+    }
     let text = match json {
         true => format!("{}\n", as_json(&rehearsed)),
         false => lines(&rehearsed, Timestamp::now()),
@@ -94,7 +97,7 @@ fn lines(rehearsed: &Rehearsed, now: Timestamp) -> String {
     let end = timestamp(until.unwrap_or(rehearsed.taken_at_ms));
     let missing = now.duration_since(end).max(SignedDuration::ZERO);
     let journal = match until {
-        Some(_) => " The journal continues the backup; it was not rehearsed.",
+        Some(_) => " The log archive was applied.",
         None => "",
     };
     let mut text = format!(
@@ -146,6 +149,7 @@ mod tests {
             running: running.collect(),
             restored_in: Duration::from_millis(1250),
             started_in: Duration::from_millis(300),
+            notes: Vec::new(),
         };
         let now = "2026-01-31T00:12:00Z".parse().unwrap();
         assert_eq!(

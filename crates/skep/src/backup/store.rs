@@ -4,21 +4,24 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
+use skep_backup::RestoreError;
+use skep_backup::journal::verify_archive;
 use skep_backup::{
-    BackupError, BackupId, BackupState, Cancel, CollectOptions, CopyError, CopyOptions, CopyReport,
-    Damage, RepairReport, RetryPolicy, Sample, Verification, VerifyReport, collect,
-    condemn_damaged, copy_backup, delete_backup, journal, list_backups, read_status,
-    record_verification, repair_backup, repair_cluster_manifest, verify_backup,
+    BackupError, BackupId, Cancel, CollectOptions, CopyError, CopyOptions, CopyReport, Damage,
+    RepairReport, RetryPolicy, Sample, Verification, VerifyReport, collect, condemn_damaged,
+    copy_backup, delete_backup, history, list_backups, read_status, record_verification,
+    repair_backup, repair_cluster_manifest, verify_backup,
 };
 use skep_backup_service::scheduler::retention::{Decided, RetentionError, clean_store};
 use skep_backup_service::store::{check_store_owner, open_blob_store};
 use skep_blob::{BlobRef, refuse_if_sealed};
 use skep_config::{BackupStoreConfig, BrokerConfig};
+use skep_recovery::planning::continuation;
 use skep_system::clock::now_ms;
 
 use crate::backup::arguments::BackupSource;
 use crate::backup::progress;
-use crate::backup::reference::{self, BackupReference};
+use crate::backup::reference::BackupReference;
 use crate::backup::report::Report;
 use crate::failure::{Code, Failure};
 use crate::{configuration, dev};
@@ -95,13 +98,33 @@ impl Store {
         Ok(all.iter().map(Report::from).collect())
     }
 
-    /// The id of a backup to read; `latest` stands for the latest completed one.
+    /// The id of a backup to read; `latest` is the newest one that the current state descends from.
     pub async fn find_completed(&self, named: BackupReference) -> Result<BackupId, Failure> {
         match named {
             BackupReference::Id(id) => Ok(id),
             BackupReference::Latest => {
-                let completed = |report: &Report| report.has_state(BackupState::Completed);
-                reference::highest(&self.list().await?, completed)
+                let search = history::Search::any(now_ms(), RetryPolicy::default());
+                let recorded = history::Recorded::read(&*self.blobs, search.now_ms, &search.retry)
+                    .await
+                    .map_err(failure)?;
+                let Some(latest) =
+                    history::Planner::new(&*self.blobs, recorded, search).latest_backup()
+                else {
+                    refuse_if_sealed(&*self.blobs)
+                        .await
+                        .map_err(|error| failure(error.into()))?;
+                    return Err(Failure::new(
+                        Code::NotFound,
+                        "there is no such backup yet on the current timeline. 'skep backup list' lists all backups",
+                    ));
+                };
+                match skep_blob::hidden_backups(&*self.blobs)
+                    .await
+                    .map_err(|error| failure(error.into()))?
+                {
+                    Some(hidden) => Err(Failure::new(Code::Refused, hidden)),
+                    None => Ok(latest),
+                }
             }
         }
     }
@@ -135,6 +158,7 @@ impl Store {
         let cleaned = clean_store(&self.blobs, &self.config, zone, now_ms(), dry_run).await;
         let decided = cleaned.map_err(|error| match error {
             RetentionError::Store(error) => failure(error),
+            RetentionError::History(error) => archive_failure(error),
             error => Failure::new(Code::Usage, error.to_string()),
         })?;
         if !dry_run && !decided.superfluous.is_empty() {
@@ -169,7 +193,7 @@ impl Store {
             freed => freed.map(drop),
         };
         let retry = &options.retry;
-        let trimmed = journal::trim(&*self.blobs, 0, now_ms(), retry).await;
+        let trimmed = history::trim(&*self.blobs, 0, now_ms(), retry).await;
         if let Err(error) = freed.and(trimmed.map(drop)) {
             eprintln!("warning: its space is not free yet: {error}");
         }
@@ -182,6 +206,22 @@ impl Store {
         let report = verify_backup(&self.blobs, id, sample, &*progress, READS, &retry).await;
         drop(progress);
         report.map_err(failure)
+    }
+
+    /// Verifies the log archive that a restore would apply to this backup. Returns the time of the
+    /// restore point, if there is one after the backup.
+    pub async fn verify_archive(&self, id: BackupId) -> Result<Option<u64>, Failure> {
+        let search = history::Search::any(now_ms(), RetryPolicy::default());
+        let Some(plan) = continuation(&*self.blobs, search, id)
+            .await
+            .map_err(archive_failure)?
+        else {
+            return Ok(None);
+        };
+        verify_archive(&self.blobs, &plan.moment, &search.retry)
+            .await
+            .map_err(archive_failure)?;
+        Ok(Some(plan.moment.time_ms))
     }
 
     /// Marks the damaged objects, so that no later backup uses them. Returns how many were marked,
@@ -252,6 +292,20 @@ fn store_of_developer() -> Option<BackupStoreConfig> {
         backups.display()
     );
     Some(BackupStoreConfig::Filesystem(backups))
+}
+
+fn archive_failure(error: RestoreError) -> Failure {
+    match error {
+        RestoreError::Unauthorized(error)
+        | RestoreError::Unreachable(error)
+        | RestoreError::Store(error) => failure(error.into()),
+        error => Failure::new(
+            Code::Damaged,
+            format!(
+                "the newest state cannot be restored; take a new backup. A restore would report: {error}"
+            ),
+        ),
+    }
 }
 
 fn failure(error: BackupError) -> Failure {

@@ -6,10 +6,9 @@ use std::time::{Duration, UNIX_EPOCH};
 use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Span, Timestamp, ZonedDateTime};
-use skep_blob::BlobRef;
 use skep_recovery::restore::WantedPoint;
 
-use crate::backup::{BackupReference, backup_reference, to_restore};
+use crate::backup::{BackupReference, backup_reference};
 use crate::failure::{Code, Failure};
 
 /// How much a time may lie in the future: the clocks of the cluster may be ahead of this machine's.
@@ -66,15 +65,16 @@ impl RestoreChoice {
     }
 
     /// What to ask the store for.
-    pub async fn wanted(self, store: &BlobRef) -> Result<WantedPoint, Failure> {
-        Ok(match self {
-            RestoreChoice::Backup(named) => WantedPoint::Backup(to_restore(store, named).await?),
+    pub fn wanted(self) -> WantedPoint {
+        match self {
+            RestoreChoice::Backup(BackupReference::Id(id)) => WantedPoint::Backup(id),
+            RestoreChoice::Backup(BackupReference::Latest) => WantedPoint::LatestBackup,
             RestoreChoice::At { time, .. } => {
                 let since = time.as_millisecond().max(0).unsigned_abs();
                 WantedPoint::At(UNIX_EPOCH + Duration::from_millis(since))
             }
             RestoreChoice::Newest => WantedPoint::Newest,
-        })
+        }
     }
 }
 

@@ -21,10 +21,14 @@ pub fn wanted(choice: RestoreChoice, point: WantedPoint) -> String {
             } else {
                 ""
             };
-            format!("the last moment until {}{by}", show_time(time, &zone))
+            format!(
+                "the last restore point until {}{by}",
+                show_time(time, &zone)
+            )
         }
         (_, WantedPoint::Backup(id)) => format!("backup {id}"),
-        _ => "the newest moment".to_owned(),
+        (_, WantedPoint::LatestBackup) => "the latest backup".to_owned(),
+        _ => "the newest restore point".to_owned(),
     }
 }
 
@@ -33,7 +37,12 @@ pub fn say(restored: &Restored, config: &BrokerConfig, nonce: &str) {
     let directory = config.data.directory.display();
     let zone = TimeZone::system();
     let point = name(restored, &zone);
-    let after = restored.place.as_ref().map_or_else(String::new, after);
+    let after = restored.place.as_ref().map_or_else(String::new, |place| {
+        after(place, !restored.notes.is_empty())
+    });
+    for note in &restored.notes {
+        warn!("{}", crate::text::line(note));
+    }
     match &restored.outcome {
         Outcome::Done => info!("Successfully restored broker from {point}{after}"),
         Outcome::Already { has_run } => {
@@ -51,7 +60,7 @@ pub fn say(restored: &Restored, config: &BrokerConfig, nonce: &str) {
         } => info!(
             partitions,
             chunks,
-            "Dry run: {point} can be restored into {directory}; {} would be read. Nothing was changed{after}",
+            "Dry run: {point} can be restored into {directory}; {} would be read. Their content was not checked ('skep backup verify' does that). Nothing was changed{after}",
             HumanBytes(*stored_bytes)
         ),
     }
@@ -65,8 +74,11 @@ pub fn say(restored: &Restored, config: &BrokerConfig, nonce: &str) {
     }
     if restored.place.is_some() && config.cluster.size > 1 {
         info!(
-            "All brokers need the same state. On the others: skep restore {}",
-            exactly(restored.point, nonce)
+            "All brokers need the same state. On the others: skep restore {}{}",
+            exactly(restored.point, nonce),
+            restored
+                .timeline
+                .map_or_else(String::new, |number| format!(" --timeline={number}"))
         );
     }
 }
@@ -80,20 +92,22 @@ fn name(restored: &Restored, zone: &TimeZone) -> String {
     let time = shown(place.time_ms as i64, zone);
     match restored.point.cut {
         CutId::NONE => format!("backup {backup}, the state of {time}"),
-        _ => format!("backup {backup} and its journal, the state of {time}"),
+        _ => format!("backup {backup} and its log archive, the state of {time}"),
     }
 }
 
 /// What is lost, as a sentence.
-fn after(place: &Place) -> String {
+fn after(place: &Place, has_notes: bool) -> String {
     let lost = place.newest_ms.saturating_sub(place.time_ms);
     let reason = place.gap.as_deref().map_or_else(String::new, |gap| {
         format!(" Nothing later can be restored: {gap}.")
     });
     match lost {
-        0 => format!(". The backup store has nothing after it.{reason}"),
+        0 if place.gap.is_some() => format!(".{reason}"),
+        0 if has_notes => ". The warnings above name what is not restored.".to_owned(),
+        0 => ". The backup store has nothing after it.".to_owned(),
         lost => format!(
-            ". After it came {} of work, which it lacks.{reason}",
+            ". The last {} of work are not restored.{reason}",
             long(lost)
         ),
     }
@@ -162,7 +176,7 @@ mod tests {
         let name = |cut| name(&restored(cut, TIME), &TimeZone::UTC);
         let time = "the state of 2025-12-18T13:03:20.512+00:00";
         assert_eq!(name(0), format!("backup 7, {time}"));
-        let of_journal = format!("backup 7 and its journal, {time}");
+        let of_journal = format!("backup 7 and its log archive, {time}");
         assert_eq!(name(TIME as i64), of_journal);
         let after = |later| after(&restored(0, TIME + later).place.unwrap());
         assert_eq!(after(0), ". The backup store has nothing after it.");

@@ -94,11 +94,21 @@ impl Cluster for Scripted {
         let world = self.world();
         let is_complete = |one: &BackupStatus| one.state == BackupState::Completed;
         let missing = world.has_gap || !world.backups.iter().any(is_complete);
-        Box::pin(async move { skep_admin::RecoveryStatus { needs_backup: missing, ..Default::default() } }) }
+        Box::pin(async move {
+            skep_admin::RecoveryStatus {
+                needs_backup: missing,
+                ..Default::default()
+            }
+        })
+    }
 
-    fn keepers_recovery(&self) -> BoxFuture<'_, Option<skep_admin::RecoveryStatus>> { Box::pin(async { None }) }
+    fn keepers_recovery(&self) -> BoxFuture<'_, Option<skep_admin::RecoveryStatus>> {
+        Box::pin(async { None })
+    }
 
-    fn archives(&self) -> BoxFuture<'_, Option<Vec<Option<skep_admin::ArchiveProgress>>>> { Box::pin(async { None }) }
+    fn archives(&self) -> BoxFuture<'_, Option<Vec<Option<skep_admin::ArchiveProgress>>>> {
+        Box::pin(async { None })
+    }
 
     fn take(&self, id: BackupId) -> BoxFuture<'_, Result<bool, RequestError>> {
         let mut world = self.world();

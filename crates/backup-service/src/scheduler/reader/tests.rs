@@ -101,11 +101,17 @@ impl Cluster for Scripted {
         })
     }
 
-    fn recovery(&self) -> BoxFuture<'_, skep_admin::RecoveryStatus> {Box::pin(async { Default::default() }) }
+    fn recovery(&self) -> BoxFuture<'_, skep_admin::RecoveryStatus> {
+        Box::pin(async { Default::default() })
+    }
 
-    fn keepers_recovery(&self) -> BoxFuture<'_, Option<skep_admin::RecoveryStatus>> { Box::pin(async { None }) }
+    fn keepers_recovery(&self) -> BoxFuture<'_, Option<skep_admin::RecoveryStatus>> {
+        Box::pin(async { None })
+    }
 
-    fn archives(&self) -> BoxFuture<'_, Option<Vec<Option<skep_admin::ArchiveProgress>>>> { Box::pin(async { None }) }
+    fn archives(&self) -> BoxFuture<'_, Option<Vec<Option<skep_admin::ArchiveProgress>>>> {
+        Box::pin(async { None })
+    }
 
     fn take(&self, id: BackupId) -> BoxFuture<'_, Result<bool, RequestError>> {
         Box::pin(async move {

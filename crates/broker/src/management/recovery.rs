@@ -1,0 +1,129 @@
+//! Collects the leaders' reports, which the recovery status compares with the backup store.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures::future::join_all;
+use skep_admin::{
+    ArchiveProgress, AssessRecovery, BrokerReport, GetBroker, RecoveryStatus, Reply, RequestError,
+};
+use skep_backup::history::Search;
+use skep_backup::{RestoreError, RetryPolicy};
+use skep_backup_service::recoverability::{self, Present};
+use skep_partition::Bookkeeping;
+use skep_protocol::{NodeId, PartitionId};
+use skep_system::clock::now_ms;
+use tokio::time::timeout;
+
+use crate::management::ManagedNode;
+use crate::operations::admin_of;
+
+/// The partition whose leader keeps the backups.
+pub const KEEPING: PartitionId = PartitionId(1);
+/// How long another broker may take for its report.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Another broker's report about itself.
+pub async fn report_of(node: &ManagedNode, broker: NodeId) -> Option<BrokerReport> {
+    admin_of(&node.router, broker, REPORT_TIMEOUT)
+        .call(GetBroker {})
+        .await
+        .ok()
+}
+
+/// With a continuous backup, the state of each partition's archive.
+pub async fn archives(node: &ManagedNode) -> Option<Vec<Option<ArchiveProgress>>> {
+    if !node.keeper.continuous {
+        return None;
+    }
+    let partitions = (1..=node.partitions.count()).map(PartitionId);
+    let leaders: Vec<_> = partitions
+        .map(|id| (id, node.router.view.leader(id)))
+        .collect();
+    let mut others: BTreeSet<NodeId> = leaders.iter().filter_map(|(_, leader)| *leader).collect();
+    others.remove(&node.router.own);
+    let reports = others
+        .into_iter()
+        .map(|broker| async move { (broker, report_of(node, broker).await) });
+    let reports: BTreeMap<_, _> = join_all(reports).await.into_iter().collect();
+    let of = |(id, leader): (PartitionId, Option<NodeId>)| {
+        let Some(report) = reports.get(&leader?) else {
+            return node.journals.progress(id);
+        };
+        let replica = report
+            .as_ref()?
+            .replicas
+            .iter()
+            .find(|one| one.partition_id == id.0)?;
+        // Release 6db3a4c5 reports only the lag.
+        let lag = replica.journal_delay_ms.map(|lag_ms| ArchiveProgress {
+            lag_ms,
+            ..ArchiveProgress::default()
+        });
+        replica.archive.clone().or(lag)
+    };
+    Some(leaders.into_iter().map(of).collect())
+}
+
+/// Assesses on this broker what can be restored.
+pub async fn assess(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryStatus> {
+    let store = node.store_of_broker()?;
+    let mut present = Present {
+        log: None,
+        archives: archives(node).await,
+        now_ms: now_ms(),
+    };
+    let assessing = async {
+        // This may begin the timeline. A refusal shows in the assessment.
+        let _ = store.owned.checked().await;
+        present.log = store.owned.key();
+        recoverability::assess(&*store.blobs, &present).await
+    };
+    let assessed = timeout(time_limit, assessing).await;
+    let status =
+        assessed.unwrap_or_else(|_| recoverability::unknown(&present, "it does not answer"));
+    node.metrics.kept.set_recovery(Some(status.clone()));
+    Ok(status)
+}
+
+/// The same on the broker that keeps the backups, so that it takes one at once if that is needed.
+pub async fn status(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryStatus> {
+    node.store()?;
+    if let Some(keeper) = node
+        .router
+        .view
+        .leader(KEEPING)
+        .filter(|keeper| *keeper != node.router.own)
+    {
+        let keeper = admin_of(&node.router, keeper, time_limit + REPORT_TIMEOUT);
+        if let Ok(status) = keeper.call(AssessRecovery {}).await {
+            return Ok(status);
+        }
+    }
+    assess(node, time_limit).await
+}
+
+/// What a restore point must suit for this cluster.
+pub fn search(node: &ManagedNode) -> Search {
+    Search {
+        partition_count: node.partitions.count(),
+        state_version_max: Bookkeeping::VERSION,
+        now_ms: now_ms(),
+        retry: RetryPolicy::never(),
+    }
+}
+
+/// The planner's refusal as an error of the admin service.
+pub fn refused(error: RestoreError) -> RequestError {
+    let kind = match error {
+        RestoreError::NotFound { .. }
+        | RestoreError::NothingBefore { .. }
+        | RestoreError::NoTimeline { .. } => RequestError::NotFound,
+        RestoreError::Unreachable(_) => RequestError::Unavailable,
+        RestoreError::Unauthorized(_) | RestoreError::Store(_) | RestoreError::Internal(_) => {
+            RequestError::Failed
+        }
+        _ => RequestError::Conflict,
+    };
+    kind(error.to_string())
+}
