@@ -71,6 +71,10 @@ impl BlobStore for AppendOnlyStore {
         }
     }
 
+    fn sealed(&self) -> Option<&crate::SealedStore> {
+        self.0.sealed()
+    }
+
     fn deletes(&self) -> bool {
         false
     }

@@ -23,7 +23,7 @@ use http::HeaderMap;
 use crate::sealed::{SEALED, has_data_key};
 use crate::{
     BlobErrorKind, BlobRef, CHUNKS, CloudBlobStore, MasterKey, PutOutcome, Result, object_lock,
-    refuse_if_sealed,
+    refuse_plain_writes,
 };
 use CheckOutcome::{Failed, Passed, Skipped, Warning};
 pub use report::{CheckOutcome, CheckReport, CheckStep};
@@ -70,6 +70,8 @@ pub struct StoreCheck {
     pub key: Option<MasterKey>,
     /// Whether nothing may be deleted, not even the test objects.
     pub append_only: bool,
+    /// Whether plain backups may be written beside encrypted ones.
+    pub allow_unencrypted: bool,
 }
 
 impl StoreCheck {
@@ -224,7 +226,8 @@ impl Run<'_> {
             CheckStep::EncryptionKey => {
                 self.report.readable = match &self.check.key {
                     Some(key) => has_data_key(&**store, key).await?,
-                    None => refuse_if_sealed(&**store).await.map(|()| true)?,
+                    None if self.check.allow_unencrypted => true,
+                    None => refuse_plain_writes(&**store).await.map(|()| true)?,
                 };
                 match self.check.key {
                     Some(_) => Passed,

@@ -37,6 +37,8 @@ pub enum BlobErrorKind {
     WrongKey,
     /// The object was changed, or was not written with the key of its store.
     Damaged,
+    /// Skep itself refuses the operation, to protect the store.
+    Refused,
     /// Anything else, such as a missing bucket or an invalid response.
     Other,
 }
@@ -158,6 +160,7 @@ impl fmt::Display for BlobError {
             )?,
             BlobErrorKind::WrongKey => write!(f, "no key opens the backups in {location}")?,
             BlobErrorKind::Damaged => write!(f, "object '{path}' in {location} is damaged")?,
+            BlobErrorKind::Refused => write!(f, "cannot change '{path}' in {location}")?,
             BlobErrorKind::Full | BlobErrorKind::Other => {
                 write!(f, "operation on '{path}' in {location} failed")?
             }

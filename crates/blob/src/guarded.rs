@@ -15,6 +15,16 @@ use crate::{BlobMeta, BlobRef, BlobStore, PutOutcome, Result, Version};
 pub trait Guard: Debug + Send + Sync + 'static {
     /// Usually fast, because every call waits for it.
     fn admit(&self) -> BoxFuture<'_, Result<()>>;
+
+    /// An additional check before `path` is written.
+    fn before_write<'a>(&'a self, _path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Called when `path` has been written; an error fails the call.
+    fn after_write<'a>(&'a self, _path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
 }
 
 /// A store that can only be used while its guard allows it.
@@ -54,12 +64,17 @@ impl BlobStore for GuardedStore {
 
     async fn put(&self, path: &str, bytes: Bytes) -> Result<()> {
         self.guard.admit().await?;
-        self.store.put(path, bytes).await
+        self.guard.before_write(path).await?;
+        self.store.put(path, bytes).await?;
+        self.guard.after_write(path).await
     }
 
     async fn put_if_absent(&self, path: &str, bytes: Bytes) -> Result<PutOutcome> {
         self.guard.admit().await?;
-        self.store.put_if_absent(path, bytes).await
+        self.guard.before_write(path).await?;
+        let outcome = self.store.put_if_absent(path, bytes).await?;
+        self.guard.after_write(path).await?;
+        Ok(outcome)
     }
 
     async fn get_versioned(&self, path: &str) -> Result<(Bytes, Version)> {
@@ -69,7 +84,9 @@ impl BlobStore for GuardedStore {
 
     async fn put_if_match(&self, path: &str, bytes: Bytes, version: &Version) -> Result<()> {
         self.guard.admit().await?;
-        self.store.put_if_match(path, bytes, version).await
+        self.guard.before_write(path).await?;
+        self.store.put_if_match(path, bytes, version).await?;
+        self.guard.after_write(path).await
     }
 
     fn list(&self, prefix: &str) -> BoxStream<'static, Result<BlobMeta>> {
@@ -93,6 +110,10 @@ impl BlobStore for GuardedStore {
     async fn delete(&self, paths: &[String]) -> Result<()> {
         self.guard.admit().await?;
         self.store.delete(paths).await
+    }
+
+    fn sealed(&self) -> Option<&crate::SealedStore> {
+        self.store.sealed()
     }
 
     fn deletes(&self) -> bool {

@@ -2,7 +2,8 @@
 //! memory.
 //!
 //! Owns the small interface [`BlobStore`] that backups use, its implementations, the typed errors,
-//! and the probe that determines at start what a store supports. Nothing here depends on backups.
+//! and the probe that determines at start what a store supports. Only `mixed` and the encryption of
+//! names depend on the layout of backups.
 //!
 //! # Invariants
 //! - A `put` is atomic: a reader sees the whole object or none, even after a crash during the call.
@@ -34,6 +35,7 @@ mod gcs;
 mod guarded;
 mod local;
 mod memory;
+mod mixed;
 mod object_lock;
 mod ordered;
 mod pace;
@@ -42,6 +44,7 @@ mod probe;
 mod profile;
 mod provider;
 mod proxy;
+mod read_only;
 mod reason;
 mod s3;
 #[cfg(feature = "testkit")]
@@ -71,14 +74,17 @@ pub use gcs::{GcsConfig, GcsConfigError};
 pub use guarded::{Guard, GuardedStore};
 pub use local::LocalBlobStore;
 pub use memory::MemoryBlobStore;
+pub use mixed::{EncryptionGuard, hidden_backups, refuse_if_sealed, refuse_plain_writes};
 pub use object_lock::{LockMode, ObjectLock};
 pub use pace::due;
 pub use path::{BasePath, InvalidPath};
 pub use probe::{Capabilities, probe};
 pub use profile::ProfileError;
+pub use read_only::ReadOnlyStore;
 pub use s3::{Credentials, S3Config, S3ConfigError, S3Encryption};
 pub use sealed::{
-    InvalidKey, KeyId, MasterKey, SealedStore, add_key, key_ids, refuse_if_sealed, remove_key,
+    InvalidKey, KeyId, MasterKey, SealedStore, add_key, has_derived_data_key, key_ids, remove_key,
+    rotate_data_key,
 };
 pub use unusable::UnusableStore;
 
@@ -162,6 +168,11 @@ pub trait BlobStore: Debug + Send + Sync + 'static {
 
     /// Deletes the objects; missing ones count as deleted.
     async fn delete(&self, paths: &[String]) -> Result<()>;
+
+    /// The encryption layer of this store, if it has one. A wrapper must forward this call.
+    fn sealed(&self) -> Option<&SealedStore> {
+        None
+    }
 
     /// Whether this program deletes anything in this store. If not, whoever would delete old
     /// objects leaves it to a program whose keys may, and does not even begin.

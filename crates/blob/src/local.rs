@@ -70,8 +70,8 @@ impl LocalBlobStore {
         }
     }
 
-    /// Uses the existing directory `base`, and removes the temporary files of crashed writers.
-    pub fn open(base: &Path) -> Result<Self> {
+    /// Uses the existing directory `base` without changing it.
+    pub fn existing(base: &Path) -> Result<Self> {
         let store = Self::at(base);
         let inner = &store.inner;
         if !base.is_dir() {
@@ -79,6 +79,13 @@ impl LocalBlobStore {
             let error = BlobError::new(BlobErrorKind::Other, &inner.location(), "", detail);
             return Err(error.of_configuration());
         }
+        Ok(store)
+    }
+
+    /// Uses the existing directory `base`, and removes the temporary files of crashed writers.
+    pub fn open(base: &Path) -> Result<Self> {
+        let store = Self::existing(base)?;
+        let inner = &store.inner;
         let prepared = create_dirs(&inner.base.join(STAGING)).and_then(|()| inner.clean_staging());
         prepared.map_err(|e| inner.error(STAGING, &e))?;
         Ok(store)

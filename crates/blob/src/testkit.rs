@@ -218,6 +218,10 @@ impl BlobStore for FaultyBlobStore {
         self.run(Op::Delete, first, self.inner.delete(paths)).await
     }
 
+    fn sealed(&self) -> Option<&crate::SealedStore> {
+        self.inner.sealed()
+    }
+
     fn deletes(&self) -> bool {
         self.inner.deletes()
     }
@@ -333,6 +337,10 @@ impl BlobStore for RecordingBlobStore {
     async fn delete(&self, paths: &[String]) -> Result<()> {
         self.note(Op::Delete, paths.first().map_or("", String::as_str), 0);
         self.inner.delete(paths).await
+    }
+
+    fn sealed(&self) -> Option<&crate::SealedStore> {
+        self.inner.sealed()
     }
 
     fn deletes(&self) -> bool {

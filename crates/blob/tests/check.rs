@@ -144,6 +144,7 @@ async fn check(defect: Defect, append_only: bool) -> CheckReport {
         store: Arc::new(cloud.clone()),
         cloud: Some(cloud),
         key: None,
+        allow_unencrypted: false,
         append_only,
     };
     let report = check.run("nonce").await;

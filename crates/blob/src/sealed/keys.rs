@@ -1,18 +1,11 @@
-//! The operator's keys, and the data key that each of them opens.
-//!
-//! `sealed-keys/{id}` has the data key, encrypted with the operator's key of that id. A store has one
-//! such document for each key that may be used.
+//! The operator's keys, which encrypt the data keys.
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 
 use super::cipher::DataKey;
-use crate::{BlobError, BlobErrorKind, BlobStore, Result, list_sorted};
-
-const KEYS: &str = "sealed-keys";
-/// Keys that a store can have at the same time.
-const KEYS_MAX: usize = 100;
+use super::ring::slot_path;
 
 /// The operator's key: 32 random bytes.
 #[derive(Clone)]
@@ -52,15 +45,20 @@ impl MasterKey {
         hash[..8].iter().map(|byte| format!("{byte:02x}")).collect()
     }
 
-    /// The data key of a store that this key is the first one of. Brokers that begin at the same time
-    /// must not make different ones.
-    fn first_data_key(&self) -> DataKey {
+    /// The key of the names in a store that begins with this key. It is derived, because brokers
+    /// that start concurrently must agree on it. Version 1 also used it as the data key.
+    pub(super) fn name_key(&self) -> DataKey {
         let key = blake3::derive_key("Skep backup store 2026: first data key", self.0.bytes());
         DataKey::new(key)
     }
 
-    fn path(&self) -> String {
-        format!("{KEYS}/{}", self.id())
+    pub(super) fn wrap_key(&self, key: &DataKey) -> Bytes {
+        self.0.seal_version_1(&slot_path(&self.id()), key.bytes())
+    }
+
+    pub(super) fn unwrap_key(&self, slot: &[u8]) -> Option<DataKey> {
+        let plain = self.0.open(&slot_path(&self.id()), slot)?;
+        Some(DataKey::new(plain[..].try_into().ok()?))
     }
 }
 
@@ -70,102 +68,4 @@ fn decode_hexadecimal(text: &str) -> Option<Vec<u8>> {
     pairs
         .map(|pair| u8::from_str_radix(pair?, 16).ok())
         .collect()
-}
-
-/// The data key of a store. The first one to use a store makes it.
-pub async fn data_key(store: &dyn BlobStore, master: &MasterKey) -> Result<DataKey> {
-    if let Some(key) = stored_data_key(store, master).await? {
-        return Ok(key);
-    }
-    let (path, key) = (master.path(), master.first_data_key());
-    store.put(&path, master.0.seal(&path, key.bytes())).await?;
-    Ok(key)
-}
-
-/// Whether the store has a data key yet; fails if `master` does not open it. Writes nothing.
-pub async fn has_data_key(store: &dyn BlobStore, master: &MasterKey) -> Result<bool> {
-    Ok(stored_data_key(store, master).await?.is_some())
-}
-
-async fn stored_data_key(store: &dyn BlobStore, master: &MasterKey) -> Result<Option<DataKey>> {
-    let path = master.path();
-    match store.get(&path).await {
-        Ok(sealed) => return open(store, master, &path, &sealed).map(Some),
-        Err(error) if error.kind() == BlobErrorKind::NotFound => {}
-        Err(error) => return Err(error),
-    }
-    let others = key_ids(store).await?;
-    if others.contains(&master.id()) {
-        // Another broker has stored it meanwhile.
-        return open(store, master, &path, &store.get(&path).await?).map(Some);
-    }
-    if !others.is_empty() {
-        let detail = format!(
-            "the backups there are encrypted with the key {}, and the configured one is {}; \
-             set zeebe.broker.data.backup.encryption to the right key",
-            others.join(" or "),
-            master.id()
-        );
-        let error = BlobError::new(BlobErrorKind::WrongKey, &store.location(), &path, detail);
-        return Err(error.of_configuration());
-    }
-    Ok(None)
-}
-
-fn open(store: &dyn BlobStore, master: &MasterKey, path: &str, sealed: &[u8]) -> Result<DataKey> {
-    let opened = master.0.open(path, sealed);
-    let bytes = opened.and_then(|plain: Bytes| <[u8; 32]>::try_from(&plain[..]).ok());
-    bytes.map(DataKey::new).ok_or_else(|| {
-        let detail = "it is damaged; restore it from a copy or an earlier version of the object";
-        BlobError::new(BlobErrorKind::Other, &store.location(), path, detail)
-    })
-}
-
-/// The ids of all keys that open the backups of a store.
-pub async fn key_ids(store: &dyn BlobStore) -> Result<Vec<KeyId>> {
-    let listed = list_sorted(store, KEYS, KEYS_MAX).await?;
-    let names = listed
-        .iter()
-        .filter_map(|meta| meta.path.rsplit('/').next());
-    Ok(names.map(str::to_owned).collect())
-}
-
-/// Refuses a store with encrypted backups, which seems empty to whoever has no key.
-pub async fn refuse_if_sealed(store: &dyn BlobStore) -> Result<()> {
-    let ids = key_ids(store).await?;
-    if ids.is_empty() {
-        return Ok(());
-    }
-    let detail = format!(
-        "they are encrypted with the key {}, and none is configured; set \
-         zeebe.broker.data.backup.encryption.keyFile",
-        ids.join(" or ")
-    );
-    let error = BlobError::new(BlobErrorKind::WrongKey, &store.location(), KEYS, detail);
-    Err(error.of_configuration())
-}
-
-/// Lets a second key open the backups of a store.
-pub async fn add_key(store: &dyn BlobStore, known: &MasterKey, new: &MasterKey) -> Result<()> {
-    let path = known.path();
-    let key = open(store, known, &path, &store.get(&path).await?)?;
-    let path = new.path();
-    store.put(&path, new.0.seal(&path, key.bytes())).await
-}
-
-/// Makes a key useless for the backups of a store. `kept` must open them, so that never the last
-/// key goes.
-pub async fn remove_key(store: &dyn BlobStore, kept: &MasterKey, removed: &KeyId) -> Result<()> {
-    let path = kept.path();
-    open(store, kept, &path, &store.get(&path).await?)?;
-    if *removed == kept.id() {
-        let detail = "the configured key cannot remove itself; configure the new key first";
-        return Err(BlobError::new(
-            BlobErrorKind::Other,
-            &store.location(),
-            &path,
-            detail,
-        ));
-    }
-    store.delete(&[format!("{KEYS}/{removed}")]).await
 }
