@@ -17,8 +17,7 @@ pub async fn check_store(
     store: &BackupStoreConfig,
     broker: Option<&BrokerConfig>,
 ) -> Result<CheckReport, SetupError> {
-    let append_only = broker.is_some_and(|broker| broker.backup.append_only);
-    let check = open_for_check(store, append_only)?;
+    let check = open_for_check(store, broker.map(|broker| &broker.backup))?;
     let mut report = check.run(&format!("{:016x}", process_nonce())).await;
     if let Some(broker) = broker.filter(|_| report.readable) {
         let mut store = check.store;

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use skep_blob::{
     AppendOnlyStore, AzureConfig, AzureCredentials, BlobRef, CloudBlobStore, Credentials,
-    GcsConfig, LocalBlobStore, LockMode, MasterKey, ObjectLock, S3Config, S3Encryption,
-    SealedStore, StoreCheck, UnusableStore,
+    EncryptionGuard, GcsConfig, GuardedStore, LocalBlobStore, LockMode, MasterKey, ObjectLock,
+    ReadOnlyStore, S3Config, S3Encryption, SealedStore, StoreCheck, UnusableStore,
 };
 use skep_config::{
-    AzureKeys, AzureStoreConfig, BackupStoreConfig, GcsStoreConfig, S3StoreConfig,
+    AzureKeys, AzureStoreConfig, BackupConfig, BackupStoreConfig, GcsStoreConfig, S3StoreConfig,
     ServerSideEncryption,
 };
 
@@ -20,13 +20,15 @@ use crate::store::key::read_key;
 pub enum Purpose {
     /// To put backups there: what is to be created when it is missing is created.
     Write,
-    /// To look for backups: a mistyped name is an error.
+    /// To delete, verify or repair existing backups: no container or key ring is created.
+    Maintain,
+    /// To look for backups: nothing can be written, and a mistyped name is an error.
     Read,
     /// To ask once, without retries, whether the configuration can be right.
     Ask,
 }
 
-/// Opens the store to look for backups, without sending any request.
+/// Opens the store read-only, without sending any request.
 pub fn open_blob_store(config: &BackupStoreConfig) -> Result<BlobRef, SetupError> {
     open_store(config, Purpose::Read)
 }
@@ -34,23 +36,47 @@ pub fn open_blob_store(config: &BackupStoreConfig) -> Result<BlobRef, SetupError
 /// Opens the store without sending any request.
 pub fn open_store(config: &BackupStoreConfig, purpose: Purpose) -> Result<BlobRef, SetupError> {
     let Layers { store, key, .. } = open_layers(config, purpose)?;
+    let store: BlobRef = match purpose {
+        Purpose::Write => return Ok(for_writing(store, key, false)),
+        Purpose::Maintain => store,
+        Purpose::Read | Purpose::Ask => Arc::new(ReadOnlyStore::new(store)),
+    };
     Ok(match key {
-        Some(key) => Arc::new(SealedStore::new(store, key)),
+        Some(key) => Arc::new(SealedStore::existing(store, key)),
         None => store,
     })
+}
+
+fn for_writing(store: BlobRef, key: Option<MasterKey>, allow_unencrypted: bool) -> BlobRef {
+    let view: BlobRef = match key {
+        Some(key) => Arc::new(SealedStore::new(store, key)),
+        None => store,
+    };
+    let guard = EncryptionGuard::new(Arc::clone(&view), allow_unencrypted);
+    Arc::new(GuardedStore::new(view, Arc::new(guard)))
+}
+
+fn for_broker(store: BlobRef, key: Option<MasterKey>, backup: &BackupConfig) -> BlobRef {
+    // Below the encryption, so that it also applies to key rings.
+    let store: BlobRef = match backup.append_only {
+        true => Arc::new(AppendOnlyStore::new(store)),
+        false => store,
+    };
+    for_writing(store, key, backup.allow_unencrypted)
 }
 
 /// Opens the store as a broker would, for a check.
 pub(super) fn open_for_check(
     config: &BackupStoreConfig,
-    append_only: bool,
+    backup: Option<&BackupConfig>,
 ) -> Result<StoreCheck, SetupError> {
     let Layers { store, cloud, key } = open_layers(config, Purpose::Write)?;
     Ok(StoreCheck {
         store,
         cloud,
         key,
-        append_only,
+        append_only: backup.is_some_and(|backup| backup.append_only),
+        allow_unencrypted: backup.is_some_and(|backup| backup.allow_unencrypted),
     })
 }
 
@@ -68,7 +94,11 @@ fn open_layers(config: &BackupStoreConfig, purpose: Purpose) -> Result<Layers, S
     };
     let cloud = match config {
         BackupStoreConfig::Filesystem(path) => {
-            let opened = LocalBlobStore::open(path).map_err(SetupError::blob("FILESYSTEM"))?;
+            let opened = match purpose {
+                Purpose::Write | Purpose::Maintain => LocalBlobStore::open(path),
+                Purpose::Read | Purpose::Ask => LocalBlobStore::existing(path),
+            };
+            let opened = opened.map_err(SetupError::blob("FILESYSTEM"))?;
             return Ok(Layers {
                 store: Arc::new(opened),
                 cloud: None,
@@ -102,20 +132,20 @@ fn open_layers(config: &BackupStoreConfig, purpose: Purpose) -> Result<Layers, S
     })
 }
 
-/// The store of a broker, in which it deletes nothing if `append_only`.
+/// The store of a broker, with the restrictions of its settings.
 pub(super) fn open_for_broker(
     config: &BackupStoreConfig,
-    append_only: bool,
+    backup: &BackupConfig,
 ) -> Result<BlobRef, SetupError> {
-    let store = open_store(config, Purpose::Write)?;
-    Ok(match append_only {
-        true => Arc::new(AppendOnlyStore::new(store)),
-        false => store,
-    })
+    let Layers { store, key, .. } = open_layers(config, Purpose::Write)?;
+    Ok(for_broker(store, key, backup))
 }
 
 /// The store of encrypted backups as it is, and its key; `None` if backups are not encrypted.
-pub fn open_keys(config: &BackupStoreConfig) -> Result<Option<(BlobRef, MasterKey)>, SetupError> {
+pub fn open_keys(
+    config: &BackupStoreConfig,
+    purpose: Purpose,
+) -> Result<Option<(BlobRef, MasterKey)>, SetupError> {
     let BackupStoreConfig::Sealed(store, key) = config else {
         return Ok(None);
     };
@@ -123,7 +153,7 @@ pub fn open_keys(config: &BackupStoreConfig) -> Result<Option<(BlobRef, MasterKe
         kind: kind(store),
         reason,
     })?;
-    Ok(Some((open_store(store, Purpose::Read)?, master)))
+    Ok(Some((open_store(store, purpose)?, master)))
 }
 
 /// The value of `zeebe.broker.data.backup.store`.
@@ -139,13 +169,22 @@ pub(super) fn kind(config: &BackupStoreConfig) -> &'static str {
 
 /// Replaces a store that could not be opened: a missing directory may still appear, but another
 /// configuration needs a restart.
-pub(super) fn unopened(config: &BackupStoreConfig, error: &SetupError) -> BlobRef {
-    match config {
-        BackupStoreConfig::Filesystem(path) => Arc::new(LocalBlobStore::at(path)),
-        BackupStoreConfig::Sealed(store, key) if let Ok(master) = read_key(key) => {
-            Arc::new(SealedStore::new(unopened(store, error), master))
+pub(super) fn unopened(
+    config: &BackupStoreConfig,
+    backup: &BackupConfig,
+    error: &SetupError,
+) -> BlobRef {
+    let (config, key) = match config {
+        BackupStoreConfig::Sealed(store, key) if let Ok(key) = read_key(key) => {
+            (&**store, Some(key))
         }
-        cloud => Arc::new(UnusableStore::new(cloud.place(), error.to_string())),
+        other => (other, None),
+    };
+    match config {
+        BackupStoreConfig::Filesystem(path) => {
+            for_broker(Arc::new(LocalBlobStore::at(path)), key, backup)
+        }
+        other => Arc::new(UnusableStore::new(other.place(), error.to_string())),
     }
 }
 
@@ -203,7 +242,8 @@ fn gcs_config(gcs: &GcsStoreConfig, purpose: Purpose) -> GcsConfig {
 fn azure_config(azure: &AzureStoreConfig, purpose: Purpose) -> AzureConfig {
     let defaults = AzureConfig::new(&azure.endpoint, &azure.account, &azure.container);
     AzureConfig {
-        creates_container: azure.create_container && purpose != Purpose::Read,
+        creates_container: azure.create_container
+            && matches!(purpose, Purpose::Write | Purpose::Ask),
         credentials: match &azure.credentials {
             AzureKeys::Key(key) => AzureCredentials::Key(key.reveal().to_owned()),
             AzureKeys::Signature(token) => AzureCredentials::Signature(token.reveal().to_owned()),
@@ -217,6 +257,6 @@ fn azure_config(azure: &AzureStoreConfig, purpose: Purpose) -> AzureConfig {
 fn retries(purpose: Purpose, default: usize) -> usize {
     match purpose {
         Purpose::Ask => 0,
-        Purpose::Write | Purpose::Read => default,
+        Purpose::Write | Purpose::Maintain | Purpose::Read => default,
     }
 }

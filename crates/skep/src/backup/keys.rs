@@ -2,41 +2,64 @@
 
 use std::path::PathBuf;
 
-use skep_backup_service::store::{open_keys, read_key};
-use skep_blob::{BlobError, BlobErrorKind, add_key, key_ids, remove_key};
+use skep_backup_service::store::{Purpose, open_keys, read_key};
+use skep_blob::{
+    BlobError, BlobErrorKind, MasterKey, add_key, has_derived_data_key, key_ids, rotate_data_key,
+};
 use skep_config::BackupKeyConfig;
 
-use crate::backup::arguments::BackupSource;
+use crate::backup::arguments::{BackupSource, KeysArguments};
 use crate::backup::store::Store;
 use crate::failure::{Code, Failure};
 use crate::output;
 
-/// Adds or removes a key, and lists those there are.
-pub async fn run(
-    source: &BackupSource,
-    add: Option<PathBuf>,
-    remove: Option<String>,
-) -> Result<(), Failure> {
+/// Adds or removes keys or rotates the data key, and lists the keys.
+pub async fn run(source: &BackupSource, arguments: KeysArguments) -> Result<(), Failure> {
+    let KeysArguments {
+        add,
+        remove,
+        rotate,
+        keep,
+    } = arguments;
+    let rotate = rotate || !remove.is_empty();
+    let purpose = match rotate || add.is_some() {
+        true => Purpose::Maintain,
+        false => Purpose::Read,
+    };
     let (store, _) = Store::find(source)?;
-    let Some((blobs, configured)) = open_keys(&store)? else {
+    let Some((blobs, configured)) = open_keys(&store, purpose)? else {
         let text = "backups are not encrypted: no key is configured. Set \
                     zeebe.broker.data.backup.encryption.keyFile, or one of the keys beside it";
         return Err(Failure::new(Code::Usage, text));
     };
     if let Some(file) = add {
-        let new = read_key(&BackupKeyConfig::File(file));
-        let new = new.map_err(|reason| Failure::new(Code::Usage, reason))?;
-        let added = add_key(&*blobs, &configured, &new).await;
-        added.map_err(failure)?;
+        add_key(&*blobs, &configured, &key_in(file)?)
+            .await
+            .map_err(failure)?;
     }
     let ids = key_ids(&*blobs).await.map_err(failure)?;
-    if let Some(id) = remove {
-        if !ids.contains(&id) {
-            let text = format!("no key has the id {id}; there are {}", ids.join(", "));
-            return Err(Failure::new(Code::NotFound, text));
-        }
-        let removed = remove_key(&*blobs, &configured, &id).await;
-        removed.map_err(failure)?;
+    if let Some(id) = remove.iter().find(|id| !ids.contains(id)) {
+        let text = format!("no key has the id {id}; there are {}", ids.join(", "));
+        return Err(Failure::new(Code::NotFound, text));
+    }
+    let was_derived = has_derived_data_key(&*blobs).await.map_err(failure)?;
+    if rotate {
+        let kept = keep
+            .into_iter()
+            .map(key_in)
+            .collect::<Result<Vec<_>, _>>()?;
+        rotate_data_key(&*blobs, &configured, &kept, &remove)
+            .await
+            .map_err(failure)?;
+    }
+    match (was_derived, rotate) {
+        (true, true) => eprintln!(
+            "warning: earlier releases can no longer open this store. If a broker of one is still running, upgrade it now: it keeps writing with the old data key"
+        ),
+        (true, false) => eprintln!(
+            "warning: the first key of this store still opens new backups, even if it was removed. Once all brokers are upgraded, run 'skep backup keys --rotate'"
+        ),
+        (false, _) => {}
     }
     let ids = key_ids(&*blobs).await.map_err(failure)?;
     if source.json {
@@ -53,9 +76,13 @@ pub async fn run(
     Ok(())
 }
 
+fn key_in(file: PathBuf) -> Result<MasterKey, Failure> {
+    read_key(&BackupKeyConfig::File(file)).map_err(|reason| Failure::new(Code::Usage, reason))
+}
+
 fn failure(error: BlobError) -> Failure {
     let code = match error.kind() {
-        BlobErrorKind::NotFound | BlobErrorKind::WrongKey => Code::Refused,
+        BlobErrorKind::NotFound | BlobErrorKind::WrongKey | BlobErrorKind::Refused => Code::Refused,
         _ => Code::Unreachable,
     };
     Failure::new(code, error.to_string())

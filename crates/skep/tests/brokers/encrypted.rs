@@ -3,8 +3,13 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Instant;
 
-use crate::common::{Place, repository};
+use skep_blob::{LocalBlobStore, MasterKey, SealedStore, hidden_backups};
+
+use crate::common::restorable::contents_below;
+use crate::common::{PAUSE, Place, TIMEOUT, repository};
 
 const KEY_FILE: &str = "ZEEBE_BROKER_DATA_BACKUP_ENCRYPTION_KEYFILE";
 
@@ -74,4 +79,117 @@ fn encrypted_backups_are_restored_after_the_key_has_changed() {
     let worked = place.skep(&["work", "payment", "--idle", "2s"]);
     assert!(worked.contains("Completed 10 jobs"), "{worked}");
     assert_eq!(broker.stop(), Some(0));
+}
+
+fn copy(from: &Path, to: &Path) {
+    for file in files(from) {
+        let target = to.join(file.strip_prefix(from).unwrap());
+        std::fs::create_dir_all(target.parent().unwrap()).unwrap();
+        std::fs::copy(file, target).unwrap();
+    }
+}
+
+/// Release 6db3a4c5 wrote the store: three instances in backup 2, and two more in the log archive.
+#[test]
+fn a_released_store_is_restored_and_its_key_is_revoked() {
+    let mut place = Place::new(1);
+    let backups = place.directory.path().join("backups");
+    copy(
+        &repository().join("testdata/golden/sealed-store-v1"),
+        &backups,
+    );
+    let [old, new, spare] = ['b', 'c', 'd'].map(|letter| key(&place, letter));
+    place.set(KEY_FILE, &old);
+    let before = contents_below(&backups);
+    let listed = place.skep(&["backup", "keys"]);
+    place.skep(&["backup", "list", "--store"]);
+    place.skep(&["backup", "rehearse", "2"]);
+    place.skep(&["restore"]);
+    assert!(contents_below(&backups) == before && !backups.join(".staging").exists());
+
+    let mut broker = place.start();
+    broker.line("random data key");
+    for key in [&new, &spare] {
+        place.skep(&["backup", "keys", "--add", key]);
+    }
+    assert_eq!(broker.stop(), Some(0));
+    place.set(KEY_FILE, &new);
+    let broker = place.start();
+    let worked = place.skep(&["work", "payment", "--idle", "2s"]);
+    assert!(worked.contains("Completed 5 jobs"), "{worked}");
+    place.take_backup(10);
+    let (rings, stolen) = (
+        backups.join("sealed-keys"),
+        place.directory.path().join("stolen"),
+    );
+    copy(&rings, &stolen);
+    let id = listed.split_whitespace().next().unwrap();
+    let (_, text) = place.fails(&["backup", "keys", "--remove", id]);
+    assert!(text.contains("--keep"), "{text}");
+    place.skep(&["backup", "keys", "--remove", id, "--keep", &spare]);
+    place.take_backup(20);
+    broker.kill();
+    place.set(KEY_FILE, &spare);
+    for id in ["2", "20"] {
+        place.skep(&["backup", "verify", id]);
+    }
+
+    std::fs::remove_dir_all(&rings).unwrap();
+    copy(&stolen, &rings);
+    place.set(KEY_FILE, &old);
+    let (_, text) = place.fails(&["backup", "verify", "20"]);
+    assert!(text.contains("not in the key ring"), "{text}");
+}
+
+/// Whether the view without a key, and that with the key `a`, hides newer backups.
+fn hides(backups: &Path) -> [bool; 2] {
+    let plain = LocalBlobStore::at(backups);
+    let sealed = SealedStore::new(
+        Arc::new(plain.clone()),
+        MasterKey::parse(&"a".repeat(64)).unwrap(),
+    );
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .build()
+        .unwrap();
+    [hidden_backups(&plain), hidden_backups(&sealed)]
+        .map(|hidden| runtime.block_on(hidden).unwrap().is_some())
+}
+
+#[test]
+fn a_broker_without_the_key_writes_only_if_allowed() {
+    let mut place = Place::new(1);
+    let backups = place.directory.path().join("backups");
+    let back_up = |place: &Place, id| {
+        let broker = place.start();
+        place.take_backup(id);
+        place.skep(&["backup", "verify", &id.to_string()]);
+        assert_eq!(broker.stop(), Some(0));
+    };
+    back_up(&place, 10);
+    place.set(KEY_FILE, &key(&place, 'a'));
+    place.fails(&["backup", "delete", "10", "--store"]);
+    assert!(!backups.join("sealed-keys").exists());
+    back_up(&place, 20);
+    assert_eq!(hides(&backups), [true, false]);
+
+    place.variables.retain(|(name, _)| name != KEY_FILE);
+    let before = contents_below(&backups);
+    let broker = place.start();
+    let end = Instant::now() + TIMEOUT;
+    while !place.get("/actuator/health").1.contains("allowUnencrypted") {
+        assert!(Instant::now() < end, "health does not name the problem");
+        std::thread::sleep(PAUSE);
+    }
+    let (_, text) = place.fails(&["backup", "take", "30", "--wait"]);
+    assert!(text.contains("none is configured"), "{text}");
+    assert!(contents_below(&backups) == before);
+    place.skep(&["backup", "delete", "10"]);
+    assert_eq!(broker.stop(), Some(0));
+
+    place.set(
+        "ZEEBE_BROKER_DATA_BACKUP_ENCRYPTION_ALLOWUNENCRYPTED",
+        "true",
+    );
+    back_up(&place, 40);
+    assert_eq!(hides(&backups), [false, true]);
 }
