@@ -192,6 +192,8 @@ zeebe:
           keyFile:
           # Command that prints that key, run by sh at the start.
           keyCommand:
+          # Whether a broker without a key may write to a store that has encrypted backups.
+          allowUnencrypted: false
         # When a backup is taken: an interval such as PT1H, a cron expression of six fields such as 0 0 3 * * * (second, minute, hour, day of month, month, day of week; in the broker's time zone), or none.
         schedule:
         retention:

@@ -3,6 +3,7 @@
 mod activation;
 mod check;
 mod claim;
+mod encryption;
 pub mod key;
 mod open;
 mod owner;
@@ -25,6 +26,7 @@ use crate::error::SetupError;
 pub use activation::{StartingData, activate};
 pub use check::check_store;
 pub use claim::Peers;
+pub use encryption::watch_encryption;
 pub use key::read_key;
 pub use open::{Purpose, open_blob_store, open_keys, open_store};
 pub use owner::OwnedStore;
@@ -65,8 +67,8 @@ pub async fn open_configured_store(
     let data = &config.data.directory;
     // An unreadable directory is reported when it is opened.
     let found = inspect_data_dir(data).unwrap_or(DataDirState::Interrupted);
-    let opened = match open_for_broker(store, config.backup.append_only) {
-        Err(error) if found != DataDirState::Empty => open::unopened(store, &error),
+    let opened = match open_for_broker(store, &config.backup) {
+        Err(error) if found != DataDirState::Empty => open::unopened(store, &config.backup, &error),
         opened => opened?,
     };
     if found == DataDirState::Empty
@@ -110,16 +112,24 @@ pub async fn check_store_owner(store: &BlobRef, config: &BrokerConfig) -> Result
 
 /// The last problem of the store, unless it has been resolved since.
 #[derive(Debug, Default)]
-pub struct StoreHealth(Mutex<Option<String>>);
+pub struct StoreHealth {
+    access: Mutex<Option<String>>,
+    encryption: Mutex<Option<String>>,
+}
 
 impl StoreHealth {
     /// The problem, in words for the operator.
     pub fn problem(&self) -> Option<String> {
-        self.locked().clone()
+        let encryption = self
+            .encryption
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        self.locked().clone().or(encryption)
     }
 
     fn locked(&self) -> MutexGuard<'_, Option<String>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.access.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Updates the problem; returns whether it has changed.

@@ -8,7 +8,7 @@ use skep_backup::Listings;
 use skep_backup_service::scheduler;
 use skep_backup_service::scheduler::settings::KeeperSettings;
 use skep_backup_service::settings::BackupSettings;
-use skep_backup_service::store::{StoreOfBroker, look_after};
+use skep_backup_service::store::{StoreOfBroker, look_after, watch_encryption};
 use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
 use skep_cluster::catch_up::Transfers;
@@ -144,7 +144,7 @@ impl Broker {
         let counted = (Arc::clone(&metrics.calls), &certificates);
         let listening = serve(&config, (api, counted), router, &stopped, &mut servers).await?;
         if let Some(store) = store {
-            servers.extend(maintain_store(store, &node, &stopped));
+            servers.extend(maintain_store(store, &config, &node, &stopped));
         }
         Ok(Broker {
             listening,
@@ -452,6 +452,7 @@ fn start_disk_watch(
 /// stops.
 fn maintain_store(
     store: StoreOfBroker,
+    config: &BrokerConfig,
     node: &Arc<ManagedNode>,
     stopped: &watch::Receiver<bool>,
 ) -> [JoinHandle<()>; 5] {
@@ -459,7 +460,11 @@ fn maintain_store(
     let [keeping, reading, monitoring] = scheduler::start(node, kept, stopped);
     let chunks = node.unused_chunks.clone();
     let collecting = collect_now_and_then(chunks, store.blobs.clone(), stopped.clone());
-    let looking = unless(shutdown::requested(stopped.clone()), look_after(store));
+    let (router, allow_unencrypted) = (node.router.clone(), config.backup.allow_unencrypted);
+    let looking = unless(shutdown::requested(stopped.clone()), async move {
+        look_after(store.clone()).await;
+        watch_encryption(store, allow_unencrypted, || router.view.feature_level()).await;
+    });
     let [looking, collecting] = [tokio::spawn(looking), tokio::spawn(collecting)];
     [keeping, reading, monitoring, looking, collecting]
 }

@@ -13,6 +13,8 @@ pub struct BackupConfig {
     pub store: Option<BackupStoreConfig>,
     /// Whether nothing is ever deleted in the store.
     pub append_only: bool,
+    /// Whether a broker without a key may write to a store with encrypted backups.
+    pub allow_unencrypted: bool,
     /// Limits of uploads.
     pub upload: UploadLimits,
     /// Which replica uploads a partition's state.
@@ -52,6 +54,8 @@ impl BackupConfig {
             enabled: source.boolean("zeebe.broker.experimental.features.enableBackup")?,
             store: BackupStoreConfig::from_source(source)?,
             append_only: source.boolean("zeebe.broker.data.backup.appendOnly")?,
+            allow_unencrypted: source
+                .boolean("zeebe.broker.data.backup.encryption.allowUnencrypted")?,
             upload: UploadLimits {
                 timeout: source.duration("zeebe.broker.data.backup.uploadTimeout")?,
                 bytes_per_second: (rate > 0).then_some(rate),

@@ -94,6 +94,10 @@ impl BlobStore for LateChunks {
         self.inner.list(prefix)
     }
 
+    fn list_after(&self, prefix: &str, after: &str) -> BoxStream<'static, Result<BlobMeta>> {
+        self.inner.list_after(prefix, after)
+    }
+
     async fn delete(&self, paths: &[String]) -> Result<()> {
         self.inner.delete(paths).await
     }

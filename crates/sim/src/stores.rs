@@ -226,20 +226,18 @@ fn failed(error: skep_blob::BlobError) -> Violation {
 
 async fn add(store: &Arc<MemoryBlobStore>, keys: &Keys) -> Check {
     let (old, new) = (master(keys.newest), master(keys.newest + 1));
-    // Whoever uses the store first makes the key of its objects.
-    let first = SealedStore::new(Arc::clone(store) as BlobRef, old.clone());
-    first.list("").next().await.transpose().map_err(failed)?;
     if keys.changes_objects {
-        let known = format!("sealed-keys/{}", old.id());
-        store.delete(&[known]).await.map_err(failed)?;
-        let anew = SealedStore::new(Arc::clone(store) as BlobRef, new);
-        return anew
-            .list("")
-            .next()
-            .await
-            .transpose()
-            .map_err(failed)
-            .map(drop);
+        // Replaces the key ring with that of a new store.
+        let other = MemoryBlobStore::new();
+        add_key(&other, &old, &new).await.map_err(failed)?;
+        let mut rings = store.paths();
+        rings.retain(|path| path.starts_with("sealed-keys/"));
+        store.delete(&rings).await.map_err(failed)?;
+        for path in other.paths() {
+            let ring = other.get(&path).await.map_err(failed)?;
+            store.put(&path, ring).await.map_err(failed)?;
+        }
+        return Ok(());
     }
     add_key(&**store, &old, &new).await.map_err(failed)
 }

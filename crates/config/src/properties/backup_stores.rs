@@ -158,4 +158,9 @@ pub(super) const PROPERTIES: &[Property] = &[
         "",
         "Command that prints that key, run by sh at the start.",
     ),
+    key(
+        "zeebe.broker.data.backup.encryption.allowUnencrypted",
+        "false",
+        "Whether a broker without a key may write to a store that has encrypted backups.",
+    ),
 ];

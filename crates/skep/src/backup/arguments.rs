@@ -78,7 +78,26 @@ Example, to change the key:
   (give all brokers the new key, one after the other)
   skep backup keys --remove 8f3a…      # the id of the old one
 
-Nothing is encrypted anew: whoever had the old key and the store could read the backups until then.";
+A removed key opens nothing that is written afterwards. Existing objects are not re-encrypted.
+Upgrade all brokers before you use --remove or --rotate.";
+
+/// The arguments of `skep backup keys`.
+#[derive(Debug, clap::Args)]
+#[command(group = clap::ArgGroup::new("rotation").multiple(true))]
+pub struct KeysArguments {
+    /// File with another key, which from now on opens the backups, too
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["rotation", "keep"])]
+    pub add: Option<PathBuf>,
+    /// Id of a key to remove, which also rotates the data key; can be repeated
+    #[arg(long, value_name = "ID", group = "rotation")]
+    pub remove: Vec<String>,
+    /// Encrypt all later writes with a new random data key
+    #[arg(long, group = "rotation")]
+    pub rotate: bool,
+    /// File with a key that stays; needed for each one except the configured key
+    #[arg(long, value_name = "FILE", requires = "rotation")]
+    pub keep: Vec<PathBuf>,
+}
 
 const REHEARSE_HELP: &str = "\
 Examples:
@@ -175,14 +194,7 @@ pub enum BackupCommand {
     },
     /// List the keys that open encrypted backups, or change them.
     #[command(after_help = KEYS_HELP)]
-    Keys {
-        /// File with another key, which from now on opens the backups, too
-        #[arg(long, value_name = "FILE", conflicts_with = "remove")]
-        add: Option<PathBuf>,
-        /// Id of a key that no longer opens them
-        #[arg(long, value_name = "ID")]
-        remove: Option<String>,
-    },
+    Keys(KeysArguments),
     /// Find process instances as they were at a moment of the past, without restoring anything.
     #[command(after_help = FIND_HELP)]
     Find(FindArguments),

@@ -121,7 +121,7 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
             output::print(format_args!("{}", report::show(&report, source.json)?))?;
         }
         BackupCommand::Verify { id, sample, repair } => {
-            let store = Store::open(&source)?;
+            let store = Store::open_writable(&source)?;
             let verification = Verification {
                 id: store.find_completed(id).await?,
                 sample,
@@ -138,7 +138,7 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
             let store = Store::open(&source)?;
             rehearse::run(&store, id, directory, source.json).await?;
         }
-        BackupCommand::Keys { add, remove } => keys::run(&source, add, remove).await?,
+        BackupCommand::Keys(arguments) => keys::run(&source, arguments).await?,
         BackupCommand::Find(arguments) => find::find(&source, arguments).await?,
         BackupCommand::Clean { dry_run } => clean(&source, dry_run).await?,
         BackupCommand::Delete { id } => delete(&source, id).await?,
@@ -168,7 +168,10 @@ async fn take(source: &BackupSource, id: Option<BackupId>) -> Result<BackupId, F
 /// Deletes a backup. This also removes the remains of an interrupted deletion if the backup no
 /// longer exists. A backup with an unknown status is considered existing.
 async fn delete(source: &BackupSource, id: BackupReference) -> Result<(), Failure> {
-    let backend = Backend::open(source)?;
+    let backend = match source.store {
+        Some(_) => Backend::Store(Store::open_writable(source)?),
+        None => Backend::open(source)?,
+    };
     let id = backend.find(id).await?;
     let before = backend.status(id).await;
     backend.delete(id).await?;
@@ -213,10 +216,14 @@ async fn reset_state(source: &BackupSource) -> Result<(), Failure> {
 
 /// Applies the rules for retention where the brokers may not delete.
 async fn clean(source: &BackupSource, dry_run: bool) -> Result<(), Failure> {
+    let store = match dry_run {
+        true => Store::open(source)?,
+        false => Store::open_writable(source)?,
+    };
     let Decided {
         superfluous,
         foreign,
-    } = Store::open(source)?.clean(dry_run).await?;
+    } = store.clean(dry_run).await?;
     if source.json {
         let cleaned = serde_json::json!({
             "backupIds": superfluous,

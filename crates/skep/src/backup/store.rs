@@ -13,7 +13,7 @@ use skep_backup::{
     repair_backup, repair_cluster_manifest, verify_backup,
 };
 use skep_backup_service::scheduler::retention::{Decided, RetentionError, clean_store};
-use skep_backup_service::store::{check_store_owner, open_blob_store};
+use skep_backup_service::store::{Purpose, check_store_owner, open_blob_store, open_store};
 use skep_blob::{BlobRef, refuse_if_sealed};
 use skep_config::{BackupStoreConfig, BrokerConfig};
 use skep_recovery::planning::continuation;
@@ -39,7 +39,14 @@ pub struct Store {
 }
 
 impl Store {
-    /// The store that the arguments name.
+    /// The store that the arguments name, to delete, verify or repair its backups.
+    pub fn open_writable(source: &BackupSource) -> Result<Store, Failure> {
+        let (store, config) = Store::find(source)?;
+        let blobs = open_store(&store, Purpose::Maintain)?;
+        Ok(Store { blobs, config })
+    }
+
+    /// The store that the arguments name, read-only.
     pub fn open(source: &BackupSource) -> Result<Store, Failure> {
         let (store, config) = Store::find(source)?;
         Store::at(&store, config)

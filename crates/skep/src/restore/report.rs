@@ -178,7 +178,7 @@ mod tests {
         assert_eq!(name(0), format!("backup 7, {time}"));
         let of_journal = format!("backup 7 and its log archive, {time}");
         assert_eq!(name(TIME as i64), of_journal);
-        let after = |later| after(&restored(0, TIME + later).place.unwrap());
+        let after = |later| after(&restored(0, TIME + later).place.unwrap(), false);
         assert_eq!(after(0), ". The backup store has nothing after it.");
         for (later, expected) in [
             (1_234, "1.2 s"),
@@ -186,7 +186,7 @@ mod tests {
             (3_600_000, "60 min"),
             (86_399_999, "23 h 59 min"),
         ] {
-            let text = format!(". After it came {expected} of work, which it lacks.");
+            let text = format!(". The last {expected} of work are not restored.");
             assert_eq!(after(later), text);
         }
     }
