@@ -56,7 +56,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         if self.testkit.faults.fence_off {
             return false;
         }
-        header.epoch != self.applied.epoch() || header.sequence != self.applied.sequence().next()
+        !header.follows(self.applied.epoch(), self.applied.sequence())
     }
 
     fn apply_batch(

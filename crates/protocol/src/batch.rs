@@ -59,6 +59,14 @@ pub struct BatchHeader {
     pub checkpoint: CheckpointId,
 }
 
+impl BatchHeader {
+    /// The epoch fence: whether this batch is applied when the last applied one has this epoch and
+    /// sequence. Any other batch was evaluated on a different state, and every reader skips it.
+    pub fn follows(&self, epoch: Epoch, sequence: Sequence) -> bool {
+        self.epoch == epoch && self.sequence == sequence.next()
+    }
+}
+
 /// One change of the state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum WriteOp {
