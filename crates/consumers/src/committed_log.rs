@@ -1,12 +1,14 @@
 //! The committed log of a partition, as exporters and the index read it.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use skep_exporter::CommittedLog;
 use skep_protocol::Index;
-use skep_raft::LogReader;
+use skep_raft::Subscription;
 
 /// A partition's log for one reader.
-pub struct Log(pub LogReader);
+pub struct Log(pub Arc<Subscription>);
 
 impl CommittedLog for Log {
     fn first(&self) -> Result<Index, String> {
@@ -14,7 +16,7 @@ impl CommittedLog for Log {
     }
 
     fn end(&self) -> Result<Index, String> {
-        self.0.end().map_err(|error| error.to_string())
+        self.0.appended_end().map_err(|error| error.to_string())
     }
 
     fn read(

@@ -25,10 +25,10 @@ use skep_data_dir::{DataDir, given_index};
 use skep_gateway::QueryError;
 use skep_index::given::OtherIndexes;
 use skep_index::{Index, Retention, RetentionRule, Settings, limits};
-use skep_partition::{Inbox, LocalPosition};
+use skep_partition::Inbox;
 use skep_protocol::{PartitionId, Position};
 use skep_query::{Answer, Changes, Question, Reached};
-use skep_raft::LogReader;
+use skep_raft::{Subscribers, Subscription};
 use tracing::warn;
 
 use crate::index::backlog::{Backlog, held_bytes_max};
@@ -88,6 +88,7 @@ struct Running {
     partition: PartitionId,
     shown: Arc<Shown>,
     backlog: Arc<Backlog>,
+    log: Arc<Subscription>,
     pins: Arc<Pins>,
     thread: Option<Thread>,
 }
@@ -129,14 +130,9 @@ impl Indexes {
         })))
     }
 
-    /// Starts to note a partition's committed entries.
-    pub fn backlog(
-        &self,
-        partition: PartitionId,
-        data: &DataDir,
-        applied: LocalPosition,
-    ) -> Arc<Backlog> {
-        let backlog = Arc::new(Backlog::new(applied, self.held_bytes_max));
+    /// Subscribes a partition's index to its committed log.
+    pub fn subscribe(&self, partition: PartitionId, data: &DataDir, subscribers: &mut Subscribers) {
+        let (backlog, log) = Backlog::subscribe(subscribers, self.held_bytes_max);
         let shown = Arc::<Shown>::default();
         let of = (Arc::clone(&shown), Arc::clone(&backlog));
         let position = data.partition(partition.0).with_extension("indexed");
@@ -144,11 +140,11 @@ impl Indexes {
         self.running().push(Running {
             partition,
             shown,
-            backlog: Arc::clone(&backlog),
+            backlog,
+            log,
             pins: Arc::new(pins),
             thread: None,
         });
-        backlog
     }
 
     fn of_partition(&self, partition: PartitionId) -> PathBuf {
@@ -162,17 +158,6 @@ impl Indexes {
         Some(Arc::clone(&one.pins))
     }
 
-    /// A snapshot has replaced the partition's state: its index finds at once that the log does not
-    /// reach back to where it was, and not when the next record comes.
-    pub fn content_replaced(&self, partition: PartitionId, log_id: LocalPosition) {
-        let running = self.running();
-        if let Some(one) = running.iter().find(|one| one.partition == partition) {
-            one.backlog
-                .feed
-                .committed(skep_protocol::Index(log_id.index));
-        }
-    }
-
     /// Whether backups have the indexes.
     pub const fn are_backed_up(&self) -> bool {
         self.are_backed_up
@@ -184,14 +169,13 @@ impl Indexes {
         &self,
         partition: PartitionId,
         data: &DataDir,
-        (reader, inbox): (LogReader, Inbox),
+        inbox: Inbox,
         others: Option<Arc<dyn OtherIndexes>>,
     ) {
         let mut running = self.running();
         let Some(one) = running.iter_mut().find(|one| one.partition == partition) else {
             return;
         };
-        one.backlog.hold(reader.clone());
         one.pins.withdraw();
         if !self.are_backed_up {
             // They may be left from when it was set otherwise.
@@ -207,7 +191,7 @@ impl Indexes {
             others,
             is_of_others: AtomicBool::new(false),
             settings: self.settings.clone(),
-            reader,
+            log: Arc::clone(&one.log),
             inbox,
             backlog: Arc::clone(&one.backlog),
             shown: Arc::clone(&one.shown),

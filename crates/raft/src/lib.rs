@@ -46,6 +46,7 @@ mod runtime;
 mod state_machine;
 mod stats;
 mod step_down;
+mod subscription;
 #[cfg(feature = "testkit")]
 pub mod testkit;
 mod timing;
@@ -61,3 +62,4 @@ pub use node::{RaftError, RaftNode, RaftOptions};
 pub use peers::{Alone, PeerError, RaftPeers};
 pub use reader::LogReader;
 pub use stats::{RaftStats, SentTo};
+pub use subscription::{Retention, Subscribers, Subscription};

@@ -2,13 +2,12 @@
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use skep_exporter::Feed;
-use skep_partition::{LocalPosition, next_after};
 use skep_protocol::Index;
-use skep_raft::LogReader;
+use skep_raft::{Retention, Subscribers, Subscription};
 
 /// Bytes of the log that are kept for an index, on a large disk. One that is further behind begins
 /// anew with the partition's state, which is then faster.
@@ -17,10 +16,8 @@ pub const HELD_BYTES_MAX: u64 = 1 << 30;
 const HELD_BYTES_MIN: u64 = 8 << 20;
 /// The part of the disk that may be held, so that it does not fill up.
 const PART_OF_DISK: u64 = 16;
-/// The log is released in this many pieces.
-const PIECES: usize = 64;
-/// The index writes what it has when it holds this many pieces.
-const PIECES_BEFORE_FLUSH: usize = 4;
+/// The index flushes when it holds this part of the log that it may hold.
+const PART_BEFORE_FLUSH: u64 = 16;
 
 /// Time between two entries whose moments are kept: how exactly one can tell the delay of an index.
 const MOMENT_INTERVAL: Duration = Duration::from_millis(20);
@@ -32,37 +29,14 @@ pub fn held_bytes_max(disk_bytes: u64) -> u64 {
     (disk_bytes / PART_OF_DISK).clamp(HELD_BYTES_MIN, HELD_BYTES_MAX)
 }
 
-/// Tells an index how far the log is committed, and releases what it would hold too long.
+/// Tells an index how far the log is committed, and how far behind it is.
 pub struct Backlog {
     /// Wakes the index.
     pub feed: Feed,
-    reader: OnceLock<LogReader>,
-    pieces: Mutex<Pieces>,
     moments: Mutex<Moments>,
     /// Bytes that were committed since the index has written what it has.
     unwritten: AtomicUsize,
-    piece_bytes: usize,
-}
-
-/// Where the pieces of the log begin that may be held.
-#[derive(Default)]
-struct Pieces {
-    begins: VecDeque<Index>,
-    bytes: usize,
-}
-
-impl Pieces {
-    /// Notes an entry. Returns the index before which the log is not held any longer, if it moves.
-    fn add(&mut self, index: Index, bytes: usize, piece_bytes: usize) -> Option<Index> {
-        self.bytes += bytes;
-        if self.bytes < piece_bytes {
-            return None;
-        }
-        self.bytes = 0;
-        self.begins.push_back(index);
-        let is_full = self.begins.len() > PIECES;
-        is_full.then(|| self.begins.pop_front()).flatten()
-    }
+    unwritten_max: usize,
 }
 
 /// When some of the last entries were committed.
@@ -94,39 +68,29 @@ impl Moments {
 }
 
 impl Backlog {
-    /// The backlog of a partition whose store has applied the log up to here.
-    pub fn new(applied: LocalPosition, held_bytes_max: u64) -> Backlog {
-        Backlog {
-            feed: Feed::new(next_after(applied)),
-            reader: OnceLock::new(),
-            pieces: Mutex::default(),
+    /// Subscribes an index to a partition's committed log.
+    pub fn subscribe(
+        subscribers: &mut Subscribers,
+        held_bytes_max: u64,
+    ) -> (Arc<Backlog>, Arc<Subscription>) {
+        let backlog = Arc::new(Backlog {
+            feed: Feed::new(subscribers.applied_end()),
             moments: Mutex::default(),
             unwritten: AtomicUsize::new(0),
-            piece_bytes: held_bytes_max as usize / PIECES,
-        }
+            unwritten_max: (held_bytes_max / PART_BEFORE_FLUSH) as usize,
+        });
+        let notified = Arc::clone(&backlog);
+        let listener = Box::new(move |index, bytes| notified.committed(index, bytes));
+        let log = subscribers.subscribe(Retention::Bytes(held_bytes_max), listener);
+        (backlog, log)
     }
 
-    /// Holds the log for the index from now on.
-    pub fn hold(&self, reader: LogReader) {
-        // An index is started once.
-        let _ = self.reader.set(reader);
-    }
-
-    /// Notes a committed entry.
-    pub fn committed(&self, index: Index, bytes: usize) {
+    fn committed(&self, index: Index, bytes: usize) {
         self.feed.committed(index);
         self.unwritten.fetch_add(bytes, Ordering::Relaxed);
         // No code that can panic runs under the locks.
         let mut moments = self.moments.lock().unwrap_or_else(PoisonError::into_inner);
         moments.add(index, Instant::now());
-        drop(moments);
-        let mut pieces = self.pieces.lock().unwrap_or_else(PoisonError::into_inner);
-        if let (Some(begin), Some(reader)) = (
-            pieces.add(index, bytes, self.piece_bytes),
-            self.reader.get(),
-        ) {
-            reader.release(begin);
-        }
     }
 
     /// How long ago the first entry was committed that an index lacks which has read all before
@@ -142,7 +106,7 @@ impl Backlog {
 
     /// Whether the index should write what it has, so that it holds less of the log.
     pub fn is_long(&self) -> bool {
-        self.unwritten.load(Ordering::Relaxed) > PIECES_BEFORE_FLUSH * self.piece_bytes
+        self.unwritten.load(Ordering::Relaxed) > self.unwritten_max
     }
 
     /// Notes that the index writes what it has.
@@ -153,16 +117,30 @@ impl Backlog {
 
 #[cfg(test)]
 mod tests {
+    use skep_partition::FlowControl;
+    use skep_partition::consensus::{ConsensusEvent, ConsensusEvents as _};
+
     use super::*;
 
     #[test]
     fn the_log_is_held_up_to_a_limit() {
-        let mut pieces = Pieces::default();
-        let mut released = Vec::new();
-        for index in 0..130 {
-            released.extend(pieces.add(Index(index), 5, 10));
-        }
-        assert_eq!(released, [Index(1)], "65 pieces are one too many");
+        let (inbox, _receiver) = skep_partition::inbox(FlowControl::default());
+        let mut subscribers = Subscribers::new(Box::new(inbox), Index(0));
+        let (backlog, log) = Backlog::subscribe(&mut subscribers, 640);
+        let unlimited = subscribers.subscribe(Retention::Unlimited, Box::new(|_, _| {}));
+        let commit = |index| {
+            let (index, term, entry) = (Index(index), 1, "12345".into());
+            subscribers.send(ConsensusEvent::Committed { index, term, entry });
+        };
+        (0..128).for_each(commit);
+        assert_eq!(log.released(), Index(0));
+        (128..200).for_each(commit);
+        assert_eq!((log.released(), log.end()), (Index(72), Index(200)));
+        assert_eq!(unlimited.released(), Index(0));
+        let (index, term) = (Index(300), 1);
+        subscribers.send(ConsensusEvent::Replaced { index, term });
+        assert_eq!(backlog.feed.end(), Index(301));
+        assert!(log.read(Index(199), Index(301), 100).unwrap().is_empty());
     }
 
     #[test]

@@ -20,7 +20,7 @@ use skep_partition::{Bookkeeping, Event, FrozenContent, Inbox, next_after};
 use skep_protocol::{
     CheckpointId, CheckpointIntent, Intent, Need, PartitionId, Position, RecordType, RecordValue,
 };
-use skep_raft::LogReader;
+use skep_raft::Subscription;
 use skep_state::View;
 use skep_system::clock::now_ms;
 use tracing::{error, info, warn};
@@ -73,7 +73,7 @@ pub struct Feeding {
     /// Whether an index of theirs was taken over since the start.
     pub is_of_others: AtomicBool,
     pub settings: Settings,
-    pub reader: LogReader,
+    pub log: Arc<Subscription>,
     pub inbox: Inbox,
     pub backlog: Arc<Backlog>,
     pub shown: Arc<Shown>,
@@ -179,7 +179,7 @@ impl Feeding {
         let (writer, index) = skep_index::open(&self.directory, settings)?;
         let source = Source {
             partition: self.partition,
-            log: Box::new(Log(self.reader.clone())),
+            log: Box::new(Log(Arc::clone(&self.log))),
             begin,
             position: self.position.clone(),
         };
@@ -263,7 +263,7 @@ impl Feeding {
         let Some(progress) = PositionFile::open(&self.position)?.progress() else {
             return Ok(None);
         };
-        let kept = self.reader.first()?..=self.reader.end()?;
+        let kept = self.log.first()?..=self.log.appended_end()?;
         Ok(Some(progress).filter(|progress| kept.contains(&progress.next)))
     }
 
