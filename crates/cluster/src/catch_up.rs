@@ -6,12 +6,14 @@
 //! transfer, and requests the others (`fetch.rs`). The hash of every chunk is verified, wherever it
 //! comes from. A partition's index comes from another replica in the same way (`index.rs`). The
 //! messages are described in `docs/internals/formats/transfer.md`. A replica that is less far behind
-//! gets the log, in turns with other background work (`turns.rs`).
+//! gets the log, in turns with other background work (`turns.rs`). Exporters fetch the entries
+//! that a snapshot has skipped (`log.rs`).
 
 mod cache;
 mod error;
 pub mod fetch;
 pub mod index;
+pub mod log;
 mod offered;
 pub mod serve;
 #[cfg(test)]
@@ -21,8 +23,9 @@ mod wire;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
+use skep_consumers::exporters::Exporters;
 use skep_consumers::index::pins::Pins;
 use skep_partition::Inbox;
 use skep_protocol::PartitionId;
@@ -51,6 +54,8 @@ pub struct Transfers {
     outgoing: Mutex<BTreeMap<u64, Arc<OfferedSnapshot>>>,
     /// Indexes for other brokers, by ticket number.
     indexes: Mutex<BTreeMap<u64, Arc<OfferedIndex>>>,
+    /// Weak, because exporters use the connections that own this.
+    exporters: OnceLock<Weak<Exporters>>,
     metrics: TransferMetrics,
 }
 
@@ -61,8 +66,14 @@ impl Transfers {
             here: Mutex::default(),
             outgoing: Mutex::default(),
             indexes: Mutex::default(),
+            exporters: OnceLock::new(),
             metrics,
         }
+    }
+
+    /// Lets other brokers read the log that is kept for these exporters.
+    pub fn serve_log_of(&self, exporters: &Arc<Exporters>) {
+        self.exporters.get_or_init(|| Arc::downgrade(exporters));
     }
 
     /// Registers the replica of a partition after it was opened.

@@ -1,32 +1,32 @@
 //! The exporters of this node: starts them with each partition, notifies them of committed entries,
-//! and pauses or resumes all of them. The journals of the partitions follow the same events.
+//! and pauses or resumes all of them.
 
 pub mod phase;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use skep_backup_service::archive::Journals;
-use skep_backup_service::archive::committed::Committed;
 use skep_config::{BrokerConfig, ExporterConfig};
 use skep_data_dir::{DataDir, lock_within};
 use skep_exporter::file::{FileExporter, FileOptions};
+use skep_exporter::limits::READ_BYTES;
 use skep_exporter::thread::ExporterThread;
-use skep_exporter::{Feed, Filter, Phase, Progress, Source, Status, Worker};
-use skep_partition::consensus::{ConsensusEvent, ConsensusEvents};
-use skep_partition::{Bookkeeping, Inbox, Inspection, LocalPosition, next_after};
+use skep_exporter::{
+    Feed, Filter, OtherReplica, Phase, Progress, Retained, Source, Status, Worker,
+};
+use skep_partition::{Bookkeeping, Inspection, LocalPosition, next_after};
 use skep_protocol::node_message::ExporterStatus;
-use skep_protocol::{PartitionId, Position};
-use skep_raft::LogReader;
+use skep_protocol::{Index, PartitionId, Position};
+use skep_raft::{Retention, Subscribers, Subscription};
 use skep_system::clock::now_ms;
 use tracing::info;
 
 use crate::committed_log::Log;
 use crate::error::StartError;
 use crate::exporters::phase::PhaseFile;
-use crate::index::backlog::Backlog;
 
 /// How long to wait for the lock of an exporter's directory, which a broker that is being killed
 /// may still hold.
@@ -40,7 +40,7 @@ pub struct Exporters {
     configured: Vec<Configured>,
     phase: Mutex<PhaseFile>,
     running: Mutex<Running>,
-    journals: Journals,
+    timeline: Arc<AtomicU32>,
     /// Whether other nodes have replicas too, so that only the leader's exporters export.
     take_turns: bool,
 }
@@ -68,13 +68,16 @@ pub struct Seen {
     pub partition: PartitionId,
     /// Its status.
     pub status: Arc<Status>,
-    feed: Arc<Feed>,
+    log: Arc<Subscription>,
 }
+
+/// The subscriptions of a partition's exporters, in the order of the configuration.
+pub struct Subscribed(Vec<(Arc<Feed>, Arc<Subscription>)>);
 
 impl Seen {
     /// Number of committed log entries that are kept for it.
     pub fn held(&self) -> i64 {
-        let end = self.feed.end();
+        let end = self.log.end();
         end.0.saturating_sub(self.status.released().0) as i64
     }
 }
@@ -88,8 +91,13 @@ pub struct Together {
 }
 
 impl Exporters {
-    /// Checks the configuration, and locks the exporters' directories.
-    pub fn open(config: &BrokerConfig, data: &DataDir) -> Result<Exporters, StartError> {
+    /// Checks the configuration, and locks the exporters' directories. Each record gets the
+    /// value that `timeline` has when the record is exported.
+    pub fn open(
+        config: &BrokerConfig,
+        data: &DataDir,
+        timeline: Arc<AtomicU32>,
+    ) -> Result<Exporters, StartError> {
         let phase = data.path().join("exporting");
         let phase = PhaseFile::open(&phase)
             .map_err(StartError::system(format!("read {}", phase.display())))?;
@@ -98,82 +106,55 @@ impl Exporters {
             configured: configured.collect::<Result<_, _>>()?,
             phase: Mutex::new(phase),
             running: Mutex::default(),
-            journals: Journals::default(),
+            timeline,
             take_turns: config.cluster.replication_factor > 1,
         })
     }
 
-    /// The journals of the node's partitions.
-    pub const fn journals(&self) -> &Journals {
-        &self.journals
+    /// Subscribes every exporter to a partition's committed log.
+    pub fn subscribe(&self, partition: PartitionId, subscribers: &mut Subscribers) -> Subscribed {
+        let each = self.configured.iter().map(|_| {
+            let feed = Arc::new(Feed::new(subscribers.applied_end()));
+            feed.set_phase(self.phase());
+            feed.set_leads(!self.take_turns);
+            self.running().feeds.push((partition, Arc::clone(&feed)));
+            let notified = Arc::clone(&feed);
+            let listener = Box::new(move |index, _| notified.committed(index));
+            (feed, subscribers.subscribe(Retention::Unlimited, listener))
+        });
+        Subscribed(each.collect())
     }
 
-    /// The receiver of a partition's consensus events, which passes them to the replica, the
-    /// exporters, the index and the journal.
-    pub fn tap(
-        &self,
-        partition: PartitionId,
-        (inbox, index, journal): (Inbox, Option<Arc<Backlog>>, Option<Arc<Committed>>),
-        applied: LocalPosition,
-    ) -> Tap {
-        if self.configured.is_empty() {
-            return Tap {
-                inbox,
-                feed: None,
-                index,
-                journal,
-            };
-        }
-        let feed = Arc::new(Feed::new(next_after(applied)));
-        feed.set_phase(self.phase());
-        feed.set_leads(!self.take_turns);
-        let told = (partition, Arc::clone(&feed));
-        self.running().feeds.push(told);
-        Tap {
-            inbox,
-            feed: Some(feed),
-            index,
-            journal,
-        }
-    }
-
-    /// Number of log readers needed for each partition.
-    pub fn count(&self) -> usize {
-        self.configured.len()
-    }
-
-    /// Starts a partition's exporters, each with a reader of the log. `opened` is the state of the
-    /// replica before it applies any entry.
+    /// Starts a partition's exporters. `opened` is the state of the replica before it applies any
+    /// entry.
     pub fn start(
         &self,
         partition: PartitionId,
         data: &DataDir,
-        tap: &Tap,
-        readers: Vec<LogReader>,
+        subscribed: Subscribed,
+        others: &[Arc<dyn OtherReplica>],
         opened: &Inspection<'_>,
     ) -> Result<(), StartError> {
-        let Some(feed) = &tap.feed else {
-            return Ok(());
-        };
         let begin = Progress {
             next: next_after(opened.log_id),
             epoch: opened.bookkeeping.epoch(),
             sequence: opened.bookkeeping.sequence(),
             position: opened.bookkeeping.position(),
         };
-        for (configured, reader) in self.configured.iter().zip(readers) {
+        for (configured, (feed, log)) in self.configured.iter().zip(subscribed.0) {
             let id = &configured.config.id;
             let source = Source {
                 partition,
-                log: Box::new(Log(reader)),
+                log: Box::new(Log(Arc::clone(&log))),
                 begin,
                 position: data.export_position(partition.0, id),
             };
-            let worker = configured.worker(source);
-            let worker = worker.map_err(|source| StartError::Exporter {
+            let worker = configured.worker(source, Arc::clone(&self.timeline));
+            let mut worker = worker.map_err(|source| StartError::Exporter {
                 id: id.clone(),
                 source,
             })?;
+            worker.set_replicas(id.clone(), others.to_vec());
             let status = worker.status();
             info!(
                 partition = partition.0,
@@ -182,7 +163,7 @@ impl Exporters {
                 "exporting the records after this position"
             );
             let name = format!("export-{partition}-{id}");
-            let thread = ExporterThread::spawn(name, worker, Arc::clone(feed))
+            let thread = ExporterThread::spawn(name, worker, feed)
                 .map_err(StartError::system(format!("start the exporter '{id}'")))?;
             let mut running = self.running();
             running.threads.push(thread);
@@ -190,7 +171,7 @@ impl Exporters {
                 id: id.clone(),
                 partition,
                 status,
-                feed: Arc::clone(feed),
+                log,
             });
         }
         Ok(())
@@ -207,13 +188,11 @@ impl Exporters {
             )
         };
         feeds.iter().for_each(|(_, feed)| feed.stop());
-        self.journals.stop();
         threads.into_iter().for_each(ExporterThread::join);
     }
 
     /// Notes whether this node leads a partition: only the leader's exporters export.
     pub fn set_leads(&self, partition: PartitionId, leads: bool) {
-        self.journals.set_leads(partition, leads);
         if !self.take_turns {
             return;
         }
@@ -224,7 +203,7 @@ impl Exporters {
         }
     }
 
-    /// Durable progress of the exporters and journals of these partitions, for other replicas.
+    /// Durable progress of the exporters of these partitions, for other replicas.
     pub fn durable(&self, is_led: impl Fn(PartitionId) -> bool) -> Vec<ExporterStatus> {
         if !self.take_turns {
             return Vec::new();
@@ -242,12 +221,38 @@ impl Exporters {
                 position: durable.position,
             }
         });
-        let journals = self.journals.durable(&is_led);
-        exported.chain(journals).collect()
+        exported.collect()
+    }
+
+    /// Reads entries for the exporter of another replica, whose own log lacks them. Fails if this
+    /// replica cannot tell yet whether it has them.
+    pub fn retained(
+        &self,
+        partition: PartitionId,
+        id: &str,
+        from: Index,
+    ) -> std::io::Result<Retained> {
+        if !self.configured.iter().any(|one| one.config.id == id) {
+            return Ok(Retained::default());
+        }
+        let not_ready = || std::io::Error::other("the replica is starting or catching up");
+        let mut all = self.all().into_iter();
+        let seen = all.find(|seen| seen.partition == partition && seen.id == id);
+        let Seen { log, status, .. } = seen.ok_or_else(not_ready)?;
+        let mut entries = log.read(from, log.end(), READ_BYTES)?;
+        if log.first()? > from {
+            entries.clear();
+        } else if entries.is_empty() {
+            return Err(not_ready());
+        }
+        Ok(Retained {
+            entries: entries.into_iter().map(|(_, entry)| entry).collect(),
+            durable: Some(status.durable()),
+        })
     }
 
     /// Notes that a snapshot has replaced a replica's state. Its log starts after the snapshot, so
-    /// its exporters cannot continue before that point.
+    /// its exporters read earlier entries from other replicas.
     pub fn begin_after(
         &self,
         partition: PartitionId,
@@ -269,11 +274,8 @@ impl Exporters {
         }
     }
 
-    /// Notes the progress of another node's exporter, or of a journal that it stores.
+    /// Notes the progress of another node's exporter.
     pub fn hear(&self, told: &ExporterStatus) {
-        if self.journals.hear(told) {
-            return;
-        }
         let running = self.running();
         let ours = |seen: &&Seen| seen.partition == told.partition && seen.id == told.exporter;
         for seen in running.seen.iter().filter(ours) {
@@ -365,13 +367,18 @@ fn configure(config: &ExporterConfig) -> Result<Configured, StartError> {
 }
 
 impl Configured {
-    fn worker(&self, source: Source) -> Result<Worker, skep_exporter::ExportError> {
+    fn worker(
+        &self,
+        source: Source,
+        timeline: Arc<AtomicU32>,
+    ) -> Result<Worker, skep_exporter::ExportError> {
         let exporter = FileExporter::new(FileOptions {
             directory: partition_directory(&self.config.directory, source.partition),
             file_bytes_max: self.config.file_bytes_max,
             files_max: self.config.files_max,
             series: now_ms(),
             broker_version: RECORDS_VERSION,
+            timeline,
         });
         Worker::new(
             source,
@@ -384,35 +391,4 @@ impl Configured {
 
 fn partition_directory(directory: &Path, partition: PartitionId) -> PathBuf {
     directory.join(format!("partition-{partition}"))
-}
-
-/// Passes consensus events to the replica, and committed entries to all who follow the log.
-pub struct Tap {
-    inbox: Inbox,
-    feed: Option<Arc<Feed>>,
-    index: Option<Arc<Backlog>>,
-    journal: Option<Arc<Committed>>,
-}
-
-impl ConsensusEvents for Tap {
-    fn send(&self, event: ConsensusEvent) {
-        let committed = match &event {
-            ConsensusEvent::Committed { index, entry, .. } => Some((*index, entry.len())),
-            _ => None,
-        };
-        // Notify the replica first, since clients are waiting for it.
-        self.inbox.send(event);
-        let Some((index, bytes)) = committed else {
-            return;
-        };
-        if let Some(feed) = &self.feed {
-            feed.committed(index);
-        }
-        if let Some(backlog) = &self.index {
-            backlog.committed(index, bytes);
-        }
-        if let Some(journal) = &self.journal {
-            journal.note(index, bytes);
-        }
-    }
 }

@@ -103,7 +103,7 @@ fn json_alone(records: &[Record]) -> Duration {
                 timestamp: 1_795_527_404_123,
                 record,
             };
-            exported.put_json(&mut out, "8.6.0");
+            exported.put_json(&mut out, "8.6.0", 1);
         }
         begun.elapsed() / records.len() as u32
     });
@@ -151,6 +151,7 @@ fn main() {
         files_max: Some(2),
         series: 1,
         broker_version: "8.6.0",
+        timeline: std::sync::Arc::new(1.into()),
     });
     let interval = Duration::from_secs(1);
     let mut worker = Worker::new(source, Box::new(exporter), Filter::default(), interval).unwrap();

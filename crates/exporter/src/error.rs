@@ -22,6 +22,16 @@ pub enum ExportError {
     /// The log cannot be read.
     #[error("read the log: {0}")]
     Log(String),
+    /// A replica that may have a missing entry does not answer.
+    #[error(
+        "log entry {index} is not in this broker's log and cannot be fetched: {reason}. Exporting resumes when that broker answers"
+    )]
+    Replica {
+        /// Index of the entry.
+        index: Index,
+        /// Which replica, and why.
+        reason: String,
+    },
     /// An entry of the log cannot be read.
     #[error(
         "log entry {index}: {source}. The entry passed its checksum, so a newer version wrote it: start that version"

@@ -19,8 +19,8 @@ pub struct Exported<'a> {
 
 impl Exported<'_> {
     /// Appends the record as a JSON object on one line, without a line break.
-    pub fn put_json(&self, out: &mut Vec<u8>, broker_version: &str) {
-        json::put_record(out, self, broker_version);
+    pub fn put_json(&self, out: &mut Vec<u8>, broker_version: &str, timeline: u32) {
+        json::put_record(out, self, broker_version, timeline);
     }
 }
 

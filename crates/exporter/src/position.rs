@@ -96,7 +96,12 @@ impl PositionFile {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
         }
-        PositionFile::open(path)?.save(Saved {
+        PositionFile::open(path)?.store(progress, mark)
+    }
+
+    /// Stores a position and its mark durably, unless they are stored already.
+    pub fn store(&mut self, progress: Progress, mark: Mark) -> io::Result<()> {
+        self.save(Saved {
             progress,
             mark: Some(mark),
         })

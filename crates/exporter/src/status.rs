@@ -16,6 +16,7 @@ pub struct Status {
     acknowledged: AtomicI64,
     released: AtomicU64,
     next: AtomicU64,
+    lost: AtomicU64,
     counts: Counts,
     failure: Mutex<Option<String>>,
     /// Progress that is durable.
@@ -34,6 +35,7 @@ impl Status {
             acknowledged: AtomicI64::new(position.0),
             released: AtomicU64::new(next.0),
             next: AtomicU64::new(0),
+            lost: AtomicU64::new(0),
             counts: Counts::new(),
             failure: Mutex::new(None),
             durable: Mutex::new(durable),
@@ -65,6 +67,15 @@ impl Status {
     /// Index of the first log entry that the exporter still needs.
     pub fn released(&self) -> Index {
         Index(self.released.load(Ordering::Relaxed))
+    }
+
+    /// Number of records that were not exported because no replica had them any more.
+    pub fn lost(&self) -> u64 {
+        self.lost.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn count_lost(&self, records: u64) {
+        self.lost.fetch_add(records, Ordering::Relaxed);
     }
 
     /// Exported and skipped records by value type.

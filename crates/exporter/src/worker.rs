@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use skep_protocol::{BatchHeader, Index, Intent, LogEntry, Need, PartitionId, Sequence};
-use tracing::{info, warn};
+use tracing::{error, info, warn};
 
 use crate::feed::Phase;
 use crate::limits::READ_BYTES;
 use crate::position::Saved;
+use crate::replicas::{Found, OtherReplica, Replicas};
 use crate::{
     CommittedLog, ExportError, Exported, Exporter, Filter, PositionFile, Progress, Status,
 };
@@ -31,6 +32,7 @@ pub struct Source {
 pub struct Worker {
     partition: PartitionId,
     log: Box<dyn CommittedLog>,
+    replicas: Replicas,
     exporter: Box<dyn Exporter>,
     filter: Filter,
     file: PositionFile,
@@ -72,9 +74,14 @@ impl Worker {
             .map_err(ExportError::file("write the exporter's position", &path))?;
         let current = saved.progress;
         log.release(current.next);
+        let status = Arc::new(Status::new(current));
+        if log.first().map_err(ExportError::Log)? > current.next {
+            status.log_begins_after(begin);
+        }
         Ok(Worker {
             partition,
             log,
+            replicas: Replicas::default(),
             exporter,
             filter,
             file,
@@ -84,8 +91,13 @@ impl Worker {
             flushed: current,
             flushed_at: None,
             flush_interval,
-            status: Arc::new(Status::new(current)),
+            status,
         })
+    }
+
+    /// Sets where the exporter with this id looks for entries that the local log lacks.
+    pub fn set_replicas(&mut self, exporter: String, all: Vec<Arc<dyn OtherReplica>>) {
+        self.replicas = Replicas { exporter, all };
     }
 
     /// The exporter's status.
@@ -146,15 +158,25 @@ impl Worker {
     /// Exports some committed entries before `end`, and stops early if the exporter is full.
     pub fn export_piece(&mut self, end: Index) -> Result<(), ExportError> {
         let next = self.current.next;
-        if let Some(begins) = self.status.log_begins_beyond(next)
+        let entries = if let Some(begins) = self.status.log_begins_beyond(next)
             && self.log.first().map_err(ExportError::Log)? > next
         {
-            return self.leave_out(begins);
-        }
-        let entries = self
-            .log
-            .read(next, end, READ_BYTES)
-            .map_err(ExportError::Log)?;
+            match self.replicas.find(next)? {
+                Found::Entries(entries) => (next.0..end.0).map(Index).zip(entries).collect(),
+                Found::Exported(progress) => {
+                    self.skip_to(progress);
+                    return Ok(());
+                }
+                Found::Lost => {
+                    self.report_loss(begins);
+                    self.skip_to(begins);
+                    return Ok(());
+                }
+            }
+        } else {
+            let read = self.log.read(next, end, READ_BYTES);
+            read.map_err(ExportError::Log)?
+        };
         if entries.is_empty() {
             return Err(ExportError::Log(format!(
                 "entry {next} is committed, but missing"
@@ -172,23 +194,25 @@ impl Worker {
         Ok(())
     }
 
-    /// Skips to the beginning of the log. The former leader's exporter has exported the entries
-    /// before it, or no exporter can any more.
-    fn leave_out(&mut self, begins: Progress) -> Result<(), ExportError> {
-        warn!(
-            exported = self.current.position.0,
-            begins_after = begins.position.0,
-            "the replica got a snapshot from its leader; earlier records that the former leader had not exported are skipped"
-        );
-        let saved = Saved {
-            progress: begins,
-            ..self.saved
-        };
-        self.write_down(saved)?;
-        self.current = begins;
-        self.flushed = begins;
-        self.release();
-        Ok(())
+    /// The next flush stores the position, together with the output written so far.
+    fn skip_to(&mut self, progress: Progress) {
+        self.current = progress;
+        self.status.is_at(progress.position);
+        self.status.set_next(progress.next);
+    }
+
+    fn report_loss(&self, until: Progress) {
+        let (exported, last) = (self.current.position.0, until.position.0);
+        if last > exported {
+            self.status.count_lost(last.abs_diff(exported));
+            error!(
+                partition = self.partition.0,
+                exporter = self.replicas.exporter,
+                first_position = exported + 1,
+                last_position = last,
+                "no replica has the exporter's next records any more, for example because the exporter was not configured for a while; it skips them"
+            );
+        }
     }
 
     fn take(&mut self, index: Index, entry: &[u8]) -> Result<(), ExportError> {
@@ -197,7 +221,9 @@ impl Worker {
         }
         let unreadable = |source| ExportError::Entry { index, source };
         match LogEntry::decode_header(entry).map_err(unreadable)? {
-            Some(header) if self.is_applied(&header) => self.export_batch(index, &header, entry),
+            Some(header) if header.follows(self.current.epoch, self.current.sequence) => {
+                self.export_batch(index, &header, entry)
+            }
             // A batch of an earlier leader is fenced: it has no effect.
             Some(_) => Ok(()),
             None => match LogEntry::decode(entry).map_err(unreadable)? {
@@ -209,11 +235,6 @@ impl Worker {
                 LogEntry::Batch(_) => unreachable!("an entry without a batch header is no batch"),
             },
         }
-    }
-
-    /// The same rule by which every replica applies or fences a batch.
-    fn is_applied(&self, header: &BatchHeader) -> bool {
-        header.epoch == self.current.epoch && header.sequence == self.current.sequence.next()
     }
 
     fn export_batch(
@@ -312,7 +333,7 @@ fn time_since(epoch_ms: i64) -> Duration {
     now.unwrap_or_default().saturating_sub(at)
 }
 
-/// Where to continue: at the stored position, if the log still has the entries after it.
+/// Where to continue: at the stored position, unless that is beyond the end of the log.
 fn starting_point(
     saved: Option<Saved>,
     begin: Progress,
@@ -325,15 +346,14 @@ fn starting_point(
     let Some(saved) = saved else {
         return Ok(anew);
     };
-    let first = log.first().map_err(ExportError::Log)?;
     let end = log.end().map_err(ExportError::Log)?;
-    if (first..=end).contains(&saved.progress.next) {
+    if saved.progress.next <= end {
         return Ok(saved);
     }
     warn!(
         exported = saved.progress.position.0,
         begins_after = begin.position.0,
-        "the log no longer has the exporter's next records, for example because the exporter was not configured for a while; it skips them"
+        "the exporter's position is beyond the end of the log; it continues from the partition's state"
     );
     Ok(anew)
 }

@@ -40,7 +40,7 @@ fn line(record: &Record) -> String {
         record,
     };
     let mut out = Vec::new();
-    exported.put_json(&mut out, "8.6.0");
+    exported.put_json(&mut out, "8.6.0", 1);
     String::from_utf8(out).unwrap()
 }
 
@@ -157,6 +157,7 @@ fn the_envelope_has_zeebes_fields() {
         "rejectionReason",
         "rejectionType",
         "sourceRecordPosition",
+        "timeline",
         "timestamp",
         "value",
         "valueType",

@@ -9,7 +9,7 @@ use std::io::Write as _;
 use std::sync::Arc;
 
 use skep_exporter::thread::ExporterThread;
-use skep_exporter::{Feed, Filter, Phase};
+use skep_exporter::{CommittedLog as _, Feed, Filter, OtherReplica, Phase, Progress, Retained};
 use skep_protocol::{Index, Position, ValueType};
 use support::{Log, NOTHING, Place, export_all};
 
@@ -390,6 +390,57 @@ fn exporter_skips_only_records_missing_after_a_snapshot() {
         let left_out = if has_it { 3..3 } else { 3..6 };
         let expected: Vec<i64> = (1..=7).filter(|at| !left_out.contains(at)).collect();
         assert_eq!(place.positions(), expected);
+        assert_eq!(worker.status().lost(), if has_it { 0 } else { 3 });
         assert_eq!(log.released(), log.end());
+    }
+}
+
+/// Another replica with its log and its exporter's position; `None` if it is down.
+struct Peer(Option<(Log, Progress)>);
+
+impl OtherReplica for Peer {
+    fn read(&self, _: &str, from: Index) -> Result<Retained, String> {
+        let (mut log, durable) = self.0.clone().ok_or("broker 2 is down")?;
+        let entries = match log.first()? <= from {
+            true => log.read(from, log.end(), 0)?,
+            false => Vec::new(),
+        };
+        Ok(Retained {
+            entries: entries.into_iter().map(|(_, entry)| entry).collect(),
+            durable: Some(durable),
+        })
+    }
+}
+
+#[test]
+fn records_before_a_snapshot_come_from_another_replica() {
+    for restarts in [false, true] {
+        let (place, own, other) = (Place::new(), Log::default(), Log::default());
+        let mut worker = place.worker(&own, NOTHING);
+        let both = |append: fn(&Log)| [&own, &other].into_iter().for_each(append);
+        both(Log::epoch);
+        both(|log| log.batch(2));
+        let exported = other.progress();
+        other.compact(2);
+        (0..3).for_each(|_| both(|log| log.batch(1)));
+        own.compact(5);
+        worker.status().log_begins_after(own.progress());
+        if restarts {
+            worker = place.worker(&own, own.progress());
+        }
+        both(|log| log.batch(2));
+
+        worker.set_replicas("file".to_owned(), vec![Arc::new(Peer(None))]);
+        worker.open().unwrap();
+        let error = worker.export_piece(own.end()).unwrap_err().to_string();
+        assert!(error.contains("broker 2 is down"), "{error}");
+        assert_eq!(worker.status().durable(), NOTHING);
+
+        let up = Arc::new(Peer(Some((other, exported))));
+        worker.set_replicas("file".to_owned(), vec![Arc::new(Peer(None)), up]);
+        export_all(&mut worker, &own);
+        worker.flush(Phase::Exporting).unwrap();
+        assert_eq!(place.positions(), [3, 4, 5, 6, 7]);
+        assert_eq!(worker.status().lost(), 0);
     }
 }

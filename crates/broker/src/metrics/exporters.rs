@@ -11,7 +11,7 @@ use skep_consumers::exporters::{Exporters, Seen};
 use skep_exporter::{Counted, Phase};
 
 use crate::metrics::histogram::HistogramMetric;
-use crate::metrics::labels::OfPartition;
+use crate::metrics::labels::{OfPartition, register, store};
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct Label {
@@ -42,6 +42,7 @@ pub(crate) struct ExporterMetrics {
     acknowledged: Family<Label, Gauge>,
     held: Family<Label, Gauge>,
     failing: Family<Label, Gauge>,
+    lost: Family<Label, Counter>,
     records: Family<Action, Counter>,
     behind: HistogramMetric<OfType>,
     state: Family<OfPartition, Gauge>,
@@ -97,6 +98,11 @@ impl ExporterMetrics {
             acknowledged,
             held,
             failing,
+            lost: register(
+                registry,
+                "skep_exporter_lost_records",
+                "Records that were not exported because no replica had them any more",
+            ),
             records,
             behind,
             state,
@@ -133,6 +139,7 @@ impl ExporterMetrics {
         set(&self.acknowledged, status.acknowledged().0);
         set(&self.held, seen.held());
         set(&self.failing, status.failure().is_some().into());
+        store(&self.lost.get_or_create(&label), status.lost());
         let counted = status.counts().into_iter();
         let behind = counted.map(|counted| {
             let label = OfType {

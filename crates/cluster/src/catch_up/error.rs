@@ -70,6 +70,9 @@ pub enum TransferError {
     /// The frozen state cannot be read.
     #[error(transparent)]
     Content(#[from] ContentError),
+    /// The log cannot be read.
+    #[error("read the log: {0}")]
+    Log(io::Error),
     /// The replica has no index.
     #[error("it has no index")]
     NoIndex,

@@ -18,7 +18,7 @@ use tracing::info;
 use crate::catch_up::error::TransferError;
 use crate::catch_up::offered::OfferedSnapshot;
 use crate::catch_up::wire::{self, LISTED_MAX, Listed, ListedChunk, Question};
-use crate::catch_up::{Transfers, index, lock};
+use crate::catch_up::{Transfers, index, lock, log};
 
 /// Timeout for a replica to freeze its state.
 const FREEZE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -91,6 +91,7 @@ pub async fn answer(transfers: &Arc<Transfers>, question: Bytes) -> Result<Bytes
     match Question::decode(question)? {
         Question::Index(wanted) => index::offer(transfers, wanted).await,
         Question::Piece(wanted) => index::piece(transfers, wanted).await,
+        Question::Log(wanted) => log::answer(transfers, wanted).await,
         Question::List(asked) => {
             let offered = offered(asked.ticket)?;
             let listed = list(&offered, asked.from).await?;

@@ -21,6 +21,50 @@ pub enum Question {
     Index(IndexWanted),
     /// Send a piece of an index.
     Piece(IndexPiece),
+    /// Send log entries that are kept for an exporter.
+    Log(LogWanted),
+}
+
+/// A request for log entries.
+#[derive(Clone, PartialEq, Message)]
+pub struct LogWanted {
+    /// The partition.
+    #[prost(uint32, tag = "1")]
+    pub partition: u32,
+    /// Id of the exporter.
+    #[prost(string, tag = "2")]
+    pub exporter: String,
+    /// Index of the first entry.
+    #[prost(uint64, tag = "3")]
+    pub from: u64,
+}
+
+/// Log entries, and the durable position of the exporter.
+#[derive(Clone, PartialEq, Message)]
+pub struct LogEntries {
+    /// Consecutive entries from the requested one on; none if the log no longer has it.
+    #[prost(bytes = "bytes", repeated, tag = "1")]
+    pub entries: Vec<Bytes>,
+    /// Absent if the exporter is not configured.
+    #[prost(message, optional, tag = "2")]
+    pub durable: Option<ExportPosition>,
+}
+
+/// How far an exporter's output is durable.
+#[derive(Clone, PartialEq, Message)]
+pub struct ExportPosition {
+    /// Index of the next entry.
+    #[prost(uint64, tag = "1")]
+    pub next: u64,
+    /// The epoch before that entry.
+    #[prost(uint64, tag = "2")]
+    pub epoch: u64,
+    /// Sequence of the last batch.
+    #[prost(uint64, tag = "3")]
+    pub sequence: u64,
+    /// Position of the last record.
+    #[prost(int64, tag = "4")]
+    pub position: i64,
 }
 
 /// A request for an index.
@@ -160,6 +204,7 @@ const LIST: u8 = 0;
 const CHUNK: u8 = 1;
 const INDEX: u8 = 2;
 const PIECE: u8 = 3;
+const LOG: u8 = 13;
 
 impl Question {
     /// Encodes the request.
@@ -169,6 +214,7 @@ impl Question {
             Question::Chunk(chunk) => (CHUNK, chunk.encode_to_vec()),
             Question::Index(wanted) => (INDEX, wanted.encode_to_vec()),
             Question::Piece(piece) => (PIECE, piece.encode_to_vec()),
+            Question::Log(wanted) => (LOG, wanted.encode_to_vec()),
         };
         let mut out = BytesMut::with_capacity(2 + body.len());
         out.put_u8(VERSION);
@@ -184,6 +230,7 @@ impl Question {
             Some([VERSION, CHUNK]) => Ok(Question::Chunk(Chunk::decode(bytes.slice(2..))?)),
             Some([VERSION, INDEX]) => Ok(Question::Index(IndexWanted::decode(bytes.slice(2..))?)),
             Some([VERSION, PIECE]) => Ok(Question::Piece(IndexPiece::decode(bytes.slice(2..))?)),
+            Some([VERSION, LOG]) => Ok(Question::Log(LogWanted::decode(bytes.slice(2..))?)),
             Some([version, kind]) => Err(WireError::Unknown {
                 version: *version,
                 kind: *kind,
@@ -212,7 +259,7 @@ mod tests {
 
     use super::*;
 
-    fn questions() -> [Question; 4] {
+    fn questions() -> [Question; 5] {
         let (ticket, key) = (7, Bytes::from_static(&[1, 2]));
         [
             Question::List(List {
@@ -233,12 +280,18 @@ mod tests {
                 file: 2,
                 offset: 300,
             }),
+            Question::Log(LogWanted {
+                partition: 3,
+                exporter: "a".to_owned(),
+                from: 300,
+            }),
         ]
     }
 
     #[test]
     fn the_bytes_are_those_of_the_format_page() {
-        let [list, chunk, index, piece] = questions();
+        let [list, chunk, index, piece, log] = questions();
+        assert_eq!(&log.encode()[..], b"\x01\x0d\x08\x03\x12\x01a\x18\xac\x02");
         assert_eq!(&index.encode()[..], b"\x01\x02\x08\x03\x10\xac\x02");
         assert_eq!(&piece.encode()[..], b"\x01\x03\x08\x07\x10\x02\x18\xac\x02");
         let offer = IndexOffer {

@@ -13,6 +13,8 @@ mod series;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use tracing::warn;
 
@@ -33,6 +35,8 @@ pub struct FileOptions {
     pub series: u64,
     /// Broker version to write into the records.
     pub broker_version: &'static str,
+    /// Number of the timeline in which the partition's log began.
+    pub timeline: Arc<AtomicU32>,
 }
 
 /// Writes records as JSON lines to files.
@@ -229,7 +233,8 @@ impl Exporter for FileExporter {
         if self.is_finished {
             self.rotate()?;
         }
-        record.put_json(&mut self.lines, self.options.broker_version);
+        let timeline = self.options.timeline.load(Ordering::Acquire);
+        record.put_json(&mut self.lines, self.options.broker_version, timeline);
         self.lines.push(b'\n');
         if self.lines.len() >= WRITE_BYTES {
             self.write()?;

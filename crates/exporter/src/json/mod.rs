@@ -2,7 +2,7 @@
 //!
 //! Names and selection of fields follow Zeebe's record stream. Fields that only Skep needs are left
 //! out. Fields of features that Skep does not have (tenants, authorizations) are written as Zeebe
-//! writes them when the feature is not used.
+//! writes them when the feature is not used. The only addition is `timeline`.
 
 mod batch_operation;
 mod cluster;
@@ -32,7 +32,12 @@ use writer::Object;
 const RECORD_VERSION: i64 = 1;
 
 /// Appends the record as one object on one line, without a line break.
-pub(crate) fn put_record(out: &mut Vec<u8>, exported: &Exported<'_>, broker_version: &str) {
+pub(crate) fn put_record(
+    out: &mut Vec<u8>,
+    exported: &Exported<'_>,
+    broker_version: &str,
+    timeline: u32,
+) {
     let record = exported.record;
     let rejection = record.rejection.as_ref();
     let rejection_type = rejection.map_or("NULL_VAL", |rejection| rejection.rejection_type.name());
@@ -51,6 +56,7 @@ pub(crate) fn put_record(out: &mut Vec<u8>, exported: &Exported<'_>, broker_vers
             .text("brokerVersion", broker_version)
             .number("recordVersion", RECORD_VERSION)
             .number("partitionId", exported.partition.0)
+            .number("timeline", timeline)
             .object("authorizations", |_| {})
             .number("operationReference", record.operation_reference.0)
             .object("value", |object| {

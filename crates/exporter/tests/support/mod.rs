@@ -187,6 +187,7 @@ impl Place {
             files_max: self.files_max,
             series: 1_795_527_404_123,
             broker_version: "8.6.0",
+            timeline: Arc::new(3.into()),
         });
         let source = Source {
             partition: PartitionId(1),
@@ -223,6 +224,7 @@ pub fn files(directory: &Path) -> Vec<PathBuf> {
 
 fn position(line: &str) -> i64 {
     let record: serde_json::Value = serde_json::from_str(line).unwrap();
+    assert_eq!(record["timeline"], 3);
     record["position"].as_i64().unwrap()
 }
 
