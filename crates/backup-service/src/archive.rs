@@ -10,30 +10,36 @@
 //! - What is stored was committed, so two leaders store the same log.
 //! - A gap is visible in the store itself, as missing entries.
 
-pub mod committed;
-mod origin;
+mod control;
+mod lag;
+mod log;
 mod read_back;
 mod shown;
+#[cfg(test)]
+mod tests;
 mod worker;
 
-use std::path::Path;
+use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use skep_config::{BrokerConfig, ContinuousConfig};
+use skep_data_dir::DataDir;
 use skep_partition::{Inbox, Inspection};
 use skep_protocol::node_message::ExporterStatus;
-use skep_protocol::{Epoch, Index, PartitionId, Position, Sequence};
-use skep_raft::LogReader;
+use skep_protocol::{CutId, Epoch, Index, PartitionId, Position, Sequence};
+use skep_raft::{Retention, Subscribers};
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 use tracing::{error, warn};
 
-use crate::archive::committed::Committed;
+use crate::archive::control::Control;
+use crate::archive::lag::{ArchivedCut, ESTIMATE_MS_MIN, Lag};
+use crate::archive::log::Log;
 use crate::archive::read_back::ReadBack;
+use crate::archive::shown::Shown;
 use crate::archive::worker::{Thread, Worker};
 use crate::settings::BackupSettings;
-
-pub use shown::Shown;
 
 /// Bytes of the log that are kept for the journal of one partition, on a large disk.
 const HELD_BYTES_MAX: u64 = 4 << 30;
@@ -49,13 +55,44 @@ const SEGMENTS_IN_MEMORY: usize = 8;
 /// The name under which leaders tell other replicas how far a journal is. No exporter can have it,
 /// since names of exporters are names of files.
 const TOLD_AS: &str = "/journal";
+/// The name under which they report the latest archived cut.
+const CUT_TOLD_AS: &str = "/archived-cut";
+
+/// The state of a partition's log archive.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ArchiveProgress {
+    /// Age of the oldest work that no archived cut follows. It is 0 only if there is none.
+    pub lag_ms: u64,
+    /// Every entry before this one is archived or skipped by a gap; 0 while that is unknown.
+    pub next_index: u64,
+    /// Gaps that this node has found or made since its start.
+    pub gaps: u64,
+    /// Why archiving currently fails.
+    pub failure: Option<String>,
+}
+
+/// The metrics of one replica's archiver.
+#[derive(Debug, Clone)]
+pub struct ArchiveStats {
+    /// The partition.
+    pub partition: PartitionId,
+    /// Whether this node leads it.
+    pub leads: bool,
+    /// On a follower, the lag is an estimate.
+    pub progress: ArchiveProgress,
+    /// Bytes committed during this leadership that are not archived.
+    pub pending_bytes: u64,
+    /// Segments that this node has stored.
+    pub segments: u64,
+    /// Their length.
+    pub stored_bytes: u64,
+}
 
 /// The journals of a node's partitions.
 pub struct Journals {
     running: Mutex<Vec<Running>>,
     held_bytes_max: OnceLock<u64>,
     in_memory: Arc<Semaphore>,
-    origin: OnceLock<JoinHandle<()>>,
 }
 
 impl Default for Journals {
@@ -64,37 +101,73 @@ impl Default for Journals {
             running: Mutex::default(),
             held_bytes_max: OnceLock::new(),
             in_memory: Arc::new(Semaphore::new(SEGMENTS_IN_MEMORY)),
-            origin: OnceLock::new(),
         }
     }
 }
 
 struct Running {
     partition: PartitionId,
-    committed: Arc<Committed>,
+    log: Log,
+    position: PathBuf,
+    control: Arc<Control>,
     shown: Arc<Shown>,
     thread: Option<Thread>,
     read_back: Option<JoinHandle<()>>,
 }
 
+impl Running {
+    fn progress(&self) -> ArchiveProgress {
+        let lag_ms = self.shown.lag_ms(&self.log);
+        ArchiveProgress {
+            lag_ms: match self.control.told().leads {
+                true => lag_ms,
+                // A follower does not know everything that is committed.
+                false => lag_ms.max(ESTIMATE_MS_MIN),
+            },
+            next_index: self.shown.next_index.load(Ordering::Relaxed),
+            gaps: self.shown.gaps.load(Ordering::Relaxed),
+            failure: self.shown.failure(),
+        }
+    }
+
+    fn load_position(&self) {
+        // A position beyond the log may belong to a log that was reset.
+        let end = self.log.0.appended_end().unwrap_or(Index(0));
+        match ArchivedCut::load(&self.position) {
+            Ok(cut) => self
+                .shown
+                .lag()
+                .set_archived(cut.filter(|cut| cut.index < end)),
+            Err(error) => {
+                warn!(file = %self.position.display(), %error, "the archive position cannot be read; the archive lag is estimated until a cut is archived");
+            }
+        }
+    }
+}
+
 impl Journals {
-    /// Starts to note a partition's committed entries.
-    pub fn note(
+    /// Subscribes a partition's archive to its committed log.
+    pub fn subscribe(
         &self,
         config: &BrokerConfig,
         partition: PartitionId,
-        applied: Index,
-    ) -> Arc<Committed> {
+        data: &DataDir,
+        subscribers: &mut Subscribers,
+    ) {
         let held = *self.held_bytes_max.get_or_init(|| held_bytes_max(config));
-        let committed = Arc::new(Committed::new(applied, held));
+        let control = Arc::<Control>::default();
+        let notified = Arc::clone(&control);
+        let listener = Box::new(move |_, length| notified.count(length));
+        let lag = Lag::new(config.partitions_count, config.controls_clock);
         self.running().push(Running {
             partition,
-            committed: Arc::clone(&committed),
-            shown: Arc::default(),
+            log: Log(subscribers.subscribe(Retention::Bytes(held), listener)),
+            position: data.partition(partition.0).with_extension("archived"),
+            control,
+            shown: Arc::new(Shown::new(lag)),
             thread: None,
             read_back: None,
         });
-        committed
     }
 
     /// Starts the journal of a partition. If that fails, the partition goes on without.
@@ -102,102 +175,131 @@ impl Journals {
         &self,
         partition: PartitionId,
         (continuous, settings): (ContinuousConfig, BackupSettings),
-        (reader, inbox): (LogReader, Inbox),
+        inbox: Inbox,
         opened: &Inspection<'_>,
     ) {
         let mut running = self.running();
         let Some(one) = running.iter_mut().find(|one| one.partition == partition) else {
             return;
         };
-        one.committed.hold(reader.clone());
+        one.load_position();
         let read_back = ReadBack {
             partition,
             settings: settings.clone(),
-            committed: Arc::clone(&one.committed),
-            log: reader.clone(),
+            control: Arc::clone(&one.control),
+            log: one.log.clone(),
         };
         one.read_back = Some(settings.runtime.spawn(read_back.run()));
         let worker = Worker {
             partition,
             continuous,
             settings,
-            reader,
+            log: one.log.clone(),
+            position: one.position.clone(),
             inbox,
             begin: worker::beginning(opened),
-            committed: Arc::clone(&one.committed),
+            control: Arc::clone(&one.control),
             shown: Arc::clone(&one.shown),
             in_memory: Arc::clone(&self.in_memory),
         };
         match worker.spawn() {
             Ok(thread) => one.thread = Some(thread),
             Err(error) => {
+                one.shown.set_failure(Some(error.to_string()));
                 error!(partition = partition.0, %error, "the journal cannot be stored, because its thread does not start");
             }
         }
     }
 
-    /// Records in the store how this cluster began, if it was restored. That also matters without
-    /// journals: what the restore has left behind is not its latest state.
-    pub fn record_origin(&self, settings: &BackupSettings, data: &Path) {
-        self.origin.get_or_init(|| {
-            let recording = origin::record(settings.clone(), data.to_owned());
-            settings.runtime.spawn(recording)
+    /// Notes whether this node leads a partition: only the leader stores its journal.
+    pub fn set_leads(&self, partition: PartitionId, leads: bool) {
+        self.with(partition, |one| {
+            one.shown.next_index.store(0, Ordering::Relaxed);
+            one.control.set_leads(leads);
         });
     }
 
-    /// Notes whether this node leads a partition: only the leader stores its journal.
-    pub fn set_leads(&self, partition: PartitionId, leads: bool) {
-        let running = self.running();
-        if let Some(one) = running.iter().find(|one| one.partition == partition) {
-            one.committed.set_leads(leads);
-        }
+    /// Archives what a partition has committed without waiting for the end of the interval.
+    pub fn flush(&self, partition: PartitionId) {
+        self.with(partition, |one| one.control.flush());
+    }
+
+    /// The state of a partition's archive; `None` unless this node leads and archives it.
+    pub fn progress(&self, partition: PartitionId) -> Option<ArchiveProgress> {
+        self.with(partition, |one| {
+            one.control.told().leads.then(|| one.progress())
+        })?
+    }
+
+    /// The latest cut that a partition's archive is known to have, or [`CutId::NONE`].
+    pub fn archived_cut(&self, partition: PartitionId) -> CutId {
+        let cut = self.with(partition, |one| one.shown.lag().archived());
+        cut.flatten().map_or(CutId::NONE, |cut| cut.id)
     }
 
     /// How far the journals are that this node stores, for other replicas.
     pub fn durable(&self, is_led: impl Fn(PartitionId) -> bool) -> Vec<ExporterStatus> {
-        let running = self.running();
-        let led = running.iter().filter(|one| is_led(one.partition));
-        let told = led.filter(|one| one.committed.released() > Index(0));
-        let told = told.map(|one| ExporterStatus {
-            partition: one.partition,
-            exporter: TOLD_AS.to_owned(),
-            next: one.committed.released(),
-            epoch: Epoch(0),
-            sequence: Sequence(0),
-            position: Position(0),
+        let mut all = Vec::new();
+        for one in self.running().iter().filter(|one| is_led(one.partition)) {
+            let status = |name: &str, next, position| ExporterStatus {
+                partition: one.partition,
+                exporter: name.to_owned(),
+                next,
+                epoch: Epoch(0),
+                sequence: Sequence(0),
+                position: Position(position),
+            };
+            all.push(status(TOLD_AS, one.log.0.released(), 0));
+            let archived = one.shown.lag().archived();
+            all.extend(archived.map(|cut| status(CUT_TOLD_AS, cut.index, cut.id.0)));
+        }
+        all
+    }
+
+    /// Notes what a leader has reported, if it is about a journal.
+    pub fn hear(&self, told: &ExporterStatus) {
+        self.with(told.partition, |one| match told.exporter.as_str() {
+            TOLD_AS => one.log.0.release(told.next),
+            CUT_TOLD_AS => {
+                let (id, index) = (CutId(told.position.0), told.next);
+                let mut lag = one.shown.lag();
+                if lag.archived().is_none_or(|known| known.id < id) {
+                    lag.set_archived(Some(ArchivedCut { id, index }));
+                }
+            }
+            _ => {}
         });
-        told.collect()
     }
 
-    /// Notes what a leader has told. Returns whether it is about a journal.
-    pub fn hear(&self, told: &ExporterStatus) -> bool {
-        if told.exporter != TOLD_AS {
-            return false;
-        }
-        let running = self.running();
-        if let Some(one) = running.iter().find(|one| one.partition == told.partition) {
-            one.committed.release(told.next);
-        }
-        true
-    }
-
-    /// All journals of the node, with what is committed.
-    pub fn all(&self) -> Vec<(PartitionId, Arc<Shown>, Arc<Committed>)> {
+    /// The metrics of all replicas of this node.
+    pub fn stats(&self) -> Vec<ArchiveStats> {
         let running = self.running();
         let all = running.iter().map(|one| {
-            let (shown, committed) = (Arc::clone(&one.shown), Arc::clone(&one.committed));
-            (one.partition, shown, committed)
+            let whole = one.shown.whole_bytes.load(Ordering::Relaxed);
+            ArchiveStats {
+                partition: one.partition,
+                leads: one.control.told().leads,
+                progress: one.progress(),
+                pending_bytes: one.control.bytes().saturating_sub(whole),
+                segments: one.shown.segments.load(Ordering::Relaxed),
+                stored_bytes: one.shown.stored_bytes.load(Ordering::Relaxed),
+            }
         });
         all.collect()
     }
 
+    fn with<T>(&self, partition: PartitionId, read: impl FnOnce(&Running) -> T) -> Option<T> {
+        let running = self.running();
+        running
+            .iter()
+            .find(|one| one.partition == partition)
+            .map(read)
+    }
+
     /// Stores what is left and stops, within a limit.
     pub fn stop(&self) {
-        if let Some(recording) = self.origin.get() {
-            recording.abort();
-        }
         let running = std::mem::take(&mut *self.running());
-        running.iter().for_each(|one| one.committed.stop());
+        running.iter().for_each(|one| one.control.stop());
         let reading = running.iter().filter_map(|one| one.read_back.as_ref());
         reading.for_each(JoinHandle::abort);
         let threads = running.into_iter().filter_map(|one| one.thread);

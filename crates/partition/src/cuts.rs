@@ -20,7 +20,7 @@ use skep_state::{Layer, Op, Read as _, StateError};
 
 use crate::limits::{CUT_REPEAT_MS, CUT_REPEAT_MS_MAX};
 use crate::replica::{Queued, Replica};
-use crate::{Consensus, Effects, ReplicaError};
+use crate::{Consensus, Effects, Event, ReplicaError};
 
 const _: () = assert!(CUT_KEY[0] == prefix::CHECKPOINT, "backups leave it out");
 
@@ -31,6 +31,8 @@ pub(crate) struct Cuts {
     interval: Option<i64>,
     /// The highest cut of another partition.
     heard: CutId,
+    /// The highest cut that this node has requested with [`Event::cut_request`].
+    requested: CutId,
     /// The partition's latest cut, which its envelopes carry.
     latest: CutId,
     /// Whether that is marked as the last one.
@@ -73,8 +75,8 @@ impl Cuts {
 
     /// Whether a batch is needed for a cut alone.
     pub fn is_due(&self, now: i64) -> bool {
-        self.interval.is_some()
-            && (self.heard > self.latest || self.due_at.is_some_and(|at| at <= now))
+        let is_behind = self.heard.max(self.requested) > self.latest;
+        self.interval.is_some() && (is_behind || self.due_at.is_some_and(|at| at <= now))
     }
 
     /// When there is something to do even if no event arrives.
@@ -95,7 +97,7 @@ impl Cuts {
             self.latest = self.heard;
             self.told = None;
         } else {
-            self.latest = CutId(self.latest.0.saturating_add(1).max(now));
+            self.latest = CutId(self.latest.0.saturating_add(1).max(now)).max(self.requested);
             self.told = Some(Told {
                 again_at: now + CUT_REPEAT_MS,
                 pause: CUT_REPEAT_MS,
@@ -135,6 +137,21 @@ impl Cuts {
     }
 }
 
+impl Event {
+    /// Asks the leader of `partition` to make a cut immediately and announce it to all partitions,
+    /// unless its latest cut is `at_least` or higher. The request is an announcement from the
+    /// partition to itself.
+    pub fn cut_request(partition: PartitionId, at_least: CutId) -> Event {
+        Event::Envelope(Envelope {
+            source: partition,
+            checkpoint_id: CheckpointId::NONE,
+            generation: 0,
+            body: EnvelopeBody::Acknowledgement { number: 0 },
+            cut: at_least,
+        })
+    }
+}
+
 impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Begins an epoch with a cut, if this partition makes any.
     pub(crate) fn begin_epoch_of_cuts(&mut self) -> Result<(), ReplicaError> {
@@ -154,11 +171,14 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
     /// Notes the cut of an envelope. Returns whether there is more in the envelope than that.
     pub(crate) fn hear_cut(&mut self, envelope: &Envelope) -> bool {
-        if self.cuts.interval.is_some() {
+        // Commands are numbered from 1, so this acknowledges none.
+        let is_only_cut = matches!(envelope.body, EnvelopeBody::Acknowledgement { number: 0 });
+        if is_only_cut && envelope.source == self.config.partition {
+            self.cuts.requested = self.cuts.requested.max(envelope.cut);
+        } else if self.cuts.interval.is_some() {
             self.cuts.heard = self.cuts.heard.max(envelope.cut);
         }
-        // Commands are numbered from 1, so this acknowledges none.
-        !matches!(envelope.body, EnvelopeBody::Acknowledgement { number: 0 })
+        !is_only_cut
     }
 
     /// Begins the current batch with a cut, if it needs one. Returns the partitions to tell.

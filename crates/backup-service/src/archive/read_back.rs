@@ -5,22 +5,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use skep_backup::journal::{JournalName, read_recent};
+use skep_backup::journal::{CommittedLog as _, JournalName, read_recent};
 use skep_backup::{BackupError, RetryPolicy};
 use skep_protocol::{Index, PartitionId};
-use skep_raft::LogReader;
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
 
-use crate::archive::committed::Committed;
+use crate::archive::control::Control;
+use crate::archive::log::Log;
 use crate::settings::BackupSettings;
 
 /// Pause between two visits, as long as the journal is short.
 const INTERVAL: Duration = Duration::from_secs(60);
 /// For each such number of segments the pause is longer by as much, since all have to be listed.
 const LISTED: usize = 10_000;
-/// Bytes of the log that are read at once.
-const READ_BYTES: usize = 1 << 20;
 
 /// Reads back the journal of one partition.
 pub struct ReadBack {
@@ -29,9 +27,9 @@ pub struct ReadBack {
     /// The backup store.
     pub settings: BackupSettings,
     /// Whether this node leads the partition.
-    pub committed: Arc<Committed>,
+    pub control: Arc<Control>,
     /// The partition's log.
-    pub log: LogReader,
+    pub log: Log,
 }
 
 /// Why a visit has ended early. The next one tries again.
@@ -49,7 +47,7 @@ impl ReadBack {
         let (mut reached, mut pause) = (None, INTERVAL);
         loop {
             sleep(pause).await;
-            if !self.committed.told().leads {
+            if !self.control.told().leads {
                 (reached, pause) = (None, INTERVAL);
                 continue;
             }
@@ -106,7 +104,7 @@ impl ReadBack {
         let reading = move || -> Result<_, Fault> {
             let (mut entries, mut next) = (Vec::new(), from);
             while next < end {
-                let read = log.read(next, end, READ_BYTES)?;
+                let read = log.read(next, end)?;
                 let Some((last, _)) = read.last() else {
                     break;
                 };

@@ -4,8 +4,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use skep_system::clock::now_ms;
+
+use crate::archive::lag::Lag;
+use crate::archive::log::Log;
+
 /// The progress of a journal at the leader.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Shown {
     /// Segments that this node has stored.
     pub segments: AtomicU64,
@@ -13,13 +18,16 @@ pub struct Shown {
     pub stored_bytes: AtomicU64,
     /// Gaps that it has found or made.
     pub gaps: AtomicU64,
+    /// Index before which every entry is archived or skipped by a gap; 0 while that is unknown.
+    pub next_index: AtomicU64,
+    /// Bytes committed since the start that are archived, or that a former leader committed.
+    pub whole_bytes: AtomicU64,
+    lag: Mutex<Lag>,
     state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    /// Everything committed before this is stored, and so many bytes were committed then.
-    whole: Option<(Instant, u64)>,
     failure: Option<String>,
     /// When the log last told of a gap.
     gap_told: Option<Instant>,
@@ -35,20 +43,28 @@ impl Shown {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes that everything is stored that was committed until `at`: `bytes` since the start.
-    pub fn is_whole(&self, at: Instant, bytes: u64) {
-        self.state().whole = Some((at, bytes));
+    /// The progress of an archiver that has not started.
+    pub fn new(lag: Lag) -> Shown {
+        Shown {
+            segments: AtomicU64::new(0),
+            stored_bytes: AtomicU64::new(0),
+            gaps: AtomicU64::new(0),
+            next_index: AtomicU64::new(0),
+            whole_bytes: AtomicU64::new(0),
+            lag: Mutex::new(lag),
+            state: Mutex::default(),
+        }
     }
 
-    /// Notes that this node begins or ceases to store the journal.
-    pub fn begin(&self, bytes: u64) {
-        self.state().whole.get_or_insert((Instant::now(), bytes));
+    /// The lag and the latest archived cut.
+    pub fn lag(&self) -> std::sync::MutexGuard<'_, Lag> {
+        // Every change leaves the value consistent.
+        self.lag.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Forgets how far the journal is, since another node stores it.
-    pub fn end(&self) {
-        let mut state = self.state();
-        (state.whole, state.failure) = (None, None);
+    /// The current lag in milliseconds.
+    pub fn lag_ms(&self, log: &Log) -> u64 {
+        self.lag().measure(log, now_ms())
     }
 
     /// Counts a gap. Returns whether the log should tell of it.
@@ -67,18 +83,6 @@ impl Shown {
     pub fn stored(&self, bytes: u64) {
         self.segments.fetch_add(1, Ordering::Relaxed);
         self.stored_bytes.fetch_add(bytes, Ordering::Relaxed);
-    }
-
-    /// How long the store is behind, and by how many of the committed bytes; `None` if another node
-    /// stores the journal.
-    pub fn behind(&self, committed: u64) -> Option<(Duration, u64)> {
-        let (at, bytes) = self.state().whole?;
-        let behind = committed.saturating_sub(bytes);
-        let time = match behind {
-            0 => Duration::ZERO,
-            _ => at.elapsed(),
-        };
-        Some((time, behind))
     }
 
     /// Sets why the journal cannot be stored for now. Returns whether that is news.

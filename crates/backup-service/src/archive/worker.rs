@@ -1,12 +1,13 @@
 //! The thread that stores a partition's journal while this node leads the partition.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::sync_channel;
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use bytes::Bytes;
 use skep_backup::journal::{
     CommittedLog, ContinueError, Continued, JournalWriter, LogHash, LogPlace, append,
 };
@@ -14,24 +15,25 @@ use skep_backup::{BackupError, RetryPolicy};
 use skep_config::ContinuousConfig;
 use skep_partition::{Event, Inbox, Inspection, LocalPosition, next_after};
 use skep_protocol::{CUT_KEY, Cut, CutId, Index, PartitionId};
-use skep_raft::LogReader;
 use skep_state::{Read, StateError};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 use tracing::{error, info, warn};
 
-use crate::archive::committed::Committed;
+use crate::archive::control::{Control, Told};
+use crate::archive::lag::ArchivedCut;
+use crate::archive::log::Log;
 use crate::archive::shown::Shown;
 use crate::settings::BackupSettings;
 
 /// Lower than that of the partitions. A journal needs little, but within its interval.
 const NICENESS: i32 = 5;
-/// Bytes of the log that are read at once.
-const READ_BYTES: usize = 1 << 20;
+/// How often a follower saves the archived cut that the leader has reported.
+const FOLLOW_INTERVAL: Duration = Duration::from_secs(1);
 /// How long the store may take for one request. Its client gives up earlier.
 const STORE_TIMEOUT: Duration = Duration::from_secs(300);
-/// How long a node that stops waits for the store.
-const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a node that stops waits for the store. It has drained the archive before.
+const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a replica may take to say where it is.
 const INSPECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// First pause after a failure; it doubles with each further one.
@@ -56,11 +58,13 @@ pub struct Worker {
     pub partition: PartitionId,
     pub continuous: ContinuousConfig,
     pub settings: BackupSettings,
-    pub reader: LogReader,
+    pub log: Log,
+    /// The file with the latest archived cut.
+    pub position: PathBuf,
     pub inbox: Inbox,
     /// The beginning of the partition's log, if it was opened there.
     pub begin: Option<LogPlace>,
-    pub committed: Arc<Committed>,
+    pub control: Arc<Control>,
     pub shown: Arc<Shown>,
     /// Limits the segments of all partitions in memory.
     pub in_memory: Arc<Semaphore>,
@@ -111,18 +115,11 @@ pub fn beginning(opened: &Inspection<'_>) -> Option<LogPlace> {
     begins.contains(&opened.log_id).then_some(place)
 }
 
-impl CommittedLog for Worker {
-    fn first(&self) -> std::io::Result<Index> {
-        self.reader.first()
-    }
-
-    fn end(&self) -> Index {
-        self.committed.end()
-    }
-
-    fn read(&self, from: Index, to: Index) -> std::io::Result<Vec<(Index, Bytes)>> {
-        self.reader.read(from, to, READ_BYTES)
-    }
+/// The archive that this node writes during one leadership, in one timeline.
+struct Session {
+    writer: JournalWriter,
+    timeline: String,
+    role_changes: u64,
 }
 
 impl Worker {
@@ -136,69 +133,107 @@ impl Worker {
         skep_governor::lower_thread_priority(NICENESS);
         let runtime = &self.settings.runtime;
         let mut pause = PAUSE_MIN;
-        let mut reached = None;
+        let (mut session, mut saved) = (None, None);
         loop {
-            runtime.block_on(self.committed.until(|told| told.leads || told.stops));
-            if !self.committed.told().leads {
-                return;
-            }
-            self.shown.begin(self.committed.bytes());
-            let led = catch_unwind(AssertUnwindSafe(|| self.lead(&mut reached)));
-            let failure = match led {
-                Ok(Ok(())) if self.committed.told().stops => return,
-                Ok(Ok(())) => {
-                    // The next leader goes on, and this node looks again where that has come to.
-                    (reached, pause) = (None, PAUSE_MIN);
-                    self.shown.end();
-                    continue;
-                }
-                Ok(Err(fault)) => fault.to_string(),
-                Err(_) => {
-                    reached = None;
-                    "an internal check has failed, which the log above shows".to_owned()
-                }
+            let (told, bytes) = (self.control.told(), self.control.bytes());
+            let failure = match told.leads {
+                true => self.try_archive(&mut session, told).err(),
+                false => None,
             };
-            if self.shown.set_failure(Some(failure.clone())) {
-                warn!(
-                    partition = self.partition.0,
-                    reason = failure,
-                    "the journal cannot be stored for now: what is committed from now on is lost if all brokers are. The log is kept meanwhile, up to a limit"
-                );
-            }
-            let ends = self.committed.until(|told| told.stops || !told.leads);
-            // The end of the pause is what is waited for.
-            let _ = runtime.block_on(async { timeout(pause, ends).await });
-            if self.committed.told().stops {
+            let has_failed = failure.is_some();
+            self.report(failure, told.leads);
+            self.save_position(&mut saved);
+            if told.stops || has_failed && self.control.told().stops {
                 return;
             }
-            pause = (pause * 2).min(PAUSE_MAX);
+            if has_failed {
+                runtime.block_on(async {
+                    // Flush requests shorten the pause, but not below the minimum.
+                    let _ = timeout(PAUSE_MIN, self.control.until(|told| told.stops)).await;
+                    self.control.rest(pause - PAUSE_MIN, told, u64::MAX).await;
+                });
+                pause = (pause * 2).min(PAUSE_MAX);
+                continue;
+            }
+            pause = PAUSE_MIN;
+            self.shown.whole_bytes.store(bytes, Ordering::Relaxed);
+            let (interval, enough) = match told.leads {
+                true => (self.continuous.interval, bytes + self.continuous.bytes),
+                false => (FOLLOW_INTERVAL, u64::MAX),
+            };
+            runtime.block_on(self.control.rest(interval, told, enough));
         }
     }
 
-    /// Stores what is committed until the end of the leadership, or of the node.
-    fn lead(&self, reached: &mut Option<JournalWriter>) -> Result<(), Fault> {
-        let reached = match reached {
-            Some(reached) => reached,
-            None => reached.insert(self.find_end()?),
-        };
-        loop {
-            let (now, bytes) = (Instant::now(), self.committed.bytes());
-            let (told, end) = (self.committed.told(), self.committed.end());
-            while self.committed.told().leads && self.store_next(reached, end)? {}
-            if !self.committed.told().leads {
-                return Ok(());
-            }
-            self.shown.is_whole(now, bytes);
-            if self.shown.set_failure(None) {
-                info!(partition = self.partition.0, "the journal is stored again");
-            }
-            if told.stops {
-                return Ok(());
-            }
-            let (interval, enough) = (self.continuous.interval, self.continuous.bytes);
-            let resting = self.committed.rest(interval, bytes, enough);
-            self.settings.runtime.block_on(resting);
+    fn report(&self, failure: Option<String>, leads: bool) {
+        if !self.shown.set_failure(failure.clone()) || !leads {
+            return;
         }
+        match failure {
+            Some(reason) => warn!(
+                partition = self.partition.0,
+                reason,
+                "the journal cannot be stored for now: what is committed from now on is lost if all brokers are. The log is kept meanwhile, up to a limit"
+            ),
+            None => info!(partition = self.partition.0, "the journal is stored again"),
+        }
+    }
+
+    fn save_position(&self, saved: &mut Option<ArchivedCut>) {
+        // Finds the oldest unarchived work before the log is compacted.
+        self.shown.lag_ms(&self.log);
+        let archived = self.shown.lag().archived();
+        if std::mem::replace(saved, archived) != archived
+            && let Some(Err(error)) = archived.map(|cut| cut.save(&self.position))
+        {
+            warn!(file = %self.position.display(), %error, "the archive position cannot be saved; the archive lag may be overstated after a restart");
+        }
+    }
+
+    fn try_archive(&self, session: &mut Option<Session>, told: Told) -> Result<(), String> {
+        match catch_unwind(AssertUnwindSafe(|| self.archive(session, told))) {
+            Ok(result) => result.map_err(|fault| fault.to_string()),
+            Err(_) => {
+                *session = None;
+                Err("an internal check has failed, which the log above shows".to_owned())
+            }
+        }
+    }
+
+    /// Archives the entries that are committed now, unless the leadership ends first.
+    fn archive(&self, session: &mut Option<Session>, told: Told) -> Result<(), Fault> {
+        let end = self.log.end();
+        // Another leader may have continued the archive.
+        session.take_if(|one| one.role_changes != told.role_changes);
+        while self.control.told().role_changes == told.role_changes {
+            let key = (self.settings.key)();
+            if session
+                .take_if(|one| key.as_ref() != Some(&one.timeline))
+                .is_some()
+            {
+                self.shown.next_index.store(0, Ordering::Relaxed);
+                self.shown.lag().set_archived(None);
+                self.request_cut_after(&self.ask_replica()?);
+            }
+            let Session { writer, .. } = match session {
+                Some(session) => session,
+                None => session.insert(self.find_end(told)?),
+            };
+            let has_more = self.store_next(writer, end);
+            self.shown
+                .next_index
+                .store(writer.next_index().0, Ordering::Relaxed);
+            if !has_more? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// An archive that starts here needs a cut, which an idle partition would not make.
+    fn request_cut_after(&self, place: &LogPlace) {
+        let next = CutId(place.cut.0.saturating_add(1));
+        self.inbox.push(Event::cut_request(self.partition, next));
     }
 
     /// Waits for the store, but not for long when the node stops.
@@ -207,7 +242,7 @@ impl Worker {
         Fault: From<E>,
     {
         let stopped = async {
-            self.committed.until(|told| told.stops).await;
+            self.control.until(|told| told.stops).await;
             sleep(STOP_TIMEOUT).await;
         };
         self.settings.runtime.block_on(async {
@@ -220,7 +255,7 @@ impl Worker {
     }
 
     /// Finds out where the stored journal ends, and whether this log continues it.
-    fn find_end(&self) -> Result<JournalWriter, Fault> {
+    fn find_end(&self, told: Told) -> Result<Session, Fault> {
         let timeline = self.wait(self.settings.timeline())?;
         let timeline = timeline.ok_or(Fault::NoOwner)?;
         let of = (
@@ -228,7 +263,7 @@ impl Worker {
             skep_backup::PartitionId(self.partition.0),
         );
         let (store, retry) = (&*self.settings.store, RetryPolicy::never());
-        let finding = JournalWriter::find(store, of, self.begin, self, &retry);
+        let finding = JournalWriter::find(store, of, self.begin, &self.log, &retry);
         let (writer, continued) = self.wait(finding)?;
         match continued {
             Continued::Whole => {}
@@ -238,14 +273,22 @@ impl Worker {
             ),
             Continued::BehindGap(reason) => self.has_gap(&reason),
         }
-        Ok(writer)
+        Ok(Session {
+            writer,
+            timeline,
+            role_changes: told.role_changes,
+        })
     }
 
     /// Stores the next segment, if there is anything before `end` to store. Returns whether there may
     /// be more.
     fn store_next(&self, reached: &mut JournalWriter, end: Index) -> Result<bool, Fault> {
-        if reached.lacks_place() && !reached.begin_anew(self.ask_replica()?) {
-            return Ok(false);
+        if reached.lacks_place() {
+            let place = self.ask_replica()?;
+            self.request_cut_after(&place);
+            if !reached.resume(&self.log, place)? {
+                return Ok(false);
+            }
         }
         if !reached.is_behind(end) {
             return Ok(false);
@@ -254,15 +297,21 @@ impl Worker {
             let share = self.in_memory.acquire().await;
             Ok::<_, BackupError>(share.expect("the semaphore is never closed"))
         })?;
-        let Some(part) = reached.next_part(self, end, self.continuous.bytes)? else {
+        let Some(part) = reached.next_part(&self.log, end, self.continuous.bytes)? else {
             return Ok(false);
         };
         if let Some(segment) = &part.segment {
             let (store, retry) = (&*self.settings.store, RetryPolicy::never());
             self.wait(append(store, reached.journal(), segment, &retry))?;
             self.shown.stored(segment.bytes());
+            if let Some(index) = part.cut_index {
+                let id = part.end.cut;
+                self.shown
+                    .lag()
+                    .set_archived(Some(ArchivedCut { id, index }));
+            }
             // The last segment stays in the log, so that the next leader can compare.
-            self.committed.release(part.first);
+            self.log.0.release(part.first);
         }
         if let Some(reason) = &part.gap {
             self.has_gap(reason);

@@ -126,8 +126,7 @@ impl LogPlace {
         let Some(header) = LogEntry::decode_header(unpacked)? else {
             return Err(DecodeError::invalid("journal", "a batch without a header"));
         };
-        // The rule by which every replica applies a batch or ignores it.
-        if (header.epoch, header.sequence) != (self.epoch, self.sequence.next()) {
+        if !header.follows(self.epoch, self.sequence) {
             return Ok(Effect::Nothing);
         }
         if header.first_position != self.position.next() {

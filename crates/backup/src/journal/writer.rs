@@ -11,14 +11,14 @@ use std::io;
 use bytes::Bytes;
 use skep_blob::BlobStore;
 use skep_governor::{Kind, work_due};
-use skep_protocol::{DecodeError, Index};
+use skep_protocol::{CheckpointId, CutId, DecodeError, Index, LogEntry, Position};
 
 use crate::error::BackupError;
 use crate::ids::PartitionId;
 use crate::journal::end::{Compared, JournalEnd, find_end};
 use crate::journal::names::JournalName;
-use crate::journal::place::LogPlace;
-use crate::journal::segment::{AddError, FinishedSegment, SegmentDraft};
+use crate::journal::place::{Effect, LogHash, LogPlace};
+use crate::journal::segment::{AddError, FinishedSegment, SegmentDraft, StoredForm};
 use crate::retry::RetryPolicy;
 
 /// The committed log of a partition, as a replica has it.
@@ -80,6 +80,8 @@ pub struct NextPart {
     pub first: Index,
     /// The place behind the last one.
     pub end: LogPlace,
+    /// Index of the batch that begins with the cut of `end`, if it is in this part.
+    pub cut_index: Option<Index>,
 }
 
 impl JournalWriter {
@@ -144,6 +146,36 @@ impl JournalWriter {
         is_late_enough
     }
 
+    /// Like [`JournalWriter::begin_anew`], but begins right after the first usable checkpoint that
+    /// the log still has, so that a backup taken while nothing was archived is continued.
+    pub fn resume(
+        &mut self,
+        log: &dyn CommittedLog,
+        reached: LogPlace,
+    ) -> Result<bool, ContinueError> {
+        let mut from = Index(self.anew_from.0.saturating_sub(1)).max(log.first()?);
+        while from < reached.next {
+            let entries = log.read(from, reached.next)?;
+            let Some((last, _)) = entries.last() else {
+                break;
+            };
+            from = Index(last.0 + 1);
+            for (index, entry) in &entries {
+                if let Some(place) = after_checkpoint(*index, entry)
+                    && leads_to(log, place, &reached)?
+                {
+                    return Ok(self.begin_anew(place));
+                }
+            }
+        }
+        Ok(self.begin_anew(reached))
+    }
+
+    /// Index before which every entry is archived or skipped by a gap.
+    pub fn next_index(&self) -> Index {
+        self.place.map_or(self.anew_from, |place| place.next)
+    }
+
     /// Whether anything before this entry is still to be stored.
     pub fn is_behind(&self, end: Index) -> bool {
         self.place.is_some_and(|place| place.next < end)
@@ -161,7 +193,8 @@ impl JournalWriter {
             return Ok(None);
         };
         let mut draft = SegmentDraft::after(self.journal.partition, begin);
-        let gap = fill(&mut draft, log, end, bytes)?;
+        let mut cut_index = None;
+        let gap = fill(&mut draft, &mut cut_index, log, end, bytes)?;
         let segment = match draft.is_empty() {
             true => None,
             false => Some(draft.finish()?),
@@ -171,6 +204,7 @@ impl JournalWriter {
             gap,
             first: begin.next,
             end: draft.end(),
+            cut_index,
         }))
     }
 
@@ -182,6 +216,48 @@ impl JournalWriter {
             self.place = None;
         }
     }
+}
+
+/// The place after an entry that creates a checkpoint, assuming that it was applied.
+fn after_checkpoint(index: Index, entry: &[u8]) -> Option<LogPlace> {
+    let header = LogEntry::decode_header(entry).ok()??;
+    if header.checkpoint == CheckpointId::NONE {
+        return None;
+    }
+    let records = LogEntry::count_records(&LogEntry::unpack(entry).ok()??).ok()?;
+    Some(LogPlace {
+        next: Index(index.0 + 1),
+        epoch: header.epoch,
+        sequence: header.sequence,
+        position: Position(header.first_position.0 + records as i64 - 1),
+        time: header.time,
+        cut: CutId::NONE,
+        hash: LogHash::NONE,
+    })
+}
+
+/// Whether the log after a checkpoint begins with a cut and replays to the replica's place. It does
+/// not if the checkpoint was fenced, or if its leader made no cuts.
+fn leads_to(log: &dyn CommittedLog, mut place: LogPlace, reached: &LogPlace) -> io::Result<bool> {
+    let mut has_cut = false;
+    while place.next < reached.next {
+        let entries = log.read(place.next, reached.next)?;
+        if entries.first().map(|(index, _)| *index) != Some(place.next) {
+            return Ok(false);
+        }
+        let _working = work_due(Kind::Backup);
+        for (_, entry) in &entries {
+            match StoredForm::of(entry).and_then(|form| place.pass(&form.entry(), CutId::NONE)) {
+                Ok(Effect::Batch) if !has_cut => match LogEntry::cut(entry) {
+                    Ok(Some(_)) => has_cut = true,
+                    _ => return Ok(false),
+                },
+                Ok(_) => {}
+                Err(_) => return Ok(false),
+            }
+        }
+    }
+    Ok(place.is_same(reached))
 }
 
 fn lacks(next: Index) -> String {
@@ -213,6 +289,7 @@ fn compare(
 /// Adds committed entries until there are enough. Returns why none can follow, if that is so.
 fn fill(
     draft: &mut SegmentDraft,
+    cut_index: &mut Option<Index>,
     log: &dyn CommittedLog,
     end: Index,
     bytes_max: u64,
@@ -225,12 +302,16 @@ fn fill(
             return Ok(Some(lacks(next)));
         }
         let _working = work_due(Kind::Backup);
-        for (_, entry) in entries {
+        for (index, entry) in entries {
+            let cut = draft.end().cut;
             match draft.add(&entry) {
                 Ok(()) => bytes += entry.len() as u64,
                 Err(error @ (AddError::NoCuts | AddError::Entry(_))) => {
                     return Ok(Some(error.to_string()));
                 }
+            }
+            if draft.end().cut != cut {
+                *cut_index = Some(index);
             }
             if draft.cuts_end() {
                 let reason =

@@ -1,17 +1,16 @@
 //! Metrics of the journals that this node stores.
 
-use std::sync::atomic::Ordering;
-
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
-use skep_backup_service::archive::Journals;
+use skep_cluster::local_partitions::LocalPartitions;
 
 use crate::metrics::labels::{OfPartition, register, store};
 
 /// Updated at each scrape.
 pub(crate) struct JournalMetrics {
+    lag: Family<OfPartition, Gauge>,
     seconds_behind: Family<OfPartition, Gauge>,
     bytes_behind: Family<OfPartition, Gauge>,
     failing: Family<OfPartition, Gauge>,
@@ -27,10 +26,15 @@ impl JournalMetrics {
             register::<Family<OfPartition, Gauge>>(registry, name, help)
         };
         JournalMetrics {
+            lag: gauge(
+                registry,
+                "skep_backup_archive_lag_seconds",
+                "Age of the oldest acknowledged work that no archived cut follows",
+            ),
             seconds_behind: gauge(
                 registry,
                 "skep_journal_seconds_behind",
-                "Seconds of work that would be lost with all brokers, where the partition is led",
+                "The same as skep_backup_archive_lag_seconds",
             ),
             bytes_behind: gauge(
                 registry,
@@ -55,34 +59,35 @@ impl JournalMetrics {
             gaps: register(
                 registry,
                 "skep_journal_gaps",
-                "Gaps: moments behind one can be restored after the next backup",
+                "Gaps in the log archive. Point-in-time recovery resumes with the next backup",
             ),
         }
     }
 
     /// Updates the metrics.
-    pub fn set(&self, journals: &Journals) {
-        for gauges in [&self.seconds_behind, &self.bytes_behind] {
-            // Only the leader has them.
+    pub fn set(&self, local: &LocalPartitions) {
+        for gauges in [&self.lag, &self.seconds_behind, &self.bytes_behind] {
             gauges.clear();
         }
-        for (partition, shown, committed) in journals.all() {
+        for stats in local.journals.stats() {
             let of = OfPartition {
-                partition: partition.0,
+                partition: stats.partition.0,
             };
-            if let Some((time, bytes)) = shown.behind(committed.bytes()) {
-                let seconds = time.as_secs() as i64;
-                self.seconds_behind.get_or_create(&of).set(seconds);
-                self.bytes_behind.get_or_create(&of).set(bytes as i64);
+            let set = |family: &Family<OfPartition, Gauge>, value: u64| {
+                family.get_or_create(&of).set(value as i64);
+            };
+            // An alert on the lag must not end because the partition has lost its leader.
+            if stats.leads || !local.partitions.is_led(stats.partition) {
+                set(&self.lag, stats.progress.lag_ms / 1_000);
+                set(&self.seconds_behind, stats.progress.lag_ms / 1_000);
             }
-            let failing = shown.failure().is_some();
-            self.failing.get_or_create(&of).set(failing.into());
-            let count = |family: &Family<OfPartition, Counter>, value: u64| {
-                store(&family.get_or_create(&of), value);
-            };
-            count(&self.segments, shown.segments.load(Ordering::Relaxed));
-            count(&self.bytes, shown.stored_bytes.load(Ordering::Relaxed));
-            count(&self.gaps, shown.gaps.load(Ordering::Relaxed));
+            if stats.leads {
+                set(&self.bytes_behind, stats.pending_bytes);
+            }
+            set(&self.failing, stats.progress.failure.is_some().into());
+            store(&self.segments.get_or_create(&of), stats.segments);
+            store(&self.bytes.get_or_create(&of), stats.stored_bytes);
+            store(&self.gaps.get_or_create(&of), stats.progress.gaps);
         }
     }
 }
