@@ -1,0 +1,80 @@
+//! The messages of a drain: `docs/internals/formats/drain.md`.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use prost::Message;
+
+/// Version and kind of a request.
+const HEADER: [u8; 2] = [1, 74];
+
+/// What a stopping broker currently asks of every broker. It replaces its earlier requests.
+#[derive(Clone, PartialEq, Message)]
+pub struct Request {
+    /// Partitions that must not acknowledge commands.
+    #[prost(uint32, repeated, tag = "1")]
+    pub pause: Vec<u32>,
+    /// The cut that leaders must make and archive; 0 for none.
+    #[prost(int64, tag = "2")]
+    pub cut: i64,
+    /// After a complete drain: the position up to which each partition is archived.
+    #[prost(btree_map = "uint32, int64", tag = "3")]
+    pub archived: BTreeMap<u32, i64>,
+}
+
+impl Request {
+    /// Encodes the request with its header.
+    pub fn to_bytes(&self) -> Bytes {
+        [&HEADER[..], &self.encode_to_vec()].concat().into()
+    }
+
+    /// Decodes a request; `None` for any other message.
+    pub fn from_bytes(bytes: &[u8]) -> Option<Request> {
+        Request::decode(bytes.strip_prefix(&HEADER)?).ok()
+    }
+}
+
+/// How far a broker is in its shutdown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, prost::Enumeration)]
+#[repr(i32)]
+pub enum Phase {
+    /// It is not stopping.
+    Running = 0,
+    /// It waits for the archive.
+    Draining = 1,
+    /// It waits for other brokers that are draining.
+    Drained = 2,
+    /// It no longer takes part in consensus.
+    Left = 3,
+}
+
+/// A broker's answer.
+#[derive(Clone, PartialEq, Message)]
+pub struct Answer {
+    /// Its phase.
+    #[prost(enumeration = "Phase", tag = "1")]
+    pub phase: i32,
+    /// The partitions that it leads.
+    #[prost(message, repeated, tag = "2")]
+    pub led: Vec<Led>,
+}
+
+/// The state of a partition at its leader.
+#[derive(Clone, PartialEq, Message)]
+pub struct Led {
+    /// The partition.
+    #[prost(uint32, tag = "1")]
+    pub partition: u32,
+    /// Position of the last applied record.
+    #[prost(int64, tag = "2")]
+    pub position: i64,
+    /// This cut and all higher ones lie after that record.
+    #[prost(int64, tag = "3")]
+    pub needed_cut: i64,
+    /// The latest archived cut.
+    #[prost(int64, tag = "4")]
+    pub archived_cut: i64,
+    /// Why archiving fails.
+    #[prost(string, optional, tag = "5")]
+    pub failure: Option<String>,
+}
