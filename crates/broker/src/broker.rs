@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use skep_backup::Listings;
 use skep_backup_service::scheduler;
 use skep_backup_service::scheduler::settings::KeeperSettings;
@@ -12,6 +13,7 @@ use skep_backup_service::store::{StoreOfBroker, look_after, watch_encryption};
 use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
 use skep_cluster::catch_up::Transfers;
+use skep_cluster::drain::coordinator::{Scope, announce, drain};
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::partition::Partitions;
 use skep_cluster::router::Router;
@@ -62,11 +64,18 @@ pub struct Listening {
     pub management: SocketAddr,
 }
 
+/// The servers for clients and operators, which stop before everything else.
+struct Apis {
+    stop: watch::Sender<bool>,
+    servers: Vec<JoinHandle<()>>,
+}
+
 /// A running broker.
 pub struct Broker {
     listening: Listening,
     local: Arc<LocalPartitions>,
     replicas: Vec<ReplicaThread>,
+    apis: Apis,
     servers: Vec<JoinHandle<()>>,
     stop: watch::Sender<bool>,
     disk_watch: (mpsc::Sender<()>, std::thread::JoinHandle<()>),
@@ -94,7 +103,7 @@ impl Broker {
             key_floor,
             timeline,
         } = Storage::open(&config).await?;
-        let exporters = Arc::new(Exporters::open(&config, &data)?);
+        let exporters = Arc::new(Exporters::open(&config, &data, timeline)?);
         let log = open_log(&config, &data)?;
         let governed = govern_by(&log)?;
         let write_back = start_write_back()?;
@@ -121,8 +130,7 @@ impl Broker {
             exporters: Arc::clone(&exporters),
         };
         let (replicas, waiting) = start_replicas(&shared, receivers).await;
-        let local = Arc::clone(&router.local);
-        let disk_watch = start_disk_watch(&config, &data, &log, &local.partitions)?;
+        let disk_watch = start_disk_watch(&config, &data, &log, &router.local.partitions)?;
         let (stop, stopped) = watch::channel(false);
         let (node, management) = management_api(&shared, (&store, &keeper, &metrics), loggers);
         let misplaced = watch::Sender::new(None);
@@ -142,14 +150,15 @@ impl Broker {
         servers.extend(waiting.map(|waiting| tokio::spawn(waiting.start(stopped.clone()))));
         let api = Api::clone(&management);
         let counted = (Arc::clone(&metrics.calls), &certificates);
-        let listening = serve(&config, (api, counted), router, &stopped, &mut servers).await?;
+        let (listening, apis) = serve(&config, (api, counted), router).await?;
         if let Some(store) = store {
             servers.extend(maintain_store(store, &config, &node, &stopped));
         }
         Ok(Broker {
             listening,
-            local,
+            local: Arc::clone(&shared.router.local),
             replicas,
+            apis,
             servers,
             stop,
             disk_watch,
@@ -197,17 +206,24 @@ impl Broker {
         self.in_place.switched().await;
     }
 
-    /// Stops in order: first the clients are disconnected, then leaderships are transferred to
-    /// other brokers, then the partitions stop after flushing, and finally the log.
+    /// Stops in order: the clients are disconnected, the log archive is drained, leaderships are
+    /// transferred to other brokers, then the partitions stop after flushing, and finally the log.
     pub async fn stop(self) {
-        self.stop.send_replace(true);
         // What is written now need not give way to anybody.
         drop(self.governed);
-        for server in self.servers {
-            if let Err(error) = server.await {
-                error!(%error, "a server failed");
-            }
+        let (config, router) = (&self.in_place.config, &self.in_place.router);
+        let backup = &config.backup;
+        announce(router);
+        stop_servers(&self.apis.stop, self.apis.servers).await;
+        if backup.enabled && backup.store.is_some() && backup.continuous.is_some() {
+            let scope = match self.in_place.switched().now_or_never() {
+                Some(()) => Scope::Cluster,
+                None => Scope::Broker,
+            };
+            // It logs its result, and the broker stops in any case.
+            let _ = drain(router, &config.cluster.distribution, scope).await;
         }
+        stop_servers(&self.stop, self.servers).await;
         self.local.hand_over().await;
         for partition in self.local.partitions.iter() {
             partition.inbox.push(Event::Stop);
@@ -215,7 +231,7 @@ impl Broker {
         let (disk_stop, disk_thread) = self.disk_watch;
         drop(disk_stop);
         let (replicas, write_back, log) = (self.replicas, self.write_back, self.log);
-        let exporters = self.exporters;
+        let (exporters, local) = (self.exporters, Arc::clone(&self.local));
         let indexes = self.local.indexes.get().cloned();
         let joined = tokio::task::spawn_blocking(move || {
             for replica in replicas {
@@ -225,6 +241,7 @@ impl Broker {
                 error!("the disk watch panicked");
             }
             exporters.stop();
+            local.journals.stop();
             if let Some(indexes) = indexes {
                 indexes.stop();
             }
@@ -235,6 +252,15 @@ impl Broker {
             error!(%error, "the broker did not stop cleanly");
         }
         info!("the broker has stopped");
+    }
+}
+
+async fn stop_servers(stop: &watch::Sender<bool>, servers: Vec<JoinHandle<()>>) {
+    stop.send_replace(true);
+    for server in servers {
+        if let Err(error) = server.await {
+            error!(%error, "a server failed");
+        }
     }
 }
 
@@ -324,9 +350,12 @@ async fn serve(
     config: &BrokerConfig,
     (api, (calls, certificates)): (Api, (Arc<CallStats>, &Arc<Certificates>)),
     router: Arc<Router>,
-    stopped: &watch::Receiver<bool>,
-    servers: &mut Vec<JoinHandle<()>>,
-) -> Result<Listening, BrokerError> {
+) -> Result<(Listening, Apis), BrokerError> {
+    let mut apis = Apis {
+        stop: watch::Sender::new(false),
+        servers: Vec::new(),
+    };
+    let (stopped, servers) = (&apis.stop.subscribe(), &mut apis.servers);
     let management = serve_management(
         &config.management,
         api.clone(),
@@ -354,7 +383,7 @@ async fn serve(
     }
     let watched = Arc::clone(certificates).watch(stopped.clone());
     servers.push(tokio::spawn(watched));
-    Ok(listening)
+    Ok((listening, apis))
 }
 
 fn open_log(config: &BrokerConfig, data: &DataDir) -> Result<LogStore, BrokerError> {

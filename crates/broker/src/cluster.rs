@@ -146,6 +146,6 @@ pub fn join(
         .map_err(BrokerError::system("join the cluster"))?;
     router.nodes.join(transport);
     let (nodes, view) = (Arc::clone(&router.nodes), Arc::clone(&router.view));
-    let exporters = Arc::clone(exporters);
-    Ok(tokio::spawn(tell_status(nodes, view, exporters, stopped)))
+    let consumers = (Arc::clone(exporters), Arc::clone(&router.local));
+    Ok(tokio::spawn(tell_status(nodes, view, consumers, stopped)))
 }

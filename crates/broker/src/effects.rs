@@ -110,9 +110,6 @@ impl Effects for NodeEffects {
             backups.forget();
         }
         self.exporters.begin_after(self.partition, applied, log_id);
-        if let Some(indexes) = self.router.local.indexes.get() {
-            indexes.content_replaced(self.partition, log_id);
-        }
     }
 
     fn applied(&mut self, activity: &Activity) {
@@ -140,6 +137,8 @@ impl Effects for NodeEffects {
             let millis = elected.elapsed().as_millis() as i64;
             partition.transition_ms.store(millis, Ordering::Relaxed);
         }
+        let journals = &self.router.local.journals;
+        journals.set_leads(self.partition, role == Role::Leader);
         partitions.set_role(self.partition, role, epoch);
         if let (Role::Leader, Some(partition)) = (role, partitions.get(self.partition)) {
             partition.batch_operations.notify_one();

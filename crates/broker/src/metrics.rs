@@ -142,7 +142,7 @@ impl Metrics {
         self.background.set();
         self.exporters.set(exporters);
         self.index.set(local);
-        self.journal.set(exporters.journals());
+        self.journal.set(local);
         for partition in local.partitions.iter() {
             self.backups.show(partition.id.0);
             let label = OfPartition {

@@ -13,6 +13,7 @@ use skep_cluster::backups::parts::BackupParts;
 use skep_cluster::catch_up::Transfers;
 use skep_cluster::catch_up::fetch::Leader;
 use skep_cluster::catch_up::index::FromOthers;
+use skep_cluster::catch_up::log::RemoteLog;
 use skep_cluster::partition::Partition;
 use skep_cluster::peers::Members;
 use skep_cluster::router::Router;
@@ -21,6 +22,7 @@ use skep_consumers::exporters::Exporters;
 use skep_data_dir::DataDir;
 use skep_data_dir::ownership::Ownership;
 use skep_engine::{Rules, TimeZone};
+use skep_exporter::OtherReplica;
 use skep_index::given::OtherIndexes;
 use skep_log::{GroupId, GroupLog, LogError, LogStore};
 use skep_partition::consensus::ConsensusEvents;
@@ -29,7 +31,7 @@ use skep_partition::{
     BoxedReplica, CrashMarkerFile, LocalPosition, Receiver, ReplicaConfig, ReplicaError, next_after,
 };
 use skep_protocol::{NodeId, PartitionId};
-use skep_raft::{RaftHandle, RaftNode, RaftOptions, RaftPeers};
+use skep_raft::{RaftHandle, RaftNode, RaftOptions, RaftPeers, Subscribers};
 use skep_state::{StateError, Store};
 use skep_store::{Compact, PartitionStore, StoreError, StoreOptions, WriteBack};
 use skep_system::clock::process_nonce;
@@ -117,30 +119,27 @@ async fn start_replica(
     let (store, applied) = open_store(shared, ownership, id).await?;
     let exporters = &shared.exporters;
     let indexes = shared.router.local.indexes.get();
-    let backlog = indexes.map(|indexes| indexes.backlog(id, &shared.data, applied));
+    let mut subscribers = Subscribers::new(Box::new(partition.inbox.clone()), next_after(applied));
+    let subscribed = exporters.subscribe(id, &mut subscribers);
+    if let Some(indexes) = indexes {
+        indexes.subscribe(id, &shared.data, &mut subscribers);
+    }
     let pins = indexes.and_then(|indexes| indexes.pins(id));
-    let journal = journal_of(shared);
-    let committed = journal.as_ref().map(|_| {
-        let journals = exporters.journals();
-        journals.note(&shared.config, id, next_after(applied))
-    });
-    let inbox = partition.inbox.clone();
-    let tap = Arc::new(exporters.tap(id, (inbox, backlog, committed), applied));
-    let mut raft = open_raft(shared, ownership, id, applied, Arc::clone(&tap) as Arc<_>).await?;
+    let (journals, journal) = (&shared.router.local.journals, journal_of(shared));
+    if journal.is_some() {
+        journals.subscribe(&shared.config, id, &shared.data, &mut subscribers);
+    }
+    let subscribers = Arc::new(subscribers);
+    let mut raft = open_raft(shared, ownership, id, applied, subscribers.clone()).await?;
+    subscribers.attach(&mut raft);
     if partition.raft.set(raft.handle()).is_err() {
         unreachable!("a replica is started once");
     }
     let given = (shared.data.chunks(id.0), pins);
     let inbox = partition.inbox.clone();
     shared.transfers.register(id, inbox, &store, given);
-    let readers = (0..exporters.count()).map(|_| raft.reader()).collect();
-    let reader = indexes.map(|_| raft.reader());
-    let journal = journal.map(|settings| (settings, raft.reader()));
+    shared.transfers.serve_log_of(exporters);
     let backups = shared.backups.clone();
-    if let Some(settings) = &backups {
-        let journals = exporters.journals();
-        journals.record_origin(settings, shared.data.path());
-    }
     let backups = backups.map(|settings| take_part_in_backups(shared, partition, settings));
     let effects = NodeEffects {
         partition: id,
@@ -164,15 +163,14 @@ async fn start_replica(
     let note = CrashMarkerFile::open(&note)
         .map_err(PartitionError::system(format!("open {}", note.display())))?;
     replica.set_crash_marker(Box::new(note));
-    exporters.start(id, &shared.data, &tap, readers, &replica.inspect())?;
-    if let Some((settings, reader)) = journal {
-        let reads = (reader, partition.inbox.clone());
-        let journals = exporters.journals();
-        journals.start(id, settings, reads, &replica.inspect());
+    let others = other_logs(shared, id);
+    exporters.start(id, &shared.data, subscribed, &others, &replica.inspect())?;
+    if let Some(settings) = journal {
+        journals.start(id, settings, partition.inbox.clone(), &replica.inspect());
     }
-    if let (Some(indexes), Some(reader)) = (indexes, reader) {
-        let reads = (reader, partition.inbox.clone());
-        indexes.start(id, &shared.data, reads, other_indexes(shared, id));
+    if let Some(indexes) = indexes {
+        let inbox = partition.inbox.clone();
+        indexes.start(id, &shared.data, inbox, other_indexes(shared, id));
     }
     let ended = Box::new(note_end(shared, id));
     ReplicaThread::spawn(format!("partition-{id}"), replica, receiver, ended).map_err(
@@ -226,6 +224,20 @@ fn note_end(
 /// The settings of the partitions' journals, if the continuous backup is on.
 fn journal_of(shared: &Shared) -> Option<(ContinuousConfig, BackupSettings)> {
     shared.config.backup.continuous.zip(shared.backups.clone())
+}
+
+/// The logs of the partition's other replicas.
+fn other_logs(shared: &Shared, partition: PartitionId) -> Vec<Arc<dyn OtherReplica>> {
+    let nodes = shared.config.cluster.distribution.replicas(partition.0);
+    let others = nodes.iter().filter(|node| **node != shared.config.node_id);
+    let logs = others.map(|node| RemoteLog {
+        partition,
+        node: NodeId(*node),
+        connection: shared.router.nodes.content_of(NodeId(*node)),
+        view: Arc::clone(&shared.router.view),
+        runtime: tokio::runtime::Handle::current(),
+    });
+    logs.map(|log| Arc::new(log) as _).collect()
 }
 
 /// The indexes of the partition's other replicas, if it has any.

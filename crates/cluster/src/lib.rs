@@ -4,6 +4,7 @@
 pub mod backups;
 pub mod catch_up;
 mod feature_level;
+pub mod drain;
 pub mod local_partitions;
 pub mod metrics;
 pub mod partition;

@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
+use skep_backup_service::archive::Journals;
 use skep_consumers::index::Indexes;
 use skep_engine::tables::{backups, checkpoint};
 use skep_gateway::{BrokerError, QueryError};
@@ -23,6 +24,7 @@ use tokio::sync::oneshot;
 use tracing::info;
 
 use crate::backups::steps;
+use crate::drain::gate::Gate;
 use crate::partition::{Partition, Partitions};
 use crate::requests::Requests;
 
@@ -37,6 +39,9 @@ pub struct LocalPartitions {
     pub requests: Arc<Requests>,
     /// The indexes; not set if they are switched off, and on a gateway.
     pub indexes: OnceLock<Arc<Indexes>>,
+    /// The log archives; empty without continuous backup.
+    pub journals: Journals,
+    pub(crate) gate: Gate,
     leaves: AtomicBool,
 }
 
@@ -47,6 +52,8 @@ impl LocalPartitions {
             partitions: Arc::new(partitions),
             requests: Arc::new(Requests::new()),
             indexes: OnceLock::new(),
+            journals: Journals::default(),
+            gate: Gate::default(),
             leaves: AtomicBool::new(false),
         }
     }
@@ -67,13 +74,9 @@ impl LocalPartitions {
         };
         // The sender has learned of a higher level before this node. It retries, so that the
         // command follows the barrier in this partition's log.
-        if command.required_level()
-            > self
-                .partitions
-                .view
-                .feature_level()
-                .max(FeatureLevel::UNRECORDED)
-        {
+        let level = self.partitions.view.feature_level();
+        let is_early = command.required_level() > level.max(FeatureLevel::UNRECORDED);
+        if is_early || !self.gate.accepts(partition) {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         }
         let mut waiting = self.requests.begin(partition);
@@ -83,6 +86,11 @@ impl LocalPartitions {
         submitted.map_err(|refusal| refused(partition, &refusal))?;
         match (&mut waiting.answer).await {
             Ok(Ok(result)) => {
+                let position = target.counters.position.load(Ordering::Acquire);
+                if !self.gate.acknowledge(partition, position) {
+                    let message = format!("partition {partition} stopped before it answered");
+                    return Err(BrokerError::ConnectionLost { message });
+                }
                 if let Some(begun) = begun {
                     command_took(begun.elapsed());
                 }
@@ -121,7 +129,16 @@ impl LocalPartitions {
 
     /// Transfers the leadership of all partitions to other replicas, before a planned stop.
     pub async fn hand_over(&self) {
-        let all = self.partitions.iter().map(|partition| async move {
+        if !self.leaves() {
+            self.transfer_leaderships(&[]).await;
+        }
+        self.leave();
+    }
+
+    pub(crate) async fn transfer_leaderships(&self, except: &[u32]) {
+        let all = self.partitions.iter();
+        let all = all.filter(|partition| !except.contains(&partition.id.0));
+        let all = all.map(|partition| async move {
             let Some(raft) = partition.raft.get() else {
                 return;
             };
@@ -130,6 +147,10 @@ impl LocalPartitions {
             }
         });
         join_all(all).await;
+    }
+
+    /// Stops answering the consensus requests of other nodes.
+    pub(crate) fn leave(&self) {
         self.leaves.store(true, Ordering::Relaxed);
     }
 

@@ -24,6 +24,7 @@ use tracing::{debug, warn};
 use crate::catch_up::fetch::{self, Leader};
 use crate::catch_up::turns::Turns;
 use crate::catch_up::{Transfers, serve};
+use crate::drain::{participant, wire};
 use crate::local_partitions::LocalPartitions;
 use crate::partition::Partition;
 use crate::peer_identity::PeerIdentities;
@@ -105,6 +106,18 @@ impl Peers {
             Err(RequestError::Refused { .. }) => Some(None),
             Err(_) => None,
         }
+    }
+
+    /// Sends a drain request to a broker; `None` if it does not answer.
+    pub(crate) async fn ask_to_drain(
+        &self,
+        node: NodeId,
+        request: Bytes,
+        time_limit: Duration,
+    ) -> Option<Bytes> {
+        let transport = self.transport.get()?;
+        let answer = transport.request(node, NEWS, request, time_limit);
+        answer.await.ok()
     }
 
     /// The record in this broker's data directory, if the data belongs to it.
@@ -325,7 +338,7 @@ fn peer_error(error: RequestError) -> PeerError {
 pub async fn tell_status(
     nodes: Arc<Peers>,
     view: Arc<ClusterView>,
-    exporters: Arc<Exporters>,
+    (exporters, local): (Arc<Exporters>, Arc<LocalPartitions>),
     mut stopped: watch::Receiver<bool>,
 ) {
     loop {
@@ -336,6 +349,8 @@ pub async fn tell_status(
         nodes.note_led(&view).await;
         if let Some(mut status) = view.own_status() {
             status.exporters = exporters.durable(|partition| view.leads(partition));
+            let archives = local.journals.durable(|partition| view.leads(partition));
+            status.exporters.extend(archives);
             nodes.tell_all(&NodeMessage::Status(status));
         }
         tokio::select! {
@@ -386,6 +401,7 @@ impl NodeHandler {
                     }
                 }
                 for told in &status.exporters {
+                    self.local.journals.hear(told);
                     if let Some(exporters) = &self.exporters {
                         exporters.hear(told);
                     }
@@ -477,6 +493,7 @@ impl Handler for NodeHandler {
             nodes.refused().remove(&peer.node);
             if peer.node < GATEWAY_MIN {
                 nodes.identities.connected(peer.node);
+                self.local.gate.broker_connected();
             }
             nodes.greet.notify_one();
         }
@@ -562,6 +579,14 @@ impl Handler for NodeHandler {
             .boxed();
         }
         if channel == NEWS {
+            if let Some(request) = wire::Request::from_bytes(&payload) {
+                let local = Arc::clone(&self.local);
+                return async move {
+                    let answer = participant::answer(&local, from, false, &request).await;
+                    Ok(answer.encode_to_vec().into())
+                }
+                .boxed();
+            }
             let nodes = self.nodes.upgrade();
             let standing = nodes.as_ref().and_then(|nodes| nodes.standing.get());
             let answer = match standing {
