@@ -287,3 +287,18 @@ fn batches_of_a_former_leader_leave_no_cut() {
     follower.lead();
     assert!(in_state(&follower) > begin + 5);
 }
+
+#[test]
+fn requested_cut_is_made_once_and_announced() {
+    let mut place = leader();
+    let (log, wanted) = (place.log.len(), CutId(place.now + HOUR));
+    place.take_sent();
+    for _ in 0..2 {
+        place.handle(Event::cut_request(PartitionId(1), wanted));
+        place.settle();
+    }
+    assert_eq!(cuts(&place, log), [wanted.0]);
+    let sent = place.take_sent().into_iter();
+    let told: Vec<_> = sent.map(|(target, one)| (target.0, one.cut)).collect();
+    assert_eq!(told, [(2, wanted), (3, wanted)]);
+}

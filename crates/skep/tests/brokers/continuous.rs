@@ -18,7 +18,7 @@ use crate::common::{PAUSE, Place, Running, TIMEOUT};
 
 const PARTITIONS: u32 = 2;
 
-fn store_of(place: &Place) -> BlobRef {
+pub fn store_of(place: &Place) -> BlobRef {
     let path = place.variable("ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH");
     Arc::new(LocalBlobStore::open(path.as_ref()).unwrap())
 }
@@ -35,7 +35,7 @@ async fn newest(store: &BlobRef, partition_count: u32) -> Moment {
 }
 
 /// Keys of all records behind the backup, up to the latest moment.
-async fn recorded(store: &BlobRef, partitions: u32) -> BTreeSet<i64> {
+pub async fn recorded(store: &BlobRef, partitions: u32) -> BTreeSet<i64> {
     let moment = newest(store, partitions).await;
     assert_eq!(moment.gap, None);
     let mut keys = BTreeSet::new();

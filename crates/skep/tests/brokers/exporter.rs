@@ -10,8 +10,11 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+use crate::common::cluster::{Cluster, begin};
+use crate::common::orders;
+use crate::common::restorable::files_below;
 use crate::common::small_disk::{SmallDisk, with_small_disks};
-use crate::common::{Place, SKEP, TIMEOUT, repository};
+use crate::common::{PAUSE, Place, SKEP, TIMEOUT, repository};
 use serde_json::Value;
 
 fn exports(place: &Place) -> PathBuf {
@@ -382,4 +385,55 @@ fn invalid_exporter_is_refused_at_start_with_advice() {
     assert_eq!(code, 3);
     assert!(text.contains("another broker writes there"), "{text}");
     assert_eq!(broker.stop(), Some(0));
+}
+
+#[test]
+fn leader_that_caught_up_by_snapshot_skips_no_record() {
+    let mut cluster = Cluster::new(3, 1, 3);
+    let brokers = cluster.start();
+    orders::deploy(&cluster.places[0]);
+    cluster.places[0].take_backup(1);
+    drop(brokers);
+    // The log of a restored cluster lacks its beginning, so an empty replica needs a snapshot.
+    cluster.places = cluster.places.into_iter().map(with_exporter).collect();
+    let places = &cluster.places;
+    for place in places {
+        place.lose_data();
+        place.skep(&["restore", "--backupId=1"]);
+    }
+    let mut brokers = cluster.start();
+    for place in places {
+        http(place, "POST", "/actuator/exporting/pause");
+    }
+    let created = orders::create(&places[0], 10);
+    assert_eq!(brokers.remove(0).stop(), Some(0));
+    places[0].lose_data();
+    fs::create_dir(places[0].data()).unwrap();
+    let marker = "restore-marker.json";
+    fs::copy(places[1].data().join(marker), places[0].data().join(marker)).unwrap();
+    let mut broker = begin(&places[0]);
+    broker.line("caught up with the leader's snapshot");
+    broker.line("votes from now on");
+    cluster.await_topology(1, |seen| seen.count("FOLLOWER, HEALTHY") == 2);
+    cluster.rebalance(0);
+    cluster.await_topology(0, |seen| seen.leader(1) == Some(0));
+    let created = created.and(orders::create(&places[0], 1));
+
+    let has = |file: PathBuf, key| {
+        fs::read_to_string(file)
+            .unwrap()
+            .contains(&format!(":{key},"))
+    };
+    let is_exported = |key: i64| {
+        files_below(&exports(&places[0]))
+            .into_iter()
+            .any(|file| has(file, key))
+    };
+    let end = Instant::now() + TIMEOUT;
+    while !is_exported(created.keys[10]) {
+        assert!(Instant::now() < end, "the new leader does not export");
+        std::thread::sleep(PAUSE);
+    }
+    let exported = created.keys.iter().filter(|key| is_exported(**key));
+    assert_eq!(exported.count(), 11);
 }

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod agents;
+mod archive;
 mod backed_up_index;
 mod backup_ids;
 mod batch_operations;
