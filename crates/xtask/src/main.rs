@@ -4,6 +4,7 @@
 mod circles;
 mod dependencies;
 mod documents;
+mod durable;
 mod layers;
 mod modules;
 mod notices;
@@ -22,7 +23,7 @@ Usage: cargo run --package xtask -- tidy|notices
   tidy    checks the layers of the crates and of the engine's modules, modules that use each other
           in a circle, who may name which library, licences and sources of libraries, what pure
           crates must not use, sizes of files, what the documents claim about tests, their links and
-          the length of their lines
+          the length of their lines, and that files are replaced through skep_system::durable
   notices prints the third-party notices that ./distribution packs
 
 Exit codes: 0 in order, 1 something is not, 2 wrong arguments.";
@@ -67,6 +68,7 @@ fn tidy() -> ExitCode {
     problems.extend(modules::problems(&repository));
     problems.extend(circles::problems(&repository));
     problems.extend(purity::problems(&repository));
+    problems.extend(durable::problems(&repository));
     problems.extend(sizes::problems(&repository));
     match dependencies::problems(repository.root()) {
         Ok(found) => problems.extend(found),
