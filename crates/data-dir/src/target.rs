@@ -494,22 +494,11 @@ pub(crate) fn remove_file(path: &Path) -> Result<(), RestoreError> {
 
 /// Writes to a temporary name and renames, so that the file is either complete or missing.
 pub(crate) fn write_synced(path: &Path, bytes: &[u8]) -> Result<(), RestoreError> {
-    let temporary = path.with_extension("json.tmp");
-    let write = || {
-        let mut file = File::create(&temporary)?;
-        file.write_all(bytes)?;
-        file.sync_all()?;
-        fs::rename(&temporary, path)?;
-        path.parent()
-            .map_or(Ok(()), |dir| File::open(dir)?.sync_all())
-    };
-    write().map_err(disk("write", path))
+    skep_system::durable::write(path, bytes).map_err(disk("write", path))
 }
 
 pub(crate) fn sync_dir(path: &Path) -> Result<(), RestoreError> {
-    File::open(path)
-        .and_then(|dir| dir.sync_all())
-        .map_err(disk("sync", path))
+    skep_system::durable::sync_directory(path).map_err(disk("sync", path))
 }
 
 /// Syncs every file and directory below `root`, in case the code that wrote them has missed one.

@@ -50,9 +50,7 @@ pub fn take(given: &Path, directory: &Path, position: &Path) -> Result<bool> {
             return Ok(false);
         }
     }
-    let unfinished = position.with_extension("indexed-part");
-    copy_file(&place, &unfinished)?;
-    std::fs::rename(unfinished, position)?;
+    skep_system::durable::write(position, &std::fs::read(place)?)?;
     Ok(true)
 }
 

@@ -1,8 +1,6 @@
 //! The manifest of a generation: which parts the index consists of, and which of their rows are
 //! dead. Format: `docs/internals/formats/index.md`.
 
-use std::fs::File;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use skep_query::Entity;
@@ -137,13 +135,7 @@ impl Manifest {
     /// Writes the manifest durably, with the names of all files in the directory.
     pub fn write(&self, directory: &Path) -> Result<(), IndexError> {
         let path = path(directory, self.generation);
-        let unfinished = path.with_extension("tmp");
-        let written = File::create(&unfinished).and_then(|mut file| {
-            file.write_all(&self.encode())?;
-            file.sync_data()?;
-            std::fs::rename(&unfinished, &path)?;
-            File::open(directory)?.sync_all()
-        });
+        let written = skep_system::durable::write(&path, &self.encode());
         written.map_err(IndexError::file("write", &path))
     }
 

@@ -2,12 +2,11 @@
 //! `docs/internals/formats/store.md`.
 
 use std::fs::{self, File};
-use std::io::Write;
 use std::path::Path;
 
 use skep_state::StateError;
 
-use crate::directory::{Layout, sync_dir};
+use crate::directory::Layout;
 use crate::error::{self, StoreError};
 
 const MAGIC: &[u8; 8] = b"SKEPSTR\n";
@@ -90,15 +89,8 @@ impl Marker {
 /// Writes the marker, which turns the directory into a store.
 pub(crate) fn create(layout: &Layout) -> Result<(), StateError> {
     let path = layout.marker();
-    let temporary = path.with_extension("new");
-    let write = || {
-        let mut file = File::create(&temporary)?;
-        file.write_all(&Marker::current().encode())?;
-        file.sync_all()?;
-        fs::rename(&temporary, &path)?;
-        sync_dir(layout.root())
-    };
-    write().map_err(|error| error::io(format!("create {}", path.display()), &error))
+    skep_system::durable::write(&path, &Marker::current().encode())
+        .map_err(|error| error::io(format!("create {}", path.display()), &error))
 }
 
 /// Reads and checks the marker, and locks the store for this process until the returned file is

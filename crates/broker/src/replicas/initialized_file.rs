@@ -1,8 +1,8 @@
 //! The initialized marker of a partition as an empty file: [`InitializedMarker`].
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use skep_raft::InitializedMarker;
 
@@ -15,9 +15,7 @@ impl InitializedMarker for InitializedFile {
     }
 
     fn write(&self) -> io::Result<()> {
-        File::create(&self.0)?.sync_all()?;
-        let directory = self.0.parent().unwrap_or(Path::new("."));
-        File::open(directory)?.sync_all()
+        skep_system::durable::write(&self.0, &[])
     }
 }
 

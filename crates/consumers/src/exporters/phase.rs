@@ -2,7 +2,7 @@
 //! of the phase, and exists only during a pause.
 
 use std::fs;
-use std::io::{self, Write as _};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use skep_exporter::Phase;
@@ -48,19 +48,15 @@ impl PhaseFile {
     /// Changes the phase durably.
     pub fn set(&mut self, phase: Phase) -> io::Result<()> {
         let directory = self.path.parent().unwrap_or(Path::new("."));
-        let temporary = self.path.with_extension("new");
         if phase == Phase::Exporting {
             match fs::remove_file(&self.path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                 _ => {}
             }
+            skep_system::durable::sync_directory(directory)?;
         } else {
-            let mut file = fs::File::create(&temporary)?;
-            file.write_all(phase.name().as_bytes())?;
-            file.sync_all()?;
-            fs::rename(&temporary, &self.path)?;
+            skep_system::durable::write(&self.path, phase.name().as_bytes())?;
         }
-        fs::File::open(directory)?.sync_all()?;
         self.phase = phase;
         Ok(())
     }
