@@ -1,21 +1,15 @@
 //! Reads small JSON documents over HTTP(S), through the proxy that the environment names
 //! (`HTTPS_PROXY`, `NO_PROXY`).
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::request::Builder;
 use http::{Request, StatusCode, header};
-use http_body_util::{BodyExt, Full, Limited};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::proxy::matcher::Matcher;
-use hyper_util::rt::TokioExecutor;
-use rustls::{ClientConfig, RootCertStore};
 use serde::de::DeserializeOwned;
-
-use crate::way::Way;
+use skep_http_client::{
+    Client, ClientIdentity, Connector, Protocol, Proxies, ProxyUse, Tls, causes,
+};
 
 /// Timeout for one document.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -24,26 +18,15 @@ const DOCUMENT_BYTES_MAX: usize = 1 << 20;
 
 /// An HTTP client that trusts the system's certificates, or those named by `SSL_CERT_FILE` and
 /// `SSL_CERT_DIR`.
-pub(crate) struct Documents(Client<HttpsConnector<Way>, Full<Bytes>>);
+pub(crate) struct Documents(Client);
 
 impl Documents {
-    pub(crate) fn new() -> Result<Documents, String> {
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let tls = ClientConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .map_err(|error| error.to_string())?
-            .with_root_certificates(roots)
-            .with_no_client_auth();
-        let connector = HttpsConnectorBuilder::new()
-            .with_tls_config(tls)
-            .https_or_http()
-            .enable_http1()
-            .wrap_connector(Way::new(Matcher::from_env()));
-        Ok(Documents(
-            Client::builder(TokioExecutor::new()).build(connector),
-        ))
+    pub(crate) fn new() -> Documents {
+        // A system without authorities can still reach a provider over plain HTTP.
+        let tls = Tls::of_client(&ClientIdentity::default(), Protocol::Http1).ok();
+        // A proxy could replace signing keys that are sent without TLS.
+        let proxies = Proxies::from_env(ProxyUse::Https);
+        Documents(Client::new(Connector::new(tls, proxies, TIMEOUT), TIMEOUT))
     }
 
     /// Reads the document at an address.
@@ -67,40 +50,19 @@ impl Documents {
     }
 
     async fn read<T: DeserializeOwned>(&self, request: Builder, body: Bytes) -> Result<T, String> {
-        match tokio::time::timeout(TIMEOUT, self.fetch(request, body)).await {
-            Ok(fetched) => serde_json::from_slice(&fetched?)
-                .map_err(|error| format!("it is not the JSON that is expected: {error}")),
-            Err(_) => Err(format!("no answer within {}s", TIMEOUT.as_secs())),
-        }
-    }
-
-    async fn fetch(&self, request: Builder, body: Bytes) -> Result<Bytes, String> {
         let request = request
             .header(header::ACCEPT, "application/json")
-            .body(Full::new(body))
+            .body(body)
             .map_err(|error| error.to_string())?;
         let answer = self
             .0
-            .request(request)
+            .fetch(request, DOCUMENT_BYTES_MAX)
             .await
             .map_err(|error| causes(&error))?;
         if answer.status() != StatusCode::OK {
             return Err(format!("the answer is {}", answer.status()));
         }
-        let body = Limited::new(answer.into_body(), DOCUMENT_BYTES_MAX);
-        let body = body.collect().await.map_err(|error| error.to_string())?;
-        Ok(body.to_bytes())
+        serde_json::from_slice(answer.body())
+            .map_err(|error| format!("it is not the JSON that is expected: {error}"))
     }
-}
-
-/// The error with its causes; the outermost error alone says little.
-pub(crate) fn causes(error: &dyn std::error::Error) -> String {
-    let mut text = error.to_string();
-    let mut next = error.source();
-    while let Some(cause) = next {
-        text.push_str(": ");
-        text.push_str(&cause.to_string());
-        next = cause.source();
-    }
-    text
 }

@@ -1,15 +1,8 @@
-//! HTTP(S) connections for the clients of all clouds: hyper with rustls on `ring`.
-//!
-//! `object_store`'s own connections are not used because they need `reqwest` with `aws-lc-sys`,
-//! whose C and assembly build took over ten minutes of wall clock on a busy machine when the crates
-//! were chosen (not measured again for this crate). With `aws-base`, `ring` and this connector,
-//! `cargo check` of the crate and all its dependencies took 56 s of CPU from scratch, and hyper is
-//! shared with the rest of Skep. HTTP/1.1 only, which every S3 server supports.
+//! Adapts the HTTP client to `object_store`, for all clouds.
 //!
 //! Trusted certificates: the system's, or those in `SSL_CERT_FILE` / `SSL_CERT_DIR`; without any
 //! (in a minimal container), the compiled-in list of Mozilla.
 
-use std::error::Error;
 use std::io;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -17,25 +10,19 @@ use std::time::Duration;
 use async_trait::async_trait;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use http::header::{CONTENT_LENGTH, PROXY_AUTHORIZATION};
+use http::header::CONTENT_LENGTH;
 use http::{HeaderMap, HeaderName, HeaderValue, Method};
 use http_body_util::BodyExt;
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector as TcpConnector;
-use hyper_util::client::proxy::matcher::Matcher;
-use hyper_util::rt::{TokioExecutor, TokioTimer};
 use md5::{Digest as _, Md5};
 use object_store::client::{
-    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody,
-    HttpResponse, HttpResponseBody, HttpService,
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse,
+    HttpResponseBody, HttpService,
 };
 use object_store::{BackoffConfig, ClientOptions, RetryConfig};
-use rustls::{ClientConfig, RootCertStore};
 use skep_governor::{pieces, step_aside};
+use skep_http_client::{Client, Error, ErrorKind, Protocol, Proxies, ProxyUse, Tls};
 
 use crate::answers;
-use crate::proxy::ProxyConnector;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -57,9 +44,7 @@ pub(crate) struct ResponseHeaders(pub(crate) Arc<OnceLock<HeaderMap>>);
 /// The connections of a store, shared by all its clients.
 #[derive(Clone, Debug)]
 pub(crate) struct Connector {
-    client: Client<HttpsConnector<ProxyConnector>, HttpRequestBody>,
-    proxies: ProxyConnector,
-    attempt_timeout: Duration,
+    client: Client,
     checksum: Checksum,
 }
 
@@ -88,29 +73,15 @@ impl Connector {
         // limits an attempt up to the response's headers.
         let attempt_timeout = call_timeout / 3;
         let connect_timeout = CONNECT_TIMEOUT.min(attempt_timeout);
-        let mut tcp = TcpConnector::new();
-        tcp.enforce_http(false);
-        tcp.set_nodelay(true);
-        tcp.set_connect_timeout(Some(connect_timeout));
-        tcp.set_keepalive(Some(Duration::from_secs(60)));
-        let proxies = ProxyConnector::new(tcp, Matcher::from_env());
-        let tls = tls_config().map_err(|source| object_store::Error::Generic {
+        let tls = Tls::of_public_servers(Protocol::Http1);
+        let tls = tls.map_err(|source| object_store::Error::Generic {
             store: "TLS",
-            source,
+            source: source.into(),
         })?;
-        let connector = HttpsConnectorBuilder::new()
-            .with_tls_config(tls)
-            .https_or_http()
-            .enable_http1()
-            .wrap_connector(proxies.clone());
-        let client = Client::builder(TokioExecutor::new())
-            .pool_timer(TokioTimer::new())
-            .pool_idle_timeout(Duration::from_secs(20))
-            .build(connector);
+        let proxies = Proxies::from_env(ProxyUse::All);
+        let connector = skep_http_client::Connector::new(Some(tls), proxies, connect_timeout);
         Ok(Self {
-            client,
-            proxies,
-            attempt_timeout,
+            client: Client::new(connector, attempt_timeout),
             checksum,
         })
     }
@@ -126,10 +97,6 @@ impl HttpConnector for Connector {
 impl HttpService for Connector {
     async fn call(&self, mut request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let method = request.method().clone();
-        if let Some(authorization) = self.proxies.authorization(request.uri()) {
-            let headers = request.headers_mut();
-            headers.insert(PROXY_AUTHORIZATION, authorization);
-        }
         if method == Method::PUT && self.checksum == Checksum::Md5 {
             let body = request.body().clone().collect().await?.to_bytes();
             request
@@ -137,22 +104,14 @@ impl HttpService for Connector {
                 .insert(CONTENT_MD5, content_md5(&body));
         }
         let wanted = request.extensions_mut().remove::<ResponseHeaders>();
-        let answer = tokio::time::timeout(self.attempt_timeout, self.client.request(request));
-        match answer.await {
-            Ok(Ok(response)) => {
-                let (head, body) = response.into_parts();
-                if let Some(wanted) = wanted.filter(|_| head.status.is_success()) {
-                    wanted.0.get_or_init(|| head.headers.clone());
-                }
-                let body = HttpResponseBody::new(body.map_err(|e| http_error(kind_of(&e), e)));
-                understood(&method, HttpResponse::from_parts(head, body)).await
-            }
-            // Retrying does not make the certificate trusted; this kind of error is not retried.
-            Ok(Err(e)) if has_refused_certificate(&e) => Err(http_error(HttpErrorKind::Unknown, e)),
-            Ok(Err(e)) if e.is_connect() => Err(http_error(HttpErrorKind::Connect, e)),
-            Ok(Err(e)) => Err(http_error(kind_of_source(&e), e)),
-            Err(elapsed) => Err(http_error(HttpErrorKind::Timeout, elapsed)),
+        let request = request.map(|body| body.map_err(io::Error::other).boxed());
+        let response = self.client.stream(request).await.map_err(http_error)?;
+        let (head, body) = response.into_parts();
+        if let Some(wanted) = wanted.filter(|_| head.status.is_success()) {
+            wanted.0.get_or_init(|| head.headers.clone());
         }
+        let body = HttpResponseBody::new(body.map_err(http_error));
+        understood(&method, HttpResponse::from_parts(head, body)).await
     }
 }
 
@@ -177,62 +136,15 @@ async fn understood(method: &Method, response: HttpResponse) -> Result<HttpRespo
     Ok(HttpResponse::from_parts(head, body))
 }
 
-fn http_error(kind: HttpErrorKind, source: impl Error + Send + Sync + 'static) -> HttpError {
-    HttpError::new(kind, source)
-}
-
-/// The reason why TLS rejects the server's certificate, if this is that error. It is wrapped in an
-/// I/O error.
-pub(crate) fn refused_certificate(e: &(dyn Error + 'static)) -> Option<String> {
-    let inner = e.downcast_ref::<io::Error>()?.get_ref()?;
-    match inner.downcast_ref::<rustls::Error>() {
-        Some(rustls::Error::InvalidCertificate(why)) => Some(why.to_string()),
-        Some(_) => None,
-        // Another I/O error around it.
-        None => refused_certificate(inner),
-    }
-}
-
-fn has_refused_certificate(e: &(dyn Error + 'static)) -> bool {
-    let mut next = Some(e);
-    while let Some(e) = next {
-        if refused_certificate(e).is_some() {
-            return true;
-        }
-        next = e.source();
-    }
-    false
-}
-
-fn kind_of_source(e: &hyper_util::client::legacy::Error) -> HttpErrorKind {
-    let source = Error::source(e).and_then(|source| source.downcast_ref::<hyper::Error>());
-    source.map_or(HttpErrorKind::Unknown, kind_of)
-}
-
-/// A connection closed by the server is worth another attempt; an invalid response is not.
-fn kind_of(e: &hyper::Error) -> HttpErrorKind {
-    if e.is_timeout() {
-        HttpErrorKind::Timeout
-    } else if e.is_closed() || e.is_incomplete_message() || e.is_body_write_aborted() {
-        HttpErrorKind::Request
-    } else if e.is_parse() {
-        HttpErrorKind::Decode
-    } else {
-        // The remaining errors come from the socket: reset, broken pipe.
-        HttpErrorKind::Interrupted
-    }
-}
-
-fn tls_config() -> Result<ClientConfig, Box<dyn Error + Send + Sync>> {
-    let mut roots = RootCertStore::empty();
-    // Errors of single files do not matter as long as there is a usable certificate.
-    let native = rustls_native_certs::load_native_certs();
-    roots.add_parsable_certificates(native.certs);
-    if roots.is_empty() {
-        roots.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
-    }
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config =
-        ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
-    Ok(config.with_root_certificates(roots).with_no_client_auth())
+/// The kind decides whether `object_store` retries: it does not after `Decode` and `Unknown`.
+fn http_error(error: Error) -> HttpError {
+    let kind = match error.kind() {
+        ErrorKind::Connect => HttpErrorKind::Connect,
+        ErrorKind::Timeout => HttpErrorKind::Timeout,
+        ErrorKind::Closed => HttpErrorKind::Request,
+        ErrorKind::Interrupted => HttpErrorKind::Interrupted,
+        ErrorKind::InvalidResponse | ErrorKind::TooLarge => HttpErrorKind::Decode,
+        ErrorKind::Certificate | ErrorKind::InvalidRequest => HttpErrorKind::Unknown,
+    };
+    HttpError::new(kind, error)
 }

@@ -4,14 +4,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{HeaderValue, Method, Request, StatusCode, Uri, header};
-use http_body_util::{BodyExt, Full, Limited};
-use hyper_util::client::legacy::Client;
-use hyper_util::rt::TokioExecutor;
-use skep_tls::Protocol;
+use skep_http_client::{Client, Protocol};
 
 use crate::cli::TlsArguments;
 use crate::credentials::{self, OPERATOR_NAME, OPERATOR_PASSWORD};
-use crate::dialler::Dialler;
+use crate::dialler;
 use crate::failure::{Code, Failure};
 
 /// A broker answers within its own request timeout; this is for servers that hang.
@@ -77,7 +74,7 @@ pub struct Caller {
     address: String,
     server: Server,
     authorization: Option<HeaderValue>,
-    client: Client<Dialler, Full<Bytes>>,
+    client: Client,
 }
 
 impl Caller {
@@ -100,12 +97,12 @@ impl Caller {
                 return Err(Failure::new(Code::Usage, text));
             }
         };
-        let dialler = Dialler::new(secured, tls, Protocol::Http1)?;
+        let connector = dialler::connector(secured, tls, Protocol::Http1)?;
         Ok(Caller {
             address,
             server,
             authorization: None,
-            client: Client::builder(TokioExecutor::new()).build(dialler),
+            client: Client::new(connector, TIMEOUT),
         })
     }
 
@@ -128,19 +125,6 @@ impl Caller {
         path: &str,
         body: Option<(&'static str, String)>,
     ) -> Result<(StatusCode, Bytes), Failure> {
-        match tokio::time::timeout(TIMEOUT, self.exchange(method, path, body)).await {
-            Ok(Ok(answer)) => Ok(answer),
-            Ok(Err(reason)) => Err(self.unreachable(&reason)),
-            Err(_) => Err(self.unreachable(&format!("no answer within {}s", TIMEOUT.as_secs()))),
-        }
-    }
-
-    async fn exchange(
-        &self,
-        method: Method,
-        path: &str,
-        body: Option<(&'static str, String)>,
-    ) -> Result<(StatusCode, Bytes), String> {
         let mut request = Request::builder()
             .method(method)
             .uri(format!("{}{path}", self.address))
@@ -153,17 +137,12 @@ impl Caller {
         }
         let body = body.map(|(_, body)| body).unwrap_or_default();
         let request = request
-            .body(Full::from(body))
-            .map_err(|error| error.to_string())?;
-        let answer = self
-            .client
-            .request(request)
-            .await
-            .map_err(|error| causes(&error))?;
-        let status = answer.status();
-        let body = Limited::new(answer.into_body(), ANSWER_BYTES_MAX).collect();
-        let body = body.await.map_err(|error| error.to_string())?;
-        Ok((status, body.to_bytes()))
+            .body(Bytes::from(body))
+            .map_err(|error| self.unreachable(&error.to_string()))?;
+        match self.client.fetch(request, ANSWER_BYTES_MAX).await {
+            Ok(response) => Ok((response.status(), response.into_body())),
+            Err(error) => Err(self.unreachable(&dialler::explain(&error))),
+        }
     }
 
     fn unreachable(&self, reason: &str) -> Failure {
@@ -176,21 +155,6 @@ impl Caller {
             ),
         )
     }
-}
-
-/// An error with its causes; the outermost error alone says little.
-pub fn causes(error: &dyn std::error::Error) -> String {
-    let mut text = error.to_string();
-    let mut next = error.source();
-    while let Some(cause) = next {
-        let cause_text = cause.to_string();
-        if !text.contains(&cause_text) {
-            text.push_str(": ");
-            text.push_str(&cause_text);
-        }
-        next = cause.source();
-    }
-    text
 }
 
 #[cfg(test)]

@@ -17,6 +17,7 @@ const LEVELS: &[&[&str]] = &[
         "config",
         "auth",
         "tls",
+        "http-client",
         "xml",
         "rate",
         "histogram",
@@ -54,6 +55,9 @@ const WITHIN_A_LEVEL: &[(&str, &str)] = &[
     ("blob", "governor"),
     ("auth", "rate"),
     ("tls", "rate"),
+    ("http-client", "tls"),
+    ("auth", "http-client"),
+    ("blob", "http-client"),
     ("log", "histogram"),
     ("index", "exporter"),
 ];
@@ -65,6 +69,8 @@ const OWNERS: &[(&str, &[&str])] = &[
     ("openraft", &["raft"]),
     ("object_store", &["blob"]),
     ("axum", &["management", "gateway", "tls"]),
+    ("hyper", &["http-client", "tls", "load"]),
+    ("hyper-util", &["http-client", "tls", "load"]),
     ("tonic", &["gateway", "skep", "load"]),
     ("quick-xml", &["xml", "bpmn", "blob"]),
 ];
