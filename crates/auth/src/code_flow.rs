@@ -147,16 +147,16 @@ pub(crate) struct CodeFlow {
 }
 
 impl CodeFlow {
-    pub fn new(options: ClientOptions, issuer: &str) -> Result<CodeFlow, String> {
+    pub fn new(options: ClientOptions, issuer: &str) -> CodeFlow {
         let issuer = issuer.trim_end_matches('/');
-        Ok(CodeFlow {
+        CodeFlow {
             options,
             description: format!("{issuer}/.well-known/openid-configuration"),
-            documents: Documents::new()?,
+            documents: Documents::new(),
             known: Mutex::default(),
             sealer: LateSealer::default(),
             renewals: Mutex::default(),
-        })
+        }
     }
 
     fn is_secure(&self) -> bool {

@@ -26,7 +26,6 @@ mod peer;
 mod seal;
 mod session;
 mod signatures;
-mod way;
 
 use std::fmt;
 use std::sync::Arc;
@@ -144,10 +143,6 @@ impl Authenticator {
     pub async fn oidc(options: OidcOptions) -> Result<Authenticator, AuthError> {
         let flow = options.client.clone();
         let flow = flow.map(|client| CodeFlow::new(client, &options.issuer));
-        let flow = flow.transpose().map_err(|reason| AuthError::Keys {
-            from: options.issuer.clone(),
-            reason,
-        })?;
         let provider = Provider::open(options).await?;
         let kind = Kind::Oidc(Arc::new(provider), flow.map(Arc::new));
         Ok(Authenticator::new(kind))

@@ -215,7 +215,7 @@ impl Reader {
         let source = options.keys.clone();
         let described = source.is_none();
         let source = source.unwrap_or(KeySource::Address(description));
-        let documents = Documents::new().map_err(|reason| failed(&source, reason))?;
+        let documents = Documents::new();
         Ok(Reader {
             documents,
             source,

@@ -43,7 +43,6 @@ mod path;
 mod probe;
 mod profile;
 mod provider;
-mod proxy;
 mod read_only;
 mod reason;
 mod s3;

@@ -4,10 +4,10 @@ use object_store::client::{HttpError, HttpErrorKind};
 use quick_xml::escape::unescape;
 
 use crate::BlobErrorKind;
-use crate::connect::refused_certificate;
+use skep_http_client::{ProxyError, refused_certificate};
+
 use crate::credentials::NoCredentials;
 use crate::provider::{Provider, is_full, wants_bucket_in_host};
-use crate::proxy::ProxyError;
 
 /// Characters of a server's words in a message.
 const SHOWN_MAX: usize = 200;

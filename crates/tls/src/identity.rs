@@ -196,6 +196,18 @@ impl Connector {
         })
     }
 
+    /// Trusts the system's authorities or, if there are none (as in a minimal container), the
+    /// compiled-in list of Mozilla; blocking.
+    pub fn of_public_servers(protocol: Protocol) -> Result<Connector, TlsError> {
+        let trusted = systems_authorities()
+            .unwrap_or_else(|_| webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect());
+        let connector = Connector::trusting(trusted, None, protocol)?;
+        Ok(Connector {
+            current: Arc::new(Current::new(connector)),
+            files: None,
+        })
+    }
+
     fn trusting(
         trusted: RootCertStore,
         files: Option<(&Path, &Path)>,

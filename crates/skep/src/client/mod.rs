@@ -21,9 +21,8 @@ pub use work::work;
 use crate::cli::{GatewayArguments, StartArguments};
 use crate::client::address::{address_of, who_answers};
 use crate::credentials::{self, Authorize};
-use crate::dialler::Dialler;
+use crate::dialler;
 use crate::failure::{Code, Failure};
-use crate::http::causes;
 use crate::restore_cluster::status_lines;
 use crate::{output, text, variables};
 
@@ -49,7 +48,7 @@ async fn connect(arguments: &GatewayArguments) -> Result<Gateway, Failure> {
             ),
         )
     })?;
-    let dialler = Dialler::new(tls, &arguments.tls, Protocol::Http2)?;
+    let dialler = dialler::connector(tls, &arguments.tls, Protocol::Http2)?;
     let header = credentials::authorization(&arguments.credentials, &arguments.tls).await?;
     let authorize = Authorize::new(header.as_deref())?;
     let endpoint = endpoint.timeout(CALL_TIMEOUT);
@@ -58,7 +57,7 @@ async fn connect(arguments: &GatewayArguments) -> Result<Gateway, Failure> {
             Code::Unreachable,
             format!(
                 "the gateway at {address} cannot be reached: {}. Is the broker running? Give its address with --gateway",
-                causes(&error)
+                dialler::explain(&error)
             ),
         )
     })?;
