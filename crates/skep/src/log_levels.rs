@@ -4,6 +4,8 @@
 //! dots). It includes all modules below it and those whose names begin with its name. Zeebe's
 //! logger names stand for the modules with the same purpose.
 
+mod aliases;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -37,19 +39,28 @@ const ZEEBE: [(&str, &str); 11] = [
 ];
 
 /// Modules that write logs.
-const MODULES: [&str; 13] = [
+const MODULES: [&str; 22] = [
     "openraft",
     "skep",
+    "skep_admin",
     "skep_auth",
     "skep_backup",
+    "skep_backup_service",
     "skep_blob",
     "skep_broker",
+    "skep_cluster",
+    "skep_consumers",
+    "skep_data_dir",
     "skep_exporter",
     "skep_gateway",
+    "skep_index",
     "skep_log",
     "skep_management",
     "skep_partition",
     "skep_raft",
+    "skep_recovery",
+    "skep_store",
+    "skep_tls",
     "skep_transport",
 ];
 
@@ -83,17 +94,21 @@ impl LogLevels {
     }
 
     fn levels_of(&self, module: &str, given: &BTreeMap<String, Level>) -> LoggerLevels {
-        let configured = given.get(module).copied();
-        let mut set = begun(&self.begun);
-        set.extend(given.iter().map(|(module, level)| (module.clone(), *level)));
+        let directives = directives(&self.begun, given);
+        let set = begun(&aliases::expand(&directives));
         let begins = |(name, _): &(&String, &Level)| module.starts_with(name.as_str());
         let narrowest = set.iter().filter(begins).max_by_key(|(name, _)| name.len());
         LoggerLevels {
-            configured_level: configured.or_else(|| set.get(module).copied()),
+            configured_level: begun(&directives).get(module).copied(),
             // Without a directive, only errors are logged.
             effective_level: narrowest.map_or(Level::Error, |(_, level)| *level),
         }
     }
+}
+
+/// The filter for these directives, which may use the names of earlier releases.
+pub fn filter(directives: &str) -> EnvFilter {
+    EnvFilter::new(aliases::expand(directives))
 }
 
 /// The levels of whole modules in the directives; directives for spans and fields are not shown.
@@ -168,7 +183,7 @@ impl Loggers for LogLevels {
         let directives = directives(&self.begun, &given);
         let level = level.map_or("as at the start", Level::name);
         // The lock is held meanwhile, so that the last change is also the last one applied.
-        match (self.apply)(EnvFilter::new(&directives)) {
+        match (self.apply)(filter(&directives)) {
             Ok(()) => info!(logger = name, to = level, "the log levels have changed"),
             Err(error) => warn!(%error, "the log levels could not be changed"),
         }
@@ -222,6 +237,48 @@ mod tests {
             assert_eq!(levels.levels(strange), None);
         }
         assert!(levels.all().contains_key("io.camunda.zeebe"));
+    }
+
+    #[test]
+    fn released_names_cover_the_modules_that_have_moved() {
+        for (name, covered, other) in [
+            ("io.camunda.zeebe.broker", "skep_admin", "skep_backup"),
+            ("skep_broker", "skep_cluster.peers", "skep_raft"),
+            (
+                "skep_broker.keeper.reader",
+                "skep_backup_service.scheduler.reader",
+                "skep_backup_service.scheduler",
+            ),
+            (
+                "skep_broker::in_place",
+                "skep_recovery.in_place.lead",
+                "skep_recovery.restore",
+            ),
+            (
+                "skep_broker.cluster",
+                "skep_cluster.peers",
+                "skep_cluster.catch_up",
+            ),
+            ("skep_broker.data_dir", "skep_broker.disk", "skep_broker"),
+        ] {
+            let levels = levels();
+            levels.set(name, Some(Level::Debug)).unwrap();
+            assert_eq!(shown(&levels, name), (Some(Level::Debug), Level::Debug));
+            assert_eq!(shown(&levels, covered), (None, Level::Debug), "{name}");
+            assert_eq!(shown(&levels, other).1, Level::Info, "{name}");
+            levels.set(name, None).unwrap();
+            assert_eq!(shown(&levels, covered).1, Level::Info, "{name}");
+        }
+    }
+
+    #[test]
+    fn filter_prefers_narrower_and_present_names() {
+        let filter = filter("skep_cluster=off,skep_broker::data_dir=off,skep_broker=debug");
+        let subscriber = tracing_subscriber::fmt().with_env_filter(filter).finish();
+        let _guard = tracing::subscriber::set_default(subscriber);
+        assert!(tracing::enabled!(target: "skep_consumers::index", tracing::Level::DEBUG));
+        assert!(!tracing::enabled!(target: "skep_cluster::peers", tracing::Level::ERROR));
+        assert!(!tracing::enabled!(target: "skep_data_dir::ownership", tracing::Level::ERROR));
     }
 
     #[test]

@@ -7,9 +7,7 @@ use std::env;
 use std::io::IsTerminal;
 use std::sync::Arc;
 
-use tracing_subscriber::EnvFilter;
-
-use crate::log_levels::LogLevels;
+use crate::log_levels::{self, LogLevels};
 
 /// The format of the logs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,7 +29,7 @@ pub fn begin() -> (LogFormat, Arc<LogLevels>) {
         env::var("ZEEBE_LOG_LEVEL").ok().as_deref(),
     );
     let builder = tracing_subscriber::fmt()
-        .with_env_filter(EnvFilter::new(&directives))
+        .with_env_filter(log_levels::filter(&directives))
         // Internal errors would be printed to standard error, with a panic if that fails as well,
         // for example on a full disk.
         .log_internal_errors(false);
