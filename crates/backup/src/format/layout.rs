@@ -8,6 +8,7 @@
 //! backups/{id:020}/partition-{p:05}.started.json   the upload has begun
 //! backups/{id:020}/partition-{p:05}.failed.json    it failed, and why
 //! backups/{id:020}/verified-{ms:020}.json    it was read back and is sound, or damaged-…: it is not
+//! backups/{id:020}/index-damaged-{ms:020}.json     only its index is damaged
 //! backups/{id:020}/deleted.json              the backup is being, or has been, deleted
 //! gc/marks/{hash}[.index][.{generation}]     the chunk is condemned
 //! gc/lease/{holder}                          a collector is at work
@@ -79,29 +80,42 @@ impl ChunkName {
     }
 }
 
-/// The result of a complete verification. Later ones compare as greater.
+/// What is known about a backup's damage. Later records compare as greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Verification {
     /// The end of the verification by the clock of the verifying process, in milliseconds
     /// since 1970.
     pub at_ms: u64,
-    /// Whether everything existed and was undamaged.
+    /// False if the state cannot be restored. Damage to the index does not affect it.
     pub sound: bool,
+    /// Whether only the index is damaged, so that a restore lacks history.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub index_damaged: bool,
 }
 
 impl Verification {
+    /// Whether the state or the index is damaged.
+    pub const fn has_damage(self) -> bool {
+        !self.sound || self.index_damaged
+    }
+
     /// The last segment of the record's path.
     pub(crate) fn file_name(self) -> String {
-        let outcome = if self.sound { "verified" } else { "damaged" };
+        let outcome = match (self.sound, self.index_damaged) {
+            (false, _) => "damaged",
+            (true, true) => "index-damaged",
+            (true, false) => "verified",
+        };
         format!("{outcome}-{:020}.json", self.at_ms)
     }
 
     /// Parses the last segment of a path; `None` for other objects.
     pub(crate) fn parse(name: &str) -> Option<Self> {
-        let (outcome, at_ms) = name.strip_suffix(".json")?.split_once('-')?;
+        let (outcome, at_ms) = name.strip_suffix(".json")?.rsplit_once('-')?;
         let parsed = Self {
             at_ms: at_ms.parse().ok()?,
-            sound: outcome == "verified",
+            sound: outcome != "damaged",
+            index_damaged: outcome == "index-damaged",
         };
         (parsed.file_name() == name).then_some(parsed)
     }
@@ -199,6 +213,7 @@ mod tests {
             BackupObject::Verified(Verification {
                 at_ms: 17,
                 sound: false,
+                index_damaged: false,
             }),
         ] {
             let id = BackupId(u64::MAX);

@@ -210,6 +210,11 @@ impl PartitionManifest {
         self.chunks.iter().chain(of_index)
     }
 
+    /// Whether this one of [`Self::all_chunks`] belongs to the index.
+    pub(crate) fn is_of_index(&self, number: usize) -> bool {
+        number >= self.chunks.len()
+    }
+
     /// One of [`Self::all_chunks`].
     pub(crate) fn chunk_mut(&mut self, number: usize) -> Option<&mut StoredChunk> {
         let of_index = self.index.iter_mut().flat_map(|index| &mut index.chunks);

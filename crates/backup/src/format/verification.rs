@@ -55,8 +55,12 @@ mod tests {
 
     #[test]
     fn verification_file_name_holds_time_and_outcome() {
-        for sound in [true, false] {
-            let verification = Verification { at_ms: 17, sound };
+        for (sound, index_damaged) in [(true, false), (true, true), (false, false)] {
+            let verification = Verification {
+                at_ms: 17,
+                sound,
+                index_damaged,
+            };
             let name = verification.file_name();
             assert_eq!(Verification::parse(&name), Some(verification), "{name}");
         }
@@ -74,7 +78,11 @@ mod tests {
     async fn the_latest_verification_is_all_that_stays() {
         let store = MemoryBlobStore::new();
         for (at_ms, sound) in [(3, true), (5, false), (9, true)] {
-            let verification = Verification { at_ms, sound };
+            let verification = Verification {
+                at_ms,
+                sound,
+                index_damaged: false,
+            };
             record_verification(&store, BackupId(1), verification, &RetryPolicy::never())
                 .await
                 .unwrap();

@@ -6,7 +6,7 @@
 //! compressed by another version.
 
 use bytes::Bytes;
-use skep_blob::{BlobErrorKind, BlobRef};
+use skep_blob::{BlobErrorKind, BlobRef, BlobStore};
 
 use crate::background;
 use crate::chunk::{
@@ -29,6 +29,9 @@ pub enum DamageKind {
     /// It cannot be decrypted.
     #[error("damaged: it was changed, or encrypted with another key")]
     Sealed,
+    /// The store fails to read this object of an index, for example because of a bad sector.
+    #[error("unreadable: {0}")]
+    Unreadable(String),
     /// Its bytes are damaged.
     #[error("damaged: {0}")]
     Chunk(#[from] ChunkError),
@@ -83,6 +86,24 @@ pub(crate) async fn fetch_chunk(
     background::run(check)
         .await
         .map_err(|e| FetchError::Other(e.into()))?
+}
+
+/// Checks a chunk as [`fetch_chunk`] does, but transfers it on the caller's task.
+pub(crate) async fn verify_chunk(
+    store: &dyn BlobStore,
+    chunk: &StoredChunk,
+    next: Option<Vec<u8>>,
+    retry: &RetryPolicy,
+) -> Result<(), FetchError> {
+    let object = read_object(store, &chunk.object(), retry).await?;
+    let base = match chunk.base() {
+        Some(base) => Some(read_object(store, base, retry).await?),
+        None => None,
+    };
+    let chunk = chunk.clone();
+    let check = move || check_chunk(&object, base.as_deref(), &chunk, next.as_deref()).map(drop);
+    let checked = background::run(check).await;
+    checked.map_err(|e| FetchError::Other(e.into()))?
 }
 
 /// For an upload: reads an object that must be a whole chunk, and checks it.
@@ -140,19 +161,27 @@ async fn fetch_object(
     object: StoredObject,
     retry: &RetryPolicy,
 ) -> Result<Bytes, FetchError> {
+    let (store, retry) = (BlobRef::clone(store), *retry);
+    let read = async move { read_object(store.as_ref(), &object, &retry).await };
+    let transferred = background::transfer(read).await;
+    transferred.map_err(|e| FetchError::Other(e.into()))?
+}
+
+async fn read_object(
+    store: &dyn BlobStore,
+    object: &StoredObject,
+    retry: &RetryPolicy,
+) -> Result<Bytes, FetchError> {
     let path = object.name().path();
     // One additional byte reveals an object that is too long; more is read only if its header is
     // plausible.
-    let read = async |length: u64| {
-        let range = 0..length.saturating_add(1);
-        let (store, path, retry) = (BlobRef::clone(store), path.clone(), *retry);
-        let get = async move { retry.run(|| store.get_range(&path, range.clone())).await };
-        let got = background::transfer(get).await;
-        got.map_err(|e| FetchError::Other(e.into()))
+    let read = |length: u64| {
+        let path = &path;
+        retry.run(move || store.get_range(path, 0..length.saturating_add(1)))
     };
-    let stored = match read(object.stored.stored_bytes).await? {
-        Ok(stored) => match longer_than_expected(&stored, &object) {
-            Some(length) => read(length).await?,
+    let stored = match read(object.stored.stored_bytes).await {
+        Ok(stored) => match longer_than_expected(&stored, object) {
+            Some(length) => read(length).await,
             None => Ok(stored),
         },
         failed => failed,
@@ -165,6 +194,8 @@ async fn fetch_object(
         BlobErrorKind::NotFound => DamageKind::Missing,
         BlobErrorKind::Archived => DamageKind::Archived,
         BlobErrorKind::Damaged => DamageKind::Sealed,
+        // The cause is unknown: enough to do without an index, but not to write off a state.
+        BlobErrorKind::Other if object.stored.of_index => DamageKind::Unreadable(error.to_string()),
         _ => return Err(FetchError::Other(error.into())),
     };
     Err(FetchError::Damage { path, kind })

@@ -90,6 +90,11 @@ impl ReadBack {
         self.read_at_ms.iter().min().copied().unwrap_or(0)
     }
 
+    /// When the latest reading began.
+    pub(crate) fn latest_ms(&self) -> u64 {
+        self.read_at_ms.iter().max().copied().unwrap_or(0)
+    }
+
     /// At most `count` parts that were not read since `before_ms`, the oldest ones.
     pub fn next(&self, before_ms: u64, count: usize) -> BTreeSet<usize> {
         let parts = self.read_at_ms.iter().copied().enumerate();
@@ -124,13 +129,14 @@ impl ReadBack {
         }
         let half_ms = u64::try_from(period.as_millis() / 2).unwrap_or(u64::MAX);
         let is_new = match status.verified {
-            Some(last) if last.sound => since_ms > last.at_ms.saturating_add(half_ms),
+            Some(last) if !last.has_damage() => since_ms > last.at_ms.saturating_add(half_ms),
             Some(last) => since_ms > last.at_ms,
             None => true,
         };
         is_new.then_some(Verification {
             at_ms: since_ms,
             sound: true,
+            index_damaged: false,
         })
     }
 }
@@ -157,8 +163,9 @@ struct Shared {
     chunk: StoredChunk,
     /// The first key of the chunk that follows in the first of these backups.
     next: Option<Vec<u8>>,
-    /// The backups with their partitions, and the number of the chunk there.
-    of: Vec<(BackupId, PartitionId, usize)>,
+    /// The backups with their partitions, the number of the chunk there, and whether it belongs to
+    /// the index.
+    of: Vec<(BackupId, PartitionId, usize, bool)>,
 }
 
 fn objects_of(chunk: &StoredChunk) -> Objects {
@@ -196,11 +203,12 @@ pub async fn read_parts(
                 if damaged.is_empty() {
                     damaged.push((path, kind));
                 }
-                for (backup, partition, chunk) in &shared.of {
+                for (backup, partition, chunk, of_index) in &shared.of {
                     let damages = read.damages.entry(*backup).or_default();
                     damages.extend(damaged.iter().map(|(path, kind)| Damage {
                         partition: *partition,
                         chunk: *chunk,
+                        of_index: *of_index,
                         path: path.clone(),
                         kind: kind.clone(),
                     }));
@@ -240,7 +248,9 @@ async fn gather(
                 next: next.map(|next| next.info.first_key.clone()),
                 of: Vec::new(),
             });
-            shared.of.push((backup, partition, number));
+            shared
+                .of
+                .push((backup, partition, number, manifest.is_of_index(number)));
         }
     }
     Ok(())

@@ -317,6 +317,7 @@ impl<'a> Sources<'a> {
                 BlobErrorKind::NotFound | BlobErrorKind::Archived | BlobErrorKind::Damaged => {
                     return Ok(None);
                 }
+                BlobErrorKind::Other if name.of_index => return Ok(None),
                 _ => return Err(e.into()),
             },
         };

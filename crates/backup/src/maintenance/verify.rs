@@ -52,6 +52,8 @@ pub struct Damage {
     pub partition: PartitionId,
     /// Index of the chunk in its manifest, from 0; those of the index come after the state's.
     pub chunk: usize,
+    /// Whether the chunk belongs to the index, which a restore of the state does not need.
+    pub of_index: bool,
     /// The object.
     pub path: String,
     /// The kind of damage.
@@ -158,6 +160,7 @@ impl Reads<'_> {
                     let damaged = damaged.into_iter().map(|(path, kind)| Damage {
                         partition,
                         chunk: number,
+                        of_index: manifest.is_of_index(number),
                         path,
                         kind,
                     });

@@ -203,6 +203,7 @@ async fn store_of_format_1_is_still_read() {
     let verification = Verification {
         at_ms: 5_000,
         sound: true,
+        index_damaged: false,
     };
     let retry = RetryPolicy::never();
     record_verification(&*written, BackupId(7), verification, &retry)

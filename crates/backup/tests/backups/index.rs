@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use crate::support::*;
 use skep_backup::*;
-use skep_blob::{BlobRef, MemoryBlobStore};
+use skep_blob::testkit::{Fault, FaultyBlobStore, Op, Plan, RecordingBlobStore};
+use skep_blob::{BlobErrorKind, BlobRef, MemoryBlobStore};
 
 const HOUR: Duration = Duration::from_secs(3600);
 /// Longer than a piece.
@@ -241,4 +242,135 @@ async fn restores_by_any_release_have_the_same_incarnation() {
     );
     let of_older = blake3::hash(format!("{document}\n").as_bytes());
     assert_eq!(found.checksum, of_older.to_string());
+}
+
+/// Backups 1 and 2, which share one chunk of the state and one of the index.
+struct Shared {
+    store: BlobRef,
+    manifests: [PartitionManifest; 1],
+    state: String,
+    index: String,
+    files: Vec<IndexFile>,
+    _directory: tempfile::TempDir,
+}
+
+const SOUND: (bool, bool) = (true, false);
+const INDEX_DAMAGED: (bool, bool) = (true, true);
+const DAMAGED: (bool, bool) = (false, false);
+
+impl Shared {
+    async fn new() -> Self {
+        let store: BlobRef = Arc::new(MemoryBlobStore::new());
+        let directory = tempfile::tempdir().unwrap();
+        let files = vec![file(directory.path(), "part-0", 1, 100)];
+        back_up_index(&store, &with_index(1, 1, files.clone())).await;
+        let second = back_up_index(&store, &with_index(2, 1, files.clone())).await;
+        let path = |chunk: &StoredChunk| {
+            let hash = chunk.info.hash.to_string();
+            format!("chunks/{}/{hash}", &hash[..2])
+        };
+        Self {
+            store,
+            state: path(&second.manifest.chunks[0]),
+            index: path(&second.manifest.index.as_ref().unwrap().chunks[0]) + ".index",
+            manifests: [second.manifest],
+            files,
+            _directory: directory,
+        }
+    }
+
+    async fn assert_recorded(&self, expected: (bool, bool)) {
+        for backup in 1..=2 {
+            let record = status(&self.store, backup, 0).await.verified.unwrap();
+            assert_eq!((record.sound, record.index_damaged), expected, "{backup}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn shared_damage_is_recorded_for_all_and_cleared_by_repair() {
+    let harms: [fn(&mut Vec<u8>); 4] = [
+        |bytes| *bytes.last_mut().unwrap() ^= 1,
+        |bytes| bytes.truncate(50),
+        |bytes| bytes.resize(1 << 20, 0),
+        Vec::clear,
+    ];
+    let retry = &RetryPolicy::never();
+    for (harm, of_index) in harms.iter().flat_map(|harm| [(harm, true), (harm, false)]) {
+        let shared = Shared::new().await;
+        let store = &shared.store;
+        let (path, expected) = match of_index {
+            true => (&shared.index, INDEX_DAMAGED),
+            false => (&shared.state, DAMAGED),
+        };
+        let mut bytes = store.get(path).await.unwrap().to_vec();
+        harm(&mut bytes);
+        match bytes.is_empty() {
+            true => store.delete(std::slice::from_ref(path)).await.unwrap(),
+            false => store.put(path, bytes.into()).await.unwrap(),
+        }
+
+        let recording = RecordingBlobStore::new(store.clone());
+        let checked = verify_state(&recording, &shared.manifests, retry).await;
+        let restored = restore(store, &shared.manifests[0]).await.map(drop);
+        assert_eq!(checked.is_ok(), of_index);
+        assert_eq!(format!("{checked:?}"), format!("{restored:?}"));
+        for call in recording.take_calls() {
+            assert_eq!((call.op, &call.path), (Op::Get, &shared.state));
+        }
+
+        let damages = verify(store, 2).await.unwrap().damages;
+        condemn_damaged(&**store, &damages, retry).await.unwrap();
+        let affected = record_shared_damage(&**store, &damages, 9, retry).await;
+        shared.assert_recorded(expected).await;
+        assert_eq!(recheck_damaged(store, 8, retry).await.unwrap().len(), 2);
+        shared.assert_recorded(expected).await;
+
+        back_up_index(store, &with_index(3, 1, shared.files.clone())).await;
+        assert!(verify(store, 3).await.unwrap().is_sound());
+        for (backup, damages) in affected.unwrap() {
+            let repaired = repair_backup(store, backup, &damages, "a", retry).await;
+            assert_eq!(repaired.unwrap().left, []);
+        }
+        assert_eq!(recheck_damaged(store, 7, retry).await.unwrap(), []);
+        shared.assert_recorded(SOUND).await;
+    }
+}
+
+#[tokio::test]
+async fn index_damage_and_slow_clocks_do_not_hide_state_damage() {
+    let shared = Shared::new().await;
+    let (store, retry) = (&*shared.store, &RetryPolicy::never());
+    let sound = record_finding(store, BackupId(1), Finding::Complete(&[]), 1 << 41, retry);
+    sound.await.unwrap();
+    let mut scrubbed = ReadBack::default();
+    scrubbed.note(&(0..PARTS).collect(), 1 << 40);
+    scrubbed.save(store, retry).await.unwrap();
+    let both = [shared.state.clone(), shared.index.clone()];
+    store.delete(&both).await.unwrap();
+    let damages = verify(&shared.store, 2).await.unwrap().damages;
+    assert!(!damages[0].of_index && damages[1].of_index);
+    for damage in damages.chunks(1) {
+        record_shared_damage(store, damage, 5, retry).await.unwrap();
+        shared.assert_recorded(DAMAGED).await;
+    }
+    let second = status(&shared.store, 2, 0).await;
+    assert_eq!(scrubbed.verification(&second, HOUR), None);
+}
+
+#[tokio::test]
+async fn unreadable_index_is_damage_but_an_outage_is_not() {
+    let shared = Shared::new().await;
+    for (kind, is_damage) in [
+        (BlobErrorKind::Archived, true),
+        (BlobErrorKind::Damaged, true),
+        (BlobErrorKind::Other, true),
+        (BlobErrorKind::Unreachable, false),
+    ] {
+        let plan = Plan::From(0, Fault::Refuse(kind));
+        let store: BlobRef = Arc::new(FaultyBlobStore::new(shared.store.clone(), plan));
+        let error = restored(&store, &shared.manifests[0]).await.unwrap_err();
+        let found = matches!(error, RestoreError::ChunkDamaged { .. });
+        assert_eq!(found, is_damage, "{error}");
+    }
 }

@@ -194,6 +194,7 @@ async fn chunks_lost_or_condemned_during_an_upload_are_stored_again() {
         let damage = Damage {
             partition: PartitionId(1),
             chunk: 0,
+            of_index: false,
             path: path.clone(),
             kind: DamageKind::Differs("made up"),
         };

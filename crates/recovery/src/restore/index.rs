@@ -6,7 +6,9 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use skep_backup::{PartitionManifest, RestoreError, RestoreOptions, StoredIndex, restore_index};
+use skep_backup::{
+    PartitionManifest, RestoreError, RestoreOptions, StoredIndex, read_backup, restore_index,
+};
 use skep_blob::BlobRef;
 use skep_data_dir::given_index;
 use skep_exporter::{Exported, Exporter as _, Progress};
@@ -32,14 +34,15 @@ pub struct GivenIndex<'a> {
 
 impl GivenIndex<'_> {
     /// Restores the index, so that it goes on with the first record of the new log. If it is
-    /// damaged, the partition is restored without it.
+    /// damaged, the partition is restored without it, and the result says what history is missing.
     pub async fn fill(
         self,
         staging: &Path,
         store: &BlobRef,
         options: &RestoreOptions,
-    ) -> Result<(), RestoreError> {
+    ) -> Result<Option<String>, RestoreError> {
         let partition = self.manifest.identity.partition;
+        let backup = self.manifest.identity.backup_id;
         let directory = given_index(staging, partition.0);
         let restored = restore_index(store, partition, self.stored, &directory, options).await;
         let completed = match restored {
@@ -47,22 +50,25 @@ impl GivenIndex<'_> {
             Err(error) => Err(error),
         };
         let reason = match completed {
-            Ok(()) => return Ok(()),
-            // It may be there the next time.
+            Ok(()) => return Ok(None),
+            Err(RestoreError::Cancelled) => return Err(RestoreError::Cancelled),
+            Err(RestoreError::ChunkDamaged { path, kind, .. }) => format!("{path} is {kind}"),
             Err(
-                error @ (RestoreError::Cancelled
-                | RestoreError::Unauthorized(_)
-                | RestoreError::Unreachable(_)
-                | RestoreError::Store(_)),
-            ) => return Err(error),
+                RestoreError::Unauthorized(error)
+                | RestoreError::Unreachable(error)
+                | RestoreError::Store(error),
+            ) => {
+                // After an outage, another attempt gets the history. But a store may also fail for
+                // one object for ever, while it serves all others.
+                read_backup(store.as_ref(), backup, &options.retry).await?;
+                error.to_string()
+            }
             Err(error) => error.to_string(),
         };
-        tracing::warn!(
-            partition = partition.0,
-            reason,
-            "the index in the backup cannot be restored; the state is not concerned. Searches will find what existed at the checkpoint, but nothing that had ended"
-        );
-        given::remove(&directory).map_err(|error| failed(partition, &error))
+        given::remove(&directory).map_err(|error| failed(partition, &error))?;
+        Ok(Some(format!(
+            "partition {partition}: the index in the backup cannot be restored ({reason}). The state is complete, but searches will not find this partition's instances, elements, jobs, user tasks, incidents and decisions that had ended before the restore point. To get this history back, run 'skep backup verify {backup} --repair' and restore again, or restore another backup"
+        )))
     }
 
     async fn complete(self, directory: PathBuf) -> Result<(), RestoreError> {
@@ -168,5 +174,61 @@ fn add(
             exported.map_err(|error| error.to_string())?;
         }
         position = position.next();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use skep_backup::{BackupId, RetryPolicy, StoredFile};
+    use skep_blob::testkit::{Fault, FaultyBlobStore, Plan};
+    use skep_blob::{BlobErrorKind, MemoryBlobStore};
+
+    use super::*;
+    use crate::restore::tests::back_up;
+
+    #[tokio::test]
+    async fn only_an_outage_of_the_whole_store_fails_the_restore() {
+        let memory: BlobRef = Arc::new(MemoryBlobStore::new());
+        for partition in 1..=2 {
+            back_up(&memory, partition, [(vec![1], vec![2])].into()).await;
+        }
+        let retry = RetryPolicy::never();
+        let options = RestoreOptions {
+            retry,
+            ..RestoreOptions::default()
+        };
+        let (_, manifests) = read_backup(&*memory, BackupId(7), &retry).await.unwrap();
+        let name = "part-0".to_owned();
+        let stored = StoredIndex {
+            files: vec![StoredFile { name, bytes: 1 }],
+            chunks: manifests[0].chunks.clone(),
+        };
+        let staging = tempfile::tempdir().unwrap();
+        let fill = async |plan| {
+            let store: BlobRef = Arc::new(FaultyBlobStore::new(memory.clone(), plan));
+            let given = GivenIndex {
+                manifest: &manifests[0],
+                stored: &stored,
+                hidden_variables: &[],
+                journal: None,
+            };
+            given.fill(staging.path(), &store, &options).await
+        };
+        for kind in [
+            BlobErrorKind::NotFound,
+            BlobErrorKind::Archived,
+            BlobErrorKind::Damaged,
+            BlobErrorKind::Unauthorized,
+            BlobErrorKind::Unreachable,
+            BlobErrorKind::Other,
+        ] {
+            let note = fill(Plan::Nth(0, Fault::Refuse(kind))).await;
+            assert!(note.unwrap().unwrap().contains("had ended"), "{kind:?}");
+            assert!(!given_index(staging.path(), 1).exists());
+        }
+        let outage = fill(Plan::From(0, Fault::Refuse(BlobErrorKind::Unreachable))).await;
+        assert!(matches!(outage, Err(RestoreError::Unreachable(_))));
     }
 }

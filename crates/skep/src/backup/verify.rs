@@ -4,10 +4,15 @@
 //! Damaged content is first searched for in the store. For the rest, the only source is the
 //! cluster: a new backup uploads the marked content again, as far as the cluster still has it.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use indicatif::HumanBytes;
-use skep_backup::{BackupId, Damage, Mended, Sample, VerifyReport};
+use skep_backup::{
+    BackupError, BackupId, Damage, Finding, Mended, RetryPolicy, Sample, VerifyReport, read_backup,
+    recheck_damaged, record_finding, record_shared_damage,
+};
+use skep_system::clock::now_ms;
 
 use crate::backup::api::Api;
 use crate::backup::store::Store;
@@ -41,6 +46,15 @@ struct Outcome {
     left: Vec<Damage>,
     /// The backup that was taken for the content that was missing in the store.
     taken: Option<BackupId>,
+    /// Other backups that were found to be damaged, and still are.
+    others: Vec<BackupId>,
+}
+
+impl Outcome {
+    /// Whether there is damage, but none to the state.
+    fn is_only_index_damaged(&self) -> bool {
+        !self.left.is_empty() && self.left.iter().all(|damage| damage.of_index)
+    }
 }
 
 impl Verification {
@@ -57,7 +71,14 @@ impl Verification {
                 "the cluster manifest was damaged; it has been rebuilt from those of the partitions"
             );
         }
-        let report = store.verify(self.id, self.sample).await?;
+        let report = store.verify(self.id, self.sample).await;
+        let (blobs, retry) = (store.blobs(), RetryPolicy::default());
+        if report.is_err()
+            && let Err(BackupError::Damaged { .. }) = read_backup(&**blobs, self.id, &retry).await
+        {
+            self.record(store, Finding::Unreadable).await;
+        }
+        let report = report?;
         let mut outcome = Outcome {
             left: report.damages.clone(),
             report,
@@ -66,21 +87,39 @@ impl Verification {
         if !outcome.left.is_empty() {
             outcome.condemned = condemn(store, &outcome.left).await;
         }
+        // Before the repair, which may take long or fail.
+        let shared = record_shared_damage(&**blobs, &outcome.left, now_ms(), &retry).await;
+        let mut shared = recorded(shared).unwrap_or_default();
+        shared.remove(&self.id);
+        outcome.others = shared.keys().copied().collect();
         if self.repair {
             self.mend(store, &mut outcome).await?;
             if let Some(cluster) = cluster.filter(|_| !outcome.left.is_empty()) {
                 self.ask(store, cluster, &mut outcome).await?;
             }
         }
-        let sound = outcome.left.is_empty();
-        if self.sample == Sample::ALL || !sound {
-            note(store, self.id, sound).await;
+        let is_complete = self.sample == Sample::ALL;
+        let improved = is_complete && self.record(store, Finding::Complete(&outcome.left)).await;
+        let repaired = !outcome.mended.is_empty();
+        if repaired {
+            repair_others(store, shared).await;
+        }
+        if (improved || repaired)
+            && let Some(damaged) = recorded(recheck_damaged(blobs, now_ms(), &retry).await)
+        {
+            outcome.others = damaged.into_iter().filter(|id| *id != self.id).collect();
         }
         output::print(format_args!("{}", self.text(&outcome)))?;
-        match sound {
+        match outcome.left.is_empty() {
             true => Ok(()),
             false => Err(self.failure(&outcome, asks)),
         }
+    }
+
+    /// Returns whether the finding revokes damage that was recorded before.
+    async fn record(&self, store: &Store, finding: Finding<'_>) -> bool {
+        let (blobs, retry) = (store.blobs(), RetryPolicy::default());
+        recorded(record_finding(&**blobs, self.id, finding, now_ms(), &retry).await) == Some(true)
     }
 
     /// Repairs the remaining damage from the store alone.
@@ -146,8 +185,19 @@ impl Verification {
             (true, true) => "Neither the store nor the cluster has another copy of the content: restore the listed objects from a copy of the store, or use another backup"
                 .to_owned(),
         };
-        let text = format!("backup {id} is damaged and cannot be restored.{next} {advice}");
-        Failure::new(Code::Damaged, text)
+        let verdict = match (outcome.is_only_index_damaged(), self.sample == Sample::ALL) {
+            (false, _) => "is damaged and cannot be restored",
+            (true, true) => {
+                "has a damaged search index. Its state can be restored, without the history of the listed partitions"
+            }
+            (true, false) => {
+                "has a damaged search index, so a restore lacks the history of the listed partitions. The sample shows no damage to its state"
+            }
+        };
+        Failure::new(
+            Code::Damaged,
+            format!("backup {id} {verdict}.{next} {advice}"),
+        )
     }
 
     fn text(&self, outcome: &Outcome) -> String {
@@ -163,6 +213,7 @@ impl Verification {
             serde_json::json!({
                 "partitionId": damage.partition,
                 "chunk": damage.chunk,
+                "index": damage.of_index,
                 "path": damage.path,
                 "damage": damage.kind.to_string(),
             })
@@ -176,7 +227,9 @@ impl Verification {
         });
         let mut body = serde_json::json!({
             "backupId": self.id,
-            "sound": outcome.left.is_empty(),
+            "sound": outcome.left.iter().all(|damage| damage.of_index),
+            "indexDamaged": outcome.is_only_index_damaged(),
+            "otherDamagedBackups": outcome.others,
             "partitions": report.partitions,
             "chunksChecked": report.chunks_checked,
             "chunksSkipped": report.chunks_skipped,
@@ -205,6 +258,10 @@ impl Verification {
                 "partition {}, chunk {}: repaired, its content is in {}\n",
                 mended.partition, mended.chunk, mended.path
             ));
+        }
+        if !outcome.others.is_empty() {
+            let others: Vec<_> = outcome.others.iter().map(BackupId::to_string).collect();
+            text.push_str(&format!("Other damaged backups: {}\n", others.join(", ")));
         }
         if !outcome.left.is_empty() {
             return text;
@@ -252,9 +309,21 @@ async fn condemn(store: &Store, damages: &[Damage]) -> u64 {
     }
 }
 
-async fn note(store: &Store, id: BackupId, sound: bool) {
-    if let Err(error) = store.record(id, sound).await {
+/// Repairs the backups that share damaged objects with the verified one.
+async fn repair_others(store: &Store, shared: BTreeMap<BackupId, Vec<Damage>>) {
+    for (id, damages) in shared {
+        if let Err(failure) = store.repair(id, &damages).await {
+            eprintln!("backup {id} has the same damage, and could not be repaired:");
+            failure.report();
+        }
+    }
+}
+
+/// A failure to record is only a note: read permission must be enough for a verification.
+fn recorded<T>(result: Result<T, BackupError>) -> Option<T> {
+    if let Err(error) = &result {
         let reason = text::line(&error.to_string());
         eprintln!("note: the backup's status will not show this verification: {reason}");
     }
+    result.ok()
 }

@@ -111,6 +111,41 @@ fn repair_takes_missing_chunks_from_the_running_cluster() {
 }
 
 #[test]
+fn verify_records_and_repairs_all_backups_that_share_damage() {
+    let (place, broker) = with_instances();
+    for _ in 1..=2 {
+        place.skep(&["backup", "take", "--wait"]);
+    }
+    let listed = |word| place.skep(&["backup", "list"]).matches(word).count();
+    // The largest file of the index has the instances, and is in both backups.
+    let mut chunks = backup_files(&place, "chunks");
+    chunks.retain(|path| path.extension().is_some());
+    chunks.sort_by_key(|path| fs::metadata(path).unwrap().len());
+    let flip_index = || flip(chunks.last().unwrap());
+    for by_hand in [true, false] {
+        flip_index();
+        let (code, text) = place.fails(&["backup", "verify", "2"]);
+        assert!(
+            code == 8 && text.contains("state can be restored"),
+            "{text}"
+        );
+        assert_eq!(listed("INDEX DAMAGED"), 2);
+        if by_hand {
+            flip_index();
+            place.skep(&["backup", "verify", "2"]);
+        } else {
+            place.skep(&["backup", "verify", "2", "--repair"]);
+        }
+        assert_eq!(listed("DAMAGED"), 0);
+    }
+    let manifest = format!("backups/backups/{:020}/partition-00001.json", 1);
+    flip(&place.directory.path().join(manifest));
+    assert_eq!(place.fails(&["backup", "verify", "1"]).0, 8);
+    assert_eq!(listed("Z DAMAGED"), 1);
+    assert_eq!(broker.stop(), Some(0));
+}
+
+#[test]
 fn a_verification_that_may_not_write_reports_all_the_same() {
     let (place, broker) = with_instances();
     place.skep(&["backup", "take", "1", "--wait"]);
