@@ -76,6 +76,7 @@ pub use maintenance::collect;
 pub use maintenance::collect::{CollectOptions, CollectReport, collect};
 pub use maintenance::condemn::condemn_damaged;
 pub use maintenance::copy::{CopyError, CopyOptions, CopyReport, copy_backup};
+pub use maintenance::damage::{Finding, recheck_damaged, record_finding, record_shared_damage};
 pub use maintenance::delete::delete_backup;
 pub use maintenance::read_back::{PARTS, PartsRead, ReadBack, read_parts, stored_bytes};
 pub use maintenance::repair::{Mended, RepairReport, repair_backup, repair_cluster_manifest};
@@ -83,6 +84,7 @@ pub use maintenance::reserved::first_unreserved;
 pub use maintenance::retention::{Kept, RetentionRules, Worth};
 pub use maintenance::verify::{Damage, Sample, VerifyReport, verify_backup};
 pub use point::RestorePoint;
+pub use restore::check::verify_state;
 pub use restore::index::restore_index;
 pub use restore::look::{Look, SortedPairs};
 pub use restore::partition::{

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use skep_backup::journal::read_segments;
 use skep_backup::{
-    BackupError, BackupId, BackupState, BackupStatus, Damage, PARTS, PartsRead, ReadBack,
-    RetryPolicy, Verification, apart, condemn_damaged, read_parts, record_verification,
-    repair_backup, repair_cluster_manifest, stored_bytes,
+    BackupError, BackupId, BackupState, BackupStatus, Damage, Finding, PARTS, PartsRead, ReadBack,
+    RetryPolicy, Verification, apart, condemn_damaged, read_parts, record_finding,
+    record_verification, repair_backup, repair_cluster_manifest, stored_bytes,
 };
 use skep_blob::BlobRef;
 use skep_system::clock::{now_ms, process_nonce};
@@ -109,18 +109,22 @@ impl<C: Cluster> Reader<C> {
         let bytes = read.bytes + self.read_journals(&parts, rate).await?;
         let hopeless = complete.iter().filter(|status| {
             let verified = status.verified;
-            verified.is_some_and(|verified| !verified.sound)
+            verified.is_some_and(Verification::has_damage)
         });
         let hopeless: BTreeSet<BackupId> = hopeless.map(|status| status.backup_id).collect();
         let damaged = self.mend(read, &hopeless).await?;
         read_back.note(&parts, now_ms);
         read_back.save(&*self.store, &retry).await?;
         self.shown.set_read(Some(read_back.since_ms()));
-        let whole = complete
-            .into_iter()
-            .filter(|status| !damaged.contains(&status.backup_id));
-        for status in whole {
-            if let Some(verification) = read_back.verification(status, within) {
+        for status in complete {
+            let index_damaged = match damaged.get(&status.backup_id) {
+                None => false,
+                // Earlier releases recorded damage to the index as damage to the state.
+                Some(true) if status.verified.is_some_and(|last| !last.sound) => true,
+                Some(_) => continue,
+            };
+            if let Some(mut verification) = read_back.verification(status, within) {
+                verification.index_damaged = index_damaged;
                 let id = status.backup_id;
                 record_verification(&*self.store, id, verification, &retry).await?;
             }
@@ -155,14 +159,14 @@ impl<C: Cluster> Reader<C> {
         Ok(read.bytes)
     }
 
-    /// Mends what was found, records what is left, and returns these backups. A new backup is not
-    /// taken for those that one could not mend before.
+    /// Mends what was found, records what is left, and returns these backups with whether only
+    /// their index is damaged. A new backup is not taken for those that one could not mend before.
     async fn mend(
         &self,
         read: PartsRead,
         hopeless: &BTreeSet<BackupId>,
-    ) -> Result<BTreeSet<BackupId>, KeeperError> {
-        let mut given_up = BTreeSet::new();
+    ) -> Result<BTreeMap<BackupId, bool>, KeeperError> {
+        let mut given_up = BTreeMap::new();
         for (id, reason) in &read.unreadable {
             warn!(
                 backup = id.0,
@@ -172,8 +176,8 @@ impl<C: Cluster> Reader<C> {
             match mended {
                 Ok(true) => info!(backup = id.0, "its manifest has been written again"),
                 _ => {
-                    self.give_up(*id, reason).await?;
-                    given_up.insert(*id);
+                    self.give_up(*id, Finding::Unreadable, reason).await?;
+                    given_up.insert(*id, false);
                 }
             }
         }
@@ -204,8 +208,9 @@ impl<C: Cluster> Reader<C> {
         }
         for (id, damages) in left {
             let reason = format!("{} objects exist nowhere else", damages.len());
-            self.give_up(id, &reason).await?;
-            given_up.insert(id);
+            self.give_up(id, Finding::Partial(&damages), &reason)
+                .await?;
+            given_up.insert(id, damages.iter().all(|damage| damage.of_index));
         }
         Ok(given_up)
     }
@@ -258,17 +263,25 @@ impl<C: Cluster> Reader<C> {
     }
 
     /// Records that a backup is damaged and cannot be mended.
-    async fn give_up(&self, id: BackupId, reason: &str) -> Result<(), BackupError> {
-        error!(
-            backup = id.0,
-            reason,
-            "this backup is damaged and cannot be restored. Use another one, or put the objects back from a copy of the store"
-        );
-        let damaged = Verification {
-            at_ms: now_ms(),
-            sound: false,
-        };
-        record_verification(&*self.store, id, damaged, &RetryPolicy::default()).await
+    async fn give_up(
+        &self,
+        id: BackupId,
+        finding: Finding<'_>,
+        reason: &str,
+    ) -> Result<(), BackupError> {
+        match finding {
+            Finding::Partial(damages) if damages.iter().all(|damage| damage.of_index) => warn!(
+                backup = id.0,
+                reason, "the search index in this backup is damaged; a restore will lack history"
+            ),
+            _ => error!(
+                backup = id.0,
+                reason,
+                "this backup is damaged and cannot be restored. Use another one, or put the objects back from a copy of the store"
+            ),
+        }
+        record_finding(&*self.store, id, finding, now_ms(), &RetryPolicy::default()).await?;
+        Ok(())
     }
 }
 

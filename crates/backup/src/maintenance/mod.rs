@@ -3,6 +3,7 @@
 pub mod collect;
 pub mod condemn;
 pub mod copy;
+pub mod damage;
 pub mod delete;
 pub mod read_back;
 pub mod repair;

@@ -1,5 +1,6 @@
 //! Reads a backup, completely or by key.
 
+pub mod check;
 pub mod index;
 pub mod look;
 pub mod partition;

@@ -88,7 +88,7 @@ fn identity(partition: u32) -> PartitionIdentity {
     }
 }
 
-async fn back_up(store: &BlobRef, partition: u32, state: Pairs) {
+pub(super) async fn back_up(store: &BlobRef, partition: u32, state: Pairs) {
     let at = BTreeMap::new();
     let request = UploadRequest {
         identity: identity(partition),

@@ -23,9 +23,12 @@ pub struct Report {
     /// The time of the last complete verification.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_verified_at: Option<String>,
-    /// Whether that verification found no damage.
+    /// Whether that verification found no damage to the state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sound: Option<bool>,
+    /// Whether only the search index is damaged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub index_damaged: Option<bool>,
     /// The status of each partition.
     #[serde(default)]
     pub details: Vec<PartitionReport>,
@@ -70,6 +73,7 @@ impl From<&BackupStatus> for Report {
             failure_reason: status.failure_reason.clone(),
             last_verified_at: timestamp(status.verified.map(|verified| verified.at_ms)),
             sound: status.verified.map(|verified| verified.sound),
+            index_damaged: status.verified.map(|verified| verified.index_damaged),
             details: status.details.iter().map(PartitionReport::from).collect(),
         }
     }
@@ -141,6 +145,7 @@ impl Report {
     fn verified(&self) -> String {
         match (&self.last_verified_at, self.sound) {
             (Some(at), Some(false)) => format!("{at} DAMAGED"),
+            (Some(at), _) if self.index_damaged == Some(true) => format!("{at} INDEX DAMAGED"),
             (at, _) => shown(at.as_deref()),
         }
     }
@@ -229,6 +234,10 @@ fn verification(report: &Report) -> Option<String> {
             "It was damaged when it was last verified, at {}. 'skep backup verify {id} --repair' repairs it if possible",
             line(at)
         ),
+        (Some(at), _) if report.index_damaged == Some(true) => format!(
+            "Its search index was found damaged at {}: a restore will lack history. 'skep backup verify {id} --repair' repairs it if possible",
+            line(at)
+        ),
         (Some(at), _) => format!("It was last verified at {}, without damage", line(at)),
         (None, _) => format!("It has not been verified; 'skep backup verify {id}' does that"),
     })
@@ -299,6 +308,7 @@ mod tests {
             status.verified = verified.map(|sound| Verification {
                 at_ms: 1_700_000_000_000,
                 sound,
+                index_damaged: false,
             });
             let report = Report::from(&status);
             let list = list(std::slice::from_ref(&report), false).unwrap();

@@ -7,10 +7,10 @@ use std::time::Duration;
 use skep_backup::RestoreError;
 use skep_backup::journal::verify_archive;
 use skep_backup::{
-    BackupError, BackupId, Cancel, CollectOptions, CopyError, CopyOptions, CopyReport, Damage,
-    RepairReport, RetryPolicy, Sample, Verification, VerifyReport, collect, condemn_damaged,
-    copy_backup, delete_backup, history, list_backups, read_status, record_verification,
-    repair_backup, repair_cluster_manifest, verify_backup,
+    BackupError, BackupId, Cancel, CollectOptions, CopyError, CopyOptions, CopyReport,
+    Damage, RepairReport, RetryPolicy, Sample, VerifyReport, collect, condemn_damaged, copy_backup,
+    delete_backup, history, list_backups, read_status, repair_backup, repair_cluster_manifest,
+    verify_backup,
 };
 use skep_backup_service::scheduler::retention::{Decided, RetentionError, clean_store};
 use skep_backup_service::store::{Purpose, check_store_owner, open_blob_store, open_store};
@@ -252,14 +252,9 @@ impl Store {
         repaired.map_err(failure)
     }
 
-    /// Records the result of a verification for the backup's status.
-    pub async fn record(&self, id: BackupId, sound: bool) -> Result<(), BackupError> {
-        let verification = Verification {
-            at_ms: now_ms(),
-            sound,
-        };
-        let retry = RetryPolicy::default();
-        record_verification(&*self.blobs, id, verification, &retry).await
+    /// The objects of the store.
+    pub fn blobs(&self) -> &BlobRef {
+        &self.blobs
     }
 }
 

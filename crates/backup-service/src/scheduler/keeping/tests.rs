@@ -364,6 +364,7 @@ async fn the_last_good_backup_stays_whatever_fails_after_it() {
     let damaged = Verification {
         at_ms: 1,
         sound: false,
+        index_damaged: false,
     };
     test.cluster.world().backups.last_mut().unwrap().verified = Some(damaged);
     test.cluster.world().now_ms += 2 * HOUR_MS;

@@ -7,8 +7,8 @@ use std::sync::Mutex;
 use futures::future::BoxFuture;
 use skep_admin::RequestError;
 use skep_backup::{
-    Base, Cancel, Content, ContentError, PartitionId, PartitionIdentity, UploadOptions,
-    UploadRequest, Visit, complete_backup, list_backups, publish, upload_chunks,
+    Base, Cancel, Content, ContentError, IndexFile, IndexFiles, PartitionId, PartitionIdentity,
+    UploadOptions, UploadRequest, Visit, complete_backup, list_backups, publish, upload_chunks,
 };
 use skep_blob::MemoryBlobStore;
 use skep_bpmn::timer::TimeZone;
@@ -43,6 +43,10 @@ struct Scripted {
 
 impl Scripted {
     async fn upload(&self, id: BackupId) {
+        self.upload_with(id, None).await;
+    }
+
+    async fn upload_with(&self, id: BackupId, index: Option<Arc<IndexFiles>>) {
         let live = *self.live.lock().unwrap();
         let request = UploadRequest {
             identity: PartitionIdentity {
@@ -62,7 +66,7 @@ impl Scripted {
             base: Base::None,
             checkpoint_time_ms: 1,
             now_ms: Arc::new(|| 1),
-            index: None,
+            index,
             log: None,
             cancel: Cancel::new(),
         };
@@ -212,5 +216,31 @@ async fn damage_that_nobody_can_mend_is_shown_and_tried_once() {
         reader.visit(10 * HOUR_MS * visit).await.unwrap();
         assert_eq!(sound(&reader).await[0], Some(false));
         assert_eq!(*reader.cluster.taken.lock().unwrap(), 2);
+    }
+}
+
+#[tokio::test]
+async fn damage_to_the_index_leaves_the_state_sound() {
+    for was_recorded_as_damaged in [false, true] {
+        let reader = damaged().await;
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "rows").unwrap();
+        let files = vec![IndexFile::new(file.path().to_owned(), 4, b"rows")];
+        let index = Arc::new(IndexFiles::new(files, Cancel::new()));
+        reader.cluster.upload_with(BackupId(2), Some(index)).await;
+        let mut paths = reader.cluster.memory.paths();
+        paths.retain(|path| path.ends_with(".index"));
+        reader.store.delete(&paths).await.unwrap();
+        if was_recorded_as_damaged {
+            let (store, retry) = (&*reader.store, RetryPolicy::never());
+            let recorded = record_finding(store, BackupId(2), Finding::Unreadable, 1, &retry);
+            recorded.await.unwrap();
+        }
+        for visit in 1..=2 {
+            reader.visit(10 * HOUR_MS * visit).await.unwrap();
+            let record = reader.cluster.backups().await.unwrap()[1].verified.unwrap();
+            assert!(record.sound && record.index_damaged, "{record:?}");
+        }
+        assert!(*reader.cluster.taken.lock().unwrap() <= 3, "tried once");
     }
 }
