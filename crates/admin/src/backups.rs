@@ -55,6 +55,9 @@ pub struct Backup {
     /// Whether it was intact then.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sound: Option<bool>,
+    /// Whether its search index was damaged then, which does not prevent a restore.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub index_damaged: Option<bool>,
     /// The size of all objects that a restore reads.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stored_bytes: Option<u64>,

@@ -62,6 +62,7 @@ fn backup(status: BackupStatus) -> Backup {
         failure_reason: status.failure_reason,
         last_verified_at: timestamp(status.verified.map(|verified| verified.at_ms)),
         sound: status.verified.map(|verified| verified.sound),
+        index_damaged: status.verified.map(|verified| verified.index_damaged),
         stored_bytes: status.details.iter().map(|part| part.stored_bytes).sum(),
         new_bytes: status.details.iter().map(|part| part.new_bytes).sum(),
         details: status.details.into_iter().map(part).collect(),

@@ -35,8 +35,10 @@ answers! {
         failure_reason: Option<String>,
         /// When it was last read as a whole.
         last_verified_at: Option<String>,
-        /// Whether everything was there then, and undamaged.
+        /// False if the state is damaged and cannot be restored.
         sound: Option<bool>,
+        /// Whether only the search index is damaged, so that a restore lacks history.
+        index_damaged: Option<bool>,
         /// Size of all that a restore needs.
         stored_bytes: Option<u64>,
         /// Size of what earlier backups did not have.
@@ -168,6 +170,7 @@ fn backup(found: Backup) -> RuntimeBackup {
         failure_reason: found.failure_reason,
         last_verified_at: found.last_verified_at,
         sound: found.sound,
+        index_damaged: found.index_damaged,
         stored_bytes: found.stored_bytes,
         new_bytes: found.new_bytes,
         details: found.details.into_iter().map(part).collect(),
