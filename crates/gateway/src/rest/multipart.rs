@@ -1,11 +1,14 @@
 //! Bodies of several parts (RFC 7578), which bring files.
 
+mod stream;
+
 use axum::body::Bytes;
 use axum::http::{HeaderMap, StatusCode, header};
 
+pub use self::stream::PartStream;
 use super::asked::kind;
 use super::problem::Problem;
-use crate::limits::PARTS_MAX;
+use crate::limits::{BOUNDARY_BYTES_MAX, PART_HEADERS_BYTES_MAX, PARTS_MAX};
 
 /// A part of a body.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,6 +19,8 @@ pub struct Part {
     pub file_name: Option<String>,
     /// Its media type, if it has one.
     pub kind: Option<String>,
+    /// Its header `X-Document-Metadata`.
+    pub document_metadata: Option<String>,
     pub content: Bytes,
 }
 
@@ -34,18 +39,19 @@ impl Part {
 
 /// Splits a body into its parts.
 pub fn parts(headers: &HeaderMap, body: &Bytes) -> Result<Vec<Part>, Problem> {
-    let kind = kind(headers);
-    if kind != "multipart/form-data" {
-        let detail = format!("Expected a body of type multipart/form-data, but it is '{kind}'");
-        return Err(Problem::of_http(StatusCode::UNSUPPORTED_MEDIA_TYPE, detail));
+    let mut parser = Parser::new(headers)?;
+    parser.push(body.clone());
+    let mut parts: Vec<Part> = Vec::new();
+    loop {
+        match (parser.next_event()?, parts.last_mut()) {
+            (Some(Event::Part(part)), _) => parts.push(part),
+            // The parser has the whole body, so a complete part has one such event.
+            (Some(Event::Content(content)), Some(part)) => part.content = content,
+            (Some(Event::End), _) => return Ok(parts),
+            (Some(_), _) => {}
+            (None, _) => return Err(parser.truncated()),
+        }
     }
-    let value = headers
-        .get(header::CONTENT_TYPE)
-        .map(|value| value.as_bytes());
-    let value = String::from_utf8_lossy(value.unwrap_or_default());
-    let boundary = parameter(&value, "boundary").filter(|boundary| !boundary.is_empty());
-    let boundary = boundary.ok_or_else(|| broken("its content type has no boundary"))?;
-    split(body, boundary.as_bytes())
 }
 
 fn broken(what: &str) -> Problem {
@@ -53,37 +59,157 @@ fn broken(what: &str) -> Problem {
     Problem::of_http(StatusCode::BAD_REQUEST, detail)
 }
 
-fn split(body: &Bytes, boundary: &[u8]) -> Result<Vec<Part>, Problem> {
-    let delimiter = [b"\r\n--", boundary].concat();
-    let mut parts = Vec::new();
-    // The first delimiter may stand at the very beginning.
-    let mut at = match body.starts_with(&delimiter[2..]) {
-        true => delimiter.len() - 2,
-        false => {
-            let first = find(body, &delimiter).ok_or_else(|| broken("it has no boundary"))?;
-            first + delimiter.len()
-        }
-    };
-    while !body[at..].starts_with(b"--") {
-        let line = find(&body[at..], b"\r\n").ok_or_else(|| broken("it ends after a boundary"))?;
-        at += line;
-        let end =
-            find(&body[at..], &delimiter).ok_or_else(|| broken("its last part has no end"))?;
-        // The line break before the headers belongs to them, since a part may have none.
-        let part = body.slice(at..at + end);
-        let head =
-            find(&part, b"\r\n\r\n").ok_or_else(|| broken("a part has no end of its headers"))?;
-        parts.push(part_of(&part[..head], part.slice(head + 4..))?);
-        if parts.len() > PARTS_MAX {
-            return Err(broken(&format!("it has more than {PARTS_MAX} parts")));
-        }
-        at += end + delimiter.len();
-    }
-    Ok(parts)
+/// An element of a body.
+enum Event {
+    /// The headers of a part.
+    Part(Part),
+    Content(Bytes),
+    PartEnd,
+    End,
 }
 
-fn part_of(head: &[u8], content: Bytes) -> Result<Part, Problem> {
-    let head = String::from_utf8_lossy(head);
+/// What the parser reads next.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Position {
+    Start,
+    Preamble,
+    Headers,
+    Content,
+}
+
+/// An incremental parser. Of earlier input it keeps at most the headers of one part.
+pub struct Parser {
+    delimiter: Vec<u8>,
+    input: Bytes,
+    position: Position,
+    parts: usize,
+}
+
+impl Parser {
+    /// A parser for the body of a request with these headers.
+    pub fn new(headers: &HeaderMap) -> Result<Parser, Problem> {
+        let kind = kind(headers);
+        if kind != "multipart/form-data" {
+            let detail = format!("Expected a body of type multipart/form-data, but it is '{kind}'");
+            return Err(Problem::of_http(StatusCode::UNSUPPORTED_MEDIA_TYPE, detail));
+        }
+        let value = headers
+            .get(header::CONTENT_TYPE)
+            .map(|value| value.as_bytes());
+        let value = String::from_utf8_lossy(value.unwrap_or_default());
+        let boundary = parameter(&value, "boundary").filter(|boundary| !boundary.is_empty());
+        let boundary = boundary.ok_or_else(|| broken("its content type has no boundary"))?;
+        if boundary.len() > BOUNDARY_BYTES_MAX {
+            return Err(broken(&format!(
+                "its boundary has more than {BOUNDARY_BYTES_MAX} bytes"
+            )));
+        }
+        Ok(Parser {
+            delimiter: format!("\r\n--{boundary}").into_bytes(),
+            input: Bytes::new(),
+            position: Position::Start,
+            parts: 0,
+        })
+    }
+
+    fn push(&mut self, more: Bytes) {
+        self.input = match self.input.is_empty() {
+            true => more,
+            false => [&self.input[..], &more[..]].concat().into(),
+        };
+    }
+
+    fn advance(&mut self, bytes: usize, position: Position) {
+        self.input = self.input.slice(bytes..);
+        self.position = position;
+    }
+
+    /// The next element; `None` if more input is needed.
+    fn next_event(&mut self) -> Result<Option<Event>, Problem> {
+        loop {
+            // The first delimiter may stand at the very beginning.
+            let first = &self.delimiter[2..];
+            match self.position {
+                Position::Start if self.input.len() < first.len() => return Ok(None),
+                Position::Start if self.input.starts_with(first) => {
+                    self.advance(first.len(), Position::Headers)
+                }
+                Position::Start => self.position = Position::Preamble,
+                Position::Preamble => {
+                    if self.content().is_none() {
+                        return Ok(None);
+                    }
+                }
+                Position::Headers => return self.headers(),
+                Position::Content => return Ok(self.content()),
+            }
+        }
+    }
+
+    fn content(&mut self) -> Option<Event> {
+        let length = match find(&self.input, &self.delimiter) {
+            Some(0) => {
+                self.advance(self.delimiter.len(), Position::Headers);
+                return Some(Event::PartEnd);
+            }
+            Some(length) => length,
+            // The input may end within a delimiter.
+            None => self.input.len().saturating_sub(self.delimiter.len() - 1),
+        };
+        (length > 0).then(|| Event::Content(self.input.split_to(length)))
+    }
+
+    fn headers(&mut self) -> Result<Option<Event>, Problem> {
+        if self.input.starts_with(b"--") {
+            return Ok(Some(Event::End));
+        }
+        let searched = &self.input[..self.input.len().min(PART_HEADERS_BYTES_MAX)];
+        let Some(end) = find(searched, b"\r\n\r\n") else {
+            return match searched.len() < PART_HEADERS_BYTES_MAX {
+                true => Ok(None),
+                false => Err(broken(&format!(
+                    "a part has more than {PART_HEADERS_BYTES_MAX} bytes of headers"
+                ))),
+            };
+        };
+        // The empty line may also be the start of the next delimiter, which then has to be seen.
+        let Some(head) = self.input.get(..end + 2 + self.delimiter.len()) else {
+            return Ok(None);
+        };
+        if find(head, &self.delimiter).is_some() {
+            return Err(broken("a part has no end of its headers"));
+        }
+        self.parts += 1;
+        if self.parts > PARTS_MAX {
+            return Err(broken(&format!("it has more than {PARTS_MAX} parts")));
+        }
+        let part = part_of(&head[..end])?;
+        self.advance(end + 4, Position::Content);
+        Ok(Some(Event::Part(part)))
+    }
+
+    /// The problem of a body that ends here.
+    fn truncated(&self) -> Problem {
+        broken(match self.position {
+            Position::Start | Position::Preamble => "it has no boundary",
+            Position::Headers | Position::Content => "its last part has no end",
+        })
+    }
+}
+
+/// A header line as text: UTF-8, or else ISO 8859-1, which the Java client sends.
+fn decoded(line: &[u8]) -> String {
+    match std::str::from_utf8(line) {
+        Ok(text) => text.to_owned(),
+        Err(_) => line.iter().copied().map(char::from).collect(),
+    }
+}
+
+fn part_of(head: &[u8]) -> Result<Part, Problem> {
+    let head: String = head
+        .split_inclusive(|byte| *byte == b'\n')
+        .map(decoded)
+        .collect();
     let value_of = |name: &str| {
         head.split("\r\n").find_map(|line| {
             let (header, value) = line.split_once(':')?;
@@ -97,13 +223,14 @@ fn part_of(head: &[u8], content: Bytes) -> Result<Part, Problem> {
     let name = parameter(disposition, "name").ok_or_else(|| broken("a part has no name"))?;
     let extended = parameter(disposition, "filename*").and_then(|value| {
         let encoded = value.split('\'').nth(2)?;
-        String::from_utf8(percent_decoded(encoded)).ok()
+        Some(decoded(&percent_decoded(encoded)))
     });
     Ok(Part {
         name,
         file_name: extended.or_else(|| parameter(disposition, "filename")),
         kind: value_of("content-type").map(str::to_owned),
-        content,
+        document_metadata: value_of("x-document-metadata").map(str::to_owned),
+        content: Bytes::new(),
     })
 }
 

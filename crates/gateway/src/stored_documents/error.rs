@@ -1,0 +1,72 @@
+//! Errors of documents.
+
+use std::io;
+use std::path::PathBuf;
+
+use skep_protocol::{Rejection, RejectionType};
+use thiserror::Error;
+
+use crate::failure::Failure;
+
+/// Why a document is not stored, or not found.
+#[derive(Debug, Error)]
+pub enum StoreError {
+    /// There is none with this id, or it has expired.
+    #[error("There is no document with the id '{0}'")]
+    NotFound(String),
+    /// The id is taken.
+    #[error("There is a document with the id '{0}'; its content cannot be replaced")]
+    Exists(String),
+    /// Its file or its content is damaged.
+    #[error("The document '{id}' is damaged: {what}. Upload it again under another id")]
+    Damaged {
+        /// Its id.
+        id: String,
+        /// What is wrong.
+        what: String,
+    },
+    /// The disk refuses.
+    #[error("{what} {}: {source}", .path.display())]
+    Disk {
+        /// What was tried.
+        what: &'static str,
+        /// Where.
+        path: PathBuf,
+        /// The cause.
+        source: io::Error,
+    },
+    /// The client expects other content.
+    #[error("The document has another hash than '{0}'")]
+    OtherHash(String),
+    /// The content exceeds the size limit.
+    #[error("Expected a document of at most {limit} bytes ({setting})")]
+    TooLarge {
+        /// The limit.
+        limit: u64,
+        /// The setting that it comes from.
+        setting: &'static str,
+    },
+    /// Documents are not replicated yet, and no directory is configured.
+    #[error(
+        "The cluster stores no documents until all brokers are upgraded. Finish the upgrade, or set zeebe.broker.documents.directory to a directory that all gateways share"
+    )]
+    NoDirectory,
+    /// The gateway cannot tell yet where documents are.
+    #[error(
+        "Documents are unavailable until the gateway knows the cluster's feature level; try again when all brokers are running and upgraded"
+    )]
+    UnknownLevel,
+    /// The partition has rejected a command.
+    #[error("{}", .0.reason)]
+    Rejected(Rejection),
+    /// The partition has not answered.
+    #[error(transparent)]
+    Cluster(#[from] Failure),
+}
+
+impl StoreError {
+    /// Whether it is a rejection of this type.
+    pub fn is(&self, kind: RejectionType) -> bool {
+        matches!(self, StoreError::Rejected(rejection) if rejection.rejection_type == kind)
+    }
+}
