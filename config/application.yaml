@@ -246,8 +246,10 @@ zeebe:
       # Whether backups have the index. Without it, searches after a restore find nothing that had ended before.
       backup: true
     documents:
-      # Where documents are kept that clients upload. If not given, documents below the data directory of a single broker. Several brokers need a directory that they share.
+      # Document directory of an earlier release, which is imported once all brokers are upgraded. If not given, documents below the data directory of a single broker.
       directory:
+      # Largest document that clients may upload, from 1KB to 16GB.
+      maxSize: 100MB
     # Time zone in which cron timers and intervals of days, weeks, months and years are counted, such as Europe/Berlin; the same on all brokers. If not given, that of the machine: TZ, then /etc/localtime.
     timeZone:
     experimental:
@@ -291,8 +293,10 @@ zeebe:
       # Largest message taken from and sent to clients.
       maxMessageSize: 4MB
     documents:
-      # Directory of documents that clients upload, shared with the other gateways of the cluster.
+      # Document directory of an earlier release, which is imported once all brokers are upgraded.
       directory:
+      # Largest document that clients may upload, from 1KB to 16GB.
+      maxSize: 100MB
     cluster:
       # Internal addresses (host:port) of some brokers, separated by commas; the others are found through them.
       initialContactPoints: 127.0.0.1:26502

@@ -222,6 +222,9 @@ pub async fn serve_clients(
         operations: Some(Arc::new(operations)),
         ..gateway_config(gateway, authenticator, calls)
     };
+    let import = skep_gateway::import_documents(served_as.clone(), brokers.clone());
+    let until = shutdown::requested(stopped.clone());
+    servers.push(tokio::spawn(shutdown::unless(until, import)));
     if gateway
         .rest
         .as_ref()
@@ -302,6 +305,7 @@ fn gateway_config(
         authenticator,
         console: config.rest.as_ref().is_some_and(|rest| rest.console),
         documents: config.documents.clone(),
+        max_document_size: config.max_document_bytes,
         secrets: match &config.secrets {
             SecretStoreConfig::None => SecretStore::None,
             SecretStoreConfig::Files(directory) => SecretStore::Files(directory.clone()),

@@ -239,6 +239,7 @@ fn takes_one_commit(intent: Intent) -> bool {
     !matches!(
         intent,
         Intent::JobBatch(JobBatchIntent::Activate)
+            | Intent::Document(_)
             | Intent::ProcessInstanceCreation(
                 ProcessInstanceCreationIntent::CreateWithAwaitingResult
             )

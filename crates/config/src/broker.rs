@@ -78,8 +78,10 @@ pub struct GatewayListenConfig {
     pub tls: Option<TlsConfig>,
     /// How clients authenticate, for gRPC and REST; `None` if they need not.
     pub authentication: Option<AuthenticationConfig>,
-    /// Directory of documents that clients upload; `None` if there is none.
+    /// Document directory of an earlier release; `None` if there is none.
     pub documents: Option<PathBuf>,
+    /// Size of the largest document.
+    pub max_document_bytes: u64,
     /// Where the secrets of jobs are.
     pub secrets: SecretStoreConfig,
     /// The REST API; `None` if disabled.
@@ -185,13 +187,15 @@ fn gateway(source: &Source) -> Result<Option<GatewayListenConfig>, ConfigError> 
     };
     let port_key = "zeebe.broker.gateway.network.port";
     let address = address(source, host_key, &host, port_key)?;
-    gateway_at(source, "zeebe.broker.gateway", address).map(Some)
+    let documents = "zeebe.broker.documents";
+    gateway_at(source, "zeebe.broker.gateway", documents, address).map(Some)
 }
 
-/// Reads the settings of the gateway whose keys begin with `keys`.
+/// Reads the settings of the gateway whose keys begin with `keys`, or with `documents`.
 pub(crate) fn gateway_at(
     source: &Source,
     keys: &str,
+    documents: &str,
     address: SocketAddr,
 ) -> Result<GatewayListenConfig, ConfigError> {
     let key = |name: &str| format!("{keys}.{name}");
@@ -203,6 +207,11 @@ pub(crate) fn gateway_at(
             &source.text(max_key)?,
             "from 64KB to 4MB, the largest command that fits into a batch",
         ));
+    }
+    let size_key = &format!("{documents}.maxSize");
+    let max_document_bytes = source.bytes(size_key)?;
+    if !((1 << 10)..=(16 << 30)).contains(&max_document_bytes) {
+        return Err(source.wrong(size_key, &source.text(size_key)?, "from 1KB to 16GB"));
     }
     Ok(GatewayListenConfig {
         address,
@@ -218,6 +227,7 @@ pub(crate) fn gateway_at(
         tls: TlsConfig::from_source(source, &TlsKeys::of_zeebe(keys))?,
         authentication: AuthenticationConfig::from_source(source, keys)?,
         documents: None,
+        max_document_bytes,
         secrets: SecretStoreConfig::from_source(source)?,
         rest: http::rest(source)?,
     })

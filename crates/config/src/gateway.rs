@@ -30,7 +30,7 @@ impl GatewayConfig {
         let host = source.text(host_key)?;
         let address = address(source, host_key, &host, "zeebe.gateway.network.port")?;
         let documents = source.optional_text("zeebe.gateway.documents.directory")?;
-        let mut clients = gateway_at(source, "zeebe.gateway", address)?;
+        let mut clients = gateway_at(source, "zeebe.gateway", "zeebe.gateway.documents", address)?;
         clients.documents = documents.map(Into::into);
         Ok(GatewayConfig {
             cluster_name: source.text("zeebe.gateway.cluster.clusterName")?,

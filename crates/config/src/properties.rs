@@ -392,7 +392,12 @@ const AFTER_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.documents.directory",
         "",
-        "Where documents are kept that clients upload. If not given, documents below the data directory of a single broker. Several brokers need a directory that they share.",
+        "Document directory of an earlier release, which is imported once all brokers are upgraded. If not given, documents below the data directory of a single broker.",
+    ),
+    key(
+        "zeebe.broker.documents.maxSize",
+        "100MB",
+        "Largest document that clients may upload, from 1KB to 16GB.",
     ),
     key(
         "zeebe.broker.timeZone",
@@ -446,7 +451,12 @@ const AFTER_BACKUPS: &[Property] = &[
     key(
         "zeebe.gateway.documents.directory",
         "",
-        "Directory of documents that clients upload, shared with the other gateways of the cluster.",
+        "Document directory of an earlier release, which is imported once all brokers are upgraded.",
+    ),
+    key(
+        "zeebe.gateway.documents.maxSize",
+        "100MB",
+        "Largest document that clients may upload, from 1KB to 16GB.",
     ),
     also(
         list(key(

@@ -652,6 +652,14 @@ fn several_brokers_need_a_common_directory_for_documents() {
 }
 
 #[test]
+fn document_size_limit_is_checked() {
+    let of = |size| config("", &[("ZEEBE_BROKER_DOCUMENTS_MAXSIZE", size)]);
+    let gateway = of("1GB").unwrap().gateway.unwrap();
+    assert_eq!(gateway.max_document_bytes, 1 << 30);
+    assert!(of("0").is_err() && of("1TB").is_err());
+}
+
+#[test]
 fn the_continuous_backup_is_off_until_it_is_wanted() {
     assert_eq!(config("", &[]).unwrap().backup.continuous, None);
     let on = ("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");

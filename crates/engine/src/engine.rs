@@ -266,6 +266,7 @@ impl Engine {
         due_timers(state, now, &mut due)?;
         due_jobs(state, now, &mut due)?;
         messages::due(state, now, &mut due)?;
+        processors::document::due(state, now, &mut due)?;
         Ok(due)
     }
 
@@ -426,6 +427,7 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         Of::VariableDocument(_) => to::variable_document::process(p, command),
         Of::Timer(_) => to::timer::process(p, command),
         Of::Deployment(_) => to::deployment::process(p, command),
+        Of::Document(_) => to::document::process(p, command),
         Of::CommandDistribution(_) => to::command_distribution::process(p, command),
         Of::Message(_) | Of::MessageBatch(_) => to::message::process(p, command),
         Of::MessageCorrelation(_) => to::message_correlation::process(p, command),

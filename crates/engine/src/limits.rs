@@ -96,6 +96,16 @@ pub const CONDITIONAL_STARTS_MAX: usize = 10_000;
 /// Messages that expire with one command: Zeebe's batch limit.
 pub const EXPIRE_MESSAGES_MAX: usize = 100;
 
+/// Uploads of documents whose removal is queued at once, so that timers do not wait behind them.
+pub const EXPIRE_DOCUMENTS_MAX: usize = 16;
+
+/// Pieces of a document that one command removes (4 MiB): about as many writes as a process step.
+pub const DOCUMENT_PIECES_REMOVED_MAX: u64 = 128;
+
+/// Milliseconds without progress after which an upload counts as abandoned. The first file of a
+/// request has to wait for the last one, since its metadata may follow.
+pub const DOCUMENT_UPLOAD_IDLE_MS: i64 = 60 * 60 * 1000;
+
 /// Latest time at which a test can stop the clock, in epoch milliseconds: the last one of which FEEL
 /// knows the date in every time zone.
 pub const CLOCK_MAX_MS: i64 = 253_402_207_200_000;

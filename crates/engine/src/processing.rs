@@ -323,6 +323,7 @@ impl<'a> Processing<'a> {
 pub(crate) fn recorded(command: &Command) -> RecordValue {
     match &command.value {
         RecordValue::ProcessInstanceCreation(value) => value.without_past().into(),
+        RecordValue::Document(value) => value.for_record().into(),
         value => value.clone(),
     }
 }

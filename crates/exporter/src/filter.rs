@@ -26,17 +26,19 @@ const RECORD_TYPES: [RecordType; 3] = [
 ];
 
 impl Default for Filter {
-    /// Selects everything.
+    /// Selects everything but documents: readers of Zeebe's records do not know that value type.
     fn default() -> Filter {
+        let mut value_types = [true; 256];
+        value_types[usize::from(ValueType::Document.code())] = false;
         Filter {
             record_types: [true; 3],
-            value_types: [true; 256],
+            value_types,
         }
     }
 }
 
 impl Filter {
-    /// Selects the types with these names; an empty list selects all.
+    /// Selects the types with these names; an empty list selects the default.
     pub fn of_names(
         record_types: &[String],
         value_types: &[String],
@@ -87,7 +89,7 @@ fn find<T: Copy>(
 
 #[cfg(test)]
 mod tests {
-    use skep_protocol::{JobIntent, TimerIntent};
+    use skep_protocol::{DocumentIntent, JobIntent, TimerIntent};
 
     use super::*;
 
@@ -107,6 +109,15 @@ mod tests {
         let filter = Filter::of_names(&names(&["COMMAND"]), &[]).unwrap();
         assert!(!job(&filter) && timer(&filter));
         assert!(job(&Filter::default()) && timer(&Filter::default()));
+    }
+
+    #[test]
+    fn documents_are_exported_only_by_name() {
+        let wants = |names: &[String]| {
+            let filter = Filter::of_names(&[], names).unwrap();
+            filter.wants(RecordType::Event, DocumentIntent::Created.into())
+        };
+        assert!(!wants(&[]) && wants(&["DOCUMENT".to_owned()]));
     }
 
     #[test]

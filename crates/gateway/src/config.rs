@@ -23,8 +23,10 @@ pub struct GatewayConfig {
     pub authenticator: Option<Arc<Authenticator>>,
     /// Whether the REST API's port serves the web console.
     pub console: bool,
-    /// Where users' documents are stored; without it there are none.
+    /// Where documents are stored until the cluster replicates them.
     pub documents: Option<PathBuf>,
+    /// Largest document to receive, in bytes.
+    pub max_document_size: u64,
     /// Where the secrets of jobs are.
     pub secrets: SecretStore,
     /// Metrics of calls.
@@ -57,6 +59,7 @@ impl Default for GatewayConfig {
             authenticator: None,
             console: true,
             documents: None,
+            max_document_size: 100 << 20,
             secrets: SecretStore::None,
             calls: Arc::default(),
             operations: None,

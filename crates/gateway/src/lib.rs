@@ -5,7 +5,8 @@
 //! through [`Brokers`], and what runs and has run only through [`Queries`].
 //!
 //! **Invariants**
-//! - A command is sent again only if it has certainly not been accepted; [`BrokerError`] tells.
+//! - A command is sent again only if it is idempotent or has certainly not been accepted;
+//!   [`BrokerError`] tells.
 //! - Jobs that a client asked for but did not take are returned at once, with unchanged retries.
 //! - No status is ever UNKNOWN, no document in an answer is empty text, no message exceeds the
 //!   configured size.
@@ -57,3 +58,4 @@ pub use rest::{change_clock, rest_routes, serve_rest};
 pub use rpc::topology::GATEWAY_VERSION;
 pub use secrets::SecretStore;
 pub use server::{ServeError, serve};
+pub use stored_documents::import_documents;

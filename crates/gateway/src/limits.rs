@@ -57,6 +57,31 @@ pub const ACTIVATED_ELEMENTS_MAX: usize = 50_000;
 
 /// Parts of a REST request: as many as Zeebe takes. They are read before anything is done with them.
 pub const PARTS_MAX: usize = 50;
+/// Headers of one part, which stay in memory. They may contain the metadata of a document.
+pub const PART_HEADERS_BYTES_MAX: usize = 64 << 10;
+/// Boundary between parts; the parser holds back as much of its input. RFC 2046 allows 70 bytes.
+pub const BOUNDARY_BYTES_MAX: usize = 1 << 10;
+/// Bytes of a streamed body that must arrive within each request timeout, so that a stalled client
+/// does not hold its connection.
+pub const UPLOAD_PROGRESS_BYTES: u64 = 64 << 10;
+/// A document id in a form field: percent-encoded, it has to fit into the path of a request.
+pub const DOCUMENT_ID_FIELD_BYTES_MAX: usize = 16 << 10;
+
+/// Document commands in flight from one server to one partition: together they fill one batch.
+pub const DOCUMENT_COMMANDS_MAX: usize = 4;
+/// Time after which an unanswered document command is sent again: there may be a new leader by then.
+pub const DOCUMENT_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Pause before a document command is sent again, in which a full inbox can drain.
+pub const DOCUMENT_RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// How long the first document request waits for the feature level to rise while the cluster has a
+/// leader. After a start, the gateway learns the level with a delay.
+pub const FEATURE_LEVEL_GRACE: Duration = Duration::from_secs(5);
+/// Shortest pause between two passes over a document directory.
+pub const IMPORT_PAUSE: Duration = Duration::from_secs(5);
+/// Additional pause for each file, so that repeated passes cost the partitions next to nothing.
+pub const IMPORT_PAUSE_PER_FILE: Duration = Duration::from_millis(50);
+/// Longest such pause, and the interval at which expired files are removed.
+pub const IMPORT_PAUSE_MAX: Duration = Duration::from_secs(60 * 60);
 
 /// Flow control window of a call: bytes in flight towards the gateway. It is large, so that
 /// deployments are not slowed down.

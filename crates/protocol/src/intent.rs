@@ -329,6 +329,13 @@ intents! {
     BufferedCommand = 76, "BUFFERED_COMMAND", BufferedCommandIntent {
         Buffer = 0 "BUFFER" command, Buffered = 1 "BUFFERED" event, Drain = 2 "DRAIN" command, Drained = 3 "DRAINED" event,
     }
+    /// A file that a client has uploaded. Zeebe has no such value type.
+    Document = 77, "DOCUMENT", DocumentIntent {
+        Append = 0 "APPEND" command, Appended = 1 "APPENDED" event, Create = 2 "CREATE" command, Created = 3 "CREATED" event,
+        Import = 4 "IMPORT" command, Imported = 5 "IMPORTED" event, Abort = 6 "ABORT" command, Aborted = 7 "ABORTED" event,
+        Find = 8 "FIND" command, Found = 9 "FOUND" event, Fetch = 10 "FETCH" command, Fetched = 11 "FETCHED" event,
+        Delete = 12 "DELETE" command, Deleted = 13 "DELETED" event, Expire = 14 "EXPIRE" command, Expired = 15 "EXPIRED" event,
+    }
     /// A deployed file that is neither a process, a decision nor a form.
     Resource = 44, "RESOURCE", ResourceIntent {
         Created = 0 "CREATED" event, Deleted = 1 "DELETED" event, Fetch = 2 "FETCH" command, Fetched = 3 "FETCHED" event,

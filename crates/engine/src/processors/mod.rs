@@ -13,6 +13,7 @@ pub(crate) mod conditional_evaluation;
 pub(crate) mod conditional_subscription;
 pub(crate) mod decision_evaluation;
 pub(crate) mod deployment;
+pub(crate) mod document;
 pub(crate) mod expression;
 pub(crate) mod global_listener;
 pub(crate) mod history_deletion;

@@ -20,6 +20,7 @@ pub(crate) mod conditional_subscriptions;
 pub mod continuations;
 pub(crate) mod decisions;
 pub(crate) mod distributions;
+pub mod documents;
 pub(crate) mod draining_processes;
 pub mod element_instances;
 pub mod event_triggers;
@@ -235,6 +236,15 @@ pub mod prefix {
     pub const PLAIN_RESOURCES_BY_DEPLOYMENT: u8 = 101;
     /// Such files by (id, version tag, descending version).
     pub const PLAIN_RESOURCES_BY_TAG: u8 = 102;
+
+    /// Documents, and tombstones of imported ones: (kind, tenant, hash of the id, content hash).
+    pub const DOCUMENTS: u8 = 103;
+    /// Uploads of documents, by id.
+    pub const DOCUMENT_UPLOADS: u8 = 104;
+    /// When uploads are removed: (deadline, upload).
+    pub const DOCUMENT_DEADLINES: u8 = 105;
+    /// Content of uploads: (upload, number).
+    pub const DOCUMENT_PIECES: u8 = 106;
 
     /// Suspended process instances.
     pub const SUSPENDED_INSTANCES: u8 = 94;

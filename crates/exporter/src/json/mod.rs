@@ -10,6 +10,7 @@ mod conditional;
 mod decision;
 mod deployment;
 mod distribution;
+mod document;
 mod event;
 mod form;
 mod global_listener;
@@ -115,6 +116,7 @@ fn put_value(object: &mut Object<'_>, value: &RecordValue, key: Key) {
         RecordValue::Decision(value) => decision::decision(object, value),
         RecordValue::DecisionRequirements(value) => decision::requirements(object, value),
         RecordValue::DecisionEvaluation(value) => decision::evaluation(object, value),
+        RecordValue::Document(value) => document::document(object, value),
         RecordValue::Form(value) => form::form(object, value),
         RecordValue::Resource(value) => resource::resource(object, value),
         RecordValue::ProcessInstanceBusinessId(value) => {

@@ -35,6 +35,13 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         secret_references: vec![place],
         ..super::instances::job()
     };
+    let document = StoredDocument {
+        document_id: text("contract"),
+        upload_id: text("01a3"),
+        content_hash: text("af13"),
+        size: 6,
+        ..StoredDocument::default()
+    };
     vec![
         (ClusterVariableIntent::Created.into(), variable.into()),
         (ExpressionIntent::Evaluated.into(), expression.into()),
@@ -43,5 +50,6 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
             missing.into(),
         ),
         (JobIntent::Created.into(), job.into()),
+        (DocumentIntent::Created.into(), document.into()),
     ]
 }

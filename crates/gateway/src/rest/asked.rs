@@ -22,6 +22,7 @@ use super::shape::{Schemas, Shape};
 use crate::commands::{self, Gateway, Terms};
 use crate::limits::CLIENT_TIMEOUT_MAX;
 use crate::queries::Queries;
+use crate::stored_documents::Documents;
 
 const JSON: &str = "application/json";
 
@@ -32,6 +33,8 @@ pub struct Asked {
     pub queries: Arc<dyn Queries>,
     /// Those who listen for changes.
     pub live: Arc<Live>,
+    /// The files that clients upload.
+    pub documents: Arc<Documents>,
     /// Method and path of its route, for texts.
     pub route: String,
     /// The values in its path, decoded, in order.
@@ -143,10 +146,16 @@ impl Asked {
 
 /// The body of a request, read by its type.
 pub trait Content: Sized + Send {
+    /// Whether the handler reads the body as it arrives, and enforces its limits.
+    const IS_STREAMED: bool = false;
     /// Media type and schema; `None` if there is none.
     fn describe(schemas: &mut Schemas) -> Option<(&'static str, Value)>;
     /// Reads it.
     fn read(headers: &HeaderMap, body: Bytes) -> Result<Self, Problem>;
+    /// Takes the body if it is streamed. [`Content::read`] has then been given none.
+    fn with_stream(self, _: Body) -> Self {
+        self
+    }
 }
 
 /// Nothing is read. Clients may send an empty document.

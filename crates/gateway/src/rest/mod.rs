@@ -50,7 +50,7 @@ use std::future::Future;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::body::Bytes;
+use axum::body::{Body, Bytes};
 use axum::extract::rejection::RawPathParamsRejection;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::request::Parts;
@@ -76,6 +76,7 @@ use crate::incoming::Client;
 use crate::limits::SHUTDOWN_GRACE;
 use crate::queries::Queries;
 use crate::sign_in::check_unasked;
+use crate::stored_documents::Documents;
 
 /// Creates the router, for a server that also has other paths. Each request must have its
 /// connection's [`Client`] among its extensions.
@@ -122,6 +123,7 @@ struct Served {
     queries: Arc<dyn Queries>,
     console: Option<Arc<Console>>,
     live: Arc<Live>,
+    documents: Arc<Documents>,
 }
 
 fn router(gateway: Arc<Gateway>, queries: Arc<dyn Queries>) -> Router {
@@ -133,13 +135,14 @@ fn router(gateway: Arc<Gateway>, queries: Arc<dyn Queries>) -> Router {
                            request: Request| {
             let parameters = parameters.iter().flatten();
             let parameters = parameters.map(|(_, value)| value.to_owned()).collect();
-            serve(served, request, Some(place), move |asked, body| {
+            serve(served, request, Some(place), move |asked, body, stream| {
                 (route.handler)(
                     Asked {
                         parameters,
                         ..asked
                     },
                     body,
+                    stream,
                 )
             })
         };
@@ -161,7 +164,8 @@ fn router(gateway: Arc<Gateway>, queries: Arc<dyn Queries>) -> Router {
                 },
                 None => request,
             };
-            let refused = move |_, _| async move { Err(Problem::of_http(status, detail)) }.boxed();
+            let refused =
+                move |_, _, _| async move { Err(Problem::of_http(status, detail)) }.boxed();
             serve(served, request, None, refused).await
         }
     };
@@ -175,6 +179,7 @@ fn router(gateway: Arc<Gateway>, queries: Arc<dyn Queries>) -> Router {
             "There is something at this path, but not for this method",
         ))
         .with_state(Served {
+            documents: Arc::new(Documents::new(&gateway.config, gateway.brokers.clone())),
             gateway,
             queries,
             console: console.map(Arc::new),
@@ -190,7 +195,7 @@ async fn serve(
     served: Served,
     request: Request,
     place: Option<usize>,
-    handler: impl FnOnce(Asked, Bytes) -> Answered,
+    handler: impl FnOnce(Asked, Bytes, Body) -> Answered,
 ) -> Response {
     let begun = Instant::now();
     let (mut head, body) = request.into_parts();
@@ -208,7 +213,13 @@ async fn serve(
         }
         let known = route.map_or(&[][..], |route| route.query);
         dry_runs::is_wanted(uri.query().unwrap_or_default(), known)?;
+        let mut stream = Body::empty();
         let body = match route {
+            Some(route) if route.is_streamed => {
+                check_unasked(&head)?;
+                stream = body;
+                Bytes::new()
+            }
             Some(_) => {
                 check_unasked(&head)?;
                 let until = begun + config.request_timeout;
@@ -221,12 +232,13 @@ async fn serve(
             gateway: Arc::clone(&served.gateway),
             queries: Arc::clone(&served.queries),
             live: Arc::clone(&served.live),
+            documents: Arc::clone(&served.documents),
             route: route.map_or_else(String::new, Route::name),
             parameters: Vec::new(),
             query: uri.query().unwrap_or_default().to_owned(),
             headers: head.headers,
         };
-        handler(asked, body).await
+        handler(asked, body, stream).await
     };
     let mut response = answered
         .await

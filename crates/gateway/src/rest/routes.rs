@@ -4,7 +4,7 @@
 use std::future::Future;
 use std::sync::LazyLock;
 
-use axum::body::Bytes;
+use axum::body::{Body, Bytes};
 use axum::http::Method;
 use axum::response::Response;
 use futures::FutureExt;
@@ -27,7 +27,8 @@ use super::{
 type Described = Option<(&'static str, Value)>;
 type DescribeRequest = dyn Fn(&mut Schemas) -> Described + Send + Sync;
 type DescribeAnswer = dyn Fn(&mut Schemas) -> (u16, Described) + Send + Sync;
-type Handler = dyn Fn(Asked, Bytes) -> BoxFuture<'static, Result<Response, Problem>> + Send + Sync;
+type Handler =
+    dyn Fn(Asked, Bytes, Body) -> BoxFuture<'static, Result<Response, Problem>> + Send + Sync;
 
 /// A method of a path.
 pub struct Route {
@@ -48,6 +49,8 @@ pub struct Route {
     pub is_offered: bool,
     /// Whether it is served below `/v1`, too, as in Zeebe 8.5.
     pub is_old: bool,
+    /// Whether the handler gets the body as a stream, and not as bytes.
+    pub is_streamed: bool,
     pub handler: Box<Handler>,
 }
 
@@ -64,11 +67,11 @@ impl Route {
         A: Answer + 'static,
         F: Future<Output = Result<A, Problem>> + Send + 'static,
     {
-        let answered = move |asked: Asked, body: Bytes| {
+        let answered = move |asked: Asked, body: Bytes, stream: Body| {
             let handler = handler.clone();
             let answered = async move {
                 let older = Older::of(&asked.headers);
-                let content = C::read(&asked.headers, body)?;
+                let content = C::read(&asked.headers, body)?.with_stream(stream);
                 let answer = handler(asked, content).await?;
                 Ok(answer.respond(older))
             };
@@ -84,6 +87,7 @@ impl Route {
             is_open: false,
             is_offered: true,
             is_old: false,
+            is_streamed: C::IS_STREAMED,
             handler: Box::new(answered),
         }
     }

@@ -11,6 +11,7 @@ mod conditional;
 mod decision;
 mod deployment;
 mod distribution;
+mod document;
 mod event;
 mod form;
 mod global_listener;
@@ -31,6 +32,7 @@ pub use conditional::*;
 pub use decision::*;
 pub use deployment::*;
 pub use distribution::*;
+pub use document::*;
 pub use event::*;
 pub use form::*;
 pub use global_listener::*;
@@ -105,7 +107,7 @@ record_values! {
     AdHocSubProcessInstruction(AdHocSubProcessInstruction),
     ConditionalSubscription(ConditionalSubscription), ConditionalEvaluation(ConditionalEvaluation),
     Resource(Resource), ProcessInstanceBusinessId(ProcessInstanceBusinessId),
-    BufferedCommand(BufferedCommand),
+    BufferedCommand(BufferedCommand), Document(StoredDocument),
     ClusterVariable(ClusterVariable), Expression(Expression), SecretReference(SecretReference),
     AsyncRequest(AsyncRequest), GlobalListener(GlobalListener), GlobalListenerBatch(GlobalListenerBatch),
 }

@@ -27,6 +27,7 @@ mod damage;
 mod deployment;
 mod disk_full;
 mod distribution;
+mod documents;
 mod dry_runs;
 mod encrypted;
 mod exporter;
