@@ -23,6 +23,7 @@ use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
+pub use skep_admin::ArchiveProgress;
 use skep_config::{BrokerConfig, ContinuousConfig};
 use skep_data_dir::DataDir;
 use skep_partition::{Inbox, Inspection};
@@ -57,19 +58,6 @@ const SEGMENTS_IN_MEMORY: usize = 8;
 const TOLD_AS: &str = "/journal";
 /// The name under which they report the latest archived cut.
 const CUT_TOLD_AS: &str = "/archived-cut";
-
-/// The state of a partition's log archive.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ArchiveProgress {
-    /// Age of the oldest work that no archived cut follows. It is 0 only if there is none.
-    pub lag_ms: u64,
-    /// Every entry before this one is archived or skipped by a gap; 0 while that is unknown.
-    pub next_index: u64,
-    /// Gaps that this node has found or made since its start.
-    pub gaps: u64,
-    /// Why archiving currently fails.
-    pub failure: Option<String>,
-}
 
 /// The metrics of one replica's archiver.
 #[derive(Debug, Clone)]

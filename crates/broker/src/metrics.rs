@@ -142,7 +142,7 @@ impl Metrics {
         self.background.set();
         self.exporters.set(exporters);
         self.index.set(local);
-        self.journal.set(local);
+        self.journal.set(local, self.kept.recovery());
         for partition in local.partitions.iter() {
             self.backups.show(partition.id.0);
             let label = OfPartition {

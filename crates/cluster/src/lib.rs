@@ -3,8 +3,8 @@
 
 pub mod backups;
 pub mod catch_up;
-mod feature_level;
 pub mod drain;
+mod feature_level;
 pub mod local_partitions;
 pub mod metrics;
 pub mod partition;

@@ -4,7 +4,8 @@
 use bytes::Bytes;
 use prost::Message as _;
 use skep_backup::PartitionManifest;
-use skep_backup::journal::{Moment, Wanted};
+use skep_backup::history::Wanted;
+use skep_backup::journal::Moment;
 use skep_engine::tables::checkpoint::Checkpoint;
 use skep_partition::{Bookkeeping, LocalPosition};
 use skep_protocol::{CUT_KEY, CheckpointId, Cut, CutId, Position};

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, UNIX_EPOCH};
 
 use skep_backup::RestorePoint;
-use skep_backup::journal::Wanted;
+use skep_backup::history::Wanted;
 use skep_data_dir::Incarnation;
 use skep_protocol::{CheckpointId, CutId};
 
@@ -321,7 +321,7 @@ impl Lives {
             return Ok(());
         }
         let (now, left) = (self.now, &self.worlds[before].backups);
-        let (latest, timeline) = (left.latest(), left.timeline.clone());
+        let latest = left.latest();
         let is_calm = self.is_calm;
         let world = &mut self.worlds[life];
         world.sleep_until(now);
@@ -335,7 +335,7 @@ impl Lives {
                 world.began = now;
                 world.backups.begin_life(origin, now);
             }
-            None => world.backups.take_back(&timeline),
+            None => world.backups.take_back(now),
         }
         Ok(())
     }

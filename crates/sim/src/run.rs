@@ -198,7 +198,7 @@ impl Report {
             before.sleep_until(begin);
             before.slept_ms = 0;
             before.backups.go_on_after(world.backups.latest());
-            before.backups.take_back(&world.backups.timeline);
+            before.backups.take_back(world.now);
             let lasted = drive(&mut before, 0);
             self.add(&before, begin, lasted);
         }

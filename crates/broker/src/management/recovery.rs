@@ -48,7 +48,7 @@ pub async fn archives(node: &ManagedNode) -> Option<Vec<Option<ArchiveProgress>>
     let reports: BTreeMap<_, _> = join_all(reports).await.into_iter().collect();
     let of = |(id, leader): (PartitionId, Option<NodeId>)| {
         let Some(report) = reports.get(&leader?) else {
-            return node.journals.progress(id);
+            return node.router.local.journals.progress(id);
         };
         let replica = report
             .as_ref()?

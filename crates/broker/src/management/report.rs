@@ -54,7 +54,7 @@ async fn replica(node: &ManagedNode, partition: &Partition) -> ReplicaReport {
     let lag = indexes.and_then(|indexes| indexes.lag(partition.id));
     let leads = partition.leads();
     let exporting = node.exporters.of(partition.id);
-    let archive = node.journals.progress(partition.id);
+    let archive = node.router.local.journals.progress(partition.id);
     ReplicaReport {
         partition_id: partition.id.0,
         refusal: refusal(partition, node.router.view.leader(partition.id)),

@@ -29,7 +29,7 @@ impl JournalMetrics {
             lag: gauge(
                 registry,
                 "skep_backup_archive_lag_seconds",
-                "Age of the oldest acknowledged work that no archived cut follows",
+                "Age of the oldest acknowledged work that cannot be restored",
             ),
             seconds_behind: gauge(
                 registry,
@@ -65,7 +65,12 @@ impl JournalMetrics {
     }
 
     /// Updates the metrics.
-    pub fn set(&self, local: &LocalPartitions) {
+    pub fn set(&self, local: &LocalPartitions, recovery: Option<skep_admin::RecoveryStatus>) {
+        // What is archived after a gap, or without a base backup, cannot be restored either.
+        let unrestorable = recovery.filter(|status| !status.restorable && status.needs_backup);
+        let lost = unrestorable
+            .and_then(|status| status.milliseconds_behind)
+            .map_or(0, |ms| ms.div_ceil(1_000));
         for gauges in [&self.lag, &self.seconds_behind, &self.bytes_behind] {
             gauges.clear();
         }
@@ -78,8 +83,11 @@ impl JournalMetrics {
             };
             // An alert on the lag must not end because the partition has lost its leader.
             if stats.leads || !local.partitions.is_led(stats.partition) {
-                set(&self.lag, stats.progress.lag_ms / 1_000);
-                set(&self.seconds_behind, stats.progress.lag_ms / 1_000);
+                set(&self.lag, lost.max(stats.progress.lag_ms / 1_000));
+                set(
+                    &self.seconds_behind,
+                    lost.max(stats.progress.lag_ms / 1_000),
+                );
             }
             if stats.leads {
                 set(&self.bytes_behind, stats.pending_bytes);

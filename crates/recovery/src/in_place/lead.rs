@@ -336,7 +336,7 @@ fn describe(back_to: BackTo) -> ResolvedTarget {
     let time = match point {
         Point::Backup(backup_id) => return ResolvedTarget::Backup { backup_id },
         Point::At(ms) => timestamp(ms.try_into().ok()).unwrap_or_default(),
-        Point::Newest => "now".to_owned(),
+        Point::Newest | Point::LatestBackup => "now".to_owned(),
     };
     ResolvedTarget::Time { time, timeline }
 }

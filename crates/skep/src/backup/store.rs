@@ -7,8 +7,8 @@ use std::time::Duration;
 use skep_backup::RestoreError;
 use skep_backup::journal::verify_archive;
 use skep_backup::{
-    BackupError, BackupId, Cancel, CollectOptions, CopyError, CopyOptions, CopyReport,
-    Damage, RepairReport, RetryPolicy, Sample, VerifyReport, collect, condemn_damaged, copy_backup,
+    BackupError, BackupId, Cancel, CollectOptions, CopyError, CopyOptions, CopyReport, Damage,
+    RepairReport, RetryPolicy, Sample, VerifyReport, collect, condemn_damaged, copy_backup,
     delete_backup, history, list_backups, read_status, repair_backup, repair_cluster_manifest,
     verify_backup,
 };

@@ -46,6 +46,9 @@ struct Outcome {
     left: Vec<Damage>,
     /// The backup that was taken for the content that was missing in the store.
     taken: Option<BackupId>,
+    /// Up to when the log archive after the backup was verified.
+    archived_until: Option<jiff::Timestamp>,
+    archive_failed: bool,
     /// Other backups that were found to be damaged, and still are.
     others: Vec<BackupId>,
 }
@@ -109,9 +112,17 @@ impl Verification {
         {
             outcome.others = damaged.into_iter().filter(|id| *id != self.id).collect();
         }
+        let archive = match is_complete && outcome.left.is_empty() {
+            true => store.verify_archive(self.id).await,
+            false => Ok(None),
+        };
+        outcome.archive_failed = archive.is_err();
+        let until_ms = archive.as_ref().ok().copied().flatten();
+        outcome.archived_until =
+            until_ms.and_then(|ms| jiff::Timestamp::from_millisecond(ms.cast_signed()).ok());
         output::print(format_args!("{}", self.text(&outcome)))?;
         match outcome.left.is_empty() {
-            true => Ok(()),
+            true => archive.map(drop),
             false => Err(self.failure(&outcome, asks)),
         }
     }
@@ -237,6 +248,11 @@ impl Verification {
             "damages": damages.collect::<Vec<_>>(),
             "condemned": outcome.condemned,
         });
+        if outcome.archive_failed || outcome.archived_until.is_some() {
+            body["archiveSound"] = (!outcome.archive_failed).into();
+            body["archiveVerifiedUntil"] =
+                outcome.archived_until.map(|time| time.to_string()).into();
+        }
         if self.repair {
             body["mended"] = mended.collect();
             body["backupTaken"] = serde_json::json!(outcome.taken);
@@ -284,6 +300,9 @@ impl Verification {
             ));
         }
         text.push('\n');
+        if let Some(time) = outcome.archived_until {
+            text.push_str(&format!("The log archive after it is sound up to {time}\n"));
+        }
         text
     }
 }

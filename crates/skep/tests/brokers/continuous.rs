@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 
-use skep_backup::journal::{Moment, Search, Wanted, find_moment, read_journal};
+use skep_backup::history::{Search, Wanted, find_moment};
+use skep_backup::journal::{Moment, read_journal};
 use skep_backup::{PartitionId, RetryPolicy};
 use skep_blob::{BlobRef, LocalBlobStore};
 use skep_protocol::LogEntry;

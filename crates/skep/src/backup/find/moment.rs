@@ -5,7 +5,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use skep_backup::journal::{Moment, Search, Wanted, find_moment};
+use skep_backup::history::{Search, Wanted, find_moment};
+use skep_backup::journal::Moment;
 use skep_backup::{
     BackupId, PartitionId, RestorableBackup, RestoreError, RetryPolicy, find_restorable,
 };
