@@ -46,6 +46,7 @@ mod stores;
 mod violation;
 mod world;
 
+pub use in_place::restore_in_place;
 pub use pacing::pace;
 pub use run::{Found, Report, run};
 pub use settings::{ClusterRates, ClusterSettings, JournalSettings, Plant, Rates, Settings};

@@ -11,6 +11,7 @@ use skep_protocol::{CheckpointId, marks};
 use skep_state::{MemoryStore, Read};
 
 use crate::begin::{restored_world, world_at, world_of_moment};
+use crate::in_place::restore_in_place;
 use crate::invariants::equal_states::Depth;
 use crate::invariants::{liveness, same_everywhere};
 use crate::lives::Lives;
@@ -98,7 +99,12 @@ fn run_and_restore(settings: &Settings) -> Report {
         }
     };
     if settings.goes_back {
-        report.live(world, settings.faulty_ms);
+        match catch(|| restore_in_place(settings.seed, settings.plant)).flatten() {
+            // The planted bugs of the protocol need no partitions.
+            Ok(_) if settings.plant.is_some() => {}
+            Ok(_) => report.live(world, settings.faulty_ms),
+            Err(violation) => report.found = Some(before_the_first_step(violation)),
+        }
         return report;
     }
     let mut lasted = drive(&mut world, settings.faulty_ms);

@@ -492,18 +492,6 @@ impl Settings {
                 partitions: 3,
                 ..settings.with_newer()
             },
-            // It takes an undo that fails, which needs many restores.
-            Some(Plant::RefusalRemembered) => Settings {
-                replicas: 3,
-                ..settings
-            },
-            // Short, with many restores.
-            Some(plant) if plant.is_in_place() => Settings {
-                replicas: 3,
-                faulty_ms: 240_000,
-                backup_ms: 30_000,
-                ..settings
-            },
             _ => settings,
         }
     }

@@ -2,7 +2,7 @@
 
 mod support;
 
-use skep_sim::{Settings, run};
+use skep_sim::{Settings, restore_in_place, run};
 
 fn settings(seed: u64) -> Settings {
     Settings::of_seed(seed, None)
@@ -23,6 +23,17 @@ fn known_seeds_with_newer_processes_find_nothing() {
     support::known(include_str!("../seeds/known-newer.txt"), |seed| {
         settings(seed).with_newer()
     });
+}
+
+#[test]
+fn in_place_restores_commit_everywhere_or_nowhere() {
+    let seeds = std::env::var("SKEP_IN_PLACE_SEEDS");
+    let seeds = seeds.map_or(30, |text| text.parse().expect("a number of seeds"));
+    let commits =
+        |seed| restore_in_place(seed, None).unwrap_or_else(|found| panic!("seed {seed}: {found}"));
+    let all: Vec<usize> = (1..=seeds).map(commits).collect();
+    assert!(all.iter().sum::<usize>() > 5 * all.len(), "{all:?}");
+    assert_eq!(commits(1), all[0], "a seed repeats its run");
 }
 
 #[test]
