@@ -5,14 +5,12 @@ use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
 
-use crate::backup::{BackupArguments, BackupReference, backup_reference};
+use crate::backup::BackupArguments;
 use crate::instances::{
     CancelArguments, IncidentsArguments, InstanceArguments, InstancesArguments, JobsArguments,
     SetArguments, VariablesArguments,
 };
-use crate::restore::{RestoreChoice, restore_choice, restore_time};
-use crate::restore_cluster::ClusterArguments;
-use crate::restore_instances::InstancesToRestore;
+use crate::restore::{RestoreArguments, RestoreChoice, restore_choice};
 
 /// A workflow broker that Zeebe's clients use unmodified, with backup and restore at its heart.
 #[derive(Debug, Parser)]
@@ -51,7 +49,7 @@ pub enum Command {
     Dev(DevArguments),
     /// Run a standalone gateway for the brokers of a cluster.
     Gateway(ConfigArguments),
-    /// Rebuild the data directory from a backup, while no broker runs on it.
+    /// Restore a data directory, the running cluster or single instances from the backup store.
     #[command(after_help = RESTORE_HELP)]
     Restore(RestoreArguments),
     /// Take, list, show, verify, delete and wait for backups.
@@ -149,24 +147,13 @@ then runs. SIGTERM and SIGINT stop it cleanly.";
 
 const RESTORE_HELP: &str = "\
 Examples:
-  skep restore --dry-run
-  skep restore
-  skep restore --to '2026-12-18 14:03'
-  skep restore --backupId=1 --nonce=2026-11-30
-  skep restore --cluster --to '10 minutes ago'     the running cluster, all brokers at once
-  skep restore --undo
+  skep restore offline --to '2026-12-18 14:03'
+  skep restore cluster --to '10 minutes ago'
+  skep restore undo
+  skep restore discard-previous
+  skep restore instances --process order --state cancelled --ended-since 2h
 
-Without --to and --backupId, it restores the newest state that the backup store has.
-It uses the broker's configuration. The data directory must be empty or absent. If the restore
-fails, the directory stays as it was, and you can run the restore again. Running it again after
-a success changes nothing and exits with 0.
-
-  skep restore --instances --process order --state cancelled --ended-since 2h
-
-brings cancelled instances back into the running cluster, and leaves the data directory alone.";
-
-/// A longer nonce would not be more useful.
-const NONCE_BYTES_MAX: usize = 255;
+Without a subcommand, it runs 'offline'. All other subcommands need a running cluster.";
 
 /// Where the configuration is.
 #[derive(Debug, Clone, Args)]
@@ -192,33 +179,6 @@ pub struct DevArguments {
     pub restore: Option<RestoreChoice>,
     #[command(flatten)]
     pub config: ConfigArguments,
-}
-
-/// `skep restore`.
-#[derive(Debug, Args)]
-pub struct RestoreArguments {
-    /// Restore this backup, given by its id or latest for the latest completed one; variable
-    /// ZEEBE_RESTORE_FROM_BACKUP_ID
-    #[arg(long = "backupId", alias = "backup-id", value_name = "ID", value_parser = backup_reference)]
-    pub backup_id: Option<BackupReference>,
-    /// Restore the last state until this time, such as 2026-12-18T14:03:07+01:00, '10 minutes ago'
-    /// or now; variable ZEEBE_RESTORE_TO_TIMESTAMP
-    #[arg(long, value_name = "TIME", value_parser = restore_time, conflicts_with = "backup_id",
-          allow_hyphen_values = true)]
-    pub to: Option<RestoreChoice>,
-    /// Needed to restore the same backup again: any new text, the same on all brokers. Brokers with
-    /// data of the earlier restore then cannot join
-    #[arg(long, value_name = "TEXT", default_value = "", value_parser = nonce, env = "ZEEBE_RESTORE_NONCE")]
-    pub nonce: String,
-    /// Check everything and print what would be done, but change nothing
-    #[arg(long)]
-    pub dry_run: bool,
-    #[command(flatten)]
-    pub config: ConfigArguments,
-    #[command(flatten)]
-    pub of_cluster: ClusterArguments,
-    #[command(flatten)]
-    pub single: InstancesToRestore,
 }
 
 /// Whom to ask about processes.
@@ -376,13 +336,6 @@ pub struct WorkArguments {
     pub gateway: GatewayArguments,
 }
 
-fn nonce(text: &str) -> Result<String, String> {
-    match text.len() <= NONCE_BYTES_MAX {
-        true => Ok(text.to_owned()),
-        false => Err(format!("it has more than {NONCE_BYTES_MAX} bytes")),
-    }
-}
-
 /// Parses a time with its unit.
 pub fn duration(text: &str) -> Result<Duration, String> {
     let parsed: Option<jiff::SignedDuration> = text.parse().ok();
@@ -396,11 +349,12 @@ mod tests {
     use clap::CommandFactory;
 
     use super::*;
+    use crate::backup::BackupReference;
 
     fn restore_id(arguments: &[&str]) -> Option<u64> {
         let line = ["skep", "restore"].iter().chain(arguments);
         match Cli::try_parse_from(line).ok()?.command {
-            Command::Restore(arguments) => match arguments.backup_id {
+            Command::Restore(arguments) => match arguments.offline.point.backup_id {
                 Some(BackupReference::Id(id)) => Some(id.0),
                 Some(BackupReference::Latest) => Some(0),
                 None => None,
@@ -444,7 +398,10 @@ mod tests {
         let parse = |arguments: &[&str]| {
             let line = ["skep", "restore"].iter().chain(arguments);
             match Cli::try_parse_from(line).ok()?.command {
-                Command::Restore(arguments) => Some((arguments.backup_id, arguments.to)),
+                Command::Restore(arguments) => Some((
+                    arguments.offline.point.backup_id,
+                    arguments.offline.point.to,
+                )),
                 _ => None,
             }
         };

@@ -1,5 +1,6 @@
 //! `skep restore`.
 
+mod arguments;
 mod choice;
 mod report;
 
@@ -15,33 +16,57 @@ use skep_config::BrokerConfig;
 use skep_recovery::restore::{RestoreRequest, restore};
 use tracing::{info, warn};
 
-use crate::cli::RestoreArguments;
 use crate::failure::{Code, Failure};
 use crate::interrupt::Interrupts;
-use crate::{configuration, logging, restore_instances};
+use crate::restore::arguments::RestoreCommand;
+use crate::restore_cluster::Cluster;
+use crate::{configuration, dev, logging, restore_instances};
 
-pub use choice::{RestoreChoice, restore_choice, restore_time};
+pub use arguments::{
+    ClusterArguments, MANAGEMENT, OfflineArguments, PointArguments, RestoreArguments,
+};
+pub use choice::{RestoreChoice, restore_choice};
+
+/// Runs the selected operation.
+pub async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
+    match arguments.into_command()? {
+        RestoreCommand::Offline(arguments) => offline(arguments).await,
+        RestoreCommand::Cluster { point, cluster } => Cluster::new(cluster)?.restore(&point).await,
+        RestoreCommand::Undo { restore, cluster } => Cluster::new(cluster)?.undo(&restore).await,
+        RestoreCommand::DiscardPrevious { restore, cluster } => {
+            Cluster::new(cluster)?.discard_previous(&restore).await
+        }
+        RestoreCommand::Instances {
+            dry_run,
+            config,
+            single,
+        } => restore_instances::run(&single, config.config.as_deref(), dry_run).await,
+    }
+}
 
 /// Restores the data directory, or prints what would be done.
-pub async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
-    if arguments.single.are_wanted()? {
-        let config = arguments.config.config.as_deref();
-        return restore_instances::run(&arguments.single, config, arguments.dry_run).await;
+pub async fn offline(arguments: OfflineArguments) -> Result<(), Failure> {
+    let (choice, timeline) = (arguments.point.choice()?, arguments.point.timeline);
+    let file = arguments.config.config.as_deref();
+    let mut configuration = configuration::of_broker(file)?;
+    if configuration.read.backup.store.is_none() && dev::backups_here().is_some() {
+        let folder = dev::FOLDER;
+        eprintln!("note: no backup store is configured; using the folder of 'skep dev', {folder}");
+        configuration = configuration::of_developer(file, &dev::storage_presets(folder.as_ref()))?;
     }
-    let choice = RestoreChoice::chosen(arguments.backup_id, arguments.to)?;
-    let configuration = configuration::of_broker(arguments.config.config.as_deref())?;
     logging::begin();
     for warning in &configuration.warnings {
         warn!("{warning}");
     }
     let (nonce, dry_run) = (&arguments.nonce, arguments.dry_run);
-    restore_configured(&configuration.read, choice, nonce, dry_run).await
+    restore_configured(&configuration.read, choice, timeline, nonce, dry_run).await
 }
 
 /// The same with a configuration that has been read, after logging has started.
 pub async fn restore_configured(
     config: &BrokerConfig,
     choice: RestoreChoice,
+    timeline: Option<u32>,
     nonce: &str,
     dry_run: bool,
 ) -> Result<(), Failure> {
@@ -56,7 +81,7 @@ pub async fn restore_configured(
     // restore.
     let store = open_blob_store(store)?;
     let request = RestoreRequest {
-        timeline: None,
+        timeline,
         point: choice.wanted(),
         nonce: nonce.to_owned(),
         dry_run,
@@ -148,7 +173,7 @@ impl Progress for Lines {
 
     fn begin_journal(&self, partition: PartitionId, bytes: u64) {
         self.total.fetch_add(bytes, Ordering::Relaxed);
-        info!(%partition, bytes, "a partition has a journal to apply");
+        info!(%partition, bytes, "a partition has archived log to replay");
     }
 
     fn advance(&self, _: PartitionId, _: u64, bytes: u64) {

@@ -1,29 +1,31 @@
-//! `skep restore --cluster`, `--undo` and `--let-go`: the running cluster goes back to a backup, and
-//! forth again. The brokers do everything; this asks one of them, and waits.
+//! `skep restore cluster`, `undo` and `discard-previous`: clients of the management API.
 
 use std::env;
 use std::time::Duration;
 
 use bytes::Bytes;
-use clap::Args;
 use http::{Method, StatusCode};
 use indicatif::HumanBytes;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use skep_admin::{
+    Backup, BackupState, BrokerProgress, PartStage, PreviousData, ResolvedTarget, RestoreCheck,
+    RestoreProgress,
+};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::backup::{BackupReference, behind};
-use crate::cli::{RestoreArguments, TlsArguments};
+use crate::cli::TlsArguments;
 use crate::failure::{Code, Failure};
 use crate::http::Management;
 use crate::instances::is_consented;
 use crate::interrupt::Interrupts;
-use crate::restore::RestoreChoice;
+use crate::restore::{ClusterArguments, MANAGEMENT, PointArguments, RestoreChoice};
 use crate::{output, text};
 
 const RESTORE: &str = "/v2/restore";
 const KEPT: &str = "/v2/restore/kept";
 const SCHEDULE: &str = "/actuator/backupSchedule";
-const MANAGEMENT: &str = "http://127.0.0.1:9600";
 
 /// How long `skep status` waits for each answer about backups, which it can do without.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -33,204 +35,166 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the cluster may take to come back. Brokers write back what they have in memory first.
 const BACK_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
-/// What to do with a running cluster.
-#[derive(Debug, Default, Args)]
-pub struct ClusterArguments {
-    /// Take the whole running cluster back, by asking one of its brokers. What it has now is kept
-    #[arg(long)]
-    pub cluster: bool,
-    /// Undo a restore of the running cluster, the latest one unless its id is given
-    #[arg(long, value_name = "RESTORE", num_args = 0..=1, default_missing_value = "latest",
-          conflicts_with = "cluster")]
-    pub undo: Option<String>,
-    /// Delete what was there before a restore of the running cluster, or before all of them
-    #[arg(long, value_name = "RESTORE", num_args = 0..=1, default_missing_value = "all",
-          conflicts_with_all = ["cluster", "undo"])]
-    pub let_go: Option<String>,
-    /// With --cluster, --undo and --let-go: management API of a broker
-    #[arg(
-        long,
-        value_name = "URL",
-        default_value = MANAGEMENT,
-        env = "SKEP_MANAGEMENT"
-    )]
-    pub management: String,
-}
-
-impl ClusterArguments {
-    /// Whether it is about the running cluster, and not about a data directory.
-    pub fn are_meant(&self) -> bool {
-        self.cluster || self.undo.is_some() || self.let_go.is_some()
-    }
-}
-
-/// The brokers, behind the management API of one of them.
-struct Cluster(Management);
-
-/// Does what the arguments say.
-pub async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
-    let of_cluster = &arguments.of_cluster;
-    // An option belongs to one group of arguments only, or the other group would not get it.
-    let tls = &arguments.single.rest.tls;
-    let cluster = Cluster(Management::new(&of_cluster.management, tls)?);
-    if let Some(id) = &of_cluster.let_go {
-        return cluster.let_go(id, &arguments).await;
-    }
-    let wanted = match &of_cluster.undo {
-        Some(id) => json!({ "undo": id }),
-        None => cluster.wanted(&arguments).await?,
-    };
-    cluster.go_back(wanted, &arguments).await
+/// A running cluster, behind the management API of one of its nodes.
+pub struct Cluster {
+    api: Management,
+    arguments: ClusterArguments,
 }
 
 impl Cluster {
-    async fn call(
+    /// Checks the address and reads the certificates.
+    pub fn new(arguments: ClusterArguments) -> Result<Cluster, Failure> {
+        let api = Management::new(&arguments.management, &arguments.tls)?;
+        Ok(Cluster { api, arguments })
+    }
+
+    async fn call<T: DeserializeOwned>(
         &self,
         method: Method,
         path: &str,
         body: Option<&Value>,
-    ) -> Result<(StatusCode, Value), Failure> {
+    ) -> Result<T, Failure> {
         let body = body.map(Value::to_string);
-        let (status, body) = self.0.call(method, path, body).await?;
-        Ok((status, read(&body)))
-    }
-
-    /// The same, if nothing but success helps.
-    async fn insist(
-        &self,
-        method: Method,
-        path: &str,
-        body: Option<&Value>,
-    ) -> Result<Value, Failure> {
-        let (status, content) = self.call(method, path, body).await?;
-        match status.is_success() {
-            true => Ok(content),
-            false => Err(refused(status, &content)),
+        let (status, body) = self.api.call(method, path, body).await?;
+        if !status.is_success() {
+            return Err(refused(status, &read(&body)));
         }
+        serde_json::from_value(read(&body)).map_err(|error| {
+            let text =
+                format!("the response of {path} cannot be read: {error}. Check --management");
+            Failure::new(Code::Refused, text::line(&text))
+        })
     }
 
-    /// What to go back to.
-    async fn wanted(&self, arguments: &RestoreArguments) -> Result<Value, Failure> {
-        let id = match RestoreChoice::chosen(arguments.backup_id, arguments.to)? {
-            RestoreChoice::Newest => return Ok(json!({"to": "now"})),
-            RestoreChoice::At { time, .. } => return Ok(json!({"to": time.to_string()})),
-            RestoreChoice::Backup(BackupReference::Id(id)) => id.0,
+    async fn previous(&self) -> Result<Vec<PreviousData>, Failure> {
+        self.call(Method::GET, KEPT, None).await
+    }
+
+    /// Restores the cluster in place.
+    pub async fn restore(&self, point: &PointArguments) -> Result<(), Failure> {
+        let mut wanted = match point.choice()? {
+            RestoreChoice::Newest => json!({"to": "now"}),
+            RestoreChoice::At { time, .. } => json!({"to": time.to_string()}),
+            RestoreChoice::Backup(BackupReference::Id(id)) => json!({"backupId": id}),
             RestoreChoice::Backup(BackupReference::Latest) => {
-                let all = self.insist(Method::GET, "/actuator/backups", None).await?;
-                let all = all.as_array().into_iter().flatten();
-                let completed = all.filter(|backup| backup["state"] == "COMPLETED");
-                let latest = completed.filter_map(|backup| backup["backupId"].as_u64());
-                latest.max().ok_or_else(|| {
-                    let text = "there is no completed backup. 'skep backup list' lists all";
-                    Failure::new(Code::NotFound, text)
-                })?
+                json!({"backupId": self.latest().await?})
             }
         };
-        Ok(json!({ "backupId": id }))
+        // Earlier releases refuse the field, even if it is null.
+        if let Some(timeline) = point.timeline {
+            wanted["timeline"] = timeline.into();
+        }
+        self.switch(wanted).await
     }
 
-    async fn go_back(
-        &self,
-        mut wanted: Value,
-        arguments: &RestoreArguments,
-    ) -> Result<(), Failure> {
+    async fn latest(&self) -> Result<u64, Failure> {
+        let all: Vec<Backup> = self.call(Method::GET, "/actuator/backups", None).await?;
+        let completed = all.iter().filter(|one| one.state == BackupState::Completed);
+        completed.map(|one| one.backup_id).max().ok_or_else(|| {
+            let text = "there is no completed backup. 'skep backup list' lists all";
+            Failure::new(Code::NotFound, text)
+        })
+    }
+
+    /// Undoes an in-place restore.
+    pub async fn undo(&self, id: &str) -> Result<(), Failure> {
+        self.switch(json!({ "undo": id })).await
+    }
+
+    async fn switch(&self, mut wanted: Value) -> Result<(), Failure> {
         wanted["dryRun"] = true.into();
-        let preview = self.insist(Method::POST, RESTORE, Some(&wanted)).await?;
-        let back_to = back_to(&preview["backTo"]);
-        output::print(format_args!("{}", shown(&preview, &back_to)))?;
-        if arguments.dry_run {
+        let preview: RestoreCheck = self.call(Method::POST, RESTORE, Some(&wanted)).await?;
+        output::print(format_args!("{}", shown(&preview)))?;
+        if self.arguments.dry_run {
             return output::print_line(format_args!("Dry run: nothing was changed."));
         }
-        if !is_consented(&arguments.single.consent, "Go back?")? {
+        if !is_consented(&self.arguments.consent, "Restore the cluster?")? {
             return output::print_line(format_args!("Nothing was changed."));
         }
         wanted["dryRun"] = false.into();
+        if let ResolvedTarget::Undo { before } = &preview.back_to {
+            // Another restore may have become the latest during the confirmation.
+            wanted["undo"] = before.as_str().into();
+        }
         let mut interrupts = Interrupts::listen()?;
-        let begun = self.insist(Method::POST, RESTORE, Some(&wanted)).await?;
+        let begun: Value = self.call(Method::POST, RESTORE, Some(&wanted)).await?;
         let id = begun["restoreId"].as_str().unwrap_or_default();
         let kept_bytes = tokio::select! {
             ended = self.until_ended(id) => ended?,
             _ = interrupts.next() => return self.cancel(id).await,
         };
         output::print_line(format_args!(
-            "The cluster has gone back to {back_to}. What it had before is kept as {id} ({}):\n  \
-             skep restore --undo      brings it back\n  \
-             skep restore --let-go    deletes it",
+            "The cluster was restored to {}. The previous data is kept as {id} ({}):\n  \
+             skep restore undo                switches back to it\n  \
+             skep restore discard-previous    deletes it",
+            target(&preview.back_to),
             HumanBytes(kept_bytes),
         ))
     }
 
-    /// Waits until all brokers run with the other content; returns the size of what is kept.
+    /// Waits until all brokers run with the restored data; returns the size of the previous data.
     async fn until_ended(&self, id: &str) -> Result<u64, Failure> {
         let (mut heard, mut said) = (Instant::now(), String::new());
         loop {
             sleep(LOOK_INTERVAL).await;
-            // Brokers that start again cannot be reached.
-            let answer = self.call(Method::GET, RESTORE, None).await;
-            let (status, progress) = answer.unwrap_or_default();
-            let is_ours = progress["restoreId"] == id;
-            if status == StatusCode::OK && is_ours && progress["state"] == "FAILED" {
-                let reason = progress["failureReason"].as_str().unwrap_or_default();
-                let text =
-                    format!("the cluster has not gone back, and nothing has changed: {reason}");
-                return Err(Failure::new(Code::Refused, text::line(&text)));
-            }
-            if status == StatusCode::OK && is_ours {
+            // Restarting brokers cannot be reached.
+            let answer = self.api.call(Method::GET, RESTORE, None).await;
+            let (status, body) = answer.unwrap_or((StatusCode::BAD_GATEWAY, Bytes::new()));
+            let progress = serde_json::from_slice::<RestoreProgress>(&body).ok();
+            if let Some(progress) = progress.filter(|it| it.restore_id == id) {
+                if let Some(reason) = &progress.failure_reason {
+                    return Err(aborted(reason));
+                }
                 heard = Instant::now();
-                let now = stages(&progress);
+                let now = stages(&progress.brokers);
                 if now != said {
                     eprintln!("{now}");
                     said = now;
                 }
-            } else if (status == StatusCode::NOT_FOUND || status == StatusCode::OK)
-                && let Ok((StatusCode::OK, kept)) = self.call(Method::GET, KEPT, None).await
+            } else if matches!(status, StatusCode::NOT_FOUND | StatusCode::OK)
+                && let Ok(kept) = self.previous().await
             {
-                let mut kept = kept.as_array().into_iter().flatten();
-                let kept = kept.find(|kept| kept["restoreId"] == id);
-                return kept.and_then(|kept| kept["bytes"].as_u64()).ok_or_else(|| {
-                    let text = "the cluster has not gone back, and nothing has changed: the broker that led the restore has started again meanwhile";
-                    Failure::new(Code::Refused, text)
-                });
+                let kept = kept.iter().find(|kept| kept.restore_id == id);
+                return kept
+                    .map(|kept| kept.bytes)
+                    .ok_or_else(|| aborted("the coordinating broker has restarted"));
             }
             if heard.elapsed() > BACK_TIMEOUT {
-                let text = "the cluster is going back, but not all brokers have come back so far; their logs say why";
+                let text = "the outcome of the restore is unknown, because not all brokers are reachable; check their logs";
                 return Err(Failure::new(Code::TimedOut, text));
             }
         }
     }
 
     async fn cancel(&self, id: &str) -> Result<(), Failure> {
-        self.insist(Method::DELETE, RESTORE, None).await?;
-        match self.until_ended(id).await {
-            Ok(_) => output::print_line(format_args!(
-                "That was too late: the cluster has gone back. 'skep restore --undo' undoes it."
-            )),
-            Err(failure) => Err(failure),
-        }
+        self.call::<()>(Method::DELETE, RESTORE, None).await?;
+        self.until_ended(id).await?;
+        output::print_line(format_args!(
+            "The restore was already committed. 'skep restore undo' undoes it."
+        ))
     }
 
-    async fn let_go(&self, id: &str, arguments: &RestoreArguments) -> Result<(), Failure> {
-        let kept = self.insist(Method::GET, KEPT, None).await?;
-        let kept = kept.as_array().into_iter().flatten();
-        let wanted = kept.filter(|kept| id == "all" || kept["restoreId"] == id);
-        let wanted: Vec<&Value> = wanted.collect();
+    /// Deletes the previous data of one restore, or of `all`.
+    pub async fn discard_previous(&self, id: &str) -> Result<(), Failure> {
+        let mut wanted = self.previous().await?;
+        wanted.retain(|kept| id == "all" || kept.restore_id == id);
         if wanted.is_empty() {
-            let text = "nothing is kept from before such a restore";
+            let text = "no such previous data is kept. 'skep status' lists what is kept";
             return Err(Failure::new(Code::NotFound, text));
         }
         for kept in &wanted {
             output::print_line(format_args!("{}", kept_line(kept)))?;
         }
-        if arguments.dry_run {
+        if self.arguments.dry_run {
             return output::print_line(format_args!("Dry run: nothing was deleted."));
         }
         let question = "Delete it? Then these restores cannot be undone.";
-        if !is_consented(&arguments.single.consent, question)? {
+        if !is_consented(&self.arguments.consent, question)? {
             return output::print_line(format_args!("Nothing was deleted."));
         }
-        for id in wanted.iter().filter_map(|kept| kept["restoreId"].as_str()) {
-            let path = format!("{KEPT}/{id}");
-            self.insist(Method::DELETE, &path, None).await?;
+        for kept in wanted {
+            let path = format!("{KEPT}/{}", kept.restore_id);
+            self.call::<()>(Method::DELETE, &path, None).await?;
         }
         output::print_line(format_args!("Deleted."))
     }
@@ -258,8 +222,8 @@ pub async fn status_lines(gateway: &str, tls: &TlsArguments) -> Vec<String> {
         }
     };
     let schedule = serde_json::from_slice(&ask(SCHEDULE).await).unwrap_or_default();
-    let kept = read(&ask(KEPT).await);
-    let kept = kept.as_array().into_iter().flatten().map(kept_line);
+    let kept: Vec<PreviousData> = serde_json::from_slice(&ask(KEPT).await).unwrap_or_default();
+    let kept = kept.iter().map(kept_line);
     behind(&schedule).into_iter().chain(kept).collect()
 }
 
@@ -282,68 +246,73 @@ fn refused(status: StatusCode, content: &Value) -> Failure {
     Failure::new(code, text)
 }
 
-fn back_to(wanted: &Value) -> String {
-    match (wanted["time"].as_str(), wanted["before"].as_str()) {
-        (_, Some(id)) => format!("what it had before the restore {}", text::line(id)),
-        (Some(time), _) => format!("the moment {}", text::line(time)),
-        _ => format!("backup {}", wanted["backupId"]),
-    }
+fn aborted(reason: &str) -> Failure {
+    let text = format!("the restore was aborted, and nothing has changed: {reason}");
+    Failure::new(Code::Refused, text::line(&text))
 }
 
-fn bytes(of: &Value, field: &str) -> HumanBytes {
-    HumanBytes(of[field].as_u64().unwrap_or_default())
+fn target(target: &ResolvedTarget) -> String {
+    text::line(&match target {
+        ResolvedTarget::Backup { backup_id } => format!("backup {backup_id}"),
+        ResolvedTarget::Time { time, timeline } => match timeline {
+            Some(timeline) => format!("restore point {time} on timeline {timeline}"),
+            None => format!("restore point {time}"),
+        },
+        ResolvedTarget::Undo { before } => format!("its data from before restore {before}"),
+    })
 }
 
-fn kept_line(kept: &Value) -> String {
-    let id = text::line(kept["restoreId"].as_str().unwrap_or_default());
-    format!(
-        "Kept from before the restore {id}: {}",
-        bytes(kept, "bytes")
-    )
+fn kept_line(kept: &PreviousData) -> String {
+    let (id, size) = (text::line(&kept.restore_id), HumanBytes(kept.bytes));
+    format!("Kept from before the restore {id}: {size}")
 }
 
 /// What would happen.
-fn shown(preview: &Value, back_to: &str) -> String {
+fn shown(preview: &RestoreCheck) -> String {
     let mut text = format!(
-        "The whole cluster goes back to {back_to}. What was done since is kept aside, and clients no longer see it.\n"
+        "The whole cluster will be restored to {}. Its current data is kept for an undo, but clients no longer see it.\n",
+        target(&preview.back_to)
     );
-    for broker in preview["brokers"].as_array().into_iter().flatten() {
-        if broker["partitions"].is_null() {
+    for broker in &preview.brokers {
+        let Some(estimate) = broker.estimate else {
             continue;
-        }
+        };
         text.push_str(&format!(
             "  broker {}: {} partition(s), reads {}, needs up to {} of {} free\n",
-            broker["brokerId"],
-            broker["partitions"],
-            bytes(broker, "readBytes"),
-            bytes(broker, "neededBytes"),
-            bytes(broker, "freeBytes"),
+            broker.broker_id,
+            estimate.partitions,
+            HumanBytes(estimate.read_bytes),
+            HumanBytes(estimate.needed_bytes),
+            HumanBytes(estimate.free_bytes),
         ));
     }
-    for kept in preview["kept"].as_array().into_iter().flatten() {
+    for note in &preview.notes {
+        text.push_str(&format!("{}\n", text::line(note)));
+    }
+    for kept in &preview.kept {
         text.push_str(&format!("{}; it stays.\n", kept_line(kept)));
     }
-    text.push_str(
-        "The brokers serve until everything is ready, and then start again at the same moment.\n",
-    );
+    text.push_str("The brokers serve until the data is prepared, and then restart together.\n");
     text
 }
 
 /// How far the brokers are, in one line.
-fn stages(progress: &Value) -> String {
-    let brokers = progress["brokers"].as_array().into_iter().flatten();
-    let stages = brokers.map(|broker| {
-        let state = broker["state"].as_str().unwrap_or_default();
-        let (read, total) = (&broker["readBytes"], &broker["totalBytes"]);
-        let share = match (read.as_u64(), total.as_u64()) {
-            (Some(read), Some(total @ 1..)) if state == "PREPARING" => {
-                // In tenths, so that the line changes seldom.
-                format!(" {} %", read * 10 / total * 10)
-            }
-            _ => String::new(),
+fn stages(brokers: &[BrokerProgress]) -> String {
+    let stages = brokers.iter().map(|broker| {
+        // In tenths, so that the line changes seldom.
+        let tenths = broker
+            .read_bytes
+            .saturating_mul(10)
+            .checked_div(broker.total_bytes);
+        let stage = match (broker.state, tenths) {
+            (PartStage::Preparing, Some(tenths)) => &format!("preparing {} %", tenths.min(10) * 10),
+            (PartStage::Preparing, None) => "preparing",
+            (PartStage::Prepared, _) => "prepared",
+            (PartStage::Promised, _) => "ready to commit",
+            (PartStage::Switching, _) => "restarting",
+            (PartStage::Failed, _) => "failed",
         };
-        let state = text::line(state).to_lowercase();
-        format!("broker {}: {state}{share}", broker["brokerId"])
+        format!("broker {}: {stage}", broker.broker_id)
     });
     stages.collect::<Vec<_>>().join(", ")
 }
@@ -358,10 +327,12 @@ mod tests {
             "backTo": {"backupId": 7},
             "brokers": [{"brokerId": 0, "partitions": 3, "readBytes": 1024, "neededBytes": 2048, "freeBytes": 4096}],
             "kept": [{"restoreId": "20260101T000000Z", "bytes": 1024}],
+            "notes": ["Timeline 2 has newer work."],
         });
-        let text = shown(&preview, &back_to(&preview["backTo"]));
+        let text = shown(&serde_json::from_value(preview).expect("a preview"));
         for part in [
-            "back to backup 7",
+            "restored to backup 7",
+            "Timeline 2 has newer work.",
             "needs up to 2.00 KiB of 4.00 KiB",
             "20260101T000000Z: 1.00 KiB; it stays",
         ] {
@@ -372,10 +343,11 @@ mod tests {
     #[test]
     fn progress_is_one_line_that_changes_in_tenths() {
         let at = |read: u64| {
-            stages(&json!({"brokers": [
+            let brokers = json!([
                 {"brokerId": 0, "state": "PREPARING", "readBytes": read, "totalBytes": 100},
                 {"brokerId": 1, "state": "PREPARED", "readBytes": 9, "totalBytes": 9},
-            ]}))
+            ]);
+            stages(&serde_json::from_value::<Vec<_>>(brokers).expect("brokers"))
         };
         assert_eq!(at(57), "broker 0: preparing 50 %, broker 1: prepared");
         assert_eq!(at(51), at(59));
