@@ -11,14 +11,12 @@ use skep_data_dir::{DataDirState, inspect_data_dir};
 use tracing::{info, warn};
 
 use crate::again::start_again;
-use crate::cli::{ConfigArguments, RestoreArguments};
+use crate::cli::ConfigArguments;
 use crate::configuration::Configuration;
 use crate::failure::{Code, Failure};
 use crate::interrupt::Interrupts;
 use crate::logging::{self, LogFormat};
-use crate::restore::RestoreChoice;
-use crate::restore_cluster::ClusterArguments;
-use crate::restore_instances::InstancesToRestore;
+use crate::restore::{OfflineArguments, PointArguments, RestoreChoice};
 use crate::{configuration, restore};
 
 /// What to restore before a broker runs.
@@ -60,16 +58,13 @@ impl Asked {
 pub async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
     let asked = Asked::read(&env::var("ZEEBE_RESTORE").unwrap_or_default())?;
     if asked == Asked::Restore {
-        let arguments = RestoreArguments {
-            backup_id: None,
-            to: None,
+        let arguments = OfflineArguments {
+            point: PointArguments::default(),
             nonce: env::var("ZEEBE_RESTORE_NONCE").unwrap_or_default(),
             dry_run: false,
             config: arguments,
-            of_cluster: ClusterArguments::default(),
-            single: InstancesToRestore::default(),
         };
-        return restore::run(arguments).await;
+        return restore::offline(arguments).await;
     }
     let configuration = configuration::of_broker(arguments.config.as_deref())?;
     let first = match asked {
@@ -101,7 +96,7 @@ pub async fn run_configured(
     let has_gone_back = settle_data(&config).await?;
     let is_due = |first: &First| !first.only_if_empty || !has_content(&config.data.directory);
     if let Some(first) = first.filter(|first| !has_gone_back && is_due(first)) {
-        restore::restore_configured(&config, first.choice, "", false).await?;
+        restore::restore_configured(&config, first.choice, None, "", false).await?;
     }
     let mut interrupts = Interrupts::listen()?;
     let broker = tokio::select! {

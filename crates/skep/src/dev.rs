@@ -32,7 +32,7 @@ pub async fn run(arguments: DevArguments) -> Result<(), Failure> {
         let advice = "Choose another folder with --directory";
         Failure::new(Code::Start, format!("create {shown}: {error}. {advice}"))
     })?;
-    let presets = presets(&arguments, &backups);
+    let presets = presets(&arguments);
     let configuration = configuration::of_developer(arguments.config.config.as_deref(), &presets)?;
     let first = arguments.restore.map(|choice| First {
         choice,
@@ -41,19 +41,21 @@ pub async fn run(arguments: DevArguments) -> Result<(), Failure> {
     broker::run_configured(configuration, first).await
 }
 
-fn presets(arguments: &DevArguments, backups: &Path) -> Vec<Preset> {
+/// Puts the data directory and the backup store into a folder, unless they are configured.
+pub fn storage_presets(folder: &Path) -> Vec<Preset> {
     let path = |path: &Path| path.display().to_string();
-    let mut presets = vec![
-        Preset::unless_chosen(
-            "zeebe.broker.data.directory",
-            path(&arguments.directory.join("data")),
-        ),
+    vec![
+        Preset::unless_chosen("zeebe.broker.data.directory", path(&folder.join("data"))),
         Preset::unless_chosen("zeebe.broker.data.backup.store", "FILESYSTEM"),
         Preset::unless_chosen(
             "zeebe.broker.data.backup.filesystem.basePath",
-            path(backups),
+            path(&folder.join(BACKUPS)),
         ),
-    ];
+    ]
+}
+
+fn presets(arguments: &DevArguments) -> Vec<Preset> {
+    let mut presets = storage_presets(&arguments.directory);
     for key in [
         "zeebe.broker.network.host",
         "server.address",

@@ -69,9 +69,6 @@ fn run(cli: Cli) -> Result<(), Failure> {
             Command::Broker(arguments) => broker::run(arguments).await,
             Command::Dev(arguments) => dev::run(arguments).await,
             Command::Gateway(arguments) => gateway::run(arguments).await,
-            Command::Restore(arguments) if arguments.of_cluster.are_meant() => {
-                restore_cluster::run(arguments).await
-            }
             Command::Restore(arguments) => restore::run(arguments).await,
             Command::Backup(arguments) => backup::run(arguments).await,
             Command::Completions { shell } => manual::completions(shell),

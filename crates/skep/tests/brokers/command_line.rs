@@ -140,6 +140,11 @@ fn dev_restores_the_latest_backup_and_goes_on() {
     let text = place.skep(&["work", "payment", "--max", "1"]);
     assert!(text.contains('1'), "{text}");
     assert_eq!(broker.stop(), Some(0));
+    // `skep restore` finds the same store and data directory.
+    let data = place.directory.path().join("skep-data/data");
+    std::fs::remove_dir_all(&data).unwrap();
+    place.skep(&["restore", "--backupId=1"]);
+    assert!(data.join("partitions").is_dir());
 }
 
 #[test]

@@ -62,14 +62,14 @@ fn cluster_goes_back_under_load_and_forth_again() {
     let mut since = Created::default();
     let back = ["--cluster", "--backupId=1"];
     let said = go(&cluster, &mut brokers, &back, || since = load.end());
-    assert!(said.contains("gone back to backup 1"), "{said}");
+    assert!(said.contains("was restored to backup 1"), "{said}");
     // Whatever was done since the backup is undone.
     assert!(each_once(&before, &places[1]) >= INSTANCES);
     // The cluster goes on with its backup store.
     places[1].take_backup(2);
 
-    let said = go(&cluster, &mut brokers, &["--undo"], || {});
-    assert!(said.contains("what it had before"), "{said}");
+    let said = go(&cluster, &mut brokers, &["undo"], || {});
+    assert!(said.contains("its data from before restore"), "{said}");
     let unpaid = before.keys.iter().filter(|key| !paid.contains(key));
     let unpaid = Created {
         keys: unpaid.copied().collect(),
