@@ -185,6 +185,7 @@ impl Fake {
                     priority: 3,
                 }],
             }]),
+            Request::GetPartitions(_) => Response::GetPartitions(Vec::new()),
             Request::Rebalance(_) => Response::Rebalance(()),
             Request::ChangeExporting(it) => {
                 self.exporting.lock().unwrap().push(it.change);
