@@ -53,7 +53,7 @@ pub fn unknown(present: &Present, reason: &str) -> RecoveryStatus {
         continuous: present.archives.is_some(),
         milliseconds_behind: lag_ms(present).filter(|lag| *lag > 0),
         problem: Some(format!(
-            "The backup store cannot be read, so nothing can be restored from it: {reason}"
+            "This cluster cannot use its backup store, so new work is not backed up: {reason}"
         )),
         ..RecoveryStatus::default()
     }

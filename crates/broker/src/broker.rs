@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
-use futures::FutureExt as _;
 use skep_backup::Listings;
 use skep_backup_service::scheduler;
 use skep_backup_service::scheduler::settings::KeeperSettings;
@@ -13,7 +12,7 @@ use skep_backup_service::store::{StoreOfBroker, look_after, watch_encryption};
 use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
 use skep_cluster::catch_up::Transfers;
-use skep_cluster::drain::coordinator::{Scope, announce, drain};
+use skep_cluster::drain::coordinator::announce;
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::partition::Partitions;
 use skep_cluster::router::Router;
@@ -27,7 +26,6 @@ use skep_log::{LogOptions, LogStatus, LogStore, RealFiles};
 use skep_management::{Api, Loggers};
 use skep_partition::Event;
 use skep_partition::thread::ReplicaThread;
-use skep_recovery::in_place::InPlace;
 use skep_store::{StoreOptions, WriteBack};
 use skep_system::clock::now_ms;
 use skep_system::shutdown;
@@ -38,8 +36,9 @@ use tokio::task::JoinHandle;
 use tracing::{error, info};
 
 use crate::certificates::Certificates;
-use crate::in_place::{self, startup};
+use crate::in_place::{self};
 use crate::management::ManagedNode;
+use crate::management::recovery::archive_the_rest;
 use crate::management::service::AdminService;
 use crate::metrics::Metrics;
 use crate::replicas::Shared;
@@ -84,7 +83,7 @@ pub struct Broker {
     log: LogStore,
     governed: Governed,
     misplaced: watch::Sender<Option<String>>,
-    in_place: Arc<InPlace>,
+    node: Arc<ManagedNode>,
     /// Also answers requests of other nodes.
     _management: Arc<Api>,
     _data: DataDir,
@@ -167,7 +166,7 @@ impl Broker {
             log,
             governed,
             misplaced,
-            in_place: Arc::clone(&node.in_place),
+            node,
             _management: management,
             _data: data,
         })
@@ -203,7 +202,7 @@ impl Broker {
     /// Waits until the cluster goes back to a backup. This broker then has to stop, and start again:
     /// its data directory gets the other content at the start.
     pub async fn switched(&self) {
-        self.in_place.switched().await;
+        self.node.in_place.switched().await;
     }
 
     /// Stops in order: the clients are disconnected, the log archive is drained, leaderships are
@@ -211,18 +210,9 @@ impl Broker {
     pub async fn stop(self) {
         // What is written now need not give way to anybody.
         drop(self.governed);
-        let (config, router) = (&self.in_place.config, &self.in_place.router);
-        let backup = &config.backup;
-        announce(router);
+        announce(&self.node.router);
         stop_servers(&self.apis.stop, self.apis.servers).await;
-        if backup.enabled && backup.store.is_some() && backup.continuous.is_some() {
-            let scope = match self.in_place.switched().now_or_never() {
-                Some(()) => Scope::Cluster,
-                None => Scope::Broker,
-            };
-            // It logs its result, and the broker stops in any case.
-            let _ = drain(router, &config.cluster.distribution, scope).await;
-        }
+        archive_the_rest(&self.node).await;
         stop_servers(&self.stop, self.servers).await;
         self.local.hand_over().await;
         for partition in self.local.partitions.iter() {

@@ -1,7 +1,7 @@
 //! This broker as the admin service, backup operations and health probes use it.
 
 mod keeping;
-mod recovery;
+pub mod recovery;
 mod report;
 pub mod service;
 

@@ -7,7 +7,7 @@ use crate::patterns::is_read_by_pattern;
 use crate::properties::PROPERTIES;
 
 /// Variables that other parts of the program read.
-const READ_ELSEWHERE: [&str; 8] = [
+const READ_ELSEWHERE: [&str; 9] = [
     "SPRING_PROFILES_ACTIVE",
     "SPRING_PROFILES_INCLUDE",
     "ZEEBE_LOG_APPENDER",
@@ -15,6 +15,7 @@ const READ_ELSEWHERE: [&str; 8] = [
     "ZEEBE_RESTORE",
     "ZEEBE_RESTORE_FROM_BACKUP_ID",
     "ZEEBE_RESTORE_NONCE",
+    "ZEEBE_RESTORE_TIMELINE",
     "ZEEBE_RESTORE_TO_TIMESTAMP",
 ];
 

@@ -54,12 +54,27 @@ impl Asked {
     }
 }
 
+/// `--timeline` for containers. An empty variable counts as missing.
+fn timeline_of_environment() -> Result<Option<u32>, Failure> {
+    let value = env::var("ZEEBE_RESTORE_TIMELINE").unwrap_or_default();
+    let number = Some(value.trim())
+        .filter(|value| !value.is_empty())
+        .map(str::parse);
+    number.transpose().map_err(|_| {
+        let text = format!("ZEEBE_RESTORE_TIMELINE is '{value}'; expected a number that 'skep backup timeline' lists");
+        Failure::new(Code::Usage, text)
+    })
+}
+
 /// Runs a broker until it is stopped by a signal, or a restore if the environment requests one.
 pub async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
     let asked = Asked::read(&env::var("ZEEBE_RESTORE").unwrap_or_default())?;
     if asked == Asked::Restore {
         let arguments = OfflineArguments {
-            point: PointArguments::default(),
+            point: PointArguments {
+                timeline: timeline_of_environment()?,
+                ..PointArguments::default()
+            },
             nonce: env::var("ZEEBE_RESTORE_NONCE").unwrap_or_default(),
             dry_run: false,
             config: arguments,
@@ -96,7 +111,8 @@ pub async fn run_configured(
     let has_gone_back = settle_data(&config).await?;
     let is_due = |first: &First| !first.only_if_empty || !has_content(&config.data.directory);
     if let Some(first) = first.filter(|first| !has_gone_back && is_due(first)) {
-        restore::restore_configured(&config, first.choice, None, "", false).await?;
+        restore::restore_configured(&config, first.choice, timeline_of_environment()?, "", false)
+            .await?;
     }
     let mut interrupts = Interrupts::listen()?;
     let broker = tokio::select! {

@@ -88,9 +88,20 @@ impl Cluster {
     }
 
     async fn latest(&self) -> Result<u64, Failure> {
+        let wanted = json!({"backupId": "latest", "dryRun": true}).to_string();
+        let (status, body) = self.api.call(Method::POST, RESTORE, Some(wanted)).await?;
+        let body = read(&body);
+        if let Some(id) = body["backTo"]["backupId"].as_u64() {
+            return Ok(id);
+        }
         let all: Vec<Backup> = self.call(Method::GET, "/actuator/backups", None).await?;
         let completed = all.iter().filter(|one| one.state == BackupState::Completed);
-        completed.map(|one| one.backup_id).max().ok_or_else(|| {
+        let highest = completed.map(|one| one.backup_id).max();
+        // Earlier releases reject the word, and know only the highest id.
+        if highest.is_some() && status != StatusCode::BAD_REQUEST {
+            return Err(refused(status, &body));
+        }
+        highest.ok_or_else(|| {
             let text = "there is no completed backup. 'skep backup list' lists all";
             Failure::new(Code::NotFound, text)
         })

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use futures::FutureExt;
 use futures::future::join_all;
 use skep_admin::{
     ArchiveProgress, AssessRecovery, BrokerReport, GetBroker, RecoveryStatus, Reply, RequestError,
@@ -10,16 +11,20 @@ use skep_admin::{
 use skep_backup::history::Search;
 use skep_backup::{RestoreError, RetryPolicy};
 use skep_backup_service::recoverability::{self, Present};
+use skep_cluster::drain::coordinator::{Scope, drain};
 use skep_partition::Bookkeeping;
 use skep_protocol::{NodeId, PartitionId};
 use skep_system::clock::now_ms;
 use tokio::time::timeout;
+use tracing::{error, info};
 
 use crate::management::ManagedNode;
 use crate::operations::admin_of;
 
 /// The partition whose leader keeps the backups.
 pub const KEEPING: PartitionId = PartitionId(1);
+/// How long the last assessment may delay a stop.
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long another broker may take for its report.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -74,8 +79,10 @@ pub async fn assess(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
         now_ms: now_ms(),
     };
     let assessing = async {
-        // This may begin the timeline. A refusal shows in the assessment.
-        let _ = store.owned.checked().await;
+        // This may begin the timeline.
+        if let Err(error) = store.owned.checked().await {
+            return recoverability::unknown(&present, &error.to_string());
+        }
         present.log = store.owned.key();
         recoverability::assess(&*store.blobs, &present).await
     };
@@ -101,6 +108,31 @@ pub async fn status(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
         }
     }
     assess(node, time_limit).await
+}
+
+/// Archives all acknowledged work before the broker stops, or logs why it cannot be restored.
+pub async fn archive_the_rest(node: &ManagedNode) {
+    if !node.keeper.continuous || node.store.is_none() {
+        return;
+    }
+    let scope = match node.in_place.switched().now_or_never() {
+        Some(()) => Scope::Cluster,
+        None => Scope::Broker,
+    };
+    // The drain logs its own failure.
+    if drain(&node.router, &node.cluster.distribution, scope)
+        .await
+        .is_ok()
+        && let Ok(status) = assess(node, STOP_TIMEOUT).await
+    {
+        match status.restorable {
+            true => info!("final archiving is complete: the log archive has all acknowledged work"),
+            false => error!(
+                reason = status.problem,
+                "final archiving failed: the archived work may not be restorable. Keep the data directories until the cluster runs again and has taken a backup"
+            ),
+        }
+    }
 }
 
 /// What a restore point must suit for this cluster.

@@ -201,12 +201,28 @@ impl BackupParts {
         state
     }
 
-    /// Where the checkpoint lies in the log. Without it the backup is whole, but no journal continues
-    /// it.
-    async fn log_of(&self, backup: &FrozenBackup) -> Option<LogOfCheckpoint> {
-        let timeline = self.settings.timeline().await.ok()??;
+    /// Where the checkpoint lies in the log. A backup without this would belong to no timeline.
+    async fn log_of(
+        &self,
+        backup: &FrozenBackup,
+    ) -> Result<Option<LogOfCheckpoint>, skep_backup::BackupError> {
+        let settings = &self.settings;
+        let timeline = match (settings.timeline().await, (settings.key)()) {
+            (Ok(timeline), _) => timeline,
+            // The upload retries, and reports a lasting error.
+            (Err(_), Some(key)) => Some(key),
+            (Err(_), None) => {
+                // Any successful request begins the timeline.
+                let (id, retry) = (
+                    BackupId(backup.checkpoint_id.0 as u64),
+                    self.options().retry,
+                );
+                skep_backup::read_status(&*settings.store, id, 0, 0, &retry).await?;
+                (settings.key)()
+            }
+        };
         let index = backup.log_id.index;
-        Some(LogOfCheckpoint { timeline, index })
+        Ok(timeline.map(|timeline| LogOfCheckpoint { timeline, index }))
     }
 
     async fn run(
@@ -231,6 +247,7 @@ impl BackupParts {
                 }
             }
             BackupTask::Store => {
+                let log = self.log_of(backup).await;
                 let time = backup.time.max(0) as u64;
                 let request = UploadRequest {
                     identity: self.identity(backup),
@@ -241,11 +258,17 @@ impl BackupParts {
                     // Never before the checkpoint: versions without a checkpoint time use this one
                     // as the clock of a restored partition.
                     now_ms: Arc::new(move || now_ms().max(time)),
-                    log: self.log_of(backup).await,
+                    log: None,
                     cancel: cancel.clone(),
                 };
                 let (store, options) = (Arc::clone(&self.settings.store), self.options());
-                let upload = async move { upload_chunks(&store, &request, &options).await };
+                let upload = async move {
+                    let request = UploadRequest {
+                        log: log?,
+                        ..request
+                    };
+                    upload_chunks(&store, &request, &options).await
+                };
                 match apart(upload).await.unwrap_or_else(|e| Err(e.into())) {
                     Ok(draft) => {
                         if let Some(reason) = &draft.index_failure {

@@ -84,7 +84,7 @@ pub async fn drain(
         false => Err(DrainError::FeatureLevel),
     };
     match &result {
-        Ok(_) => info!("final archiving is complete: the log archive has all acknowledged work"),
+        Ok(_) => info!("all partitions have archived the final cut"),
         Err(reason) => error!(
             %reason,
             "final archiving failed: the backup store may lack acknowledged work. Keep the data directories until the cluster runs again and the archive lag is back to normal"
