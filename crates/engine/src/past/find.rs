@@ -1,10 +1,13 @@
 //! Finds instances in the state of a moment, with as few reads as its tables allow.
 
+use std::collections::BTreeSet;
+
 use skep_protocol::{Key, values};
 use skep_state::{KeyReader, Read, StateError, TableKey, Visit};
 
 use crate::tables::{
-    element_instances, entries_with_prefix, incidents, prefix, scan_range, variables,
+    element_instances, entries_with_prefix, incidents, keys, messages, prefix, processes,
+    scan_range, variables,
 };
 
 /// An element at which an instance stood.
@@ -68,6 +71,8 @@ pub struct Found {
     pub definition: Key,
     /// The process instance that has called it; [`Key::NONE`] if nobody has.
     pub called_by: Key,
+    /// Whether its cancellation has begun.
+    pub is_terminating: bool,
 }
 
 /// The process instance with this key; `None` if there is none.
@@ -80,6 +85,7 @@ pub fn find(state: &dyn Read, key: Key) -> Result<Option<Found>, StateError> {
     Ok(found.map(|instance| Found {
         definition: Key(instance.process_definition_key),
         called_by: Key(instance.parent_process_instance_key),
+        is_terminating: instance.state() == element_instances::ElementState::Terminating,
     }))
 }
 
@@ -109,6 +115,51 @@ pub fn standing(state: &dyn Read, key: Key, limit: usize) -> Result<Vec<Standing
             if found.len() == limit {
                 return Ok(found);
             }
+        }
+    }
+    Ok(found)
+}
+
+/// A process definition without its resource.
+pub fn definition(state: &dyn Read, key: Key) -> Result<Option<values::Process>, StateError> {
+    processes::get(state, key)
+}
+
+/// A buffered message, unless it was already correlated to an instance of the process.
+pub fn buffered_message(
+    state: &dyn Read,
+    key: Key,
+    process_id: &str,
+) -> Result<Option<values::Message>, StateError> {
+    match messages::is_correlated(state, key, process_id)? {
+        true => Ok(None),
+        false => messages::get(state, key),
+    }
+}
+
+/// Whether the partition had already assigned one of its keys.
+pub fn is_assigned(state: &dyn Read, key: Key) -> Result<bool, StateError> {
+    Ok(key.counter() <= keys::given(state)?)
+}
+
+/// A process instance and all active instances that it has called, directly or not.
+pub fn called_tree(state: &dyn Read, key: Key) -> Result<BTreeSet<Key>, StateError> {
+    let (mut found, mut to_read) = (BTreeSet::from([key]), vec![key]);
+    while let Some(key) = to_read.pop() {
+        let Some(instance) = element_instances::get(state, key)? else {
+            continue;
+        };
+        let called = Key(instance.called_process_instance_key);
+        if called.0 > 0 && found.insert(called) {
+            to_read.push(called);
+        }
+        if instance.children > 0 {
+            to_read.extend(element_instances::children(
+                state,
+                key,
+                Key(-1),
+                usize::MAX,
+            )?);
         }
     }
     Ok(found)

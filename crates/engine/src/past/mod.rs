@@ -10,13 +10,18 @@
 //!
 //! **Absent on purpose**: where the state comes from, and dates, which the state does not have.
 
+mod changes;
 mod find;
 mod read;
 
 use prost::Message;
 use skep_protocol::values;
 
-pub use find::{Found, Standing, definitions, find, instances_of, standing, variable};
+pub use changes::{Changes, Draft};
+pub use find::{
+    Found, Standing, buffered_message, called_tree, definition, definitions, find, instances_of,
+    is_assigned, standing, variable,
+};
 pub use read::{PastError, Underway};
 
 use crate::tables::element_instances::StoredElementInstance;
@@ -41,10 +46,41 @@ pub struct PastInstance {
     pub(crate) messages: Vec<values::ProcessMessageSubscription>,
     /// Its process definitions with their resources, if they may be missing where it comes back.
     #[prost(message, repeated, tag = "4")]
-    pub(crate) definitions: Vec<values::Process>,
+    pub definitions: Vec<values::Process>,
     /// Whether it comes back even if it has done so before.
     #[prost(bool, tag = "5")]
     pub again: bool,
+    /// Messages that were buffered at that moment, and that it consumed later.
+    #[prost(message, repeated, tag = "6")]
+    pub inbox: Vec<values::ProcessMessageSubscription>,
+    /// If set, nothing is restored: the partition only reports a conflict with this claim.
+    #[prost(message, optional, tag = "7")]
+    pub(crate) probe: Option<Claim>,
+}
+
+/// The identifiers that only one active instance of a process may have.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Claim {
+    /// The process.
+    #[prost(string, tag = "1")]
+    pub process_id: String,
+    /// The business id, or empty. It counts only if business ids are unique.
+    #[prost(string, tag = "2")]
+    pub business_id: String,
+    /// The correlation key of the message that started the instance, or empty.
+    #[prost(string, tag = "3")]
+    pub correlation_key: String,
+}
+
+impl Claim {
+    /// Content that a partition always rejects: with ALREADY_EXISTS if it knows a conflicting
+    /// instance, otherwise with NOT_FOUND. Earlier releases reject it as invalid.
+    pub fn into_probe(self) -> PastInstance {
+        PastInstance {
+            probe: Some(self),
+            ..PastInstance::default()
+        }
+    }
 }
 
 /// An element instance with everything that belongs to it.

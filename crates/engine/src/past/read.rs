@@ -9,12 +9,12 @@ use skep_protocol::{
 };
 use skep_state::{Read, StateError};
 
-use super::{Keyed, PastElement, PastInstance, PastVariable};
+use super::{Claim, Keyed, PastElement, PastInstance, PastVariable};
 use crate::limits::PAST_INSTANCE_BYTES_MAX;
 use crate::tables::suspensions::{self, Waits};
 use crate::tables::{
     channels, compensation_subscriptions, conditional_subscriptions, continuations,
-    element_instances, event_triggers, incidents, jobs, lists, message_start_events,
+    element_instances, event_triggers, inboxes, incidents, jobs, lists, message_start_events,
     process_message_subscriptions, processes, signal_subscriptions, taken_sequence_flows,
     task_transitions, timers, user_tasks, variables,
 };
@@ -61,15 +61,6 @@ impl Underway {
                 underway.add(command);
             }
         }
-        // A suspended instance goes on where it comes back.
-        suspensions::visit_all(state, |waits| match waits {
-            Waits::Command(command) => underway.add(command),
-            Waits::Subscription(key, value) => {
-                let of_element = underway.closed.entry(value.element_instance_key);
-                of_element.or_default().push(Keyed { key: key.0, value });
-            }
-            Waits::Job => {}
-        })?;
         for (other, sender) in others {
             let taken = channels::get(state, *other)?.taken;
             for number in taken + 1..=channels::get(*sender, partition)?.sent {
@@ -77,6 +68,18 @@ impl Underway {
             }
         }
         Ok(underway)
+    }
+
+    /// A suspended instance is resumed when it is restored.
+    fn add_suspended(&mut self, state: &dyn Read, instance: Key) -> Result<(), StateError> {
+        suspensions::visit_of(state, instance, |waits| match waits {
+            Waits::Command(command) => self.add(command),
+            Waits::Subscription(key, value) => {
+                let of_element = self.closed.entry(value.element_instance_key);
+                of_element.or_default().push(Keyed { key: key.0, value });
+            }
+            Waits::Job => {}
+        })
     }
 
     fn add(&mut self, command: Command) {
@@ -123,10 +126,17 @@ impl PastInstance {
             return Ok(None);
         }
         let mut past = PastInstance::default();
+        if top.given.is_some_and(|given| given.inbox == key.0) {
+            past.inbox = inboxes::all(state, key)?;
+        }
+        let mut suspended = Underway::default();
         let (mut bytes, mut to_read) = (0, vec![key]);
         while let Some(key) = to_read.pop() {
             let mut element = element(state, key)?;
-            let closed = underway.closed.get(&key.0).into_iter().flatten();
+            if element.instance.flow_scope_key < 0 {
+                suspended.add_suspended(state, key)?;
+            }
+            let closed = suspended.closed.get(&key.0).into_iter().flatten();
             element.messages.extend(closed.cloned());
             bytes += element.encoded_len();
             if bytes > PAST_INSTANCE_BYTES_MAX {
@@ -143,7 +153,9 @@ impl PastInstance {
             past.elements.push(element);
         }
         past.elements.sort_by_key(|element| element.key);
+        past.elements.shrink_to_fit();
         past.take_underway(underway);
+        past.take_underway(&suspended);
         match past.encoded_len() > PAST_INSTANCE_BYTES_MAX {
             true => Err(PastError::TooLarge),
             false => Ok(Some(past)),
@@ -175,12 +187,8 @@ impl PastInstance {
     /// # Errors
     /// If the state cannot be read.
     pub fn add_definitions(&mut self, state: &dyn Read) -> Result<(), StateError> {
-        let keys = self.elements.iter();
-        let keys: BTreeSet<i64> = keys
-            .map(|element| element.instance.process_definition_key)
-            .collect();
         self.definitions.clear();
-        for key in keys {
+        for key in self.definition_keys() {
             let Some(mut definition) = processes::get(state, Key(key))? else {
                 continue;
             };
@@ -189,6 +197,53 @@ impl PastInstance {
             self.definitions.push(definition);
         }
         Ok(())
+    }
+
+    /// The keys of its process definitions.
+    pub fn definition_keys(&self) -> BTreeSet<i64> {
+        let elements = self.elements.iter();
+        elements
+            .map(|element| element.instance.process_definition_key)
+            .collect()
+    }
+
+    /// Its key, and then those of the instances that it had called.
+    pub fn process_instances(&self) -> impl Iterator<Item = Key> {
+        let elements = self.elements.iter();
+        elements
+            .filter(|element| element.instance.flow_scope_key < 0)
+            .map(|element| Key(element.key))
+    }
+
+    /// Its unique identifiers within its process.
+    pub fn claim(&self, process_id: &str) -> Claim {
+        let top = self.elements.first();
+        let given = top.and_then(|top| top.instance.given.as_ref());
+        Claim {
+            process_id: process_id.to_owned(),
+            business_id: given.map_or_else(String::new, |given| given.business_id.clone()),
+            correlation_key: top.map_or_else(String::new, |top| top.started_for.clone()),
+        }
+    }
+
+    /// Whether a message for a process is already part of it.
+    pub fn has_message(&self, key: Key, process_id: &str) -> bool {
+        let mut all = self.messages.iter().chain(&self.inbox);
+        all.any(|one| one.message_key == key.0 && one.bpmn_process_id == process_id)
+    }
+
+    /// Whether the message's partition had not yet confirmed this subscription. The first message
+    /// for it then comes from the buffer.
+    pub fn is_opening(&self, subscription: Key) -> bool {
+        let mut all = self.elements.iter().flat_map(|element| &element.messages);
+        all.any(|one| {
+            one.key == subscription.0 && one.value.state == process_message_subscriptions::OPENING
+        })
+    }
+
+    /// Its approximate size in memory.
+    pub fn memory(&self) -> usize {
+        self.encoded_len() + size_of_val(&*self.elements)
     }
 
     /// Its key at that moment.

@@ -17,6 +17,16 @@ pub(crate) fn process(p: &mut Processing, command: &Command, past: &[u8]) -> Res
         p.reject(command, Rejection::invalid_argument(reason));
         return Ok(());
     };
+    if let Some(claim) = &past.probe {
+        let rejection = match returns::duplicates::of_claim(p, claim)? {
+            Some(reason) => Rejection::already_exists(format!(
+                "Expected to restore a process instance, but {reason}"
+            )),
+            None => Rejection::not_found("No active process instance conflicts with the claim"),
+        };
+        p.reject(command, rejection);
+        return Ok(());
+    }
     let definitions: Vec<Key> = past
         .definitions
         .iter()

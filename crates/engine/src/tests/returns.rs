@@ -1,15 +1,22 @@
 //! An instance comes back while what it waits for is on another partition.
 
 use prost::Message;
+use skep_bpmn::builder::ProcessBuilder;
 use skep_protocol::{
-    Command, Key, PartitionId, ProcessInstanceCreationIntent, ProcessInstanceIntent, routing,
-    values,
+    Batch, BatchHeader, CheckpointId, Command, Epoch, JobIntent, Key, PartitionId, Position,
+    ProcessInstanceCreationIntent, ProcessInstanceIntent, RecordValue, RejectionType,
+    ResponseResult, Sequence, routing, values,
 };
 use skep_state::Read;
 
-use super::correlation::{PARTITIONS, WAIT, create, deploy, instances, publish};
+use super::correlation::{
+    PARTITIONS, WAIT, assert_nothing_is_left, create, deploy, instances, publish,
+};
+use super::unique_business_ids::{self as unique, text_of};
 use super::world::World;
-use crate::past::{PastInstance, Underway};
+use crate::past::{self, PastInstance, Underway};
+use crate::tables::prefix;
+use crate::{EngineConfig, Rules, TimeZone, before_ends};
 
 /// A correlation key of partition 2.
 fn key() -> String {
@@ -27,7 +34,27 @@ fn taken(world: &World, instance: Key) -> PastInstance {
     past.expect("it exists")
 }
 
-fn bring_back(world: &mut World, past: &PastInstance) {
+fn bring_back(world: &mut World, past: &PastInstance) -> Key {
+    match submit(world, 1, past).unwrap().value {
+        RecordValue::ProcessInstanceCreation(created) => Key(created.process_instance_key),
+        other => panic!("{other:?}"),
+    }
+}
+
+fn cancel(world: &mut World, instance: Key) {
+    let value = values::ProcessInstance::default();
+    let command = Command::new(instance, ProcessInstanceIntent::Cancel, value);
+    world.client(instance.partition() as u32, command).unwrap();
+    world.settle();
+}
+
+fn newest(world: &World) -> Key {
+    *instances(world, ProcessInstanceIntent::ElementActivated)
+        .last()
+        .unwrap()
+}
+
+fn submit(world: &mut World, partition: u32, past: &PastInstance) -> ResponseResult {
     let creation = values::ProcessInstanceCreation {
         process_definition_key: -1,
         past: past.encode_to_vec(),
@@ -35,8 +62,9 @@ fn bring_back(world: &mut World, past: &PastInstance) {
     };
     let intent = ProcessInstanceCreationIntent::Create;
     let command = Command::new(past.key(), intent, creation);
-    world.client(1, command).unwrap();
+    let answer = world.client(partition, command);
     world.settle();
+    answer
 }
 
 #[test]
@@ -66,4 +94,140 @@ fn a_message_that_was_on_its_way_arrives() {
     publish(&mut world, "m", &key(), 0);
     world.settle();
     assert_eq!(instances(&world, completed).len(), 3);
+}
+
+#[test]
+fn restored_messages_go_only_to_the_restored_instance() {
+    for (partition, has_newer) in [(1, false), (1, true), (2, false), (2, true)] {
+        let mut world = World::new(PARTITIONS, 7);
+        deploy(&mut world, WAIT);
+        let key = text_of(partition, 0);
+        let instance = create(&mut world, 1, &key);
+        world.settle();
+        let mut past = taken(&world, instance);
+        cancel(&mut world, instance);
+        // The second one is never consumed.
+        past.inbox.extend(
+            [1, 2].map(|message_key| values::ProcessMessageSubscription {
+                bpmn_process_id: "wait".to_owned(),
+                message_name: "m".to_owned(),
+                correlation_key: key.clone(),
+                message_key,
+                ..Default::default()
+            }),
+        );
+        match has_newer {
+            true => publish(&mut world, "m", &key, 60_000),
+            false => create(&mut world, 1, &key),
+        };
+        world.settle();
+        let restored = bring_back(&mut world, &past);
+        let completed = ProcessInstanceIntent::ElementCompleted;
+        assert_eq!(instances(&world, completed), [restored].into());
+        match has_newer {
+            true => create(&mut world, 1, &key),
+            false => publish(&mut world, "m", &key, 0),
+        };
+        world.settle();
+        assert_eq!(instances(&world, completed).len(), 2);
+        assert_eq!(world.content(1).count(prefix::INBOXES), 0);
+        assert_nothing_is_left(&world, 7);
+    }
+}
+
+#[test]
+fn a_successor_prevents_a_restore_and_the_reverse() {
+    let (id, other_id) = (text_of(1, 0), text_of(1, 1));
+    for partition in [1, 2] {
+        let mut world = World::new(PARTITIONS, 7).with_unique_business_ids();
+        deploy(&mut world, &unique::processes());
+        let start = |world: &mut World, key: &str, id: &str| {
+            unique::publish(world, "go", key, id);
+            world.settle();
+            newest(world)
+        };
+        let key = text_of(partition, 2);
+        let instance = start(&mut world, &key, &id);
+        let past = taken(&world, instance);
+        let probe = past.claim("p").into_probe();
+        cancel(&mut world, instance);
+        for (key, id, asked) in [("", &id, 1), (&*key, &other_id, partition)] {
+            let successor = start(&mut world, key, id);
+            let reason = submit(&mut world, asked, &probe).unwrap_err().reason;
+            assert!(reason.contains(&successor.to_string()), "{reason}");
+            cancel(&mut world, successor);
+        }
+        let free = submit(&mut world, partition, &probe).unwrap_err();
+        assert_eq!(free.rejection_type, RejectionType::NotFound);
+        let restored = bring_back(&mut world, &past);
+        assert_eq!(start(&mut world, &key, &other_id), restored);
+        cancel(&mut world, restored);
+        let next = newest(&world);
+        assert_ne!(next, restored);
+        cancel(&mut world, next);
+        assert_nothing_is_left(&world, 7);
+    }
+}
+
+#[test]
+fn work_in_the_batch_of_the_end_is_kept() {
+    let mut world = World::new(1, 7);
+    let process = ProcessBuilder::new("wait")
+        .start()
+        .service_task("pay", "pay");
+    let xml = process.service_task("ship", "ship").end().xml();
+    let body = xml.find("<bpmn:process").unwrap()..xml.find("</bpmn:definitions").unwrap();
+    deploy(&mut world, &xml[body]);
+    let instance = create(&mut world, 1, "k");
+    let (before, first) = (world.content(1).clone(), world.partition(1).records.len());
+    let job = world.partition(1).keys(JobIntent::Created)[0];
+    world
+        .client(
+            1,
+            Command::new(job, JobIntent::Complete, values::Job::default()),
+        )
+        .unwrap();
+    let other = create(&mut world, 1, "k");
+    cancel(&mut world, instance);
+    cancel(&mut world, other);
+    let mut batch = Batch {
+        header: BatchHeader {
+            epoch: Epoch(1),
+            sequence: Sequence(1),
+            time: world.time,
+            first_position: Position(first as i64 + 1),
+            checkpoint: CheckpointId::NONE,
+        },
+        records: world.partition(1).records[first..].to_vec(),
+        writes: Vec::new(),
+    };
+    let config = EngineConfig {
+        partition: PartitionId(1),
+        partition_count: 1,
+        message_partitions: 1,
+        time_zone: TimeZone::UTC,
+        controls_clock: false,
+        rules: Rules::default(),
+        has_unique_business_ids: false,
+    };
+    let found = |batch: &Batch| {
+        let mut found = Vec::new();
+        before_ends(
+            &before,
+            batch,
+            &config,
+            &[instance, other].into(),
+            &mut |end| {
+                let elements = past::standing(end.state, end.key, 9)?.into_iter();
+                found.extend(elements.map(|one| format!("{} {}", one.element_id, end.is_exact)));
+                Ok(())
+            },
+        )
+        .unwrap();
+        found
+    };
+    assert_eq!(found(&batch), ["ship true", "pay true"]);
+    // A result that differs from the log is not used.
+    batch.records[1].key = Key(1);
+    assert_eq!(found(&batch), ["pay false"]);
 }

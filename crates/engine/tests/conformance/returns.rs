@@ -194,10 +194,13 @@ fn a_caller_comes_back_with_the_instance_it_has_called() {
     harness.deploy(&caller.xml());
     let instance = harness.create("caller", r#"{"x":1}"#);
     let called = harness.key_of("called");
-    let past = taken(&harness, called);
+    let mut past = taken(&harness, called);
     there_and_back(&mut harness, instance);
     harness.work("work", r#"{"y":2}"#);
     assert_eq!(harness.count("caller COMPLETED"), 1);
+    let (kind, _) = refusal(bring_back(&mut harness, &past));
+    assert_eq!(kind, RejectionType::AlreadyExists);
+    past.again = true;
     // Alone, the called one returns to nobody.
     let created: values::ProcessInstanceCreation = answered(bring_back(&mut harness, &past));
     assert_eq!(created.bpmn_process_id, "called");

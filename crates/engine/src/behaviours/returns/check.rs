@@ -3,7 +3,7 @@
 //! Its content comes from a client, so nothing in it may stop the partition: whatever the engine
 //! could not read again is refused here.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use serde::de::IgnoredAny;
@@ -14,7 +14,7 @@ use skep_protocol::{
 };
 use skep_state::EVALUATION_BYTES_MAX;
 
-use super::decoded;
+use super::{decoded, duplicates};
 use crate::behaviours::{distribution, task_listeners};
 use crate::definitions::Definition;
 use crate::instances::element_type;
@@ -83,6 +83,11 @@ pub(super) fn check(p: &mut Processing, past: &PastInstance) -> Result<Checked<V
             let id = &element.instance.element_id;
             let reason = format!("its process has no element '{id}' of this type");
             return Ok(refuse(RejectionType::InvalidArgument, key, reason));
+        }
+        if element.key == key.0
+            && let Some(reason) = duplicates::of_instance(p, past, &definition.id)?
+        {
+            return Ok(refuse(RejectionType::InvalidState, key, reason));
         }
     }
     Ok(Ok(steps))
@@ -162,6 +167,14 @@ fn is_whole(past: &PastInstance) -> bool {
     top.instance.element_type() == BpmnElementType::Process
         && keys.len() == past.elements.len()
         && past.elements.iter().all(is_in_place)
+        && past
+            .inbox
+            .iter()
+            .all(|message| is_document(&message.variables))
+}
+
+fn is_document(text: &str) -> bool {
+    text.is_empty() || serde_json::from_str::<BTreeMap<String, IgnoredAny>>(text).is_ok()
 }
 
 fn are_texts(element: &PastElement, is_process: bool) -> bool {

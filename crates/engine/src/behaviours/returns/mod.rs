@@ -3,7 +3,10 @@
 //! **Invariants**
 //! - Everything gets a new key ([`keys`]), and an event as if it had just been created. So whoever
 //!   reads the records sees a new instance, and the ended one stays in the history.
-//! - An ended instance comes back once, unless somebody insists.
+//! - An ended instance comes back once, unless somebody insists. It never runs beside an instance
+//!   with its unique business id or its start message's correlation key ([`duplicates`]).
+//! - Buffered messages that the ended instance consumed go to an inbox of the new one. The buffer
+//!   stays unchanged, so no other instance receives them a second time.
 //! - What was about to happen at that moment happens now: steps are evaluated, messages that were on
 //!   their way arrive, timers that are due fire. Jobs that a worker had are available again. One that
 //!   was suspended goes on, too.
@@ -13,14 +16,16 @@
 //!   had asked for it has long been told that it failed.
 
 mod check;
+pub(crate) mod duplicates;
 mod keys;
 
 use std::collections::BTreeMap;
 
 use skep_protocol::{
     Command, CompensationSubscriptionIntent, ConditionalSubscriptionIntent, IncidentIntent,
-    JobIntent, Key, ProcessEventIntent, ProcessInstanceIntent, SignalSubscriptionIntent,
-    TimerIntent, UserTaskIntent, VariableIntent, values,
+    JobIntent, Key, MessageStartProcessInstanceRequestIntent, ProcessEventIntent,
+    ProcessInstanceIntent, SignalSubscriptionIntent, TimerIntent, UserTaskIntent, VariableIntent,
+    routing, values,
 };
 
 use skep_protocol::values::JobListenerEventType;
@@ -28,16 +33,16 @@ use skep_protocol::values::JobListenerEventType;
 use self::check::Refused;
 use self::keys::Keys;
 use crate::behaviours::{
-    business_ids, conditions, events, jobs as job_behaviour, messages, task_listeners,
+    business_ids, channel, conditions, events, jobs as job_behaviour, messages, task_listeners,
 };
 use crate::instances::ElementInstance;
 use crate::past::{Keyed, PastElement, PastInstance};
 use crate::processing::{Processing, Result};
-use crate::tables::element_instances::{self, ElementState};
+use crate::tables::element_instances::{self, ElementState, Given};
 use crate::tables::jobs::{self, JobState, StoredJob};
 use crate::tables::returned::{self, Returned};
 use crate::tables::{
-    compensation_subscriptions, event_triggers, incidents, lists, message_start_events,
+    compensation_subscriptions, event_triggers, inboxes, incidents, lists, message_start_events,
     process_message_subscriptions, signal_subscriptions, taken_sequence_flows, timers, user_tasks,
     variables,
 };
@@ -52,10 +57,18 @@ pub(crate) fn bring_back(
         Ok(steps) => steps,
         Err(refused) => return Ok(Err(refused)),
     };
-    let former = past.key();
+    let former: Vec<Key> = past.process_instances().collect();
     stand_alone(&mut past);
     derive(&mut past);
     Keys::renew(p, &mut past, &mut steps)?;
+    fill_inbox(p, &mut past);
+    for (former, new) in former.into_iter().zip(past.process_instances()) {
+        let entry = Returned {
+            process_instance_key: new.0,
+            time: p.now(),
+        };
+        returned::set(p.txn, former, &entry)?;
+    }
     for element in &past.elements {
         element_instances::create(p.txn, Key(element.key), &element.instance);
     }
@@ -78,12 +91,23 @@ pub(crate) fn bring_back(
         events::trigger(p, element, &message.element_id, &message.variables)?;
     }
     steps.into_iter().for_each(|step| p.follow_up(step));
-    let entry = Returned {
-        process_instance_key: top.0,
-        time: p.now(),
-    };
-    returned::set(p.txn, former, &entry)?;
     p.existing_instance(top).map(Ok)
+}
+
+/// Stores the restored messages. Elements refer to the inbox, so that other instances never have to
+/// look for one.
+fn fill_inbox(p: &mut Processing, past: &mut PastInstance) {
+    let owner = past.key();
+    for message in &past.inbox {
+        inboxes::add(p.txn, owner, message);
+    }
+    for element in &mut past.elements {
+        let given = Given {
+            inbox: if past.inbox.is_empty() { 0 } else { owner.0 },
+            ..element.instance.given.take().unwrap_or_default()
+        };
+        element.instance.given = (given != Given::default()).then_some(given);
+    }
 }
 
 /// Nobody has called the outermost instance, or waits for it.
@@ -273,14 +297,37 @@ fn open(
 }
 
 /// If a message with a correlation key had started the instance, no other one is started for this
-/// key. If there is another one by now, both run.
+/// key.
 fn occupy(p: &mut Processing, instance: &ElementInstance, correlation_key: &str) -> Result<()> {
     let id = &instance.process.id;
-    if !correlation_key.is_empty() && !message_start_events::is_started(p.txn, id, correlation_key)?
-    {
-        message_start_events::set_started(p.txn, id, correlation_key, instance.key);
+    if correlation_key.is_empty() {
+        return Ok(());
     }
-    Ok(())
+    let partition = routing::message_partition(correlation_key, p.config.message_partitions);
+    if partition == p.config.partition {
+        if !message_start_events::is_started(p.txn, id, correlation_key)? {
+            message_start_events::set_started(p.txn, id, correlation_key, instance.key);
+        }
+        return Ok(());
+    }
+    message_start_events::set_started_for_other(
+        p.txn,
+        id,
+        correlation_key,
+        instance.key,
+        partition,
+    );
+    let started = values::MessageStartProcessInstanceRequest {
+        message_key: Key::NONE.0,
+        correlation_key: correlation_key.to_owned(),
+        business_id: instance.business_id(),
+        process_definition_key: instance.process.key.0,
+        bpmn_process_id: id.to_string(),
+        process_instance_key: instance.key.0,
+        ..Default::default()
+    };
+    let intent = MessageStartProcessInstanceRequestIntent::Start;
+    channel::send(p, partition, Command::new(Key::NONE, intent, started))
 }
 
 /// The commands that a past instance still had to evaluate.
