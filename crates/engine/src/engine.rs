@@ -1,6 +1,7 @@
 //! The engine's interface.
 
 mod dry_run;
+mod ends;
 
 use skep_protocol::{
     Command, Envelope, EnvelopeBody, JobIntent, Key, Position, RecordType, RecordValue, Rejection,
@@ -21,6 +22,7 @@ use crate::tables::{continuations, jobs, timers};
 use crate::{Context, EngineConfig, Outcome, limits};
 
 pub use dry_run::Tried;
+pub use ends::{BeforeEnd, before_ends};
 
 /// An input to be evaluated.
 #[derive(Debug, Clone, PartialEq)]

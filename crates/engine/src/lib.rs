@@ -41,7 +41,7 @@ pub use behaviours::channel::{targets_with_undelivered, undelivered};
 pub use census::running_instances;
 pub use context::{Context, EngineConfig, Rules};
 pub use due::Due;
-pub use engine::{Engine, Failed, Failure, Input, Tried};
+pub use engine::{BeforeEnd, Engine, Failed, Failure, Input, Tried, before_ends};
 pub use inventory::Inventory;
 pub use outcome::{Outcome, Send};
 pub use skep_bpmn::timer::TimeZone;

@@ -474,6 +474,9 @@ pub(crate) fn instance_ended(
     if instance.has_awaited_result {
         crate::tables::awaited_results::delete(p.txn, instance.key);
     }
+    if instance.given.as_ref().map(|given| given.inbox) == Some(instance.key.0) {
+        crate::tables::inboxes::clear(p.txn, instance.key)?;
+    }
     business_ids::instance_ended(p, instance);
     message_starts::instance_ended(p, instance.key)?;
     message_starts::business_id_is_free(p, instance)?;

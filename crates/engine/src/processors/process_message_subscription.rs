@@ -9,7 +9,7 @@ use skep_protocol::{
 use crate::behaviours::events::{self, Trigger};
 use crate::behaviours::{channel, messages as correlation};
 use crate::processing::{Processing, Result};
-use crate::tables::process_message_subscriptions as subscriptions;
+use crate::tables::{inboxes, process_message_subscriptions as subscriptions};
 
 /// Evaluates a PROCESS_MESSAGE_SUBSCRIPTION command.
 pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
@@ -52,8 +52,9 @@ fn opened(
             p.event(
                 command.key,
                 ProcessMessageSubscriptionIntent::Created,
-                subscription,
+                subscription.clone(),
             );
+            take_restored(p, command.key, subscription)?;
         }
         Some(subscription) => {
             let state = if subscription.state == subscriptions::CLOSING {
@@ -95,6 +96,11 @@ fn correlate(
     value: &values::ProcessMessageSubscription,
     found: Found,
 ) -> Result<()> {
+    let found = match found {
+        // Restored messages are older than those in the buffer.
+        Some(new) if new.state == subscriptions::OPENING => take_restored(p, command.key, new)?,
+        found => found,
+    };
     let is_gone = found.is_none();
     let taken = match found {
         Some(subscription) if subscription.state != subscriptions::CLOSING => {
@@ -115,6 +121,33 @@ fn correlate(
         close_orphan(p, command, value)?;
     }
     Ok(())
+}
+
+/// Correlates the messages that were restored with the instance to a subscription that has just
+/// opened. Returns the subscription, unless a message has ended it.
+fn take_restored(
+    p: &mut Processing,
+    key: Key,
+    subscription: values::ProcessMessageSubscription,
+) -> Result<Found> {
+    let element = Key(subscription.element_instance_key);
+    let given = p.instance(element)?.and_then(|instance| instance.given);
+    let Some(owner) = given.map(|given| Key(given.inbox)).filter(|key| key.0 > 0) else {
+        return Ok(Some(subscription));
+    };
+    for message in inboxes::matching(p.txn, owner, &subscription)? {
+        if !take(p, key, &message, subscription.clone())? {
+            break;
+        }
+        inboxes::remove(p.txn, owner, &message);
+        if subscription.interrupting {
+            let close =
+                correlation::to_message_side(key, &subscription, MessageSubscriptionIntent::Delete);
+            channel::send(p, PartitionId(subscription.subscription_partition), close)?;
+            break;
+        }
+    }
+    subscriptions::get(p.txn, element, key)
 }
 
 /// Passes the message to the element. A subscription that ends with this message is deleted first,

@@ -35,11 +35,24 @@ pub(crate) fn is_taken(
     bpmn_process_id: &str,
     business_id: &str,
 ) -> Result<bool, StateError> {
-    let mut found = false;
-    scan(state, &of_process(bpmn_process_id, business_id), |_, _| {
-        found = true;
-        Ok(Visit::Stop)
-    })?;
+    Ok(holder(state, bpmn_process_id, business_id)?.is_some())
+}
+
+/// The oldest instance of a process that has a business id.
+pub(crate) fn holder(
+    state: &dyn Read,
+    bpmn_process_id: &str,
+    business_id: &str,
+) -> Result<Option<Key>, StateError> {
+    let mut found = None;
+    scan(
+        state,
+        &of_process(bpmn_process_id, business_id),
+        |pair, _| {
+            found = Some(last_field(pair));
+            Ok(Visit::Stop)
+        },
+    )?;
     Ok(found)
 }
 

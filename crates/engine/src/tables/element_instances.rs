@@ -136,6 +136,9 @@ pub struct Given {
     /// Ids of the elements after which the instance is terminated.
     #[prost(string, repeated, tag = "3")]
     pub terminate_after: Vec<String>,
+    /// The restored instance whose inbox has messages for this one; 0 if there is none.
+    #[prost(int64, tag = "11")]
+    pub inbox: i64,
 }
 
 impl Given {

@@ -170,8 +170,17 @@ pub(crate) fn is_started(
     bpmn_process_id: &str,
     correlation_key: &str,
 ) -> Result<bool, StateError> {
+    Ok(holder(state, bpmn_process_id, correlation_key)?.is_some())
+}
+
+/// The instance or message that occupies a correlation key of this partition.
+pub(crate) fn holder(
+    state: &dyn Read,
+    bpmn_process_id: &str,
+    correlation_key: &str,
+) -> Result<Option<Key>, StateError> {
     let occupied: Option<Occupied> = read(state, &started(bpmn_process_id, correlation_key))?;
-    Ok(occupied.is_some())
+    Ok(occupied.map(|occupied| Key(occupied.by)))
 }
 
 /// Notes that an instance of a process was started for a correlation key of this partition.

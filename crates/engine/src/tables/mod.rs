@@ -26,6 +26,7 @@ pub mod element_instances;
 pub mod event_triggers;
 pub(crate) mod forms;
 pub mod global_listeners;
+pub(crate) mod inboxes;
 pub mod incidents;
 pub mod jobs;
 pub mod keys;
@@ -113,6 +114,8 @@ pub mod prefix {
     pub const PROCESS_INSTANCES_BY_DEFINITION: u8 = 36;
     /// Ended process instances that were brought back, by their former key.
     pub const RETURNED_INSTANCES: u8 = 37;
+    /// Buffered messages that were restored with a process instance.
+    pub const INBOXES: u8 = 110;
     /// User tasks managed by the engine, by key.
     pub const USER_TASKS: u8 = 35;
 

@@ -222,9 +222,13 @@ pub(crate) enum Waits {
     Subscription(Key, ProcessMessageSubscription),
 }
 
-/// Visits what waits, of all process instances.
-pub(crate) fn visit_all(state: &dyn Read, mut visit: impl FnMut(Waits)) -> Result<(), StateError> {
-    let table = TableKey::new(prefix::WAITING_FOR_RESUMPTION);
+/// Visits what waits, of one process instance.
+pub(crate) fn visit_of(
+    state: &dyn Read,
+    instance: Key,
+    mut visit: impl FnMut(Waits),
+) -> Result<(), StateError> {
+    let table = TableKey::new(prefix::WAITING_FOR_RESUMPTION).i64(instance.0);
     scan(state, &table, |key, value| {
         let mut fields = KeyReader::new(key);
         fields.i64();

@@ -18,7 +18,7 @@ use crate::tables::prefix;
 const HOUR: i64 = 3_600_000;
 
 /// Two processes with a task. The message `go` starts the first one, `other` the second one.
-fn processes() -> String {
+pub fn processes() -> String {
     let process = |id: &str, message: &str| {
         format!(
             r#"<bpmn:message id="{message}" name="{message}"/><bpmn:process id="{id}" isExecutable="true">
@@ -32,14 +32,14 @@ fn processes() -> String {
 }
 
 /// A text that belongs to a partition, another one for each number.
-fn text_of(partition: u32, number: usize) -> String {
+pub fn text_of(partition: u32, number: usize) -> String {
     let texts = (0..).map(|number| format!("text-{number}"));
     let is_own =
         |text: &String| routing::message_partition(text, PARTITIONS) == PartitionId(partition);
     texts.filter(is_own).nth(number).unwrap()
 }
 
-fn publish(world: &mut World, name: &str, correlation_key: &str, business_id: &str) -> Key {
+pub fn publish(world: &mut World, name: &str, correlation_key: &str, business_id: &str) -> Key {
     let message = values::Message {
         name: name.to_owned(),
         correlation_key: correlation_key.to_owned(),

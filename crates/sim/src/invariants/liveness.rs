@@ -19,6 +19,7 @@ const TRANSIENT: &[(u8, &str)] = &[
     (prefix::ACTIVATABLE_JOBS, "activatable jobs"),
     (prefix::RANKED_JOBS, "activatable jobs with priorities"),
     (prefix::BUSINESS_IDS, "business ids"),
+    (prefix::INBOXES, "restored messages"),
     (prefix::JOB_DEADLINES, "deadlines of jobs"),
     (prefix::JOB_BACK_OFFS, "back-offs of jobs"),
     (prefix::INCIDENTS, "incidents"),

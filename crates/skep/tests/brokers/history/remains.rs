@@ -27,6 +27,7 @@ fn belongs_to_an_instance(table: u8) -> bool {
             prefix::AWAITED_CORRELATIONS,
             prefix::CONDITIONAL_SUBSCRIPTIONS,
             prefix::CONDITIONS_BY_VARIABLE,
+            prefix::INBOXES,
             prefix::OUTBOX,
             prefix::RANKED_JOBS,
             prefix::TASK_TRANSITIONS,
