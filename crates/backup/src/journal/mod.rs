@@ -16,6 +16,7 @@
 //! # Deliberately absent
 //! When to store: the leader of each partition decides it, in the crate `backup-service`.
 
+mod cursor;
 mod end;
 pub(crate) mod listing;
 pub(crate) mod moment;
@@ -29,6 +30,7 @@ pub(crate) mod survey;
 pub mod testkit;
 mod writer;
 
+pub use cursor::{JournalCursor, NextBatches};
 pub use end::{Compared, JournalEnd, find_end};
 pub use moment::{JournalGap, Moment};
 pub use names::JournalName;
