@@ -12,7 +12,8 @@ use skep_protocol::{CutId, DecodeError, Index, LogEntry};
 
 use crate::format::manifest::PartitionManifest;
 use crate::journal::moment::Moment;
-use crate::journal::names::{JournalName, SegmentName, cover, list_from};
+use crate::journal::names::{JournalName, SegmentName, cover};
+use crate::journal::listing::list_next;
 use crate::journal::place::{Effect, LogPlace};
 use crate::journal::segment::{self, Segment};
 use crate::limits::SEGMENT_READS;
@@ -90,7 +91,7 @@ impl<'a> JournalCursor<'a> {
         loop {
             let from = leg.place.next;
             if leg.fetched.is_empty() && leg.listed.is_empty() {
-                let mut names = list_from(self.store, &leg.journal, from.0, &self.retry).await?;
+                let mut names = list_next(self.store, &leg.journal, from.0, &self.retry).await?;
                 if names.is_empty() && leg.branch.is_none() {
                     return Ok(NextBatches::End);
                 }
@@ -133,7 +134,7 @@ impl<'a> JournalCursor<'a> {
         };
         let from = log.index + 1;
         for journal in JournalName::all(store, &log.timeline, identity.partition, retry).await? {
-            let names = list_from(store, &journal, from, retry).await?;
+            let names = list_next(store, &journal, from, retry).await?;
             for name in names.into_iter().take_while(|name| name.first <= from) {
                 let Ok(segment) = segment::read(store, &journal, name, retry).await? else {
                     continue;

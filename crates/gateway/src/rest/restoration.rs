@@ -9,6 +9,7 @@ use super::asked::{Answer, Asked, Json};
 use super::dry_runs::{CommandPreview, DRY_RUN, is_wanted, preview};
 use super::older::Older;
 use super::problem::Problem;
+use super::restoration_client::check_version;
 use super::shape::{Key, Schemas, Shape, answers, requests};
 use crate::commands::restoration;
 
@@ -17,6 +18,8 @@ requests! {
     Restoration {
         /// What `skep restore --instances` has taken out of a backup, as Base64.
         content: String,
+        /// The format version that the content requires; 1 by default.
+        content_version: Option<u32>,
         /// A number above 0 that all resulting records carry.
         operation_reference: Option<i64>,
     }
@@ -63,6 +66,7 @@ pub async fn bring_back(asked: Asked, sent: Restoration) -> Result<Restored, Pro
         let detail = "Expected the content of a process instance as Base64. 'skep restore --instances' takes it out of a backup";
         return Err(Problem::invalid_argument(detail));
     };
+    check_version(&*asked.gateway.brokers, sent.content_version.unwrap_or(1))?;
     let key = asked.key()?;
     let command = restoration::restoration_of(key, past);
     if is_wanted(&asked.query, &[DRY_RUN])? {

@@ -1,151 +1,32 @@
-//! `skep backup find`: looks for process instances in a backup, or in any moment that the journal
-//! has, without restoring it.
-//!
-//! **Invariants**
-//! - It only reads, the store as well as the cluster.
-//! - It says at which moment it has looked.
-//! - The cluster is asked for what only it knows: what has become of the instances since. If it does
-//!   not answer, the past is shown without that.
+//! `skep backup find`: lists process instances in a backup or in the log archive, without restoring
+//! them. If no gateway answers, it omits their current state.
 
 mod arguments;
-mod moment;
-mod search;
-mod state;
-mod today;
-
-use std::collections::BTreeMap;
+mod backend;
 
 use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use serde_json::{Value, json};
+use skep_admin::instances::{Instance, Mode, PointKind, Report, RestorePoint};
 
 pub use self::arguments::{FindArguments, PastArguments, instance_key};
-pub use self::moment::{Past, shown_time};
-pub use self::search::{PastRow, blocking};
-use self::search::{Wanted, search};
-pub use self::today::{Today, of as today_of};
+pub use self::backend::{has_store, prepare};
 use crate::backup::arguments::BackupSource;
 use crate::backup::store::Store;
 use crate::cli::TlsArguments;
 use crate::failure::Failure;
 use crate::instances::{Api, RestArguments};
-use crate::restore::RestoreChoice;
-use crate::{output, table};
+use crate::{output, table, text};
 
-/// Instances that the cluster names at most, if it has to say which are meant.
-const MEANT_MAX: usize = 1_000_000;
-/// How long before the first end to look: the clocks of the brokers may differ by as much.
-const MARGIN_MS: i64 = 1_000;
-/// Ends that lie further apart are worth a word, if one moment is chosen for all.
-const SPREAD_MS_MAX: i64 = 10_000;
-
-/// Instances of the past, with what has become of them.
-pub struct Selection {
-    pub past: Past,
-    pub found: Vec<PastRow>,
-    /// What the cluster knows; `None` if it did not answer.
-    pub today: Option<BTreeMap<i64, Today>>,
-    /// Keys that were asked for, but did not exist at the moment.
-    pub missing: Vec<i64>,
-}
-
-/// Finds the instances that the arguments mean, at their moment.
-pub async fn select(
-    store: &Store,
-    api: &Api,
-    arguments: &PastArguments,
-    keys: &[i64],
-    limit: usize,
-) -> Result<Selection, Failure> {
-    let mut today = match arguments.asks() {
-        true => Some(today::meant(api, arguments, MEANT_MAX).await?),
-        false if keys.is_empty() => None,
-        false => today_of(api, keys).await.ok(),
-    };
-    let keys: Option<Vec<i64>> = match (&today, keys.is_empty()) {
-        (Some(meant), true) => Some(meant.keys().copied().collect()),
-        (Some(meant), false) if arguments.asks() => {
-            let keys = keys.iter().copied();
-            Some(keys.filter(|key| meant.contains_key(key)).collect())
-        }
-        (_, false) => Some(keys.to_vec()),
-        (None, true) => None,
-    };
-    let past = match arguments.at {
-        Some(at) => Past::open(store, at).await?,
-        None => {
-            let before = |margin| before_their_end(keys.as_deref(), today.as_ref(), margin);
-            match Past::open(store, before(MARGIN_MS)).await {
-                // The oldest state may lie closer to their end.
-                Err(_) => Past::open(store, before(1)).await?,
-                opened => opened?,
-            }
-        }
-    };
-    let found = search(&past, &Wanted::of(arguments), keys.as_deref(), limit).await?;
-    if today.is_none() {
-        let keys: Vec<i64> = found.iter().map(|row| row.key).collect();
-        today = today_of(api, &keys).await.ok();
-    }
-    let missing = missing(&past, keys.unwrap_or_default()).await?;
-    Ok(Selection {
-        past,
-        found,
-        today,
-        missing,
-    })
-}
-
-/// The moment right before the first of the instances ended; the newest one if none has.
-fn before_their_end(
-    keys: Option<&[i64]>,
-    today: Option<&BTreeMap<i64, Today>>,
-    margin_ms: i64,
-) -> RestoreChoice {
-    let known = keys.unwrap_or_default().iter();
-    let ends = known.filter_map(|key| today?.get(key)?.ended_ms());
-    let (first, last) = ends.fold((i64::MAX, i64::MIN), |(first, last), end| {
-        (first.min(end), last.max(end))
-    });
-    let Ok(time) = Timestamp::from_millisecond(first.saturating_sub(margin_ms)) else {
-        return RestoreChoice::Newest;
-    };
-    if last - first > SPREAD_MS_MAX {
-        let shown = |time: i64| shown_time(time.unsigned_abs());
-        eprintln!(
-            "note: they ended between {} and {}, and are shown as they were before the first end. \
-             --ended-since or --at chooses another moment",
-            shown(first),
-            shown(last)
-        );
-    }
-    RestoreChoice::At {
-        time,
-        is_local: false,
-    }
-}
-
-/// The keys of no instance at the moment.
-async fn missing(past: &Past, keys: Vec<i64>) -> Result<Vec<i64>, Failure> {
-    let mut missing = keys;
-    for (_, state) in &past.partitions {
-        let state = std::sync::Arc::clone(state);
-        missing = blocking(tokio::task::spawn_blocking(move || {
-            let mut left = Vec::new();
-            for key in missing {
-                if skep_engine::past::find(&*state, skep_protocol::Key(key))?.is_none() {
-                    left.push(key);
-                }
-            }
-            Ok(left)
-        }))
-        .await?;
-    }
-    Ok(missing)
-}
+/// Elements that are shown of an instance.
+const ELEMENTS_SHOWN: usize = 5;
+/// Distinct warnings that are shown.
+const WARNINGS_SHOWN: usize = 20;
 
 /// `skep backup find`.
 pub async fn find(source: &BackupSource, arguments: FindArguments) -> Result<(), Failure> {
-    let store = Store::open(source)?;
+    let is_local = source.store.is_some() || has_store(source.config.as_deref())?;
+    let store = is_local.then(|| Store::open(source)).transpose()?;
     let rest = RestArguments {
         rest: arguments.rest,
         tls: TlsArguments {
@@ -155,86 +36,166 @@ pub async fn find(source: &BackupSource, arguments: FindArguments) -> Result<(),
         },
         credentials: arguments.credentials,
     };
-    let api = Api::connect(&rest).await?;
-    let limit = arguments.limit as usize;
+    let mut selection = arguments.past.selection(Mode::Find, &arguments.keys);
     // One more than is shown tells whether there are more.
-    let mut selection = select(&store, &api, &arguments.past, &arguments.keys, limit + 1).await?;
-    let is_more = selection.found.len() > limit;
-    selection.found.truncate(limit);
+    selection.limit = Some(arguments.limit + 1);
+    let (mut report, _) = prepare(store, Api::connect(&rest).await?, selection).await?;
+    let is_more = report.instances.len() > arguments.limit as usize;
+    report.instances.truncate(arguments.limit as usize);
     match source.json {
-        true => output::print(format_args!("{}", table::to_json(&listed(&selection))?)),
-        false => show(&selection, is_more),
+        true => print_json(&report, listed),
+        false => show(&report, is_more),
     }
 }
 
-fn listed(selection: &Selection) -> Value {
-    let instances = selection.found.iter().map(|row| {
-        let today = selection.today.as_ref().and_then(|all| all.get(&row.key));
-        json!({
-            "processInstanceKey": row.key.to_string(),
-            "processDefinitionId": row.process_id,
-            "processDefinitionVersion": row.version,
-            "elementIds": row.elements.iter().map(|one| &*one.element_id).collect::<Vec<_>>(),
-            "hasIncident": row.elements.iter().any(|one| one.has_incident),
-            "stateToday": today.map(|today| &*today.state),
-            "startDate": today.map(|today| &*today.started),
-            "endDate": today.and_then(|today| today.ended.as_deref()),
-        })
-    });
+fn listed(instance: &Instance) -> Value {
+    let (current, elements) = (instance.current.as_ref(), &instance.elements);
     json!({
-        "moment": moment_of(&selection.past),
-        "backupId": selection.past.backup,
-        "instances": instances.collect::<Vec<_>>(),
-        "notFound": selection.missing.iter().map(i64::to_string).collect::<Vec<_>>(),
+        "processInstanceKey": instance.former_process_instance_key,
+        "processDefinitionId": instance.process_definition_id,
+        "processDefinitionVersion": instance.process_definition_version,
+        "elementIds": elements.iter().map(|one| &*one.element_id).collect::<Vec<_>>(),
+        "hasIncident": elements.iter().any(|one| one.has_incident),
+        "stateToday": current.map(|current| &*current.state),
+        "startDate": current.map(|current| &*current.start_date),
+        "endDate": current.and_then(|current| current.end_date.as_deref()),
     })
 }
 
-/// The moment, for programs.
-pub fn moment_of(past: &Past) -> Option<String> {
-    let time = i64::try_from(past.time_ms).ok()?;
-    Some(Timestamp::from_millisecond(time).ok()?.to_string())
+/// Prints a report for programs.
+pub fn print_json(report: &Report, fields: fn(&Instance) -> Value) -> Result<(), Failure> {
+    let instances = report.instances.iter().map(|instance| {
+        let mut fields = fields(instance);
+        fields["moment"] = json!(time_of(instance.restore_point).to_string());
+        fields["backupId"] = json!(instance.restore_point.backup_id);
+        fields["warnings"] = json!(instance.warnings);
+        fields
+    });
+    let all = json!({
+        "moment": time_of(report.restore_point).to_string(),
+        "backupId": report.restore_point.backup_id,
+        "instances": instances.collect::<Vec<_>>(),
+        "notFound": report.not_found,
+    });
+    output::print(format_args!("{}", table::to_json(&all)?))
 }
 
-fn show(selection: &Selection, is_more: bool) -> Result<(), Failure> {
-    let when = selection.past.shown();
-    if selection.found.is_empty() {
+fn time_of(point: RestorePoint) -> Timestamp {
+    let time = i64::try_from(point.time_ms).ok();
+    time.and_then(|time| Timestamp::from_millisecond(time).ok())
+        .unwrap_or_default()
+}
+
+/// The restore points of a report, for people.
+pub fn shown_points(report: &Report) -> String {
+    let first = report.restore_point;
+    let time = time_of(first).to_zoned_datetime(TimeZone::system());
+    let time = time.strftime("%Y-%m-%d %H:%M:%S%:z");
+    let archive = if first.kind == PointKind::Backup {
+        ""
+    } else {
+        " and the log archive"
+    };
+    let is_one = report
+        .instances
+        .iter()
+        .all(|one| one.restore_point == first);
+    let own = match (is_one, first.kind) {
+        (false, _) => " or later, each in its last stored state",
+        (true, PointKind::BeforeEnd) => ", just before their end",
+        (true, _) => "",
+    };
+    format!("{time} (backup {}{archive}){own}", first.backup_id)
+}
+
+/// The active elements of an instance, for people.
+pub fn shown_elements(instance: &Instance) -> String {
+    let shown = instance
+        .elements
+        .iter()
+        .take(ELEMENTS_SHOWN)
+        .map(|element| {
+            let incident = if element.has_incident {
+                " (incident)"
+            } else {
+                ""
+            };
+            format!("{}{incident}", element.element_id)
+        });
+    let mut shown: Vec<String> = shown.collect();
+    if instance.elements.len() > ELEMENTS_SHOWN {
+        shown.push("…".to_owned());
+    }
+    shown.join(", ")
+}
+
+/// Prints each distinct warning once.
+pub fn print_warnings(instances: &[&Instance]) {
+    let mut all = std::collections::BTreeMap::new();
+    for instance in instances {
+        for warning in &instance.warnings {
+            all.entry(warning)
+                .or_insert((instance.former_process_instance_key.0, 0))
+                .1 += 1;
+        }
+    }
+    for (warning, (key, count)) in all.iter().take(WARNINGS_SHOWN) {
+        let others = if *count > 1 {
+            format!(" and {} more", count - 1)
+        } else {
+            String::new()
+        };
+        eprintln!("warning: instance {key}{others}: {}", text::lines(warning));
+    }
+    if all.len() > WARNINGS_SHOWN {
+        eprintln!("warning: there are more warnings; --json lists all");
+    }
+}
+
+fn show(report: &Report, is_more: bool) -> Result<(), Failure> {
+    let when = shown_points(report);
+    if report.instances.is_empty() {
         output::print_line(format_args!("No such instance was running at {when}"))?;
     } else {
         let head = [
             "INSTANCE", "PROCESS", "VERSION", "STOOD AT", "STARTED", "TODAY",
         ];
         let mut rows = vec![head.map(str::to_owned).to_vec()];
-        rows.extend(selection.found.iter().map(|row| row_of(selection, row)));
+        rows.extend(report.instances.iter().map(|one| row_of(report, one)));
         output::print(format_args!("{}", table::table(&rows)))?;
         let more = if is_more { "The first of them" } else { "All" };
         output::print_line(format_args!("{more} as they were at {when}"))?;
     }
-    if !selection.missing.is_empty() {
-        let count = selection.missing.len();
+    if !report.not_found.is_empty() {
+        let count = report.not_found.len();
         output::print_line(format_args!(
             "{count} others were not running at that moment. --at chooses another one"
         ))?;
     }
-    if selection.today.is_none() {
+    print_warnings(&report.instances.iter().collect::<Vec<_>>());
+    if !report.has_index {
         eprintln!("note: no gateway has said what has become of them; --rest is its address");
     }
     Ok(())
 }
 
-fn row_of(selection: &Selection, row: &PastRow) -> Vec<String> {
-    let today = selection.today.as_ref();
-    let known = today.and_then(|all| all.get(&row.key));
-    let unknown = if today.is_some() {
-        "not known any more"
-    } else {
-        "-"
+fn row_of(report: &Report, instance: &Instance) -> Vec<String> {
+    let current = instance.current.as_ref();
+    let today = match current.map(|current| (&*current.state, &current.end_date)) {
+        Some(("ACTIVE", _)) => "still running".to_owned(),
+        Some(("SUSPENDED", _)) => "still running, but suspended".to_owned(),
+        Some(("TERMINATED", Some(ended))) => format!("cancelled {ended}"),
+        Some(("COMPLETED", Some(ended))) => format!("completed {ended}"),
+        Some((state, _)) => state.to_lowercase(),
+        None if report.has_index => "not known any more".to_owned(),
+        None => "-".to_owned(),
     };
     vec![
-        row.key.to_string(),
-        row.process_id.clone(),
-        row.version.to_string(),
-        row.stood_at(),
-        known.map_or_else(|| "-".to_owned(), |today| today.started.clone()),
-        known.map_or_else(|| unknown.to_owned(), Today::shown),
+        instance.former_process_instance_key.into(),
+        instance.process_definition_id.clone(),
+        instance.process_definition_version.to_string(),
+        shown_elements(instance),
+        current.map_or_else(|| "-".to_owned(), |current| current.start_date.clone()),
+        today,
     ]
 }

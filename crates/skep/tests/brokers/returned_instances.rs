@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use serde_json::{Value, json};
 
-use crate::common::{PAUSE, Place, TIMEOUT, repository, request};
+use crate::common::{PAUSE, Place, SKEP, TIMEOUT, repository, request, text_of};
 
 const CANCELLED: usize = 500;
 const OTHERS: usize = 20;
@@ -160,4 +160,153 @@ fn cancelled_orders_come_back_once_and_complete() {
     await_count(port, &cancelled, CANCELLED + PARCELS);
     await_count(port, &json!({"state": "ACTIVE"}), 0);
     assert_eq!(broker.stop(), Some(0));
+}
+
+/// `main` calls `part`, which has the steps pack, wait for the message `paid`, and ship.
+const CALLING: &str = r#"<definitions xmlns="http://www.omg.org/spec/BPMN/20100524/MODEL"
+    xmlns:zeebe="http://camunda.org/schema/zeebe/1.0" targetNamespace="test" id="calling">
+  <message id="paid" name="paid"><extensionElements><zeebe:subscription correlationKey="=id"/></extensionElements></message>
+  <process id="main" isExecutable="true">
+    <startEvent id="begin"/><sequenceFlow id="f0" sourceRef="begin" targetRef="call"/>
+    <callActivity id="call"><extensionElements><zeebe:calledElement processId="part"/></extensionElements></callActivity>
+  </process>
+  <process id="part" isExecutable="true">
+    <startEvent id="start"/><sequenceFlow id="f1" sourceRef="start" targetRef="pack"/>
+    <serviceTask id="pack"><extensionElements><zeebe:taskDefinition type="pack"/></extensionElements></serviceTask>
+    <sequenceFlow id="f2" sourceRef="pack" targetRef="wait"/><receiveTask id="wait" messageRef="paid"/>
+    <sequenceFlow id="f3" sourceRef="wait" targetRef="ship"/>
+    <serviceTask id="ship"><extensionElements><zeebe:taskDefinition type="ship"/></extensionElements></serviceTask>
+  </process>
+</definitions>"#;
+
+/// A place with a log archive, and its REST port.
+fn archiving() -> (Place, u16) {
+    let mut place = Place::new(2);
+    let port = place.serve_rest();
+    place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
+    place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL", "1s");
+    std::fs::write(place.directory.path().join("calling.bpmn"), CALLING).unwrap();
+    (place, port)
+}
+
+fn create(port: u16, process: &str, id: &str) -> String {
+    let body = json!({"processDefinitionId": process, "businessId": id, "variables": {"id": id}});
+    let created = post(port, "/process-instances", &body);
+    created["processInstanceKey"].as_str().unwrap().to_owned()
+}
+
+fn cancel(port: u16, key: &str) {
+    post(
+        port,
+        &format!("/process-instances/{key}/cancellation"),
+        &json!({}),
+    );
+}
+
+/// Runs the command line without the store's settings, so that a broker does the work.
+fn remotely(place: &Place, arguments: &[&str]) -> (Option<i32>, String) {
+    let mut command = place.command(SKEP);
+    command.env_clear().env(
+        "CAMUNDA_REST_ADDRESS",
+        place.variable("CAMUNDA_REST_ADDRESS"),
+    );
+    let output = command.args(arguments).output().unwrap();
+    (output.status.code(), text_of(&output))
+}
+
+#[test]
+fn each_instance_is_restored_from_just_before_its_end() {
+    let (mut place, port) = archiving();
+    place.set(
+        "CAMUNDA_PROCESSINSTANCECREATION_BUSINESSIDUNIQUENESSENABLED",
+        "true",
+    );
+    place.set("ZEEBE_BROKER_INDEX_HIDDENVARIABLES", "card*");
+    let broker = place.start();
+    place.skep(&["deploy", "calling.bpmn"]);
+    place.insist(&["backup", "take", "--wait"]);
+    cancel(port, &create(port, "part", "early"));
+    let [a, b, c] = ["a", "b", "c"].map(|id| create(port, "part", id));
+    place.skep(&["work", "pack", "--max", "3"]);
+    cancel(port, &a);
+    place.insist(&["backup", "take", "--wait"]);
+    let caller = create(port, "main", "d");
+    for key in [&b, &c, &caller] {
+        cancel(port, key);
+    }
+    let successor = create(port, "part", "c");
+    await_count(port, &json!({"state": "TERMINATED"}), 6);
+
+    let filter = json!({"filter": {"parentProcessInstanceKey": caller}});
+    let called = post(port, "/process-instances/search", &filter);
+    let called = called["items"][0]["processInstanceKey"].as_str().unwrap();
+    let text = place.skep(&["restore", "--instances", called, "--yes"]);
+    assert!(
+        text.contains(&caller) && text.contains("1 instances are back"),
+        "{text}"
+    );
+    let restore = ["restore", "--instances", "--state", "cancelled", "--yes"];
+    let (code, text) = remotely(&place, &restore);
+    assert!(code == Some(6) && text.contains(&successor), "{text}");
+    for (element, count) in [("wait", 2), ("pack", 3)] {
+        await_count(
+            port,
+            &json!({"elementId": element, "elementInstanceState": "ACTIVE"}),
+            count,
+        );
+    }
+    // Of two ended instances with one business id, only the later one is restored.
+    cancel(port, &successor);
+    await_count(port, &json!({"state": "TERMINATED"}), 7);
+    let (code, text) = place.fails(&restore);
+    assert!(code == 6 && text.contains("1 of 6 instances can"), "{text}");
+    await_count(port, &json!({"state": "ACTIVE"}), 6);
+    place.skep(&["restore", "--instances", &a, "--yes"]);
+    assert_eq!(place.fails(&["restore", "--instances", "7", "--yes"]).0, 5);
+    assert_eq!(
+        place.fails(&["restore", "--instances", &a, "7", "--yes"]).0,
+        6
+    );
+
+    let (code, text) = remotely(&place, &["backup", "find", "--variable", "cardNumber=4*"]);
+    assert!(code == Some(2) && text.contains("is hidden"), "{text}");
+    assert_eq!(broker.stop(), Some(0));
+    let text = place.skep(&["backup", "find", &a]);
+    assert!(
+        text.contains("wait") && text.contains("just before their end"),
+        "{text}"
+    );
+}
+
+#[test]
+fn consumed_messages_are_restored_with_or_without_an_index() {
+    for has_index in ["true", "false"] {
+        let (mut place, port) = archiving();
+        place.set("ZEEBE_BROKER_INDEX_ENABLED", has_index);
+        let broker = place.start();
+        place.skep(&["deploy", "calling.bpmn"]);
+        place.insist(&["backup", "take", "--wait"]);
+        let keys = ["a", "a", "b", "b"].map(|id| {
+            let message = json!({"name": "paid", "correlationKey": id, "timeToLive": 600_000});
+            post(port, "/messages/publication", &message);
+            create(port, "main", id)
+        });
+        place.insist(&["backup", "take", "--wait"]);
+        let finish = || {
+            for job in ["pack", "ship"] {
+                place.skep(&["work", job, "--max", "4"]);
+            }
+        };
+        finish();
+        let keys = keys.join(",");
+        // This waits until the ends are archived.
+        place.skep(&["restore", "--instances", &keys, "--dry-run"]);
+        let text = place.skep(&["restore", "--instances", &keys, "--at", "latest", "--yes"]);
+        assert!(
+            text.contains("4 instances are back") && !text.contains("warning: instance"),
+            "{text}"
+        );
+        finish();
+        assert_eq!(broker.stop(), Some(0));
+    }
 }

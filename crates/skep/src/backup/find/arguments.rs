@@ -1,7 +1,9 @@
 //! Which instances of the past are wanted.
 
 use clap::Args;
+use skep_admin::instances::{Filter, InstanceKey, Mode, Selection, Variable};
 
+use crate::backup::BackupReference;
 use crate::cli::CredentialArguments;
 use crate::instances::{Since, State, since};
 use crate::restore::{RestoreChoice, restore_choice};
@@ -32,6 +34,31 @@ pub struct PastArguments {
 }
 
 impl PastArguments {
+    /// The selection that these arguments and keys describe.
+    pub fn selection(&self, mode: Mode, keys: &[i64]) -> Selection {
+        let variables = self.variables.iter().cloned();
+        Selection {
+            mode,
+            process_instance_keys: keys.iter().copied().map(InstanceKey).collect(),
+            filter: Filter {
+                process_definition_id: self.process.clone(),
+                element_id: self.element.clone(),
+                variables: variables
+                    .map(|(name, value)| Variable { name, value })
+                    .collect(),
+                state: self.state.map(|state| state.name().to_owned()),
+                ended_since: self.ended_since.as_ref().map(|since| since.0.clone()),
+            },
+            at: self.at.map(|at| match at {
+                RestoreChoice::Backup(BackupReference::Id(id)) => id.to_string(),
+                RestoreChoice::Backup(BackupReference::Latest) => "latest".to_owned(),
+                RestoreChoice::At { time, .. } => time.to_string(),
+                RestoreChoice::Newest => "now".to_owned(),
+            }),
+            ..Selection::default()
+        }
+    }
+
     /// Whether it says which instances; otherwise it means all.
     pub fn is_empty(&self) -> bool {
         self.process.is_none()

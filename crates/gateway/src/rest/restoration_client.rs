@@ -1,0 +1,115 @@
+//! Searches and commands for a broker that restores process instances, with the retries and statuses
+//! of the REST API.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use skep_admin::instances::Requester;
+use skep_protocol::{Actor, ActorKind, FeatureLevel, Key, OperationReference};
+use skep_query::{Entity, SearchRequest, join_pages};
+use tokio::time::{Instant, sleep};
+
+use super::problem::Problem;
+use super::search::Indexes;
+use crate::brokers::Brokers;
+use crate::commands::{Gateway, Terms, dry_runs, restoration};
+use crate::config::GatewayConfig;
+use crate::limits::SAME_PARTITION_PAUSE;
+use crate::queries::Queries;
+
+/// Access to the cluster on behalf of a client. An error is a status with its reason.
+pub struct RestorationClient {
+    gateway: Arc<Gateway>,
+    indexes: Indexes,
+    actor: Option<Arc<Actor>>,
+}
+
+fn refusal(problem: impl Into<Problem>) -> (u16, String) {
+    let (status, _, detail) = problem.into().parts();
+    (status, detail)
+}
+
+/// Refuses content with fields that some broker would ignore.
+pub(super) fn check_version(brokers: &dyn Brokers, version: u32) -> Result<(), Problem> {
+    let latest = if brokers.feature_level() >= FeatureLevel::TIMELINES {
+        2
+    } else {
+        1
+    };
+    match version <= latest {
+        true => Ok(()),
+        false => Err(Problem::invalid_argument(format!(
+            "Expected content of version {latest} or lower, but it has version {version}. Upgrade all brokers first"
+        ))),
+    }
+}
+
+impl RestorationClient {
+    /// `time_limit` applies to each request.
+    pub fn new(
+        brokers: Arc<dyn Brokers>,
+        queries: Arc<dyn Queries>,
+        time_limit: Duration,
+        requester: Option<Requester>,
+    ) -> RestorationClient {
+        let actor = requester.map(|Requester { id, is_user }| {
+            let kind = if is_user {
+                ActorKind::User
+            } else {
+                ActorKind::Client
+            };
+            Arc::new(Actor { kind, id })
+        });
+        let (gateway, _) = Gateway::new(GatewayConfig::default(), Arc::clone(&brokers));
+        RestorationClient {
+            gateway,
+            indexes: Indexes {
+                brokers,
+                queries,
+                time_limit,
+            },
+            actor,
+        }
+    }
+
+    /// One page of a search, as JSON.
+    pub async fn search(&self, entity: Entity, query: &[u8]) -> Result<String, (u16, String)> {
+        let request = SearchRequest::read(entity, query).map_err(refusal)?;
+        let (found, info) = self.indexes.requested(&request).await.map_err(refusal)?;
+        Ok(join_pages(found, &request.order.sort, info))
+    }
+
+    /// Restores an instance, and returns its new key unless this is a dry run.
+    pub async fn submit(
+        &self,
+        key: Key,
+        content: Vec<u8>,
+        version: u32,
+        is_dry_run: bool,
+    ) -> Result<Option<Key>, (u16, String)> {
+        let (gateway, deadline) = (&*self.gateway, Instant::now() + self.indexes.time_limit);
+        check_version(&*gateway.brokers, version).map_err(refusal)?;
+        loop {
+            let command = restoration::restoration_of(key.0, content.clone());
+            let terms = Terms {
+                deadline,
+                reference: OperationReference::NONE,
+                actor: self.actor.clone(),
+            };
+            let answer = match is_dry_run {
+                true => dry_runs::preview(gateway, command, terms)
+                    .await
+                    .map(|_| None),
+                false => restoration::bring_back(gateway, command, terms)
+                    .await
+                    .map(|created| Some(Key(created.process_instance_key))),
+            };
+            match answer.map_err(|failure| Problem::from(failure).parts()) {
+                Err((_, "RESOURCE_EXHAUSTED", _)) if Instant::now() < deadline => {
+                    sleep(SAME_PARTITION_PAUSE).await
+                }
+                answer => return answer.map_err(|(status, _, detail)| (status, detail)),
+            }
+        }
+    }
+}

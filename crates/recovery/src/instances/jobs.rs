@@ -1,0 +1,178 @@
+//! Runs selections on a broker as jobs, because reading an archive can outlast any request.
+//!
+//! **Invariants**
+//! - One job runs at a time, and a fixed number is kept, which bounds their memory.
+//! - Jobs are not durable. After a restart, the request is simply repeated.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use skep_admin::instances::{Failure, Mode, Report, Restoration, Selection};
+use skep_admin::{Reply, RequestError};
+use skep_query::Pattern;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::{sleep, timeout};
+
+use super::limits::{JOB_KEPT, JOB_WAIT, JOBS_KEPT_MAX};
+use super::{Plan, Restorer, validate};
+use crate::past::PastError;
+
+fn unknown(id: &str) -> RequestError {
+    RequestError::NotFound(format!(
+        "Restoration '{id}' is unknown, has expired or was already executed. Select the instances again"
+    ))
+}
+
+type Preview = Arc<Mutex<Option<Plan>>>;
+
+struct Job {
+    id: String,
+    /// Closed when the work is done.
+    state: watch::Receiver<Restoration>,
+    preview: Preview,
+    task: JoinHandle<()>,
+}
+
+impl Drop for Job {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+/// The jobs of a broker. Dropping it stops them.
+pub struct Jobs {
+    all: Mutex<VecDeque<Job>>,
+    wait: Duration,
+}
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Jobs {
+    /// Answers come well within `request_timeout`.
+    pub fn new(request_timeout: Duration) -> Jobs {
+        Jobs {
+            all: Mutex::default(),
+            wait: JOB_WAIT.min(request_timeout / 2),
+        }
+    }
+
+    /// Starts a job, and returns its id, which begins with the broker's node id.
+    pub fn start(&self, restorer: Restorer, selection: Selection) -> Reply<String> {
+        check(&restorer, &selection).map_err(RequestError::Invalid)?;
+        let mut jobs = locked(&self.all);
+        if let Some(running) = jobs.iter().find(|job| job.state.has_changed().is_ok()) {
+            return Err(RequestError::Conflict(format!(
+                "Restoration '{}' is still running on this broker. Try again when it has finished",
+                running.id
+            )));
+        }
+        let previewed = selection.preview_id.as_ref().map(|id| {
+            let job = jobs.iter().find(|job| job.id == *id);
+            job.and_then(|job| locked(&job.preview).take())
+                .ok_or_else(|| unknown(id))
+        });
+        let previewed = previewed.transpose()?;
+        let ids = (skep_system::clock::now_ms()..)
+            .map(|number| format!("{}-{number}", restorer.config.node_id));
+        let id = ids
+            .take(JOBS_KEPT_MAX + 1)
+            .find(|id| jobs.iter().all(|job| job.id != *id))
+            .unwrap_or_default();
+        let (sender, state) = watch::channel(Restoration {
+            restoration_id: id.clone(),
+            result: None,
+            failure: None,
+        });
+        let preview = Preview::default();
+        let kept = Arc::clone(&preview);
+        let task = tokio::spawn(async move {
+            let result = run(&restorer, selection, previewed, &kept).await;
+            sender.send_modify(|state| match result {
+                Ok(report) => state.result = Some(report),
+                Err(error) => {
+                    state.failure = Some(Failure {
+                        message: error.to_string(),
+                        exit_code: error.exit_code(),
+                    })
+                }
+            });
+            drop((sender, restorer));
+            sleep(JOB_KEPT).await;
+            locked(&kept).take();
+        });
+        jobs.truncate(JOBS_KEPT_MAX - 1);
+        jobs.push_front(Job {
+            id: id.clone(),
+            state,
+            preview,
+            task,
+        });
+        Ok(id)
+    }
+
+    /// The state of a job, after a short wait for its end.
+    pub async fn get(&self, id: &str) -> Reply<Restoration> {
+        let is_wanted = |job: &&Job| job.id == id && !job.task.is_finished();
+        let state = locked(&self.all)
+            .iter()
+            .find(is_wanted)
+            .map(|job| job.state.clone());
+        let mut state = state.ok_or_else(|| unknown(id))?;
+        let _ = timeout(self.wait, async { while state.changed().await.is_ok() {} }).await;
+        Ok(state.borrow().clone())
+    }
+}
+
+fn check(restorer: &Restorer, selection: &Selection) -> Result<(), String> {
+    if selection.preview_id.is_some() {
+        let alone = Selection {
+            mode: Mode::Restore,
+            preview_id: selection.preview_id.clone(),
+            ..Selection::default()
+        };
+        return match *selection == alone {
+            true => Ok(()),
+            false => Err("previewId requires mode RESTORE, and allows no other field".to_owned()),
+        };
+    }
+    // A filter with wildcards would reveal the value character by character.
+    for variable in &selection.filter.variables {
+        let Some(index) = &restorer.config.index else {
+            return Err("filters on variables need the search index, whose settings define the hidden variables".to_owned());
+        };
+        if index
+            .hidden_variables
+            .iter()
+            .any(|pattern| Pattern::new(pattern).matches(&variable.name))
+        {
+            return Err(format!(
+                "variable '{}' is hidden, and cannot be used in a filter",
+                variable.name
+            ));
+        }
+    }
+    validate(selection).map_err(|error| error.to_string())
+}
+
+async fn run(
+    restorer: &Restorer,
+    selection: Selection,
+    previewed: Option<Plan>,
+    kept: &Preview,
+) -> Result<Report, PastError> {
+    let mode = selection.mode;
+    let plan = match previewed {
+        Some(plan) => plan,
+        None => restorer.plan(selection).await?,
+    };
+    if mode == Mode::Restore {
+        return plan.execute(restorer).await;
+    }
+    let report = plan.report();
+    *locked(kept) = (mode == Mode::Preview).then_some(plan);
+    Ok(report)
+}

@@ -1,0 +1,161 @@
+//! Turns a selection into a plan: resolves its keys, its restore point and called instances.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, UNIX_EPOCH};
+
+use skep_admin::instances::{Filter, InstanceKey, Mode, Selection};
+use skep_backup::BackupId;
+use skep_protocol::Key;
+
+use super::plan::Plan;
+use super::run::Run;
+use super::{Restorer, at_point, before_end, cluster};
+use crate::past::{PastError, Point, Reader};
+use crate::restore::WantedPoint;
+
+/// The requested restore point.
+#[derive(Clone, Copy)]
+pub(super) enum At {
+    BeforeEnd,
+    LatestBackup,
+    Point(WantedPoint),
+}
+
+pub(super) fn parse_at(selection: &Selection) -> Result<At, PastError> {
+    let Some(text) = selection.at.as_deref() else {
+        return Ok(At::BeforeEnd);
+    };
+    Ok(match (text, text.parse(), cluster::millis(text)) {
+        ("latest", ..) => At::LatestBackup,
+        ("now", ..) => At::Point(WantedPoint::Newest),
+        (_, Ok(id), _) => At::Point(WantedPoint::Backup(BackupId(id))),
+        (.., Some(time)) => At::Point(WantedPoint::At(
+            UNIX_EPOCH + Duration::from_millis(time.max(0).unsigned_abs()),
+        )),
+        _ => {
+            return Err(PastError::Invalid(
+                "'at' must be a time such as 2026-12-18T13:03:00Z, a backup id, 'latest' or 'now'"
+                    .to_owned(),
+            ));
+        }
+    })
+}
+
+pub(super) fn plan(
+    restorer: &Restorer,
+    reader: &Reader,
+    selection: &Selection,
+) -> Result<Plan, PastError> {
+    let mut run = Run {
+        restorer,
+        reader,
+        mode: selection.mode,
+        filter: selection.filter.clone(),
+        current: BTreeMap::new(),
+        has_index: true,
+        found: BTreeMap::new(),
+        missing: BTreeSet::new(),
+        definitions: BTreeMap::new(),
+        bytes: 0,
+    };
+    let keys = selected_keys(&mut run, selection)?;
+    let at = parse_at(selection)?;
+    let point = match at {
+        At::Point(wanted) => reader.point(wanted)?,
+        At::BeforeEnd => reader.point(WantedPoint::Newest)?,
+        At::LatestBackup => Point {
+            moment: None,
+            ..reader.point(WantedPoint::Newest)?
+        },
+    };
+    // One more than the maximum shows that there are too many.
+    let limit = selection.limit.map_or(usize::MAX, |limit| limit as usize);
+    let most = restorer.limits.instances;
+    if selection.limit.is_some() && limit > most + 1 {
+        return Err(PastError::Invalid(format!(
+            "the limit must not exceed {most}"
+        )));
+    }
+    let limit = limit.min(most + 1);
+    let read = |run: &mut Run, keys: Option<&BTreeSet<Key>>| match (at, keys) {
+        (At::BeforeEnd, Some(keys)) => before_end::read(run, &point, keys.clone()),
+        _ => at_point::read(run, &point, keys, limit),
+    };
+    run.missing = keys.clone().unwrap_or_default();
+    read(&mut run, keys.as_ref())?;
+    if selection.mode != Mode::Find {
+        let mut roots: BTreeSet<Key> = run.found.values().map(|one| one.root).collect();
+        roots.retain(|root| !run.found.contains_key(root));
+        run.look_up(&roots);
+        roots.retain(|root| !run.is_running(*root));
+        if !roots.is_empty() {
+            run.filter = Filter::default();
+            read(&mut run, Some(&roots))?;
+        }
+        merge_called(&mut run, &roots);
+    }
+    run.checkpoint()?;
+    for (key, candidate) in &mut run.found {
+        candidate.report.current = run.current.remove(key);
+        if let Some(content) = &mut candidate.content {
+            content.again = selection.again;
+        }
+    }
+    let mut plan = Plan {
+        candidates: run.found.into_values().take(limit).collect(),
+        definitions: run.definitions,
+        not_found: run.missing.iter().map(|key| InstanceKey(key.0)).collect(),
+        point: at_point::describe(&point),
+        message_partitions: point.message_partitions(),
+        has_index: run.has_index,
+    };
+    if selection.mode != Mode::Find {
+        reader.runtime.block_on(plan.check(restorer))?;
+    }
+    Ok(plan)
+}
+
+/// The keys that the selection names or the index finds; `None` if the past state is to be searched.
+fn selected_keys(run: &mut Run, selection: &Selection) -> Result<Option<BTreeSet<Key>>, PastError> {
+    let named: BTreeSet<Key> = selection
+        .process_instance_keys
+        .iter()
+        .map(|key| Key(key.0))
+        .collect();
+    let (filter, restorer) = (&selection.filter, run.restorer);
+    if filter.state.is_none() && filter.ended_since.is_none() {
+        run.look_up(&named);
+        return Ok((!named.is_empty()).then_some(named));
+    }
+    let matching = cluster::matching(&*restorer.cluster, filter, 10 * restorer.limits.instances);
+    run.current = run.reader.runtime.block_on(matching)?;
+    let keys = run.current.keys().copied();
+    Ok(Some(
+        keys.filter(|key| named.is_empty() || named.contains(key))
+            .collect(),
+    ))
+}
+
+/// A called instance is restored as part of its caller, unless the root is still running. `added`
+/// are the roots that were read only for their called instances.
+fn merge_called(run: &mut Run, added: &BTreeSet<Key>) {
+    let ended = run.found.iter().filter(|(key, _)| !run.is_running(**key));
+    let contents = ended.filter_map(|(_, one)| one.content.as_ref());
+    let included: BTreeSet<Key> = contents
+        .flat_map(|content| content.process_instances().skip(1))
+        .collect();
+    let merged = included.iter().filter_map(|key| run.found.remove(key));
+    let needed: BTreeSet<Key> = merged.map(|one| one.root).collect();
+    run.found
+        .retain(|key, _| needed.contains(key) || !added.contains(key));
+    for (key, candidate) in &mut run.found {
+        let root = candidate.root;
+        if root == *key {
+            continue;
+        }
+        match run.current.get(&root).is_some_and(|root| root.is_running()) {
+            true => candidate.warn(format!("its root instance '{root}' is still running, so it is restored alone and returns no result")),
+            false => candidate.refuse(format!("it is not part of its root instance '{root}' at that instance's restore point. Choose an earlier one with --at")),
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! The past state of a partition: a backup whose chunks are fetched on demand, with archived writes
+//! on top.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use bytes::Bytes;
+use skep_backup::journal::{Moment, read_journal};
+use skep_backup::{Look, PartitionManifest, RestoreError, RetryPolicy, SinkError, SortedPairs};
+use skep_engine::past::Changes;
+use skep_governor::Kind;
+use skep_protocol::{Batch, PartitionId};
+use skep_state::{KeyRange, Read, StateError, Visit, Visitor};
+use tokio::runtime::Handle;
+
+use super::{Reader, decode};
+
+/// The state of a partition.
+pub(crate) struct PastState {
+    backup: Backup,
+    changes: Changes,
+    /// Memory limit for `changes`.
+    bytes_max: usize,
+}
+
+struct Backup {
+    look: Look,
+    runtime: Handle,
+}
+
+impl Backup {
+    fn new(reader: &Reader, manifest: &PartitionManifest) -> Backup {
+        Backup {
+            look: Look::new(
+                Arc::clone(&reader.store),
+                manifest.clone(),
+                RetryPolicy::default(),
+            ),
+            runtime: reader.runtime.clone(),
+        }
+    }
+
+    fn chunk(&self, number: usize) -> Result<Option<Arc<SortedPairs>>, StateError> {
+        let chunk = self.runtime.block_on(self.look.chunk(number));
+        chunk.map_err(|error| StateError::Io {
+            action: "read the backup".to_owned(),
+            reason: error.to_string(),
+        })
+    }
+}
+
+impl PastState {
+    /// The state in a backup.
+    pub fn new(reader: &Reader, manifest: &PartitionManifest, bytes_max: usize) -> PastState {
+        PastState {
+            backup: Backup::new(reader, manifest),
+            changes: Changes::default(),
+            bytes_max,
+        }
+    }
+
+    pub fn manifest(&self) -> &PartitionManifest {
+        self.backup.look.manifest()
+    }
+
+    pub fn partition(&self) -> PartitionId {
+        PartitionId(self.manifest().identity.partition.0)
+    }
+
+    /// Memory used by archived writes.
+    pub const fn bytes(&self) -> usize {
+        self.changes.bytes()
+    }
+
+    /// Frees the cached chunks, so that only one partition at a time has many.
+    pub fn drop_cache(&mut self, reader: &Reader) {
+        self.backup = Backup::new(reader, self.manifest());
+    }
+
+    /// Applies the log archive from the backup to a moment.
+    pub fn replay(&mut self, reader: &Reader, moment: &Moment) -> Result<(), RestoreError> {
+        let (partition, cancel) = (self.manifest().identity.partition, &reader.cancel);
+        let mut apply = |entry: Bytes| {
+            let (began, failed) = (Instant::now(), |detail| SinkError { detail });
+            if cancel.is_cancelled() {
+                return Err(failed("cancelled".to_owned()));
+            }
+            let batch = decode(&entry).map_err(|error| failed(error.to_string()))?;
+            self.apply(&batch).map_err(failed)?;
+            skep_governor::take_turn(Kind::Backup, began.elapsed());
+            Ok(())
+        };
+        let retry = RetryPolicy::default();
+        let read = read_journal(&reader.store, moment, partition, &retry, &mut apply);
+        reader.runtime.block_on(read).map(drop)
+    }
+
+    /// Applies a batch. Fails with a message if the memory limit is exceeded.
+    pub fn apply(&mut self, batch: &Batch) -> Result<(), String> {
+        for (key, op) in &batch.writes {
+            self.changes.apply(key, op);
+        }
+        match self.bytes() > self.bytes_max {
+            false => Ok(()),
+            true => Err(format!(
+                "the changes since the backup need more than {} MiB of memory. Use the backup itself (--at with its id), or run the command with the store's configuration, which has a higher limit than a broker",
+                self.bytes_max >> 20
+            )),
+        }
+    }
+}
+
+impl Read for PastState {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StateError> {
+        self.changes.get(&self.backup, key)
+    }
+
+    fn scan(&self, range: KeyRange<'_>, visit: &mut Visitor<'_>) -> Result<(), StateError> {
+        self.changes.scan(&self.backup, range, visit)
+    }
+}
+
+impl Read for Backup {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StateError> {
+        let chunk = self.chunk(self.look.place(key))?;
+        Ok(chunk.and_then(|chunk| chunk.get(key)))
+    }
+
+    fn scan(&self, range: KeyRange<'_>, visit: &mut Visitor<'_>) -> Result<(), StateError> {
+        let mut place = self.look.place(range.from);
+        // The chunk after the range is not fetched.
+        while self
+            .look
+            .first_key(place)
+            .is_some_and(|first| range.ends_after(first))
+            && let Some(chunk) = self.chunk(place)?
+        {
+            for (key, value) in chunk.from(range.from) {
+                if !range.ends_after(key) || visit(key, value) == Visit::Stop {
+                    return Ok(());
+                }
+            }
+            place += 1;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,164 @@
+//! Where a selection runs: in this process if a backup store is configured, otherwise on a broker.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use futures::future::BoxFuture;
+use http::Method;
+use indicatif::ProgressBar;
+use serde_json::{Value, json};
+use skep_admin::instances::{Mode, Report, Restoration, Selection};
+use skep_protocol::Key;
+use skep_query::Entity;
+use skep_recovery::instances::{Cluster, Limits, Plan, Refusal, Restorer, Submission, Submitted};
+use skep_recovery::past::PastError;
+
+use crate::backup::store::Store;
+use crate::failure::{Code, Failure};
+use crate::instances::{Api, text_of};
+use crate::{configuration, dev};
+
+const ROUTE: &str = "/process-instance-restorations";
+
+/// A preview that can be executed.
+pub enum Prepared {
+    Local(Restorer, Plan),
+    Remote(Api, String),
+}
+
+/// Whether this machine has the settings of a backup store, or was told that it has.
+pub fn has_store(config: Option<&Path>) -> Result<bool, Failure> {
+    Ok(config.is_some()
+        || configuration::of_broker(None)?.read.backup.store.is_some()
+        || dev::backups_here().is_some())
+}
+
+/// Finds the selected instances.
+pub async fn prepare(
+    store: Option<Store>,
+    api: Api,
+    selection: Selection,
+) -> Result<(Report, Prepared), Failure> {
+    // It is visible only in a terminal, and cleared when it is dropped.
+    let progress = ProgressBar::new_spinner().with_message("reading the backup store");
+    progress.enable_steady_tick(std::time::Duration::from_millis(200));
+    let Some(store) = store else {
+        let unavailable = |reason: String| {
+            let text = format!(
+                "no backup store is configured here, and no broker took the request: {reason}. Give the broker's configuration with --config, or a gateway's address with --rest"
+            );
+            Failure::new(Code::Usage, text)
+        };
+        let answer = api.command(Method::POST, ROUTE, &selection).await;
+        let answer = answer.map_err(|failure| unavailable(failure.to_string()))?;
+        let answer = answer.map_err(|refusal| match refusal.status.as_u16() {
+            400 | 404 | 405 => unavailable(refusal.detail),
+            _ => refusal.into(),
+        })?;
+        let (report, id) = follow(&api, &answer).await?;
+        return Ok((report, Prepared::Remote(api, id)));
+    };
+    let (blobs, config) = store.parts();
+    let restorer = Restorer {
+        store: Arc::clone(blobs),
+        cluster: Arc::new(api),
+        config: Arc::new(config.clone()),
+        limits: Limits::STANDALONE,
+    };
+    let plan = restorer.plan(selection).await?;
+    Ok((plan.report(), Prepared::Local(restorer, plan)))
+}
+
+impl Prepared {
+    /// Restores the instances that passed the preview.
+    pub async fn execute(self) -> Result<Report, Failure> {
+        match self {
+            Prepared::Local(restorer, plan) => Ok(plan.execute(&restorer).await?),
+            Prepared::Remote(api, id) => {
+                let request = json!({"mode": Mode::Restore, "previewId": id});
+                let answer = api.command(Method::POST, ROUTE, &request).await??;
+                Ok(follow(&api, &answer).await?.0)
+            }
+        }
+    }
+}
+
+/// Waits for a job on a broker, which delays each answer while the job is running.
+async fn follow(api: &Api, answer: &[u8]) -> Result<(Report, String), Failure> {
+    let invalid = |error| {
+        Failure::new(
+            Code::Refused,
+            format!("{ROUTE} gave an invalid answer: {error}"),
+        )
+    };
+    let mut job: Restoration = serde_json::from_slice(answer).map_err(invalid)?;
+    loop {
+        if let Some(failure) = job.failure {
+            return Err(Failure::new(
+                Code::Restore(failure.exit_code),
+                failure.message,
+            ));
+        }
+        if let Some(report) = job.result {
+            return Ok((report, job.restoration_id));
+        }
+        let path = format!("{ROUTE}/{}", job.restoration_id);
+        let answer = api.command(Method::GET, &path, &Value::Null).await??;
+        job = serde_json::from_slice(&answer).map_err(invalid)?;
+    }
+}
+
+impl From<PastError> for Failure {
+    fn from(error: PastError) -> Failure {
+        Failure::new(Code::Restore(error.exit_code()), error.to_string())
+    }
+}
+
+async fn post(api: &Api, path: &str, body: &Value) -> Result<Result<Value, Refusal>, PastError> {
+    let answer = api.command(Method::POST, path, body).await;
+    match answer.map_err(|failure| PastError::Unreachable(failure.to_string()))? {
+        Ok(answer) => serde_json::from_slice(&answer).map(Ok).map_err(|error| {
+            PastError::Rejected(format!(
+                "the answer is not JSON ({error}). Is --rest the address of a gateway's REST API?"
+            ))
+        }),
+        Err(refusal) => Ok(Err(Refusal {
+            status: refusal.status.as_u16(),
+            detail: refusal.detail,
+        })),
+    }
+}
+
+impl Cluster for Api {
+    fn search(&self, entity: Entity, query: Value) -> BoxFuture<'_, Result<Value, PastError>> {
+        Box::pin(async move {
+            Ok(post(self, &format!("/{}/search", entity.schema().name), &query).await??)
+        })
+    }
+
+    fn submit(&self, submission: Submission) -> BoxFuture<'_, Result<Submitted, PastError>> {
+        Box::pin(async move {
+            let query = if submission.is_dry_run {
+                "?dryRun=true"
+            } else {
+                ""
+            };
+            let path = format!("/process-instances/{}/restoration{query}", submission.key);
+            let mut body = json!({"content": BASE64_STANDARD.encode(&submission.content)});
+            if submission.is_version_2 {
+                body["contentVersion"] = json!(2);
+            }
+            Ok(post(self, &path, &body)
+                .await?
+                .and_then(|answer| match &answer["rejection"] {
+                    Value::Null => Ok(text_of(&answer, "processInstanceKey").parse().ok().map(Key)),
+                    rejection => Err(Refusal {
+                        status: text_of(rejection, "status").parse().unwrap_or_default(),
+                        detail: text_of(rejection, "detail"),
+                    }),
+                }))
+        })
+    }
+}
