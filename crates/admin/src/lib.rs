@@ -13,6 +13,7 @@
 mod backups;
 mod brokers;
 mod error;
+pub mod instances;
 mod operations;
 pub mod orders;
 mod recovery;

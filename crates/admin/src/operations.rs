@@ -4,7 +4,7 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Reply, RequestError};
-use crate::{backups, brokers, orders, recovery, restores};
+use crate::{backups, brokers, instances, orders, recovery, restores};
 
 /// The admin service of a broker, in this process or another.
 pub trait Admin: Send + Sync + 'static {
@@ -144,6 +144,14 @@ operations! {
     Write discard_previous(DiscardPrevious { restore_id: String }) -> ();
     /// Executes a step of an in-place restore. Only brokers send this.
     Write restore_step(RestoreStep { order: orders::Order }) -> orders::Report;
+
+    /// Starts a job on this broker that finds, previews or restores ended process instances.
+    Write start_instance_restoration(StartInstanceRestoration {
+        selection: instances::Selection,
+        requester: Option<instances::Requester>,
+    }) -> instances::Restoration;
+    /// Gets such a job of this broker, after a short wait for its end.
+    Read get_instance_restoration(GetInstanceRestoration { id: String }) -> instances::Restoration;
 
     /// Gets the disk usage of this broker and the positions of its replicas.
     Read get_broker(GetBroker {}) -> brokers::BrokerReport;

@@ -38,6 +38,7 @@ use tracing::{error, info};
 use crate::certificates::Certificates;
 use crate::in_place::{self};
 use crate::management::ManagedNode;
+use crate::management::instances::Restorations;
 use crate::management::recovery::archive_the_rest;
 use crate::management::service::AdminService;
 use crate::metrics::Metrics;
@@ -319,6 +320,7 @@ fn managed(
         started_at_ms: now_ms(),
         cluster: config.cluster.clone(),
         in_place: in_place::start(config, router),
+        restorations: Restorations::new(config, request_timeout(config)),
     })
 }
 

@@ -1,5 +1,6 @@
 //! This broker as the admin service, backup operations and health probes use it.
 
+pub mod instances;
 mod keeping;
 pub mod recovery;
 mod report;
@@ -79,6 +80,8 @@ pub struct ManagedNode {
     pub cluster: ClusterConfig,
     /// Takes part when the cluster goes back to a backup while it runs.
     pub in_place: Arc<InPlace>,
+    /// Restores individual instances.
+    pub restorations: instances::Restorations,
 }
 
 impl ManagedNode {

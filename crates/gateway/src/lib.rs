@@ -54,7 +54,7 @@ pub use documents::{DocumentError, document};
 pub use incoming::Client;
 pub use operations::Operations;
 pub use queries::{Queries, QueryError};
-pub use rest::{change_clock, rest_routes, serve_rest};
+pub use rest::{RestorationClient, change_clock, rest_routes, serve_rest};
 pub use rpc::topology::GATEWAY_VERSION;
 pub use secrets::SecretStore;
 pub use server::{ServeError, serve};

@@ -1,5 +1,7 @@
 //! Rebuilds state from a backup store.
 
 pub mod in_place;
+pub mod instances;
+pub mod past;
 pub mod planning;
 pub mod restore;

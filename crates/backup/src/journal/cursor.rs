@@ -11,9 +11,9 @@ use skep_blob::BlobStore;
 use skep_protocol::{CutId, DecodeError, Index, LogEntry};
 
 use crate::format::manifest::PartitionManifest;
+use crate::journal::listing::list_next;
 use crate::journal::moment::Moment;
 use crate::journal::names::{JournalName, SegmentName, cover};
-use crate::journal::listing::list_next;
 use crate::journal::place::{Effect, LogPlace};
 use crate::journal::segment::{self, Segment};
 use crate::limits::SEGMENT_READS;

@@ -123,15 +123,28 @@ pub(crate) async fn list_from(
     (from, until): (u64, CutId),
     retry: &RetryPolicy,
 ) -> Result<Listed, BlobError> {
-list_some(store, journal, (from, until), SEGMENTS_LISTED_MAX, retry).await
+    list_some(store, journal, (from, until), SEGMENTS_LISTED_MAX, retry).await
 }
 
 /// The first of the segments that have an entry from this index on, for a reader that continues.
-pub(crate) async fn list_next(store: &dyn BlobStore, journal: &JournalName, from: u64, retry: &RetryPolicy) -> Result<Vec<SegmentName>, BlobError> {
-    Ok(list_some(store, journal, (from, NO_END), 4 * PAGE, retry).await?.names)
+pub(crate) async fn list_next(
+    store: &dyn BlobStore,
+    journal: &JournalName,
+    from: u64,
+    retry: &RetryPolicy,
+) -> Result<Vec<SegmentName>, BlobError> {
+    Ok(list_some(store, journal, (from, NO_END), 4 * PAGE, retry)
+        .await?
+        .names)
 }
 
-async fn list_some(store: &dyn BlobStore, journal: &JournalName, (from, until): (u64, CutId), count: usize, retry: &RetryPolicy) -> Result<Listed, BlobError> {
+async fn list_some(
+    store: &dyn BlobStore,
+    journal: &JournalName,
+    (from, until): (u64, CutId),
+    count: usize,
+    retry: &RetryPolicy,
+) -> Result<Listed, BlobError> {
     let start = from.saturating_sub(WINDOW);
     let bounds = Bounds {
         first: (start, u64::MAX),

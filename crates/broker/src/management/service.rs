@@ -20,7 +20,7 @@ use skep_protocol::node_message::{NodeAnswer, NodeRequest};
 use skep_recovery::planning::preview;
 use skep_system::clock::now_ms;
 
-use crate::management::{LEADER_TIMEOUT, ManagedNode, recovery, refused, report};
+use crate::management::{LEADER_TIMEOUT, ManagedNode, instances, recovery, refused, report};
 
 /// The admin service of this broker.
 pub struct AdminService {
@@ -133,6 +133,20 @@ impl Service for AdminService {
         let taken = store.owned.take_over().await;
         self.node.metrics.kept.note_store_change();
         taken.map_err(failed)
+    }
+
+    async fn start_instance_restoration(
+        &self,
+        request: admin::StartInstanceRestoration,
+    ) -> Reply<admin::instances::Restoration> {
+        instances::start(&self.node, request).await
+    }
+
+    async fn get_instance_restoration(
+        &self,
+        request: admin::GetInstanceRestoration,
+    ) -> Reply<admin::instances::Restoration> {
+        self.node.restorations.jobs.get(&request.id).await
     }
 
     async fn check_restore(&self, request: admin::CheckRestore) -> Reply<admin::RestoreCheck> {

@@ -2,17 +2,27 @@
 
 use axum::http::StatusCode;
 use skep_admin::{Operation, RequestError};
+use skep_protocol::NodeId;
 
 use super::asked::Asked;
 use super::problem::Problem;
 
 /// Executes an operation on any broker.
 pub async fn call<O: Operation>(asked: &Asked, operation: O) -> Result<O::Output, Problem> {
+    call_on(asked, None, operation).await
+}
+
+/// Executes an operation on one broker, or on any.
+pub async fn call_on<O: Operation>(
+    asked: &Asked,
+    broker: Option<NodeId>,
+    operation: O,
+) -> Result<O::Output, Problem> {
     let Some(operations) = &asked.gateway.config.operations else {
         return Err(Problem::forbidden("This gateway has no way to backups"));
     };
     operations
-        .admin(None)
+        .admin(broker)
         .call(operation)
         .await
         .map_err(problem)

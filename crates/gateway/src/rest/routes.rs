@@ -19,8 +19,8 @@ use super::shape::Schemas;
 use super::{
     activation, ad_hoc, backups, batches, brokers, clock, cluster, cluster_variables, conditionals,
     decisions, documents, elements, expressions, global_listeners, identity, instances, jobs, live,
-    messages, modification, openapi, recovery, resources, restoration, search, secrets, usage,
-    user_tasks, whole_cluster,
+    messages, modification, openapi, recovery, resources, restoration, restoration_jobs, search,
+    secrets, usage, user_tasks, whole_cluster,
 };
 
 /// Media type and schema of a content, if there is one.
@@ -161,6 +161,8 @@ fn commands() -> Vec<Route> {
         Route::new(POST, "/process-instances/{processInstanceKey}/migration", "Move a process instance to another version", instances::migrate).queried(&[DRY_RUN]),
         Route::new(POST, "/process-instances/{processInstanceKey}/business-id-assignment", "Give a business id to a process instance that has none", instances::assign_business_id),
         Route::new(POST, "/process-instances/{processInstanceKey}/restoration", "Bring an ended process instance back from a backup", restoration::bring_back).queried(&[DRY_RUN]),
+        Route::new(POST, "/process-instance-restorations", "Find, preview or restore ended process instances", restoration_jobs::start),
+        Route::new(GET, "/process-instance-restorations/{restorationId}", "Get the result of a restoration", restoration_jobs::get),
         Route::new(PUT, "/element-instances/{elementInstanceKey}/variables", "Set variables of an instance or an element", elements::set_variables).queried(&[DRY_RUN]),
         // The path of older Node.js clients.
         Route::new(POST, "/element-instances/{elementInstanceKey}/variables", "The same as `PUT`", elements::set_variables).queried(&[DRY_RUN]),

@@ -11,7 +11,8 @@ use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use skep_backup::journal::{JournalCursor, Moment, Search, Wanted, find_moment};
+use skep_backup::history::{Search, Wanted, find_moment};
+use skep_backup::journal::{JournalCursor, Moment};
 use skep_backup::{
     Cancel, PartitionManifest, RestorableBackup, RestoreError, RetryPolicy, find_restorable,
 };

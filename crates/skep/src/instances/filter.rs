@@ -4,6 +4,7 @@ use jiff::civil::DateTime;
 use jiff::{Span, Timestamp, ZonedDateTime};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
+use skep_recovery::instances::condition_of_json;
 
 /// Shorter numbers are ids of processes rather than keys.
 const KEY_DIGITS_MIN: usize = 10;
@@ -48,24 +49,6 @@ pub fn condition(text: &str) -> Value {
 
 fn has_wildcards(text: &str) -> bool {
     text.contains(['*', '?'])
-}
-
-/// The condition for the JSON of a variable. `4711` is both a number and a text.
-pub fn condition_of_json(typed: &str) -> Value {
-    if typed == "*" {
-        return json!({"$exists": true});
-    }
-    let text = Value::from(typed).to_string();
-    if has_wildcards(typed) {
-        // In a pattern, a backslash makes the next character an ordinary one.
-        return json!({"$like": text.replace('\\', "\\\\")});
-    }
-    match serde_json::from_str::<Value>(typed) {
-        // Numbers are compared as they are written.
-        Ok(Value::Number(_)) => json!({"$in": [typed.trim(), text]}),
-        Ok(value) => json!({"$in": [value.to_string(), text]}),
-        Err(_) => json!(text),
-    }
 }
 
 /// A variable with its new value: JSON, or else text.

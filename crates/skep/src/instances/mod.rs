@@ -21,14 +21,14 @@ mod retry;
 mod tree;
 mod view;
 
-pub use api::{Api, Refusal, text_of};
+pub use api::{Api, text_of};
 pub use arguments::{
     CancelArguments, ConsentArguments, IncidentsArguments, InstanceArguments, InstancesArguments,
     JobsArguments, RestArguments, SetArguments, State, VariablesArguments,
 };
 pub use change::{cancel, set};
 pub use consent::given as is_consented;
-pub use filter::{Since, condition, condition_of_json, since};
+pub use filter::{Since, since};
 pub use incidents::incidents;
 pub use lists::{instances, jobs, variables};
 pub use tree::instance;
