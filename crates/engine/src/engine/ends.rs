@@ -138,6 +138,7 @@ fn evaluate(
         return Ok(None);
     };
     let context = Context {
+        key_floor: 0,
         time: batch.header.time,
         seed: 0,
         first_position: Position(batch.header.first_position.0 + index as i64),

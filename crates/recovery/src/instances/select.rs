@@ -10,14 +10,13 @@ use skep_protocol::Key;
 use super::plan::Plan;
 use super::run::Run;
 use super::{Restorer, at_point, before_end, cluster};
-use crate::past::{PastError, Point, Reader};
+use crate::past::{PastError, Reader};
 use crate::restore::WantedPoint;
 
 /// The requested restore point.
 #[derive(Clone, Copy)]
 pub(super) enum At {
     BeforeEnd,
-    LatestBackup,
     Point(WantedPoint),
 }
 
@@ -26,7 +25,7 @@ pub(super) fn parse_at(selection: &Selection) -> Result<At, PastError> {
         return Ok(At::BeforeEnd);
     };
     Ok(match (text, text.parse(), cluster::millis(text)) {
-        ("latest", ..) => At::LatestBackup,
+        ("latest", ..) => At::Point(WantedPoint::LatestBackup),
         ("now", ..) => At::Point(WantedPoint::Newest),
         (_, Ok(id), _) => At::Point(WantedPoint::Backup(BackupId(id))),
         (.., Some(time)) => At::Point(WantedPoint::At(
@@ -63,10 +62,6 @@ pub(super) fn plan(
     let point = match at {
         At::Point(wanted) => reader.point(wanted)?,
         At::BeforeEnd => reader.point(WantedPoint::Newest)?,
-        At::LatestBackup => Point {
-            moment: None,
-            ..reader.point(WantedPoint::Newest)?
-        },
     };
     // One more than the maximum shows that there are too many.
     let limit = selection.limit.map_or(usize::MAX, |limit| limit as usize);

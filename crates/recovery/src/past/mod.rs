@@ -122,13 +122,14 @@ impl Reader {
     async fn find(&self, wanted: WantedPoint) -> Result<Point, RestoreError> {
         let (store, count) = (&*self.store, self.partition_count.get());
         let (version, retry) = (Bookkeeping::VERSION, RetryPolicy::default());
+        let is_backup = wanted == WantedPoint::LatestBackup;
         let wanted = match wanted {
             WantedPoint::Backup(id) => {
                 let base = find_restorable(store, id, count, version, now_ms(), &retry).await?;
                 return Ok(Point { base, moment: None });
             }
             WantedPoint::At(time) => Wanted::Before(time),
-            WantedPoint::Newest => Wanted::Newest,
+            WantedPoint::Newest | WantedPoint::LatestBackup => Wanted::Newest,
         };
         let search = Search {
             partition_count: count,
@@ -139,7 +140,7 @@ impl Reader {
         let moment = find_moment(store, wanted, &search).await?;
         Ok(Point {
             base: moment.base.clone(),
-            moment: moment.cut.is_some().then_some(moment),
+            moment: (moment.cut.is_some() && !is_backup).then_some(moment),
         })
     }
 
