@@ -97,13 +97,9 @@ impl Broker {
         loggers: Arc<dyn Loggers>,
     ) -> Result<Broker, BrokerError> {
         let keeper = keeper_settings(&config)?;
-        let Storage {
-            store,
-            data,
-            key_floor,
-            timeline,
-        } = Storage::open(&config).await?;
-        let exporters = Arc::new(Exporters::open(&config, &data, timeline)?);
+        let storage = Storage::open(&config).await?;
+        let (store, data) = (storage.store, storage.data);
+        let exporters = Arc::new(Exporters::open(&config, &data, storage.timeline)?);
         let log = open_log(&config, &data)?;
         let governed = govern_by(&log)?;
         let write_back = start_write_back()?;
@@ -112,21 +108,20 @@ impl Broker {
         let internal = cluster::listen_to_nodes(&config).await?;
         let (router, receivers) = cluster::make_router(&config, data.message_partitions());
         open_indexes(&config, &router.local)?;
-        let transfers = move_content(&metrics, &router);
         let backups = store
             .as_ref()
             .map(|store| backup_settings(&config, &data, store, &metrics));
         let shared = Shared {
             config: Arc::new(config.clone()),
             data: data.clone(),
-            key_floor,
+            key_floor: storage.key_floor,
             time_zone: keeper.zone.clone(),
             log: log.clone(),
             store_options: StoreOptions::default(),
             router: Arc::clone(&router),
             write_back: Arc::clone(&write_back),
             backups,
-            transfers,
+            transfers: move_content(&metrics, &router),
             exporters: Arc::clone(&exporters),
         };
         let (replicas, waiting) = start_replicas(&shared, receivers).await;
@@ -148,9 +143,8 @@ impl Broker {
             )?);
         }
         servers.extend(waiting.map(|waiting| tokio::spawn(waiting.start(stopped.clone()))));
-        let api = Api::clone(&management);
         let counted = (Arc::clone(&metrics.calls), &certificates);
-        let (listening, apis) = serve(&config, (api, counted), router).await?;
+        let (listening, apis) = serve(&config, (Api::clone(&management), counted), router).await?;
         if let Some(store) = store {
             servers.extend(maintain_store(store, &config, &node, &stopped));
         }

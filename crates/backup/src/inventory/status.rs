@@ -102,7 +102,7 @@ async fn listed_status(
 ) -> Result<(BackupStatus, Option<Entry>), BackupError> {
     if let Some(known) = known.filter(|known| known.is_of(backup)) {
         let details = known.partitions();
-        let is_whole = backup.objects.contains(&BackupObject::Cluster);
+        let is_whole = known.is_whole || backup.objects.contains(&BackupObject::Cluster);
         let lacks_any = details
             .iter()
             .any(|one| one.state != BackupState::Completed);

@@ -241,7 +241,7 @@ impl Copy<'_> {
             }
             if let Some(other) = &theirs.owner
                 && ours.history.first_of(&other.key).is_none()
-                && (other.revision.is_some() || !self.have_a_backup_in_common().await?)
+                && (theirs.history.all().len() > 1 || !self.have_a_backup_in_common().await?)
             {
                 return Err(CopyError::Foreign {
                     place: to.location(),

@@ -72,7 +72,7 @@ async fn an_interrupted_copy_does_not_exist_and_goes_on() {
     let faulty = Arc::new(FaultyBlobStore::new(Arc::clone(&memory), Plan::None));
     let to: BlobRef = faulty.clone();
     // In the middle of the chunks of the first partition, then right before its manifest.
-    for calls in [10, 16] {
+    for calls in [9, 15] {
         faulty.set_plan(Plan::From(calls, Fault::Refuse(BlobErrorKind::Unreachable)));
         let failed = copy(&from, &to, 1).await;
         assert!(matches!(failed, Err(CopyError::Target(_))), "{failed:?}");

@@ -59,7 +59,14 @@ async fn branched(store: &BlobRef, cut: i64, began_ms: u64) {
 
 /// What a rule that keeps only the last backup deletes, and what is protected from it.
 async fn expiry(store: &BlobRef) -> [Vec<u64>; 2] {
-    let rules = |all: &[&BackupStatus]| all.iter().rev().skip(1).map(|one| one.backup_id).collect();
+    let rules = |all: &[&BackupStatus]| {
+        all.iter()
+            .rev()
+            .skip(1)
+            .rev()
+            .map(|one| one.backup_id)
+            .collect()
+    };
     let expiry = planner(store).await.expiry(&rules).await.unwrap();
     [expiry.superfluous, expiry.foreign].map(|ids| ids.iter().map(|id| id.0).collect())
 }

@@ -62,6 +62,9 @@ pub(crate) struct Entry {
     backup_id: BackupId,
     /// The fingerprint of the objects that the entry was made from.
     of: Print,
+    /// Whether it is complete although its cluster manifest was never written.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_whole: bool,
     /// Ordered by partition, from 1.
     partitions: Vec<Part>,
 }
@@ -160,6 +163,12 @@ impl Entry {
         Some(Self {
             backup_id,
             of: stored.print,
+            is_whole: !stored
+                .objects
+                .contains(&crate::format::layout::BackupObject::Cluster)
+                && details
+                    .iter()
+                    .all(|one| one.state == BackupState::Completed),
             partitions: partitions.collect::<Option<_>>()?,
         })
     }
