@@ -8,6 +8,8 @@ import { Head } from "../ui/head.tsx";
 import { counted, Failure, number, Title } from "../ui/parts.tsx";
 import { State } from "../ui/state.tsx";
 import { Ago, duration } from "../ui/time.tsx";
+import { useBackupProblems } from "./backups/data.ts";
+import { BackupProblems } from "./backups/status.tsx";
 
 /** A replica of a partition, as `GET /v2/brokers` tells it. */
 export interface Replica {
@@ -82,30 +84,32 @@ const Cluster: View = () => {
     [],
     { every: EVERY },
   );
-  const brokers = data?.items ?? [];
+  const problems = useBackupProblems();
+  // After a failed request, the previous result may no longer be true.
+  const brokers = (!error && data?.items) || [];
   const found = troubles(brokers);
   return (
     <>
       <Title>Cluster</Title>
       <Failure error={error} />
-      {data &&
-        (found.length === 0 ? (
-          <p>
-            <State kind="done">All is well</State> {counted(brokers.length, "broker")},{" "}
-            {counted(
-              new Set(brokers.flatMap((one) => one.partitions.map((part) => part.partitionId)))
-                .size,
-              "partition",
-            )}
-            .
-          </p>
-        ) : (
-          <ul class="problem" aria-label="What needs somebody">
-            {found.map((trouble) => (
-              <li key={trouble}>{trouble}</li>
-            ))}
-          </ul>
-        ))}
+      {brokers.length > 0 && found.length === 0 && problems?.length === 0 && (
+        <p>
+          <State kind="done">All is well</State> {counted(brokers.length, "broker")},{" "}
+          {counted(
+            new Set(brokers.flatMap((one) => one.partitions.map((part) => part.partitionId))).size,
+            "partition",
+          )}
+          .
+        </p>
+      )}
+      {found.length > 0 && (
+        <ul class="problem" aria-label="What needs somebody">
+          {found.map((trouble) => (
+            <li key={trouble}>{trouble}</li>
+          ))}
+        </ul>
+      )}
+      {!error && <BackupProblems problems={problems} hasLink />}
       {brokers.map((broker) => (
         <BrokerPanel key={broker.nodeId} broker={broker} />
       ))}

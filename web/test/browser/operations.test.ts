@@ -6,10 +6,10 @@ test("a backup is taken, and tells how to go back to it", async () => {
     await page.getByRole("button", { name: "Take a backup" }).click();
     const id = await page.getByLabel(/Its number/).inputValue();
     await page.keyboard.press("Enter");
-    const backup = page.getByRole("listitem").filter({ hasText: `Backup ${id}` });
+    const backup = page.getByRole("listitem").filter({ hasText: new RegExp(`Backup ${id}\\b`) });
     await backup.locator("summary").getByText("Complete").waitFor();
     await backup.locator("summary").press("Enter");
-    await page.getByText(`skep restore --backupId=${id}`).waitFor();
+    await page.getByText(`skep restore cluster --backupId=${id}`).waitFor();
     await picture(page, "backup");
   });
 });

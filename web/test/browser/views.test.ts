@@ -68,7 +68,7 @@ test("every view is accessible, light and dark", async () => {
     [`/decisions/${run}-fee`, "td[data-row-id=any]"],
     ["/operations", "td"],
     [`/operations/${keys.operation}`, "text=failed again"],
-    ["/backups", "text=Take a backup"],
+    ["/backups", "text=Work at risk"],
     ["/cluster", "text=All is well"],
     ["/deploy", "text=Drop files here"],
     [`/search?q=${run}`, "text=Variables with this value"],

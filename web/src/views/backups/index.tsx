@@ -1,36 +1,33 @@
-// Backups on a time line: to which moments one can go back, and how.
+// The Backups page: the recovery status, the timelines and the list of backups.
 
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { call } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
+import { moment } from "../../moments.ts";
 import { refine } from "../../router.ts";
 import { bytes } from "../../ui/bytes.ts";
 import { Head } from "../../ui/head.tsx";
-import { Copy, Dialog, Empty, Failure, Title } from "../../ui/parts.tsx";
+import { Dialog, Empty, Failure, Title } from "../../ui/parts.tsx";
 import { type Kind, State } from "../../ui/state.tsx";
-import { Ago, duration, Time } from "../../ui/time.tsx";
+import { Ago, Time } from "../../ui/time.tsx";
+import {
+  type Backup,
+  backupProblems,
+  listBackups,
+  type Part,
+  recoveryStatus,
+  repairCommand,
+} from "./data.ts";
+import type { Base, History } from "./history.ts";
+import { Command, RestorePreview } from "./preview.tsx";
+import { BackupProblems, Status } from "./status.tsx";
+import { DEFAULT_PERIOD, Timelines } from "./timelines.tsx";
 
-interface Part {
-  partitionId: number;
-  state: string;
-  failureReason: string | null;
-  createdAt: string | null;
-  lastUpdatedAt: string | null;
-  checkpointPosition: number | null;
-  brokerId: number | null;
-}
-
-export interface Backup {
-  backupId: number;
-  state: string;
-  failureReason: string | null;
-  lastVerifiedAt: string | null;
-  sound: boolean | null;
-  storedBytes: number | null;
-  newBytes: number | null;
-  details: Part[];
-}
+/** Milliseconds between requests. They read the backup store; the history lists the log archive. */
+const LIST_PAUSE = 1000;
+const STATUS_EVERY = 10_000;
+const HISTORY_EVERY = 120_000;
 
 const states: Record<string, [Kind, string]> = {
   COMPLETED: ["done", "Complete"],
@@ -45,10 +42,42 @@ export function takenAt(backup: Backup): string | null {
   return times.sort()[0] ?? null;
 }
 
+function readHistory(period: string, signal: AbortSignal): Promise<History> {
+  const since = moment(period, new Date());
+  const query = since ? `?sinceMs=${Math.max(0, since.getTime())}` : "";
+  return call("GET", `/backups/timelines${query}`, { signal });
+}
+
+/** Calls `react` when a value changes, but not when it first becomes known. */
+function useChange(value: string | undefined, react: () => void): void {
+  const previous = useRef(value);
+  useEffect(() => {
+    if (previous.current !== undefined) react();
+    previous.current = value;
+  }, [value]);
+}
+
 const Backups: View = ({ place }) => {
-  const backups = useLoaded((signal) => call<Backup[]>("GET", "/backups/runtime", { signal }), []);
+  const period = place.query.get("since") ?? DEFAULT_PERIOD;
+  const backups = useLoaded(listBackups, [], { pause: LIST_PAUSE, every: STATUS_EVERY });
+  const recovery = useLoaded(recoveryStatus, [], { live: false, every: STATUS_EVERY });
+  const history = useLoaded((signal) => readHistory(period, signal), [period], {
+    live: false,
+    every: HISTORY_EVERY,
+  });
+  useChange(backups.data?.map((one) => [one.backupId, one.state, one.sound]).join(), () => {
+    recovery.reload();
+    history.reload();
+  });
+  useChange(
+    recovery.data && `${recovery.data.timeline} ${recovery.data.restorable}`,
+    history.reload,
+  );
   const [isTaking, setTaking] = useState(false);
-  const all = backups.data ?? [];
+  // After a failed request, the previous result may no longer be true.
+  const status = recovery.error ? undefined : recovery.data;
+  const all = (!backups.error && backups.data) || [];
+  const bases = new Map(history.data?.backups.map((base) => [base.backupId, base]));
   const chosen = place.query.get("backup");
   return (
     <>
@@ -63,9 +92,17 @@ const Backups: View = ({ place }) => {
       >
         Backups
       </Title>
-      <Failure error={backups.error} />
-      {backups.data && <Summary all={all} />}
-      {backups.data && all.length === 0 && (
+      <BackupProblems problems={backupProblems(status?.problem ?? null, all)} />
+      <Failure error={backups.error ?? recovery.error} />
+      {status && <Status status={status} />}
+      {all.length > 0 && (
+        <Timelines
+          history={history.error ? undefined : history.data}
+          error={history.error}
+          query={place.query}
+        />
+      )}
+      {!backups.error && backups.data?.length === 0 && (
         <section class="panel">
           <Empty title="There is no backup yet.">
             A backup has everything that runs, at one moment. Nothing stops while it is taken.
@@ -77,42 +114,32 @@ const Backups: View = ({ place }) => {
           <Entry
             key={backup.backupId}
             backup={backup}
-            isOpen={chosen === String(backup.backupId)}
+            base={bases.get(backup.backupId)}
+            isOpen={chosen === backup.backupId}
           />
         ))}
       </ol>
       {isTaking && (
-        <Take last={all[0]?.backupId ?? 0} close={() => setTaking(false)} done={backups.reload} />
+        <Take
+          last={BigInt(all[0]?.backupId ?? 0)}
+          close={() => setTaking(false)}
+          done={backups.reload}
+        />
       )}
     </>
   );
 };
 
-/** The one thing that matters: how much would be lost now. */
-function Summary({ all }: { all: Backup[] }) {
-  const last = all.find((backup) => backup.state === "COMPLETED");
-  if (!last) {
-    if (all.length === 0) return null;
-    return <p class="notice">None of these can be restored yet.</p>;
-  }
-  return (
-    <p>
-      If everything were lost now, the work of the last <strong>{since(takenAt(last))}</strong>{" "}
-      would be gone.
-    </p>
-  );
-}
-
-/** How long ago a moment was. The page draws it anew with each change of the cluster. */
-function since(at: string | null): string {
-  return at ? duration(Math.max(1000, Date.now() - Date.parse(at))) : "–";
-}
-
-function Entry({ backup, isOpen }: { backup: Backup; isOpen: boolean }) {
-  const [kind, word] = states[backup.state] ?? (["waiting", backup.state] as const);
+function Entry(props: { backup: Backup; base: Base | undefined; isOpen: boolean }) {
+  const { backup, base, isOpen } = props;
+  const isDamaged = backup.sound === false || base?.damaged === true;
+  const isRestorable = backup.state === "COMPLETED" && !isDamaged;
+  const [kind, word]: [Kind, string] = isDamaged
+    ? ["stuck", "Damaged"]
+    : (states[backup.state] ?? ["waiting", backup.state]);
   const toggle = (event: Event) => {
     const open = (event.currentTarget as HTMLDetailsElement).open;
-    if (open !== isOpen) refine({ backup: open ? String(backup.backupId) : undefined });
+    if (open !== isOpen) refine({ backup: open ? backup.backupId : undefined });
   };
   return (
     <li data-kind={kind}>
@@ -122,16 +149,23 @@ function Entry({ backup, isOpen }: { backup: Backup; isOpen: boolean }) {
             <Time at={takenAt(backup)} />
           </strong>
           <State kind={kind}>{word}</State>
-          <Verified backup={backup} />
+          {base?.relation === "ABANDONED" && <State kind="ended">Abandoned</State>}
+          {isRestorable && <Verified backup={backup} />}
           <span class="muted size">
             {backup.newBytes != null && `${bytes(backup.newBytes)} new of `}
             {backup.storedBytes != null && bytes(backup.storedBytes)}
           </span>
-          <span class="muted">Backup {backup.backupId}</span>
+          <span class="muted">
+            Backup {backup.backupId}
+            {base && `, timeline ${base.timeline}`}
+          </span>
         </summary>
         <div class="inside work">
           {backup.failureReason && <Failure error={new Error(backup.failureReason)} />}
-          {backup.state === "COMPLETED" && <Restore id={backup.backupId} />}
+          {(isDamaged || backup.indexDamaged) && (
+            <Repair id={backup.backupId} isRestorable={isRestorable} />
+          )}
+          {isRestorable && isOpen && <RestorePreview target={{ backupId: backup.backupId }} />}
           <Parts parts={backup.details} />
         </div>
       </details>
@@ -140,9 +174,8 @@ function Entry({ backup, isOpen }: { backup: Backup; isOpen: boolean }) {
 }
 
 function Verified({ backup }: { backup: Backup }) {
-  if (backup.state !== "COMPLETED") return null;
   if (!backup.lastVerifiedAt) return <span class="muted">not verified yet</span>;
-  if (backup.sound === false) return <State kind="stuck">Damaged</State>;
+  if (backup.indexDamaged) return <State kind="waiting">Index damaged</State>;
   return (
     <span class="muted">
       verified <Ago at={backup.lastVerifiedAt} />
@@ -150,22 +183,16 @@ function Verified({ backup }: { backup: Backup }) {
   );
 }
 
-/** The commands for this point. The page itself restores nothing: one click must not end the present. */
-function Restore({ id }: { id: number }) {
-  const commands = `skep restore --backupId=${id}`;
+function Repair({ id, isRestorable }: { id: string; isRestorable: boolean }) {
   return (
     <div>
       <p>
-        To go back to this moment, stop all brokers, empty their data directories, run this for each
-        with its configuration, and start them again:
+        {isRestorable
+          ? "After a restore of this backup, searches would miss ended instances."
+          : "This backup cannot be restored."}{" "}
+        This command repairs it, if the store or the cluster still has the content:
       </p>
-      <p class="command">
-        <code>{commands}</code>
-        <Copy text={commands} />
-      </p>
-      <p class="muted">
-        <code>--dry-run</code> behind it only checks that everything is there.
-      </p>
+      <Command text={repairCommand(id)} />
     </div>
   );
 }
@@ -200,8 +227,8 @@ function took({ createdAt, lastUpdatedAt, state }: Part): string {
   return ms < 0 ? "–" : `${(ms / 1000).toFixed(1)} s`;
 }
 
-function Take({ last, close, done }: { last: number; close: () => void; done: () => void }) {
-  const [id, setId] = useState(last + 1);
+function Take({ last, close, done }: { last: bigint; close: () => void; done: () => void }) {
+  const [id, setId] = useState(String(last + 1n));
   const submit = async () => {
     await call("POST", "/backups/runtime", { body: { backupId: id } });
     done();
@@ -212,7 +239,7 @@ function Take({ last, close, done }: { last: number; close: () => void; done: ()
       action="Take it"
       submit={submit}
       close={close}
-      isReady={id > last}
+      isReady={/^\d+$/.test(id) && BigInt(id) > last}
     >
       <p>
         It has everything that was acknowledged until now. Work goes on meanwhile, and only what has
@@ -222,10 +249,9 @@ function Take({ last, close, done }: { last: number; close: () => void; done: ()
         Its number
         <small>{last ? `Higher than ${last}, the latest` : "Any number above 0"}</small>
         <input
-          type="number"
-          min={last + 1}
+          inputMode="numeric"
           value={id}
-          onInput={(event) => setId(event.currentTarget.valueAsNumber)}
+          onInput={(event) => setId(event.currentTarget.value.trim())}
         />
       </label>
     </Dialog>

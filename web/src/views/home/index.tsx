@@ -6,6 +6,8 @@ import { useLoaded } from "../../live.ts";
 import { address } from "../../router.ts";
 import { Head } from "../../ui/head.tsx";
 import { Copy, counted, Failure, number, Title } from "../../ui/parts.tsx";
+import { useBackupProblems } from "../backups/data.ts";
+import { BackupProblems } from "../backups/status.tsx";
 import { Causes } from "../incidents/causes.tsx";
 import { causes } from "../incidents/data.ts";
 import { PAUSE, type Process, processes, total } from "./data.ts";
@@ -14,6 +16,8 @@ import { Throughput } from "./throughput.tsx";
 /** Causes and processes on this page; others have pages of their own. */
 const CAUSES = 8;
 const PROCESSES = 10;
+/** Milliseconds between checks of the headline: a broker that stops announces no change. */
+const EVERY = 10_000;
 
 const Home: View = () => {
   const stuck = useLoaded((signal) => causes({ state: "ACTIVE" }, CAUSES, signal), [], {
@@ -24,16 +28,18 @@ const Home: View = () => {
   const instances = useLoaded(
     (signal) => total({ state: "ACTIVE", hasIncident: true }, signal),
     [],
-    { pause: PAUSE },
+    { pause: PAUSE, every: EVERY },
   );
-  if (all.data?.total === 0) return <Welcome />;
+  const problems = useBackupProblems();
+  if (all.data?.total === 0) return <Welcome problems={problems} />;
   return (
     <>
       <Title name={instances.data?.count ? `${number(instances.data.count)} stuck` : "Home"}>
-        {instances.data ? headline(instances.data) : "Home"}
+        {instances.data && !instances.error ? headline(instances.data) : "Home"}
         {found > 1 && <small class="total">{number(found)} causes</small>}
       </Title>
-      <Failure error={stuck.error} />
+      <Failure error={stuck.error ?? instances.error} />
+      <BackupProblems problems={problems} hasLink />
       {found > 0 && (
         <section class="panel" aria-label="Causes">
           <Causes items={stuck.data?.items ?? []} words={[]} />
@@ -105,10 +111,11 @@ function Processes({ items, total: all }: { items: Process[]; total: number }) {
 const commands = ["skep deploy examples/order.bpmn", "skep start order"];
 
 /** What to do first. */
-function Welcome() {
+function Welcome({ problems }: { problems: string[] | undefined }) {
   return (
     <>
       <Title name="Home">Welcome to Skep</Title>
+      <BackupProblems problems={problems} hasLink />
       <section class="panel welcome">
         <div class="inside">
           <h2>Deploy your first process</h2>

@@ -16,6 +16,7 @@ import { Elements } from "./elements.tsx";
 import { marksOf } from "./marks.ts";
 import { Move } from "./move.tsx";
 import { Cancel, Migrate, Resume, Suspend } from "./repair.tsx";
+import { Restore } from "./restore.tsx";
 import { Took } from "./took.tsx";
 import { Troubles } from "./troubles.tsx";
 
@@ -25,7 +26,7 @@ const Instance: View = ({ place }) => {
   return <Page key={key} instance={key} place={place} />;
 };
 
-type Open = "move" | "migrate" | "suspend" | "resume" | "cancel" | undefined;
+type Open = "move" | "migrate" | "suspend" | "resume" | "cancel" | "restore" | undefined;
 
 function Page({ instance: key, place }: { instance: string; place: Place }) {
   const loaded = useLoaded(
@@ -103,6 +104,7 @@ function Shown({ instance, place }: { instance: Data; place: Place }) {
         <Details instance={instance} place={place} model={model} />
       </div>
       {open === "cancel" && <Cancel instance={instance} close={close} />}
+      {open === "restore" && <Restore instance={key} model={model} close={close} />}
       {open === "suspend" && <Suspend instance={instance} close={close} />}
       {open === "resume" && <Resume instance={instance} close={close} />}
       {open === "migrate" && (
@@ -145,6 +147,11 @@ function Head({ instance, open }: { instance: Data; open: (what: Open) => void }
       ))}
     </>
   );
+  const restore = instance.state === "TERMINATED" && (
+    <button type="button" onClick={() => open("restore")}>
+      Restore
+    </button>
+  );
   const actions = isRunning && (
     <>
       {instance.state === "SUSPENDED" ? (
@@ -174,7 +181,7 @@ function Head({ instance, open }: { instance: Data; open: (what: Open) => void }
       <Title
         name={`${instance.processDefinitionName || id} ${instance.processInstanceKey}`}
         trail={trail}
-        actions={actions}
+        actions={actions || restore}
       >
         {instance.processDefinitionName || id} <InstanceState {...instance} />
       </Title>

@@ -29,7 +29,7 @@ export function Cancel({ instance, close }: Properties) {
       submit={submit}
       close={close}
     >
-      <p>It ends at once, with all that it has called. This cannot be undone.</p>
+      <p>It ends at once, with all that it has called. It can be restored only from a backup.</p>
       <Preview method="POST" path={path} body={{}} />
     </Dialog>
   );

@@ -1,0 +1,83 @@
+// Backups and the recovery status, as the REST API reports them.
+
+import { call, callForText, Problem } from "../../api/client.ts";
+import { plain, read } from "../../json.ts";
+import { useLoaded } from "../../live.ts";
+
+export interface Part {
+  partitionId: number;
+  state: string;
+  failureReason: string | null;
+  createdAt: string | null;
+  lastUpdatedAt: string | null;
+  brokerId: number | null;
+}
+
+export interface Backup {
+  backupId: string;
+  state: string;
+  failureReason: string | null;
+  lastVerifiedAt: string | null;
+  sound: boolean | null;
+  indexDamaged: boolean | null;
+  storedBytes: number | null;
+  newBytes: number | null;
+  details: Part[];
+}
+
+export interface Recovery {
+  continuous: boolean;
+  restorable: boolean;
+  timeline: number | null;
+  restorePointMs: number | null;
+  baseBackupId: string | null;
+  millisecondsBehind: number | null;
+  problem: string | null;
+}
+
+/** Milliseconds between checks on Home and Cluster. Each costs requests to the backup store. */
+const EVERY = 30_000;
+
+/** All backups, the newest first. This route has numeric ids, which can exceed 2^53. */
+export async function listBackups(signal: AbortSignal): Promise<Backup[]> {
+  const all = plain(read(await callForText("/backups/runtime", signal))) as Backup[];
+  return all.map((backup) => ({ ...backup, backupId: String(backup.backupId) }));
+}
+
+export function recoveryStatus(signal: AbortSignal): Promise<Recovery> {
+  return call("GET", "/backups/recovery", { signal });
+}
+
+export const repairCommand = (id: string) => `skep backup verify ${id} --repair`;
+
+/** The status's problem, and damage to other backups. */
+export function backupProblems(
+  problem: string | null,
+  backups: Pick<Backup, "backupId" | "sound" | "indexDamaged">[],
+): string[] {
+  const found = problem ? [`${problem.replace(/\.$/, "")}.`] : [];
+  const [first, ...others] = backups
+    .filter((backup) => backup.sound === false || backup.indexDamaged)
+    .filter((backup) => !problem?.includes(repairCommand(backup.backupId)));
+  if (!first) return found;
+  const part = first.sound === false ? "Backup" : "The search index in backup";
+  const verb = others.length > 0 ? `and ${others.length} more are` : "is";
+  const id = first.backupId;
+  return [...found, `${part} ${id} ${verb} damaged. Run '${repairCommand(id)}'.`];
+}
+
+/** The current backup problems; undefined until they are known. */
+export function useBackupProblems(): string[] | undefined {
+  const { data, error } = useLoaded(
+    async (signal) => {
+      const { problem, restorable } = await recoveryStatus(signal);
+      // The list would only time out if the store is down.
+      return backupProblems(problem, problem && !restorable ? [] : await listBackups(signal));
+    },
+    [],
+    { live: false, every: EVERY },
+  );
+  if (!error) return data;
+  const isDisabled = error instanceof Problem && [403, 404].includes(error.status);
+  return isDisabled ? [] : [`The backup status is unknown. ${error.message}`];
+}
