@@ -35,7 +35,8 @@ use tokio::task::JoinHandle;
 use tracing::{error, warn};
 
 use crate::archive::control::Control;
-use crate::archive::lag::{ArchivedCut, ESTIMATE_MS_MIN, Lag};
+use crate::archive::lag::ESTIMATE_MS_MIN;
+pub use crate::archive::lag::{ArchivedCut, Lag};
 use crate::archive::log::Log;
 use crate::archive::read_back::ReadBack;
 use crate::archive::shown::Shown;

@@ -7,6 +7,7 @@ pub mod monitor;
 
 use skep_admin::{ArchiveProgress, RecoveryStatus};
 use skep_backup::history::{Coverage, Planner, Recorded, Search};
+use skep_backup::testkit::Bug;
 use skep_backup::{BackupState, RestoreError, RetryPolicy};
 use skep_blob::BlobStore;
 
@@ -96,6 +97,7 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
     };
     let reason = match coverage {
         None => Some("this timeline has no usable base backup".to_owned()),
+        Some(_) if Bug::UploadedCounts.is_planted() => None,
         Some(coverage) => interruption(coverage, archives),
     };
     if let Some(reason) = reason {

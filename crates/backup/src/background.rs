@@ -77,6 +77,9 @@ pub async fn run_as<T: Send + 'static>(
 pub(crate) async fn run<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, BackgroundError> {
+    if crate::testkit::runs_inline() {
+        return Ok(work());
+    }
     let prepare = || {
         lower_priority();
         stand_back();

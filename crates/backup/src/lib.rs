@@ -47,6 +47,7 @@ mod point;
 mod restore;
 mod restore_error;
 mod retry;
+pub mod testkit;
 mod upload;
 
 pub use background::{BackgroundError, apart, apart_and_due, run_as};

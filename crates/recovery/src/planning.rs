@@ -4,6 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use skep_admin::{Point, RestorePreview, Selection};
 use skep_backup::history::{Plan, Planner, Search, Target, Wanted};
+use skep_backup::testkit::Bug;
 use skep_backup::{BackupId, RestoreError};
 use skep_blob::{BlobStore, hidden_backups, refuse_if_sealed};
 
@@ -66,6 +67,9 @@ pub async fn plan(
     ) {
         // Without the key, a store with encrypted backups seems empty.
         refuse_if_sealed(store).await?;
+    }
+    if Bug::HiddenIgnored.is_planted() {
+        return planned;
     }
     let Some(hidden) = hidden_backups(store).await? else {
         return planned;

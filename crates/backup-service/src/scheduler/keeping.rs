@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use skep_backup::testkit::Bug;
 use skep_backup::{BackupId, ScheduledBackup};
 use skep_blob::BlobRef;
 use skep_system::clock::now_ms;
@@ -183,7 +184,9 @@ impl<C: Cluster> Keeper<C> {
             true => Some(self.cluster.recovery().await),
             false => None,
         };
-        let Some(status) = status.filter(|status| status.needs_backup) else {
+        let Some(status) =
+            status.filter(|status| status.needs_backup && !Bug::BaseNotTaken.is_planted())
+        else {
             self.base_attempt = None;
             return None;
         };

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use skep_backup::history::{Recorded, key_ceiling, next_key_floor};
+use skep_backup::testkit::Bug;
 use skep_backup::{BackupError, RetryPolicy};
 use skep_blob::BlobStore;
 use skep_data_dir::{Activation, Incarnation, RestoreMarker};
@@ -85,6 +86,9 @@ pub async fn activate(
     // Only the first cluster of a store counts from 1.
     if has_gone_back || data.is_first_run && (data.marker.is_some() || ceiling > 0) {
         activation.key_floor = next_key_floor(ceiling, process_nonce());
+    }
+    if Bug::KeysReused.is_planted() {
+        activation.key_floor = 0;
     }
     save(&activation, data.directory);
     activation

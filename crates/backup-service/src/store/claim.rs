@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use skep_backup::history::{Cause, Origin, Planner, Recorded, Search, Timeline};
+use skep_backup::testkit::Bug;
 use skep_backup::{BackupError, BackupState, RetryPolicy, StoreOwner, read_backup};
 use skep_blob::BlobStore;
 use tokio::time::sleep;
@@ -151,7 +152,7 @@ impl Claim<'_> {
         // Release 6db3a4c5 used the incarnation as the key.
         let theirs = current.incarnation.as_ref().unwrap_or(&current.log);
         let is_new_restore = self.restored.is_some_and(|own| own.incarnation != *theirs);
-        if belongs(self.log()) {
+        if belongs(self.log()) || Bug::TimelineReused.is_planted() {
             return None;
         }
         let mut answers = Vec::new();

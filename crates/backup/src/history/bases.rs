@@ -17,6 +17,7 @@ use crate::ids::{BackupId, PartitionId};
 use crate::inventory::status::{BackupState, BackupStatus};
 use crate::limits::MANIFEST_READS;
 use crate::retry::RetryPolicy;
+use crate::testkit::Bug;
 
 const CACHE: &str = "backup-logs.json";
 const FORMAT: Format = Format {
@@ -166,7 +167,9 @@ async fn describe(
         begun_ms,
         time_ms: begun_ms,
         position: position.unwrap_or(0),
-        damaged: status.verified.is_some_and(|verified| !verified.sound),
+        damaged: status.verified.is_some_and(|verified| {
+            !verified.sound || Bug::IndexDamageBlocks.is_planted() && verified.index_damaged
+        }),
     };
     if let Some(cached) =
         cached.filter(|one| (one.begun_ms, one.position) == (begun_ms, base.position))

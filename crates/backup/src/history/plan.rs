@@ -15,6 +15,7 @@ use crate::journal::moment::{JournalGap, shown};
 use crate::journal::survey::{Start, Survey, Until};
 use crate::limits::{ALTERNATIVES_MAX, RESTORES_CHAINED_MAX};
 use crate::restore_error::RestoreError;
+use crate::testkit::Bug;
 
 /// Which restore point is wanted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -280,6 +281,13 @@ impl Facts {
     /// backup has nothing to restore, so its predecessor counts.
     fn current_at(&self, time_ms: u64) -> Option<&Timeline> {
         let Recorded { history, bases, .. } = &self.recorded;
+        if Bug::ClockDecides.is_planted() {
+            return history
+                .all()
+                .iter()
+                .filter(|one| one.cause != Cause::Undo)
+                .max_by_key(|one| one.began_ms);
+        }
         let succession = history.succession();
         let has_begun = |timeline: &&&Timeline| {
             let first = history.first_of(&timeline.log).unwrap_or(timeline);
@@ -296,6 +304,9 @@ impl Facts {
     /// The backup that `latest` stands for.
     pub(crate) fn latest(&self) -> Option<&BaseBackup> {
         let Recorded { history, bases, .. } = &self.recorded;
+        if Bug::LatestById.is_planted() {
+            return bases.all.last();
+        }
         bases
             .lineage(history, self.current_at(u64::MAX)?)
             .first()
@@ -517,6 +528,9 @@ impl Facts {
             ..
         } = &self.recorded;
         let mut notes = Vec::new();
+        if Bug::NotesOmitted.is_planted() {
+            return Ok(notes);
+        }
         let lineage = bases.lineage(history, timeline);
         for base in lineage.iter().take_while(|base| base.id != route.base) {
             if let Some(Err(reason)) = self.checkpoints.get(&base.id) {

@@ -13,6 +13,7 @@ use crate::history::record::Recorded;
 use crate::history::timeline::Timeline;
 use crate::ids::BackupId;
 use crate::inventory::status::{BackupState, BackupStatus};
+use crate::testkit::Bug;
 
 /// Returns those of the given backups that no retention rule keeps.
 pub(crate) type Rules<'a> = dyn Fn(&[&BackupStatus]) -> Vec<BackupId> + Sync + 'a;
@@ -41,7 +42,9 @@ impl Facts {
         let lineage = bases.lineage(history, current);
         let lineage: BTreeSet<BackupId> = lineage.iter().map(|base| base.id).collect();
         let is_own = |one: &&BackupStatus| {
-            one.state != BackupState::Completed || lineage.contains(&one.backup_id)
+            one.state != BackupState::Completed
+                || lineage.contains(&one.backup_id)
+                || Bug::AncestryIgnored.is_planted()
         };
         let (own, others): (Vec<_>, Vec<_>) = backups.iter().partition(is_own);
         let mut superfluous = rules(&own);

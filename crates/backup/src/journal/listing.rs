@@ -7,9 +7,10 @@ use futures::StreamExt;
 use skep_blob::{BlobError, BlobErrorKind, BlobStore};
 use skep_protocol::CutId;
 
-use crate::journal::names::{JournalName, SUSPECT, SegmentName};
+use crate::journal::names::{JOURNAL, JournalName, SUSPECT, SegmentName};
 use crate::limits::SEGMENTS_LISTED_MAX;
 use crate::retry::RetryPolicy;
+use crate::testkit::Bug;
 
 /// Names in one page of a cloud store's listing.
 const PAGE: usize = 1_000;
@@ -145,6 +146,9 @@ async fn list_some(
     count: usize,
     retry: &RetryPolicy,
 ) -> Result<Listed, BlobError> {
+    if Bug::ArchiveListed.is_planted() {
+        store.list(JOURNAL).count().await;
+    }
     let start = from.saturating_sub(WINDOW);
     let bounds = Bounds {
         first: (start, u64::MAX),

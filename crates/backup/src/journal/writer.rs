@@ -20,6 +20,7 @@ use crate::journal::names::JournalName;
 use crate::journal::place::{Effect, LogHash, LogPlace};
 use crate::journal::segment::{AddError, FinishedSegment, SegmentDraft, StoredForm};
 use crate::retry::RetryPolicy;
+use crate::testkit::Bug;
 
 /// The committed log of a partition, as a replica has it.
 pub trait CommittedLog {
@@ -189,6 +190,7 @@ impl JournalWriter {
         end: Index,
         bytes: u64,
     ) -> Result<Option<NextPart>, ContinueError> {
+        let end = Index(end.0 - u64::from(Bug::FinalCutLost.is_planted()));
         let Some(begin) = self.place.filter(|place| place.next < end) else {
             return Ok(None);
         };

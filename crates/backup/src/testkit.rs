@@ -1,0 +1,64 @@
+//! Deliberate bugs of recovery, which the test of operator histories has to find.
+//!
+//! **Invariant**: a setting applies only to the thread that makes it. Without the feature `testkit`
+//! the checks compile to nothing.
+
+use std::cell::Cell;
+
+/// A deliberate bug.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Bug {
+    /// A restored cluster joins the current timeline instead of beginning one.
+    TimelineReused,
+    /// The log that began last by the clock counts as current.
+    ClockDecides,
+    /// `latest` is the highest id.
+    LatestById,
+    /// Retention applies to the backups of all timelines.
+    AncestryIgnored,
+    /// The status counts what is uploaded, whether or not a base leads there.
+    UploadedCounts,
+    /// The scheduler does not take a missing base backup.
+    BaseNotTaken,
+    /// A restore does not name the work of other timelines.
+    NotesOmitted,
+    /// A restore ignores backups that encryption hides.
+    HiddenIgnored,
+    /// The last entry of a log, and with it the final cut, is not archived.
+    FinalCutLost,
+    /// Keys continue from the restored counters.
+    KeysReused,
+    /// Damage to the search index makes a backup unusable.
+    IndexDamageBlocks,
+    /// The planner lists the whole log archive.
+    ArchiveListed,
+}
+
+thread_local! {
+    static PLANTED: Cell<Option<Bug>> = const { Cell::new(None) };
+    static INLINE: Cell<bool> = const { Cell::new(false) };
+}
+
+impl Bug {
+    /// Whether this thread has the bug.
+    #[inline]
+    pub fn is_planted(self) -> bool {
+        cfg!(feature = "testkit") && PLANTED.get() == Some(self)
+    }
+}
+
+/// Runs a simulation on this thread. Short background work runs inline meanwhile: for tiny objects,
+/// a thread would cost more than the work.
+#[cfg(feature = "testkit")]
+pub fn simulate<T>(bug: Option<Bug>, run: impl FnOnce() -> T) -> T {
+    PLANTED.set(bug);
+    INLINE.set(true);
+    let result = run();
+    PLANTED.set(None);
+    INLINE.set(false);
+    result
+}
+
+pub(crate) fn runs_inline() -> bool {
+    cfg!(feature = "testkit") && INLINE.get()
+}
