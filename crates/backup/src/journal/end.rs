@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use skep_blob::BlobStore;
-use skep_protocol::{DecodeError, Index};
+use skep_protocol::{DecodeError, Index, LogEntry};
 
 use crate::error::BackupError;
 use crate::journal::listing::list_before;
@@ -41,6 +41,20 @@ impl JournalEnd {
     /// The place behind the last entry.
     pub fn place(&self) -> LogPlace {
         self.place
+    }
+
+    /// Whether its last cut is marked as the last consistent one, so that a gap must follow.
+    pub(crate) fn cuts_end(&self) -> Result<bool, DecodeError> {
+        let Some(last) = self.segment.cuts.last() else {
+            return Ok(false);
+        };
+        let mut walk = self.segment.walk();
+        walk.pass_until(last.index)?;
+        let Some((entry, _)) = walk.pass()? else {
+            return Ok(false);
+        };
+        let cut = LogEntry::cut(&LogEntry::pack(entry.bytes())?)?;
+        Ok(cut.is_some_and(|cut| cut.is_last))
     }
 
     /// Compares the journal with entries of a log, in order.

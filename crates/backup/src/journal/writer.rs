@@ -120,6 +120,11 @@ impl JournalWriter {
                 (writer.place, writer.anew_from) = (None, Index(next.0 + 1));
                 Continued::BehindGap(lacks(next))
             }
+            // The previous leader has begun a gap, and reported it.
+            Compared::Same | Compared::Unknown if end.cuts_end()? => {
+                (writer.place, writer.anew_from) = (None, Index(next.0 + 1));
+                Continued::Whole
+            }
             Compared::Same | Compared::Unknown => {
                 writer.place = Some(end.place());
                 Continued::Whole

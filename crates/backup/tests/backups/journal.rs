@@ -547,6 +547,41 @@ async fn a_new_leader_finds_where_the_journal_ends() {
     assert_eq!(all().await.unwrap(), [next, journal]);
 }
 
+impl CommittedLog for Log {
+    fn first(&self) -> std::io::Result<Index> {
+        Ok(self.begin.next)
+    }
+
+    fn end(&self) -> Index {
+        Index(self.next())
+    }
+
+    fn read(&self, from: Index, to: Index) -> std::io::Result<Vec<(Index, Bytes)>> {
+        let all = (self.begin.next.0..).map(Index).zip(self.entries.clone());
+        Ok(all
+            .filter(|(index, _)| (from..to).contains(index))
+            .collect())
+    }
+}
+
+#[tokio::test]
+async fn a_new_leader_keeps_the_gap_after_the_last_consistent_cut() {
+    for is_last in [false, true] {
+        let ((_, store), mut log) = (store(), Log::new(1));
+        log.lead(9_000);
+        let cut = Cut {
+            is_last,
+            ..made(10_000)
+        };
+        log.entries.push(log.batch_of(1, 1, 10_000, cut));
+        log.store(&store, CLUSTER, &[(0, 2)]).await;
+        let retry = RetryPolicy::never();
+        let found =
+            JournalWriter::find(&*store, (CLUSTER, log.partition), None, &log, &retry).await;
+        assert_eq!(found.unwrap().0.lacks_place(), is_last);
+    }
+}
+
 /// The objects in `testdata/golden/journal-v1` are never changed; a new version gets its own.
 #[tokio::test]
 async fn a_journal_of_version_1_is_still_readable() {

@@ -130,6 +130,32 @@ async fn more_than_a_thousand_objects_are_listed_in_order_of_ids() {
 }
 
 #[tokio::test]
+async fn backups_without_a_cluster_manifest_are_read_only_once() {
+    let store = store();
+    for id in 1..=64 {
+        back_up(&store, id, &[content(Pairs::new()), content(Pairs::new())])
+            .await
+            .unwrap();
+        store
+            .delete(&[format!("backups/{id:020}/manifest.json")])
+            .await
+            .unwrap();
+    }
+    let pages = skep_blob::list_sorted(&*store, "catalogue", 10)
+        .await
+        .unwrap();
+    let pages: Vec<String> = pages.into_iter().map(|page| page.path).collect();
+    store.delete(&pages).await.unwrap();
+    let first = list_backups(&*store, 3, 2_000, &never()).await.unwrap();
+    let counted = skep_blob::testkit::RecordingBlobStore::new(store);
+    assert_eq!(
+        list_backups(&counted, 3, 2_000, &never()).await.unwrap(),
+        first
+    );
+    assert_eq!(counted.take_calls().len(), 3);
+}
+
+#[tokio::test]
 async fn damaged_manifest_fails_its_backup_and_hides_no_other() {
     let store = store();
     back_up(&store, 1, &[content(Pairs::new()), content(Pairs::new())])
