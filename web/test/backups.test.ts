@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { backupProblems, type Recovery } from "../src/views/backups/data.ts";
-import { afterKey, type History, layout, pointAt } from "../src/views/backups/history.ts";
+import { afterKey, extended, type History, layout, pointAt } from "../src/views/backups/history.ts";
 import { workAtRisk } from "../src/views/backups/status.tsx";
 
 const history: History = {
@@ -29,6 +29,23 @@ const history: History = {
   examinedSinceMs: 0,
 };
 
+const status: Recovery = {
+  continuous: true,
+  restorable: true,
+  timeline: 1,
+  restorePointMs: 1000,
+  baseBackupId: "7",
+  millisecondsBehind: 0,
+  needsBackup: false,
+  problem: null,
+};
+
+test("the status extends only the range of its base backup", () => {
+  const end = (baseBackupId: string) =>
+    extended(history, { ...status, baseBackupId, restorePointMs: 5500 }).ranges[0]?.toMs;
+  assert.deepEqual([end("7"), end("8")], [5500, 5000]);
+});
+
 test("only the examined period is drawn", () => {
   const spans = (examinedSinceMs: number) =>
     layout({ ...history, examinedSinceMs }, 9000).lanes.map(
@@ -51,15 +68,6 @@ test("a chosen point stays on its timeline and snaps to a backup", () => {
 });
 
 test("no work is at risk only if the continuous backup has everything", () => {
-  const status: Recovery = {
-    continuous: true,
-    restorable: true,
-    timeline: 1,
-    restorePointMs: 1000,
-    baseBackupId: "7",
-    millisecondsBehind: 0,
-    problem: null,
-  };
   const risk = (change: Partial<Recovery>) => workAtRisk({ ...status, ...change }, 121_000);
   assert.equal(risk({}), "None");
   assert.equal(risk({ millisecondsBehind: 1 }), "The last 1.0 s");
@@ -72,6 +80,6 @@ test("no work is at risk only if the continuous backup has everything", () => {
 test("a damaged backup is named once, with its repair", () => {
   const backups = [{ backupId: "7", sound: false, indexDamaged: false }];
   const problem = "Backup 7 is damaged. Run 'skep backup verify 7 --repair'.";
-  assert.deepEqual(backupProblems(null, backups), [problem]);
-  assert.deepEqual(backupProblems(problem, backups), [problem]);
+  assert.deepEqual(backupProblems(status, backups), [problem]);
+  assert.deepEqual(backupProblems({ ...status, problem }, backups), [problem]);
 });

@@ -137,6 +137,7 @@ function Legend() {
     "Abandoned backup": <Marker isAbandoned />,
     "Damaged backup": <Marker isDamaged />,
     Restorable: line("range"),
+    "Idle or not archived": line("period"),
     Gap: line("gap"),
     "Damaged archive": line("damaged-range"),
     Branch: line("branch"),

@@ -32,6 +32,7 @@ export interface Recovery {
   restorePointMs: number | null;
   baseBackupId: string | null;
   millisecondsBehind: number | null;
+  needsBackup: boolean;
   problem: string | null;
 }
 
@@ -52,10 +53,15 @@ export const repairCommand = (id: string) => `skep backup verify ${id} --repair`
 
 /** The status's problem, and damage to other backups. */
 export function backupProblems(
-  problem: string | null,
+  status: Pick<Recovery, "problem" | "restorable" | "needsBackup"> | undefined,
   backups: Pick<Backup, "backupId" | "sound" | "indexDamaged">[],
 ): string[] {
+  const problem = status?.problem;
   const found = problem ? [`${problem.replace(/\.$/, "")}.`] : [];
+  // If no new backup would help, the cause is the store itself.
+  if (problem && !status.restorable && !status.needsBackup) {
+    found.push("Run 'skep backup check-store' with a broker's configuration to find the cause.");
+  }
   const [first, ...others] = backups
     .filter((backup) => backup.sound === false || backup.indexDamaged)
     .filter((backup) => !problem?.includes(repairCommand(backup.backupId)));
@@ -70,9 +76,12 @@ export function backupProblems(
 export function useBackupProblems(): string[] | undefined {
   const { data, error } = useLoaded(
     async (signal) => {
-      const { problem, restorable } = await recoveryStatus(signal);
+      const status = await recoveryStatus(signal);
       // The list would only time out if the store is down.
-      return backupProblems(problem, problem && !restorable ? [] : await listBackups(signal));
+      return backupProblems(
+        status,
+        status.problem && !status.restorable ? [] : await listBackups(signal),
+      );
     },
     [],
     { live: false, every: EVERY },

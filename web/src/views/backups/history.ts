@@ -1,5 +1,7 @@
 // The history of a backup store, and its layout on a time axis. Times are epoch milliseconds.
 
+import type { Recovery } from "./data.ts";
+
 export type Relation = "CURRENT" | "ANCESTOR" | "ABANDONED";
 
 export interface Timeline {
@@ -58,6 +60,19 @@ export interface Point {
 export const iso = (ms: number) => new Date(ms).toISOString();
 
 export const clamp = (ms: number, span: Span) => Math.min(span.toMs, Math.max(span.fromMs, ms));
+
+/** Extends the current range to the restore point of the status, which is read more often. */
+export function extended(history: History, status: Recovery | undefined): History {
+  const base = history.backups.find((backup) => backup.backupId === status?.baseBackupId);
+  const last = history.ranges.findLast((range) => range.timeline === status?.timeline);
+  // A gap may lie between the range and a later base backup.
+  if (!base || !last || base.timeMs > last.toMs) return history;
+  const toMs = Math.max(last.toMs, status?.restorePointMs ?? 0);
+  return {
+    ...history,
+    ranges: history.ranges.map((one) => (one === last ? { ...one, toMs } : one)),
+  };
+}
 
 /** The timelines of the examined period, and an axis that covers them. */
 export function layout(history: History, nowMs: number): { lanes: Lane[]; axis: Span } {

@@ -19,7 +19,7 @@ import {
   recoveryStatus,
   repairCommand,
 } from "./data.ts";
-import type { Base, History } from "./history.ts";
+import { type Base, extended, type History } from "./history.ts";
 import { Command, RestorePreview } from "./preview.tsx";
 import { BackupProblems, Status } from "./status.tsx";
 import { DEFAULT_PERIOD, Timelines } from "./timelines.tsx";
@@ -92,12 +92,12 @@ const Backups: View = ({ place }) => {
       >
         Backups
       </Title>
-      <BackupProblems problems={backupProblems(status?.problem ?? null, all)} />
+      <BackupProblems problems={backupProblems(status, all)} />
       <Failure error={backups.error ?? recovery.error} />
       {status && <Status status={status} />}
       {all.length > 0 && (
         <Timelines
-          history={history.error ? undefined : history.data}
+          history={history.data && !history.error ? extended(history.data, status) : undefined}
           error={history.error}
           query={place.query}
         />
