@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use axum::body::Bytes;
-use axum::extract::{Path, State};
+use axum::extract::{Path, RawQuery, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde_json::{Value, json};
 use skep_admin::{
-    Admin, BackupState, DeleteBackup, GetBackup, GetBackupSchedule, GetStoreKey, ListBackups,
-    RequestError, ResetBackupState, TakeBackup, TakeStoreOver,
+    Admin, BackupState, DeleteBackup, GetBackup, GetBackupHistory, GetBackupSchedule,
+    GetRecoveryStatus, GetStoreKey, ListBackups, RequestError, ResetBackupState, TakeBackup,
+    TakeStoreOver,
 };
 
 use crate::responses::{failed, json_response, message, no_content, ok};
@@ -150,6 +151,26 @@ pub async fn schedule(State(admin): State<Arc<dyn Admin>>) -> Response {
     match admin.call(GetBackupSchedule {}).await {
         Ok(schedule) => json_response(StatusCode::OK, &shapes::schedule(&schedule)),
         Err(error) => failed(&error),
+    }
+}
+
+/// `GET /actuator/backupRecovery`.
+pub async fn recovery(State(admin): State<Arc<dyn Admin>>) -> Response {
+    ok(admin.call(GetRecoveryStatus {}).await)
+}
+
+/// `GET /actuator/backupTimelines`.
+pub async fn timelines(State(admin): State<Arc<dyn Admin>>, RawQuery(query): RawQuery) -> Response {
+    let query = query.unwrap_or_default();
+    let since = query
+        .split('&')
+        .find_map(|part| part.strip_prefix("sinceMs="));
+    match since.map(str::parse).transpose() {
+        Ok(since_ms) => ok(admin.call(GetBackupHistory { since_ms }).await),
+        Err(_) => message(
+            StatusCode::BAD_REQUEST,
+            "sinceMs must be a time in epoch milliseconds",
+        ),
     }
 }
 

@@ -185,6 +185,24 @@ pub(crate) const ROUTES: &[Route] = &[
         methods: || get(backups::schedule),
     },
     Route {
+        path: "/actuator/backupRecovery",
+        endpoint: Some(Endpoint::Backups),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || get(backups::recovery),
+    },
+    Route {
+        path: "/actuator/backupTimelines",
+        endpoint: Some(Endpoint::Backups),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || get(backups::timelines),
+    },
+    Route {
+        path: "/v2/restore/preview",
+        endpoint: Some(Endpoint::Backups),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || post(in_place::preview),
+    },
+    Route {
         path: "/v2/mode",
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,

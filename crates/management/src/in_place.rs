@@ -10,8 +10,8 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use skep_admin::{
-    Admin, CancelRestore, CheckRestore, DiscardPrevious, GetRestore, ListPrevious, Point, Reply,
-    RequestError, RestoreTarget, Selection, StartRestore,
+    Admin, CancelRestore, CheckRestore, DiscardPrevious, GetRestore, ListPrevious, Point,
+    PreviewRestore, Reply, RequestError, RestoreTarget, Selection, StartRestore,
 };
 
 use crate::admission::read_body;
@@ -56,6 +56,22 @@ pub async fn start(
     }
     match admin.call(StartRestore { target }).await {
         Ok(id) => json_response(StatusCode::ACCEPTED, &json!({ "restoreId": id })),
+        Err(error) => failed(&error),
+    }
+}
+
+/// `POST /v2/restore/preview`. Unlike a dry run, it does not involve the other brokers.
+pub async fn preview(State(admin): State<Arc<dyn Admin>>, body: Body) -> Response {
+    let wanted = match read_body(body).await {
+        Ok(body) => read(&body),
+        Err(refusal) => return *refusal,
+    };
+    match wanted.and_then(|wanted| target(&wanted)) {
+        Ok(RestoreTarget::Stored(selection)) => ok(admin.call(PreviewRestore { selection }).await),
+        Ok(RestoreTarget::Undo(_)) => message(
+            StatusCode::BAD_REQUEST,
+            "an undo has no preview; use POST /v2/restore with dryRun",
+        ),
         Err(error) => failed(&error),
     }
 }

@@ -7,6 +7,7 @@ mod activation;
 mod ad_hoc;
 mod admin;
 mod asked;
+mod backup_history;
 mod backups;
 mod batch_dry_runs;
 mod batches;

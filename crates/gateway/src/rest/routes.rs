@@ -17,10 +17,10 @@ use super::older::Older;
 use super::problem::Problem;
 use super::shape::Schemas;
 use super::{
-    activation, ad_hoc, backups, batches, brokers, clock, cluster, cluster_variables, conditionals,
-    decisions, documents, elements, expressions, global_listeners, identity, instances, jobs, live,
-    messages, modification, openapi, recovery, resources, restoration, restoration_jobs, search,
-    secrets, usage, user_tasks, whole_cluster,
+    activation, ad_hoc, backup_history, backups, batches, brokers, clock, cluster,
+    cluster_variables, conditionals, decisions, documents, elements, expressions, global_listeners,
+    identity, instances, jobs, live, messages, modification, openapi, recovery, resources,
+    restoration, restoration_jobs, search, secrets, usage, user_tasks, whole_cluster,
 };
 
 /// Media type and schema of a content, if there is one.
@@ -221,6 +221,10 @@ fn commands() -> Vec<Route> {
         Route::new(DELETE, "/backups/runtime/state", "Reset the backup state, to allow lower ids again", backups::reset_state),
         Route::new(GET, "/backups/runtime/{backupId}", "Get a backup", backups::get),
         Route::new(DELETE, "/backups/runtime/{backupId}", "Delete a backup", backups::delete),
+        Route::new(GET, "/backups/recovery", "Get the recovery status and the current RPO", backup_history::status),
+        Route::new(GET, "/backups/schedule", "Get the time of the next scheduled backup", backup_history::schedule),
+        Route::new(GET, "/backups/timelines", "Get the timelines, restorable ranges and gaps", backup_history::timelines).queried(&["sinceMs"]),
+        Route::new(GET, "/backups/restore-preview", "Preview a restore of the cluster", backup_history::preview).queried(&["backupId", "to", "timeline"]),
         Route::new(GET, "/brokers", "How the brokers are, in numbers", brokers::list),
         Route::new(GET, "/exporting", "Whether exporting is paused", brokers::exporting),
         Route::new(GET, "/cluster/v2/exporting", "The same as `/v2/exporting`", brokers::exporting),

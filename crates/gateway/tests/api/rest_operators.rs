@@ -10,8 +10,8 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde_json::{Value, from_value, json};
 use skep_admin::{
-    Admin, Backup, BrokerReport, DeleteBackup, GetBackup, GetBroker, ListBackups, Reply, Request,
-    RequestError, Response, TakeBackup,
+    Admin, Backup, BrokerReport, DeleteBackup, GetBackup, GetBroker, ListBackups, Point,
+    PreviewRestore, Reply, Request, RequestError, Response, RestorePreview, Selection, TakeBackup,
 };
 use skep_gateway::{BrokerInfo, GatewayConfig, Health, Operations, PartitionInfo, Role, Topology};
 use skep_protocol::{NodeId, PartitionId};
@@ -328,5 +328,36 @@ async fn cluster_status_and_topology_follow_the_replicas() {
         assert_eq!(whole["brokers"][0]["host"], "broker-0");
         let first = &whole["physicalTenants"][0]["brokers"][0];
         assert_eq!(first["partitions"], plain["brokers"][0]["partitions"]);
+    }
+}
+
+#[tokio::test]
+async fn restore_preview_keeps_long_ids_and_checks_its_query() {
+    let base_backup_id = (1 << 53) + 1;
+    let row = |point, timeline| {
+        let selection = Selection { point, timeline };
+        let plan = RestorePreview {
+            base_backup_id,
+            ..RestorePreview::default()
+        };
+        any(PreviewRestore { selection }, Response::PreviewRestore(plan))
+    };
+    let script = Script::of(&[
+        row(Point::Backup(base_backup_id), None),
+        row(Point::At(1000), Some(2)),
+        row(Point::Newest, None),
+    ]);
+    let rest = rest(&script, None).await;
+    let path = |query| format!("/v2/backups/restore-preview?{query}");
+    for query in [
+        "backupId=9007199254740993",
+        "timeline=2&to=1970-01-01T01:00:01%2B01:00",
+        "",
+    ] {
+        let plan = rest.call("GET", &path(query), "").await.body;
+        assert_eq!(plan["baseBackupId"], "9007199254740993", "{query}");
+    }
+    for query in ["backupId=0", "backupId=1&timeline=2", "to=x", "timeline=-1"] {
+        assert_eq!(rest.call("GET", &path(query), "").await.status, 400);
     }
 }
