@@ -76,6 +76,11 @@ impl Failure {
         }
     }
 
+    /// The kind of failure.
+    pub fn code(&self) -> Code {
+        self.code
+    }
+
     /// The process's exit code.
     pub fn exit_code(&self) -> ExitCode {
         ExitCode::from(self.code.number())

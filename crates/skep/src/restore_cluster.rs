@@ -14,7 +14,7 @@ use skep_admin::{
 };
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::backup::{BackupReference, behind};
+use crate::backup::{Api, BackupReference, recovery_line};
 use crate::cli::TlsArguments;
 use crate::failure::{Code, Failure};
 use crate::http::Management;
@@ -25,7 +25,6 @@ use crate::{output, text};
 
 const RESTORE: &str = "/v2/restore";
 const KEPT: &str = "/v2/restore/kept";
-const SCHEDULE: &str = "/actuator/backupSchedule";
 
 /// How long `skep status` waits for each answer about backups, which it can do without.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -211,8 +210,8 @@ impl Cluster {
     }
 }
 
-/// How far the backup store is behind, and what is kept from before restores, as far as the
-/// management API beside the gateway says it at once.
+/// The data that restores have kept, and the recovery status, if a management API beside the gateway
+/// answers at once. The status may then take as long as the timeout of the backup store.
 pub async fn status_lines(gateway: &str, tls: &TlsArguments) -> Vec<String> {
     let host = gateway.rsplit("//").next().unwrap_or_default();
     let is_here = ["127.0.0.1", "localhost", "[::1]"];
@@ -225,17 +224,13 @@ pub async fn status_lines(gateway: &str, tls: &TlsArguments) -> Vec<String> {
     let Ok(management) = Management::new(&address, tls) else {
         return Vec::new();
     };
-    let ask = async |path: &str| {
-        let answer = timeout(STATUS_TIMEOUT, management.call(Method::GET, path, None)).await;
-        match answer {
-            Ok(Ok((StatusCode::OK, body))) => body,
-            _ => Bytes::new(),
-        }
+    let answer = timeout(STATUS_TIMEOUT, management.call(Method::GET, KEPT, None)).await;
+    let (Ok(Ok((_, body))), Ok(api)) = (answer, Api::new(&address, tls)) else {
+        return Vec::new();
     };
-    let schedule = serde_json::from_slice(&ask(SCHEDULE).await).unwrap_or_default();
-    let kept: Vec<PreviousData> = serde_json::from_slice(&ask(KEPT).await).unwrap_or_default();
-    let kept = kept.iter().map(kept_line);
-    behind(&schedule).into_iter().chain(kept).collect()
+    let kept: Vec<PreviousData> = serde_json::from_slice(&body).unwrap_or_default();
+    let recovery = recovery_line(&api.recovery().await);
+    kept.iter().map(kept_line).chain(recovery).collect()
 }
 
 fn read(body: &Bytes) -> Value {

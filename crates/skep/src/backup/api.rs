@@ -4,6 +4,7 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use skep_admin::{Overview, RecoveryStatus};
 use skep_backup::BackupId;
 
 use crate::backup::report::Report;
@@ -15,6 +16,8 @@ use crate::http::Management;
 
 const BACKUPS: &str = "/actuator/backups";
 const STATE: &str = "/actuator/backupRuntime/state";
+const RECOVERY: &str = "/actuator/backupRecovery";
+const TIMELINES: &str = "/actuator/backupTimelines";
 const SCHEDULE: &str = "/actuator/backupSchedule";
 
 /// The text before the latest id in the message that rejects a lower id.
@@ -106,6 +109,30 @@ impl Api {
         let answer = self.call(Method::GET, SCHEDULE, None).await;
         let read = answer.and_then(|(status, body)| parse(status, &body));
         read.unwrap_or_default()
+    }
+
+    /// What can be restored. Fails with `NotFound` if the broker has no backup store.
+    pub async fn recovery(&self) -> Result<RecoveryStatus, Failure> {
+        match self.call(Method::GET, RECOVERY, None).await? {
+            (StatusCode::NOT_FOUND, _) => Ok(self.schedule().await.as_recovery()),
+            (status @ StatusCode::BAD_REQUEST, body) => Err(Failure::new(
+                Code::NotFound,
+                refused(status, &body).to_string(),
+            )),
+            (status, body) => parse(status, &body),
+        }
+    }
+
+    /// The history of the store, with the log archive since a time.
+    pub async fn history(&self, since_ms: Option<u64>) -> Result<Overview, Failure> {
+        let query = since_ms.map_or_else(String::new, |ms| format!("?sinceMs={ms}"));
+        let path = format!("{TIMELINES}{query}");
+        let (status, body) = self.call(Method::GET, &path, None).await?;
+        if status == StatusCode::NOT_FOUND {
+            let text = "this broker runs an earlier release, or does not expose the backups endpoint. Add --store to read the backup store directly";
+            return Err(Failure::new(Code::Refused, text));
+        }
+        parse(status, &body)
     }
 
     pub async fn show(&self, id: BackupId) -> Result<Report, Failure> {

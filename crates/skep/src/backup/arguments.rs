@@ -4,11 +4,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use jiff::Timestamp;
 use skep_backup::{BackupId, Sample};
 
 use crate::backup::find::FindArguments;
 use crate::backup::reference::{BackupReference, backup_id, backup_reference};
 use crate::cli::{TlsArguments, duration};
+use crate::instances::since;
 
 /// `skep backup`.
 #[derive(Debug, Args)]
@@ -44,6 +46,14 @@ pub struct BackupSource {
     #[arg(long, global = true)]
     pub json: bool,
 }
+
+const TIMELINE_HELP: &str = "\
+Examples:
+  skep backup timeline
+  skep backup timeline --store --since 30d
+
+If no broker answers, it reads the configured backup store. To preview the restore of a point, run
+'skep restore cluster --timeline N --to TIME --dry-run'.";
 
 const VERIFY_HELP: &str = "\
 Examples:
@@ -127,7 +137,7 @@ Examples:
   skep backup find --process order --state cancelled --ended-since 2h
   skep backup find 2251799813685249 --at '2026-12-18 14:03'
 
-'skep restore --instances' brings them back with the same options.";
+'skep restore instances' brings them back with the same options.";
 
 /// What to do about backups. Wherever an id is asked for, `latest` does as well.
 #[derive(Debug, Subcommand)]
@@ -148,6 +158,13 @@ pub enum BackupCommand {
     /// List all backups.
     #[command(after_help = "Examples:\n  skep backup list\n  skep backup list --store --json")]
     List,
+    /// Draw the history: timelines, backups, restorable ranges, gaps, damage and the current RPO.
+    #[command(after_help = TIMELINE_HELP)]
+    Timeline {
+        /// Start of the examined period: an age such as 2h or 30d, or a date [default: 2d]
+        #[arg(long, value_name = "TIME", value_parser = since_ms)]
+        since: Option<u64>,
+    },
     /// Show one backup, partition by partition.
     #[command(after_help = "Examples:\n  skep backup show 1\n  skep backup show latest")]
     Show {
@@ -225,6 +242,13 @@ pub enum BackupCommand {
         #[arg(long, value_name = "TIME", value_parser = duration, default_value = "10m")]
         timeout: Duration,
     },
+}
+
+/// Parses `--since` into epoch milliseconds.
+fn since_ms(text: &str) -> Result<u64, String> {
+    let time = since(text)?.0.parse::<Timestamp>();
+    let time = time.map_err(|error| error.to_string())?;
+    Ok(time.as_millisecond().max(0).unsigned_abs())
 }
 
 fn sample(text: &str) -> Result<Sample, String> {

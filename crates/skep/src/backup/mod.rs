@@ -13,19 +13,21 @@ mod report;
 mod schedule;
 pub mod store;
 mod stranger;
+mod timeline;
 mod verify;
 mod wait;
 
 use jiff::Timestamp;
+use skep_admin::Relation;
 use skep_backup::{BackupId, BackupState};
 use skep_backup_service::scheduler::retention::Decided;
 
-use crate::backup::api::Api;
+pub use crate::backup::api::Api;
 pub use crate::backup::arguments::BackupArguments;
 use crate::backup::arguments::{BackupCommand, BackupSource};
 pub use crate::backup::reference::{BackupReference, backup_reference};
 use crate::backup::report::Report;
-pub use crate::backup::schedule::behind;
+pub use crate::backup::schedule::recovery_line;
 use crate::backup::store::Store;
 use crate::backup::verify::Verification;
 use crate::failure::{Code, Failure};
@@ -52,6 +54,21 @@ impl Backend {
         match self {
             Backend::Api(api) => api.list().await,
             Backend::Store(store) => store.list().await,
+        }
+    }
+
+    /// Marks abandoned backups. A list is useful without that, and earlier releases have no history.
+    async fn mark_abandoned(&self, reports: &mut [Report]) {
+        let history = match self {
+            Backend::Api(api) => api.history(Some(u64::MAX)).await,
+            Backend::Store(store) => store.history(u64::MAX).await,
+        };
+        let mut abandoned = history.unwrap_or_default().backups;
+        abandoned.retain(|backup| backup.relation == Relation::Abandoned);
+        for report in reports {
+            report.abandoned = abandoned
+                .iter()
+                .any(|one| one.backup_id == report.backup_id);
         }
     }
 
@@ -103,18 +120,8 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
                 ))?;
             }
         }
-        BackupCommand::List => {
-            let backend = Backend::open(&source)?;
-            let reports = backend.list().await?;
-            output::print(format_args!("{}", report::list(&reports, source.json)?))?;
-            if let (Backend::Api(api), false) = (&backend, source.json) {
-                let schedule = api.schedule().await;
-                output::print(format_args!(
-                    "{}",
-                    schedule::lines(&schedule, Timestamp::now())
-                ))?;
-            }
-        }
+        BackupCommand::List => list(&source).await?,
+        BackupCommand::Timeline { since } => timeline::run(&source, since).await?,
         BackupCommand::Show { id } => {
             let backend = Backend::open(&source)?;
             let report = backend.show(backend.find(id).await?).await?;
@@ -150,6 +157,31 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
         }
     }
     Ok(())
+}
+
+/// Lists the backups. A broker adds the recovery status, even if it cannot read the store.
+async fn list(source: &BackupSource) -> Result<(), Failure> {
+    let backend = Backend::open(source)?;
+    let api = match &backend {
+        Backend::Api(api) if !source.json => Some(api),
+        _ => None,
+    };
+    // Both requests may have to wait for the same timeout of the store.
+    let (mut listed, recovery) =
+        tokio::join!(backend.list(), async { Some(api?.recovery().await) });
+    if let Ok(reports) = &mut listed {
+        backend.mark_abandoned(reports).await;
+        output::print(format_args!("{}", report::list(reports, source.json)?))?;
+        if let Some(api) = api {
+            let next = schedule::next(&api.schedule().await, Timestamp::now());
+            output::print(format_args!("{next}"))?;
+        }
+    }
+    let recovery = recovery.filter(|recovery| recovery.is_ok() || listed.is_ok());
+    if let Some(line) = recovery.as_ref().and_then(recovery_line) {
+        output::print_line(format_args!("\n{line}"))?;
+    }
+    listed.map(drop)
 }
 
 /// Takes a backup. This needs the partitions, so the store alone is not enough. Without an id, the

@@ -29,6 +29,9 @@ pub struct Report {
     /// Whether only the search index is damaged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub index_damaged: Option<bool>,
+    /// In a list, whether the current state does not descend from it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub abandoned: bool,
     /// The status of each partition.
     #[serde(default)]
     pub details: Vec<PartitionReport>,
@@ -74,6 +77,7 @@ impl From<&BackupStatus> for Report {
             last_verified_at: timestamp(status.verified.map(|verified| verified.at_ms)),
             sound: status.verified.map(|verified| verified.sound),
             index_damaged: status.verified.map(|verified| verified.index_damaged),
+            abandoned: false,
             details: status.details.iter().map(PartitionReport::from).collect(),
         }
     }
@@ -160,7 +164,7 @@ pub fn list(reports: &[Report], json: bool) -> Result<String, Failure> {
         return Ok("There are no backups.\n".to_owned());
     }
     let mut rows = vec![
-        ["BACKUP", "STATE", "PARTITIONS", "TAKEN", "VERIFIED"]
+        ["BACKUP", "STATE", "PARTITIONS", "TAKEN", "VERIFIED", ""]
             .map(str::to_owned)
             .to_vec(),
     ];
@@ -171,6 +175,7 @@ pub fn list(reports: &[Report], json: bool) -> Result<String, Failure> {
             format!("{}/{}", report.completed(), report.details.len()),
             shown(report.created_at()),
             report.verified(),
+            if report.abandoned { "ABANDONED" } else { "" }.to_owned(),
         ]);
     }
     let mut text = table(&rows);

@@ -1,7 +1,11 @@
-//! Says what happens to the backups by itself.
+//! The schedule and the recovery status, as lines of `skep backup list` and `skep status`.
 
 use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
+use skep_admin::RecoveryStatus;
+
+use crate::failure::{Code, Failure};
+use crate::text::line;
 
 /// The answer of a broker; empty if it has no schedule.
 #[derive(Debug, Default, Deserialize)]
@@ -15,27 +19,43 @@ pub struct Schedule {
     milliseconds_behind: Option<u64>,
 }
 
-/// The lines below a list of backups.
-pub fn lines(schedule: &Schedule, now: Timestamp) -> String {
-    let behind = behind(schedule).map_or_else(String::new, |line| format!("\n{line}\n"));
-    format!("{}{behind}", next(schedule, now))
+impl Schedule {
+    /// The status of a broker of an earlier release, which knows only what it has uploaded.
+    pub fn as_recovery(&self) -> RecoveryStatus {
+        RecoveryStatus {
+            continuous: self.milliseconds_behind.is_some(),
+            restorable: true,
+            milliseconds_behind: self.milliseconds_behind,
+            ..RecoveryStatus::default()
+        }
+    }
 }
 
-/// How far the store is behind, with a continuous backup.
-pub fn behind(schedule: &Schedule) -> Option<String> {
-    let behind_ms = schedule.milliseconds_behind?;
-    Some(match behind_ms {
-        0 => "The continuous backup has everything.".to_owned(),
-        _ => format!(
-            "The continuous backup lacks the last {} of work.",
-            rough(SignedDuration::from_secs(
-                behind_ms.div_ceil(1000).cast_signed()
-            ))
-        ),
-    })
+/// The line for a broker's response; none if there is nothing to report.
+pub fn recovery_line(response: &Result<RecoveryStatus, Failure>) -> Option<String> {
+    match response {
+        Ok(status) => verdict(status),
+        Err(failure) if failure.code() == Code::NotFound => None,
+        Err(failure) => Some(line(&format!("The backup status is unknown: {failure}"))),
+    }
 }
 
-fn next(schedule: &Schedule, now: Timestamp) -> String {
+/// The lag of the continuous backup and any problem, on one line.
+pub fn verdict(status: &RecoveryStatus) -> Option<String> {
+    let lag = match status.milliseconds_behind {
+        Some(0) if status.restorable => Some("has everything".to_owned()),
+        Some(ms @ 1..) => Some(format!("lacks the last {} of work", rough_ms(ms))),
+        _ => status.continuous.then(|| "may lack recent work".to_owned()),
+    };
+    let lag = lag.map(|lag| format!("The continuous backup {lag}."));
+    let problem = status.problem.as_deref().map(line);
+    lag.into_iter()
+        .chain(problem)
+        .reduce(|lag, problem| format!("{lag} {problem}"))
+}
+
+/// The lines about the next scheduled backup.
+pub fn next(schedule: &Schedule, now: Timestamp) -> String {
     let next = schedule.next_backup_at.as_deref();
     let Some(next) = next.and_then(|next| next.parse::<Timestamp>().ok()) else {
         return String::new();
@@ -56,6 +76,11 @@ fn next(schedule: &Schedule, now: Timestamp) -> String {
     text
 }
 
+/// Milliseconds as [`rough`] shows them, rounded up.
+pub fn rough_ms(ms: u64) -> String {
+    rough(SignedDuration::from_secs(ms.div_ceil(1000).cast_signed()))
+}
+
 /// A duration in its two largest units.
 pub fn rough(duration: SignedDuration) -> String {
     let seconds = duration.as_secs();
@@ -73,18 +98,12 @@ mod tests {
 
     fn told(json: &str) -> String {
         let now = "2026-01-31T22:59:30Z".parse().unwrap();
-        lines(&serde_json::from_str(json).unwrap(), now)
+        next(&serde_json::from_str(json).unwrap(), now)
     }
 
     #[test]
     fn a_list_says_when_the_next_backup_is_taken() {
         assert_eq!(told("{}"), "");
-        let continuous = told(r#"{"millisecondsBehind":1200}"#);
-        assert_eq!(
-            continuous,
-            "\nThe continuous backup lacks the last 2s of work.\n"
-        );
-        assert!(told(r#"{"millisecondsBehind":0}"#).contains("has everything"));
         let next = told(r#"{"nextBackupAt":"2026-02-01T01:00:00Z","failuresInARow":0}"#);
         assert_eq!(
             next,
@@ -94,6 +113,47 @@ mod tests {
         assert!(
             late.contains("due now") && late.contains("in a row: 3"),
             "{late}"
+        );
+    }
+
+    #[test]
+    fn only_restorable_work_counts_as_everything() {
+        let said = |milliseconds_behind, problem: Option<&str>| {
+            let status = RecoveryStatus {
+                continuous: true,
+                restorable: problem.is_none(),
+                milliseconds_behind,
+                problem: problem.map(str::to_owned),
+                ..RecoveryStatus::default()
+            };
+            verdict(&status)
+                .unwrap()
+                .replace("The continuous backup ", "")
+        };
+        assert_eq!(said(Some(0), None), "has everything.");
+        assert_eq!(said(Some(1), None), "lacks the last 1s of work.");
+        assert_eq!(said(None, None), "may lack recent work.");
+        assert_eq!(said(Some(0), Some("a\nb")), "may lack recent work. a\\nb");
+    }
+
+    #[test]
+    fn an_earlier_broker_reports_its_lag_in_the_schedule() {
+        let said = |json| {
+            verdict(
+                &serde_json::from_str::<Schedule>(json)
+                    .unwrap()
+                    .as_recovery(),
+            )
+        };
+        assert_eq!(said("{}"), None);
+        assert_eq!(
+            said(r#"{"millisecondsBehind":1200}"#).unwrap(),
+            "The continuous backup lacks the last 2s of work."
+        );
+        assert!(
+            said(r#"{"millisecondsBehind":0}"#)
+                .unwrap()
+                .contains("has everything")
         );
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
+use skep_admin::Overview;
 use skep_backup::RestoreError;
 use skep_backup::journal::verify_archive;
 use skep_backup::{
@@ -134,6 +135,19 @@ impl Store {
                 }
             }
         }
+    }
+
+    /// The history, with the log archive since a time.
+    pub async fn history(&self, since_ms: u64) -> Result<Overview, Failure> {
+        let search = history::Search::any(now_ms(), RetryPolicy::default());
+        let recorded = history::Recorded::read(&*self.blobs, search.now_ms, &search.retry).await;
+        let mut planner = history::Planner::new(&*self.blobs, recorded.map_err(failure)?, search);
+        let overview = planner.overview(since_ms).await?;
+        if overview.backups.is_empty() {
+            let sealed = refuse_if_sealed(&*self.blobs).await;
+            sealed.map_err(|error| failure(error.into()))?;
+        }
+        Ok(overview)
     }
 
     pub async fn show(&self, id: BackupId) -> Result<Report, Failure> {

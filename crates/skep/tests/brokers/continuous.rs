@@ -133,6 +133,12 @@ fn a_store_that_is_away_only_delays_the_journal() {
     std::fs::rename(&backups, &aside).unwrap();
     let created = create(&place, 20);
     await_metric(&place, "skep_journal_failing", 1);
+    for told in [place.skep(&["status"]), place.fails(&["backup", "list"]).1] {
+        assert!(
+            told.contains("cannot use its backup store") && !told.contains("has everything"),
+            "{told}"
+        );
+    }
     let created = created.and(create(&place, 20));
     std::fs::rename(&aside, &backups).unwrap();
     await_recorded(&place, 1, &created);
