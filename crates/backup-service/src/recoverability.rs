@@ -9,7 +9,7 @@ use skep_admin::{ArchiveProgress, RecoveryStatus};
 use skep_backup::history::{Coverage, Planner, Recorded, Search};
 use skep_backup::testkit::Bug;
 use skep_backup::{BackupState, RestoreError, RetryPolicy};
-use skep_blob::BlobStore;
+use skep_blob::{BlobStore, hidden_backups};
 
 /// Age at which a base backup is replaced: a long archive is slow to restore.
 const BASE_AGE_MS_MAX: u64 = 24 * 60 * 60 * 1000;
@@ -41,7 +41,17 @@ pub async fn assess(store: &dyn BlobStore, present: &Present) -> RecoveryStatus 
             None => None,
         };
         planner.recorded().cache(store).await;
-        Ok::<_, RestoreError>(judge(&planner, coverage.as_ref(), present))
+        let mut status = judge(&planner, coverage.as_ref(), present);
+        if status.restorable
+            && let Some(hidden) = hidden_backups(store).await?
+        {
+            (status.restorable, status.needs_backup) = (false, true);
+            status.milliseconds_behind = status.milliseconds_behind.map(|behind| behind.max(1));
+            status.problem = Some(format!(
+                "Until the next backup, a restore refuses to choose the newest state: {hidden}"
+            ));
+        }
+        Ok::<_, RestoreError>(status)
     };
     planning
         .await
@@ -115,6 +125,8 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
     } else if let Some(coverage) = coverage {
         // A cut counts only when all partitions have archived it.
         let is_partial = coverage.newest_ms > coverage.time_ms;
+        // A new leader cannot tell what is missing before it has found the end of its archive.
+        let is_partial = is_partial || archives.iter().flatten().any(|one| one.next_index == 0);
         status.milliseconds_behind = lag_ms(present).map(|lag| lag.max(u64::from(is_partial)));
         status.needs_backup |= present.now_ms.abs_diff(coverage.base_ms) > BASE_AGE_MS_MAX;
         let failure = archives

@@ -6,7 +6,7 @@ use std::time::Duration;
 use skep_backup::history::{Recorded, key_ceiling, next_key_floor};
 use skep_backup::testkit::Bug;
 use skep_backup::{BackupError, RetryPolicy};
-use skep_blob::BlobStore;
+use skep_blob::{BlobStore, hidden_backups};
 use skep_data_dir::{Activation, Incarnation, RestoreMarker};
 use skep_system::clock::process_nonce;
 use tokio::time::timeout;
@@ -61,15 +61,20 @@ pub async fn activate(
             true
         }
     };
+    // A store that cannot be read may know of an earlier cluster.
+    let mut has_predecessor = store.is_some();
     if let Some(store) = store {
         let reading = async {
             let retry = RetryPolicy::never();
             let recorded = Recorded::read(store, now_ms, &retry).await?;
             let ceiling = key_ceiling(store, &recorded.backups, &retry).await?;
-            Ok::<_, BackupError>((ceiling, recorded.history))
+            let is_used =
+                recorded.history.current().is_some() || hidden_backups(store).await?.is_some();
+            Ok::<_, BackupError>((ceiling, recorded.history, is_used))
         };
-        if let Ok(Ok((known, history))) = timeout(STORE_TIMEOUT, reading).await {
+        if let Ok(Ok((known, history, is_used))) = timeout(STORE_TIMEOUT, reading).await {
             ceiling = ceiling.max(known);
+            has_predecessor = is_used;
             activation.next_timeline = history.all().len() as u32
                 + u32::from(data.is_first_run || history.all().is_empty());
             let current = history
@@ -84,7 +89,9 @@ pub async fn activate(
         }
     }
     // Only the first cluster of a store counts from 1.
-    if has_gone_back || data.is_first_run && (data.marker.is_some() || ceiling > 0) {
+    if has_gone_back
+        || data.is_first_run && (data.marker.is_some() || ceiling > 0 || has_predecessor)
+    {
         activation.key_floor = next_key_floor(ceiling, process_nonce());
     }
     if Bug::KeysReused.is_planted() {

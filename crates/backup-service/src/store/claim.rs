@@ -23,6 +23,8 @@ use tracing::info;
 const QUESTION_PAUSE: Duration = Duration::from_millis(200);
 /// How often the history is read again after another broker has changed it first.
 const ATTEMPTS: u32 = 8;
+/// Follows the token in the answer of a restored broker.
+pub(super) const RESTORED: &str = "+restored";
 
 /// The other brokers of the cluster.
 pub trait Peers: Debug + Send + Sync {
@@ -89,10 +91,14 @@ impl Claim<'_> {
             let Some(answers) = self.ask(current, may_succeed, questions).await else {
                 return Ok(Some(settled(&recorded, owner.clone())));
             };
-            if !may_succeed {
+            // A broker with a key knows which log the cluster continues.
+            if !may_succeed || known_log(&recorded, &answers).is_some() {
                 return Err(ClaimError::Foreign(owner.clone()));
             }
-            if !self.is_quorum(&answers) {
+            // Only a restored broker knows the branch point.
+            let defers =
+                self.restored.is_none() && answers.iter().any(|one| one.ends_with(RESTORED));
+            if defers || !self.is_quorum(&answers) {
                 break;
             }
             if let Some(begun) = self.begin(&recorded, Cause::EmptyStart, answers).await? {
@@ -103,9 +109,12 @@ impl Claim<'_> {
     }
 
     /// Makes this cluster the owner, whichever cluster owns the store now.
-    pub async fn take_over(&self, cause: Cause) -> Result<Settled, ClaimError> {
+    pub async fn take_over(mut self, cause: Cause) -> Result<Settled, ClaimError> {
         for _ in 0..ATTEMPTS {
             let recorded = Recorded::read(self.store, self.now_ms, &RetryPolicy::never()).await?;
+            if let Some(peers) = self.peers.filter(|_| self.key.is_none()) {
+                self.key = known_log(&recorded, &peers.store_keys().await).cloned();
+            }
             if let Some(owner) = recorded
                 .owner
                 .as_ref()
@@ -163,7 +172,10 @@ impl Claim<'_> {
             if let Some(peers) = self.peers {
                 answers = peers.store_keys().await;
             }
-            if answers.iter().any(|answer| belongs(answer)) {
+            if answers
+                .iter()
+                .any(|answer| belongs(answer.trim_end_matches(RESTORED)))
+            {
                 return None;
             }
             // Otherwise a broker that is still connecting may be the only one with data.
@@ -215,6 +227,9 @@ impl Claim<'_> {
             _ if is_first => Cause::Start,
             _ => cause,
         };
+        for member in &mut members {
+            member.truncate(member.trim_end_matches(RESTORED).len());
+        }
         members.push(self.token.clone());
         let mut timeline = Timeline {
             incarnation: self.restored.map(|from| from.incarnation.clone()),
@@ -250,6 +265,12 @@ impl Claim<'_> {
         );
         Ok(begun.owner.clone().map(|owner| settled(&begun, owner)))
     }
+}
+
+/// The most recent log whose key is among the answers of other brokers.
+fn known_log<'a>(recorded: &'a Recorded, answers: &[String]) -> Option<&'a String> {
+    let mut logs = recorded.history.all().iter().map(|one| &one.log);
+    logs.rfind(|log| !log.is_empty() && answers.contains(log))
 }
 
 fn settled(recorded: &Recorded, owner: StoreOwner) -> Settled {

@@ -21,7 +21,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::error::SetupError;
 use crate::store::activation::{STORE_TIMEOUT, StartingData, activate, blank, save};
-use crate::store::claim::{Claim, ClaimError, Peers, Restored, Settled, line};
+use crate::store::claim::{Claim, ClaimError, Peers, RESTORED, Restored, Settled, line};
 
 const OWNER: &str = StoreOwner::PATH;
 
@@ -200,8 +200,9 @@ impl OwnedStore {
 
     /// What this broker answers to [`Peers::store_keys`].
     pub fn key_or_token(&self) -> String {
+        let mark = self.restored.as_ref().map_or("", |_| RESTORED);
         self.key()
-            .unwrap_or_else(|| self.activation().token.clone())
+            .unwrap_or_else(|| format!("{}{mark}", self.activation().token))
     }
 
     /// Transfers the ownership to this cluster, whoever the present owner is.
@@ -211,7 +212,11 @@ impl OwnedStore {
 
     /// The same after the undo of a restore, whose cluster owns the store.
     pub async fn take_over_from_undone(&self) -> Result<(), BackupError> {
-        Ok(self.take(Cause::Undo).await?)
+        // Without a key there is no log to continue, and each broker would begin its own timeline.
+        if self.key().is_some() {
+            self.take(Cause::Undo).await?;
+        }
+        Ok(())
     }
 
     async fn take(&self, cause: Cause) -> Result<(), BlobError> {

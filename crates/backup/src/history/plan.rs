@@ -160,7 +160,8 @@ impl Facts {
         route.gap = survey.gap(route.time_ms, until);
         if let Some(stretch) = &survey.stretch {
             route.cut = Some(stretch.cut);
-            route.time_ms = stretch.cut.0.max(0).unsigned_abs();
+            // A time before the base, from a clock that was set back, would not select this route.
+            route.time_ms = route.time_ms.max(stretch.cut.0.max(0).unsigned_abs());
             route.legs.push(leg.clone());
         }
         route.newest_ms = survey.newest_ms().max(route.time_ms);
@@ -301,6 +302,28 @@ impl Facts {
         succession.iter().find(has_begun).copied()
     }
 
+    /// A cluster that starts during a store outage records its timeline late. Its archive then
+    /// shows that it had already succeeded the `recorded` one at this time.
+    fn running_at<'a>(
+        &'a self,
+        recorded: &'a Timeline,
+        time_ms: u64,
+    ) -> Result<&'a Timeline, Need> {
+        let history = &self.recorded.history;
+        let mut later = history.succession();
+        later.retain(|one| one.number > recorded.number && history.first_of(&one.log) == Some(one));
+        let mut running = recorded;
+        for next in later.into_iter().rev().take(ALTERNATIVES_MAX) {
+            if self.branch_ms(next).is_some_and(|at| at <= time_ms)
+                && let Some(route) = self.after_origin(&next.log, Until::time(time_ms), 0)?
+                && route.legs.last().is_some_and(|leg| leg.log == next.log)
+            {
+                running = next;
+            }
+        }
+        Ok(running)
+    }
+
     /// The backup that `latest` stands for.
     pub(crate) fn latest(&self) -> Option<&BaseBackup> {
         let Recorded { history, bases, .. } = &self.recorded;
@@ -324,7 +347,12 @@ impl Facts {
             count: history.all().len(),
         })?;
         let time_ms = time_ms.min(history.end_of(named).unwrap_or(u64::MAX));
-        let has_branched = |one: &&Timeline| self.branch_ms(one).is_none_or(|at| at <= time_ms);
+        let has_branched = |one: &&Timeline| {
+            // After a clock was set back, a backup can seem older than its timeline's branch point.
+            let own = self.recorded.bases.of(history, &one.log, None);
+            self.branch_ms(one).is_none_or(|at| at <= time_ms)
+                || one.origin.is_some() && own.iter().any(|base| base.time_ms <= time_ms)
+        };
         Ok(history
             .ancestry(named)
             .find(has_branched)
@@ -334,6 +362,9 @@ impl Facts {
     /// Chooses the restore point for a target.
     pub(crate) fn choose(&self, target: Target) -> Result<Result<Choice, Refusal>, Need> {
         let (timeline, time_ms) = match self.locate(target) {
+            Ok(Some((timeline, time_ms))) if target.timeline.is_none() => {
+                (self.running_at(timeline, time_ms)?, time_ms)
+            }
             Ok(Some(located)) => located,
             Ok(None) => return self.refusal(target, None).map(Err),
             Err(error) => return Ok(Err(Refusal::Other(error))),
@@ -476,6 +507,9 @@ impl Facts {
             let has_ended = history.end_of(one).is_some_and(|end| end < time_ms);
             one.number < timeline.number && one.log != timeline.log && !has_ended
         };
+        // Release 6db3a4c5 recorded no undo, so a log may have rested at this time and resumed later.
+        let inferred = history.first_of(&timeline.log).filter(|first| first.legacy);
+        let since_ms = inferred.map_or(0, |first| first.began_ms);
         let mut candidates = vec![candidate(timeline, route)];
         for rival in history
             .succession()
@@ -487,7 +521,7 @@ impl Facts {
                 .tip(&rival.log)?
                 .is_some_and(|tip| tip.time_ms >= time_ms)
                 && let Some(theirs) = self.route(&rival.log, Until::time(time_ms), None, 0)?
-                && theirs.time_ms <= time_ms
+                && (since_ms..=time_ms).contains(&theirs.time_ms)
                 && (theirs.base, theirs.cut, theirs.legs.len())
                     != (route.base, route.cut, route.legs.len())
             {
@@ -503,14 +537,19 @@ impl Facts {
 
     /// Whether a timeline descends from the restore point at the end of a route.
     pub(crate) fn descends_from(&self, timeline: &Timeline, tip: &Route) -> bool {
-        let ancestry = self.recorded.history.ancestry(timeline);
-        ancestry
-            .filter_map(|one| one.origin.as_ref())
-            .any(|origin| match tip.legs.last() {
-                Some(leg) => {
-                    tip.cut == Some(CutId(origin.cut)) && origin.from.as_ref() == Some(&leg.log)
-                }
-                None => origin.backup_id == tip.base,
+        let Recorded { history, bases, .. } = &self.recorded;
+        let Some(leg) = tip.legs.last() else {
+            return bases
+                .lineage(history, timeline)
+                .iter()
+                .any(|base| base.id == tip.base);
+        };
+        let mut origins = history
+            .ancestry(timeline)
+            .filter_map(|one| one.origin.as_ref());
+        leg.log == timeline.log
+            || origins.any(|origin| {
+                tip.cut <= Some(CutId(origin.cut)) && origin.from.as_ref() == Some(&leg.log)
             })
     }
 

@@ -355,5 +355,7 @@ const fn is_of_one_backup(error: &RestoreError) -> bool {
             | RestoreError::KnownDamaged { .. }
             | RestoreError::NotFound { .. }
             | RestoreError::Incomplete { .. }
+            | RestoreError::InProgress { .. }
+            | RestoreError::Failed { .. }
     )
 }

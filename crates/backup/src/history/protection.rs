@@ -91,9 +91,17 @@ impl Facts {
     }
 }
 
-/// The backup that a restored timeline began with, if it still exists.
+/// The backup that leads to the branch point of a restored timeline: the one that it began with,
+/// or an older one if that is deleted or damaged.
 fn branch_base<'a>(recorded: &'a Recorded, timeline: &Timeline) -> Option<&'a BaseBackup> {
-    recorded.bases.get(timeline.origin.as_ref()?.backup_id)
+    let Recorded { history, bases, .. } = recorded;
+    let first = bases.get(timeline.origin.as_ref()?.backup_id);
+    let is_usable = |base: &&BaseBackup| !base.damaged && base.log_in(history) != timeline.log;
+    bases
+        .lineage(history, timeline)
+        .into_iter()
+        .find(is_usable)
+        .or(first)
 }
 
 /// A part of a log's archive that must stay.
