@@ -33,6 +33,7 @@ mod encrypted;
 mod exporter;
 mod failover;
 mod feature_level;
+mod histories;
 mod history;
 mod in_place;
 mod keeper;

@@ -26,7 +26,7 @@ mod cluster;
 mod failover;
 mod network;
 mod node;
-mod plan;
+pub mod plan;
 mod preload;
 
 use std::collections::BTreeMap;

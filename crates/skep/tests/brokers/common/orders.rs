@@ -371,6 +371,16 @@ pub fn pay(place: &Place, count: usize) -> BTreeSet<i64> {
     jobs.into_keys().collect()
 }
 
+/// The instances at the first task on a single broker. Their jobs stay activated.
+pub fn unpaid(place: &Place) -> BTreeSet<i64> {
+    let jobs = runtime()
+        .block_on(async { activate(&mut client(place), "payment", JOBS_PER_CALL).await })
+        .unwrap();
+    let instances: BTreeSet<i64> = jobs.iter().map(|job| job.process_instance_key).collect();
+    assert_eq!(instances.len(), jobs.len(), "an instance has two jobs");
+    instances
+}
+
 /// A text of incompressible letters; a different `start` gives different letters.
 pub fn incompressible(start: u64, letters: u64) -> String {
     // SplitMix64, so that no letter can be predicted from the previous ones.
