@@ -3,9 +3,13 @@
 use std::path::Path;
 
 use indicatif::HumanBytes;
-use skep_backup::{CopyError, CopyReport};
+use skep_backup::history::{Planner, Search};
+use skep_backup::{BackupId, CopyError, CopyReport, RetryPolicy};
 use skep_backup_service::store::{Purpose, open_store};
+use skep_blob::BlobStore;
 use skep_config::BackupStoreConfig;
+use skep_recovery::planning::continuation;
+use skep_system::clock::now_ms;
 
 use crate::backup::arguments::BackupSource;
 use crate::backup::reference::BackupReference;
@@ -35,15 +39,52 @@ pub async fn run(source: &BackupSource, id: BackupReference, to: &Path) -> Resul
         );
         return Err(Failure::new(Code::Usage, text));
     }
+    let is_latest = id == BackupReference::Latest;
     let id = store.find_completed(id).await?;
     let report = store.copy(id, &other).await.map_err(failure)?;
+    print(id, &other.location(), report, source.json)?;
+    match is_latest {
+        true => check(&**store.blobs(), &*other, id).await,
+        false => Ok(()),
+    }
+}
+
+/// Checks that a restore from the copy would give the current state.
+async fn check(source: &dyn BlobStore, copy: &dyn BlobStore, id: BackupId) -> Result<(), Failure> {
+    let search = Search::any(now_ms(), RetryPolicy::default());
+    let current_log = async |store| {
+        let planner = Planner::open(store, search)
+            .await
+            .map_err(store::archive_failure)?;
+        Ok::<_, Failure>(
+            planner
+                .recorded()
+                .history
+                .current()
+                .map(|current| current.log.clone()),
+        )
+    };
+    if current_log(source).await? != current_log(copy).await? {
+        let text = format!(
+            "a restore from {} would not give this cluster's state, because its current timeline is another one. If a cluster was restored and started with that store, copy to a new base path; otherwise repeat the copy",
+            copy.location()
+        );
+        return Err(Failure::new(Code::Refused, text));
+    }
+    continuation(copy, search, id)
+        .await
+        .map(drop)
+        .map_err(store::archive_failure)
+}
+
+fn print(id: BackupId, location: &str, report: CopyReport, json: bool) -> Result<(), Failure> {
     let CopyReport {
         copied,
         bytes_copied,
         there,
         segments,
     } = report;
-    if source.json {
+    if json {
         let report = serde_json::json!({
             "backupId": id, "copiedObjects": copied, "copiedBytes": bytes_copied, "presentObjects": there,
             "copiedSegments": segments,
@@ -55,8 +96,7 @@ pub async fn run(source: &BackupSource, id: BackupReference, to: &Path) -> Resul
         _ => format!(" Of the journal behind it, {segments} segments were copied."),
     };
     output::print_line(format_args!(
-        "Backup {id} is in {}: {copied} objects copied ({}), {there} were there already.{journal}",
-        other.location(),
+        "Backup {id} is in {location}: {copied} objects copied ({}), {there} were there already.{journal}",
         HumanBytes(bytes_copied),
     ))
 }

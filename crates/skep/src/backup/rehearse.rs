@@ -164,7 +164,7 @@ mod tests {
         };
         let told = lines(&continued, now);
         assert!(
-            told.contains("00:11:50Z would be missing: the last 10s. The journal"),
+            told.contains("00:11:50Z would be missing: the last 10s. The log archive was applied"),
             "{told}"
         );
     }

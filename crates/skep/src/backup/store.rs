@@ -310,16 +310,15 @@ fn store_of_developer() -> Option<BackupStoreConfig> {
     Some(BackupStoreConfig::Filesystem(backups))
 }
 
-fn archive_failure(error: RestoreError) -> Failure {
+/// The failure of a check that has asked the planner.
+pub fn archive_failure(error: RestoreError) -> Failure {
     match error {
         RestoreError::Unauthorized(error)
         | RestoreError::Unreachable(error)
         | RestoreError::Store(error) => failure(error.into()),
         error => Failure::new(
             Code::Damaged,
-            format!(
-                "the newest state cannot be restored; take a new backup. A restore would report: {error}"
-            ),
+            format!("the newest state cannot be restored; take a new backup: {error}"),
         ),
     }
 }

@@ -59,7 +59,7 @@ pub enum RestoreCommand {
     /// Restore ended process instances into the running cluster.
     #[command(mut_arg("instances", positional_keys))]
     Instances {
-        /// Check everything and print what would be done, but change nothing
+        /// Print what would be done, without reading the content or changing anything
         #[arg(long)]
         dry_run: bool,
         #[command(flatten)]
@@ -112,11 +112,11 @@ impl PointArguments {
 pub struct OfflineArguments {
     #[command(flatten)]
     pub point: PointArguments,
-    /// Needed to restore the same backup again: any new text, the same on all brokers. Brokers with
-    /// data of the earlier restore then cannot join
+    /// Any new text, the same on all brokers. A broker that still runs with an earlier restore of the
+    /// same point then cannot join
     #[arg(long, value_name = "TEXT", default_value = "", value_parser = nonce, env = "ZEEBE_RESTORE_NONCE")]
     pub nonce: String,
-    /// Check everything and print what would be done, but change nothing
+    /// Print what would be done, without reading the content or changing anything
     #[arg(long)]
     pub dry_run: bool,
     #[command(flatten)]

@@ -38,6 +38,7 @@ impl Partitions {
         let context = Context {
             time: self.time,
             seed: 1,
+            key_floor: 0,
             first_position: Position(1),
         };
         let mut txn = Transaction::new(state);
