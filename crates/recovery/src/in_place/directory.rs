@@ -91,7 +91,12 @@ impl DataDirectory {
         }
         let point = match found.point.cut {
             CutId::NONE => Point::Backup(found.point.backup.0),
-            cut => Point::At(cut.0),
+            cut => Point::At(
+                found
+                    .place
+                    .as_ref()
+                    .map_or(cut.0, |place| place.time_ms.cast_signed()),
+            ),
         };
         let timeline = found.timeline.or(selection.timeline);
         Ok(Check {

@@ -3,7 +3,6 @@
 use indicatif::HumanBytes;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use skep_backup::RestorePoint;
 use skep_config::BrokerConfig;
 use skep_protocol::CutId;
 use skep_recovery::restore::{Outcome, Place, Restored, WantedPoint};
@@ -75,7 +74,7 @@ pub fn say(restored: &Restored, config: &BrokerConfig, nonce: &str) {
     if restored.place.is_some() && config.cluster.size > 1 {
         info!(
             "All brokers need the same state. On the others: skep restore {}{}",
-            exactly(restored.point, nonce),
+            exactly(restored, nonce),
             restored
                 .timeline
                 .map_or_else(String::new, |number| format!(" --timeline={number}"))
@@ -115,11 +114,14 @@ fn after(place: &Place, has_notes: bool) -> String {
 
 /// The arguments that give exactly this state again. The time is that of UTC, since names of systemd
 /// units may not have a plus sign.
-fn exactly(point: RestorePoint, nonce: &str) -> String {
+fn exactly(restored: &Restored, nonce: &str) -> String {
+    let (point, place) = (restored.point, restored.place.as_ref());
     let point = match point.cut {
         CutId::NONE => format!("--backupId={}", point.backup),
         cut => {
-            let time = Timestamp::from_millisecond(cut.0);
+            let time = Timestamp::from_millisecond(
+                place.map_or(cut.0, |place| place.time_ms.cast_signed()),
+            );
             format!("--to={}", time.unwrap_or(Timestamp::MAX))
         }
     };
@@ -147,7 +149,7 @@ fn long(ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use skep_backup::BackupId;
+    use skep_backup::{BackupId, RestorePoint};
 
     use super::*;
 
@@ -193,7 +195,7 @@ mod tests {
 
     #[test]
     fn other_brokers_are_told_exactly_what_to_restore() {
-        let exactly = |cut, nonce| exactly(restored(cut, 0).point, nonce);
+        let exactly = |cut, nonce| exactly(&restored(cut, 0), nonce);
         assert_eq!(exactly(0, ""), "--backupId=7");
         assert_eq!(
             exactly(TIME as i64, "once more"),
