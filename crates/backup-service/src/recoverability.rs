@@ -103,6 +103,16 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
         .map(|id| format!("The latest backup, {id}, is damaged. Take a new one, or run 'skep backup verify {id} --repair'"))
         .or_else(|| failed_backup(recorded));
     let Some(archives) = &present.archives else {
+        // The archive may remain from before the continuous backup was disabled.
+        if let Some(gap) = coverage
+            .and_then(|one| one.gap.as_ref())
+            .filter(|gap| gap.is_damage)
+        {
+            status.problem = Some(format!(
+                "A restore of the newest state fails: {gap}. Take a new backup"
+            ));
+            (status.restorable, status.needs_backup) = (false, true);
+        }
         return status;
     };
     let reason = match coverage {
