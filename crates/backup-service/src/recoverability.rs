@@ -143,7 +143,13 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
             .iter()
             .flatten()
             .find_map(|archive| archive.failure.as_ref());
-        if let Some(failure) = failure {
+        if let Some(silent) = archives.iter().position(Option::is_none) {
+            let partition = silent + 1;
+            status.problem = Some(format!(
+                "Partition {partition} has no leader that reports on its log archive. Without it, new work in the other partitions cannot be restored either"
+            ));
+            status.restorable = false;
+        } else if let Some(failure) = failure {
             status.problem = Some(format!(
                 "Log archiving fails, so new work cannot be restored: {failure}"
             ));

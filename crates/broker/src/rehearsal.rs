@@ -169,6 +169,7 @@ pub async fn rehearse(
     let version = Bookkeeping::VERSION;
     let found = find_restorable(&**store, backup, count, version, now_ms(), &retry).await?;
     let continued = continuation(&**store, Search::any(now_ms(), retry), backup).await?;
+    let continued = continued.filter(|plan| plan.moment.cut.is_some());
     let until_ms = continued.as_ref().map(|plan| plan.moment.time_ms);
     let scratch = Scratch::create(parent)?;
     let config = alone(config, found.cluster.partition_count, &scratch.0);

@@ -133,7 +133,7 @@ pub async fn continuation(
             partition: gap.partition,
             detail: gap.to_string(),
         }),
-        None => Ok(plan.moment.cut.is_some().then_some(plan)),
+        None => Ok(Some(plan)),
     }
 }
 

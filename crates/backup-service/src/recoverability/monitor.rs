@@ -1,7 +1,7 @@
 //! Keeps the recovery status up to date, for health, metrics and the scheduler.
 //!
 //! The broker that runs the scheduler assesses the store: soon after every change, then less and
-//! less often. The other brokers copy its result.
+//! less often. The other brokers copy its result, or do the same while it has none.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,8 +29,10 @@ pub async fn run(cluster: Arc<dyn Cluster>, store: BlobRef, shown: Arc<Shown>) {
     let (mut assessed, mut base_checked) = (Instant::now(), Instant::now());
     loop {
         let mut has_changed = timeout(POLL, shown.store_changed()).await.is_ok();
-        if !cluster.is_keeper() {
-            shown.set_recovery(cluster.keepers_recovery().await);
+        if !cluster.is_keeper()
+            && let Some(status) = cluster.keepers_recovery().await
+        {
+            shown.set_recovery(Some(status));
             pause = PAUSE_MIN;
             continue;
         }

@@ -374,6 +374,10 @@ impl Facts {
         };
         let objection = self.objection(target, timeline, &route)?;
         let notes = self.passed_over(timeline, &route, time_ms)?;
+        route.gap = route
+            .gap
+            .take()
+            .or_else(|| self.lost_archive(&timeline.log, &route, time_ms));
         let tip = self.tip(&timeline.log)?;
         route.newest_ms = route.newest_ms.max(tip.map_or(0, |tip| tip.newest_ms));
         // The timeline and the time together must name exactly this restore point.
@@ -385,6 +389,31 @@ impl Facts {
             notes,
             objection,
         }))
+    }
+
+    /// A branch point after the end of a route proves that the archive once led further. Retention
+    /// removes only older parts, so this counts only for the newest restore point.
+    fn lost_archive(&self, log: &str, route: &Route, time_ms: u64) -> Option<JournalGap> {
+        let origins = self
+            .recorded
+            .history
+            .all()
+            .iter()
+            .filter_map(|one| one.origin.as_ref());
+        let mut later = origins
+            .filter(|origin| origin.from.as_deref() == Some(log) && origin.backup_id == route.base);
+        let cut = later
+            .find(|origin| time_ms == u64::MAX && origin.cut.unsigned_abs() > route.time_ms)?
+            .cut;
+        Some(JournalGap {
+            partition: PartitionId(1),
+            after_ms: route.time_ms,
+            reason: format!(
+                "it once reached {}, but segments are missing now",
+                shown(cut.unsigned_abs())
+            ),
+            is_damage: false,
+        })
     }
 
     /// The last timelines of the most recent other logs, with their newest restore points.
@@ -598,7 +627,13 @@ impl Facts {
         let since = base.and_then(|base| history.of(base.log_in(history), base.time_ms));
         let since = since.unwrap_or(timeline);
         let since = since.parent.unwrap_or(since.number);
-        for (other, tip) in self.alternatives(Some(&timeline.log), &|one| one.number >= since)? {
+        // The cluster before an empty start may have the only data that matters.
+        let root = history.ancestry(timeline).last().unwrap_or(timeline);
+        let is_before_root =
+            |one: &Timeline| one.number < root.number && !bases.lineage(history, one).is_empty();
+        for (other, tip) in self.alternatives(Some(&timeline.log), &|one| {
+            one.number >= since || is_before_root(one)
+        })? {
             let number = other.number;
             match tip {
                 Some(tip) if tip.gap.is_none() && self.descends_from(timeline, &tip) => {}

@@ -23,6 +23,8 @@ pub const FIRST_OF_RESTORED: Index = Index(2);
 /// How much later the journal of one partition may begin than those of others, before something is
 /// missing.
 const LAG_MS_MAX: u64 = 60_000;
+/// The same in segments, for a partition without any.
+const LAG_SEGMENTS_MAX: usize = 2;
 
 /// Up to where an archive is followed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -96,8 +98,14 @@ impl Survey {
     pub(crate) fn gap(&self, time_ms: u64, until: Until) -> Option<JournalGap> {
         // All partitions have cuts soon after one has.
         let is_overdue = self.newest_ms() > time_ms + LAG_MS_MAX;
+        let mut parts = self
+            .partitions
+            .iter()
+            .filter_map(|(_, ahead)| ahead.part.as_ref());
+        let have_others_begun = parts.any(|part| part.names.len() > LAG_SEGMENTS_MAX);
         let gaps = self.partitions.iter().filter_map(|(partition, ahead)| {
-            let nothing = (ahead.part.is_none() && is_overdue)
+            let nothing = (ahead.part.is_none() && is_overdue
+                || ahead.is_absent && have_others_begun)
                 .then(|| "nothing behind it is stored".to_owned());
             Some(JournalGap {
                 partition: *partition,
@@ -219,6 +227,7 @@ impl Surveyor<'_> {
             partition,
             latest.unwrap_or_else(|| Ahead {
                 reached: start.index(manifest).0,
+                is_absent: true,
                 ..Ahead::default()
             }),
         ))
@@ -371,6 +380,8 @@ struct Ahead {
     lacks: Option<String>,
     /// Whether that is a damaged segment.
     is_damage: bool,
+    /// Whether the partition has no archive at all.
+    is_absent: bool,
     /// The first index that is not archived without a gap.
     reached: u64,
     /// `None` if nothing can be read.

@@ -116,6 +116,16 @@ async fn retention_keeps_the_way_to_work_that_the_present_lacks() {
         back_up(&store, 9, "c3", cluster(12_000).each_ref(), [2, 2]).await;
         assert_eq!(point(&store, Wanted::Newest, None).await, Err(17));
         assert_eq!(expiry(&store).await, [vec![], vec![7, 8]]);
+        let notes = planner(&store)
+            .await
+            .plan(at(50_000).into())
+            .await
+            .unwrap()
+            .notes;
+        assert!(
+            notes[0].starts_with("Timeline 2 has other work"),
+            "{notes:?}"
+        );
     }
 }
 
@@ -139,6 +149,28 @@ async fn the_history_survives_damage_to_any_one_of_its_objects() {
             store.put(&path, intact).await.unwrap();
         }
     }
+}
+
+#[tokio::test]
+async fn a_branch_point_shows_that_an_archive_was_lost() {
+    let (memory, store) = store();
+    branched(&store, 13_000, 29_000).await;
+    begin(&store, Timeline::new(Cause::Undo, CLUSTER, 40_000)).await;
+    let mut lost = memory.paths();
+    lost.retain(|path| path.starts_with("journal/c1/"));
+    store.delete(&lost).await.unwrap();
+    let gap = planner(&store)
+        .await
+        .newest()
+        .await
+        .unwrap()
+        .moment
+        .gap
+        .unwrap();
+    assert!(
+        gap.reason.contains("once reached 1970-01-01T00:00:13Z"),
+        "{gap}"
+    );
 }
 
 /// The objects in `testdata/golden/history-v1` are never changed; a new version gets its own.

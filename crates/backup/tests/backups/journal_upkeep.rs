@@ -186,6 +186,9 @@ async fn damage_in_the_journal_needs_a_new_backup() {
     back_up(&store, 7, CLUSTER, [&one, &two], [3, 3]).await;
     let ranges = [(0, 2), (2, 6), (4, 7), (6, 8), (8, one.next())];
     one.store(&store, CLUSTER, &ranges).await;
+    let absent = find(&store, Wanted::Newest).await.unwrap().gap.unwrap();
+    assert_eq!(absent.partition, two.partition);
+    two.store(&store, CLUSTER, &[(0, two.next())]).await;
     let owner = StoreOwner {
         cluster: "orders".to_owned(),
         key: CLUSTER.to_owned(),

@@ -13,7 +13,7 @@ use skep_backup::{RestoreError, RetryPolicy};
 use skep_backup_service::recoverability::{self, Present};
 use skep_cluster::drain::coordinator::{Scope, drain};
 use skep_partition::Bookkeeping;
-use skep_protocol::{NodeId, PartitionId};
+use skep_protocol::{FeatureLevel, NodeId, PartitionId};
 use skep_system::clock::now_ms;
 use tokio::time::timeout;
 use tracing::{error, info};
@@ -87,8 +87,18 @@ pub async fn assess(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
         recoverability::assess(&*store.blobs, &present).await
     };
     let assessed = timeout(time_limit, assessing).await;
-    let status =
+    let mut status =
         assessed.unwrap_or_else(|_| recoverability::unknown(&present, "it does not answer"));
+    let has_files = || {
+        std::fs::read_dir(node.data.join("documents")).is_ok_and(|mut files| files.next().is_some())
+    };
+    if status.problem.is_none()
+        && node.router.view.feature_level() < FeatureLevel::TIMELINES
+        && has_files()
+    {
+        status.problem = Some("Uploaded documents are in no backup below feature level 3. Upgrade all brokers, and unset zeebe.broker.cluster.maxFeatureLevel".to_owned());
+        status.milliseconds_behind = None;
+    }
     node.metrics.kept.set_recovery(Some(status.clone()));
     Ok(status)
 }
@@ -125,7 +135,8 @@ pub async fn archive_the_rest(node: &ManagedNode) {
         .is_ok()
         && let Ok(status) = assess(node, STOP_TIMEOUT).await
     {
-        match status.restorable {
+        // Other leaders may have stopped since the drain, which is no loss.
+        match status.restorable || status.base_backup_id.is_some() && !status.needs_backup {
             true => info!("final archiving is complete: the log archive has all acknowledged work"),
             false => error!(
                 reason = status.problem,

@@ -66,11 +66,13 @@ impl JournalMetrics {
 
     /// Updates the metrics.
     pub fn set(&self, local: &LocalPartitions, recovery: Option<skep_admin::RecoveryStatus>) {
-        // What is archived after a gap, or without a base backup, cannot be restored either.
-        let unrestorable = recovery.filter(|status| !status.restorable && status.needs_backup);
-        let lost = unrestorable
-            .and_then(|status| status.milliseconds_behind)
-            .map_or(0, |ms| ms.div_ceil(1_000));
+        // What is archived after a gap, without a base or without another partition is of no use.
+        let unrestorable = recovery.filter(|status| !status.restorable);
+        let lost_ms = unrestorable.and_then(|status| match status.milliseconds_behind {
+            Some(behind_ms) => status.needs_backup.then_some(behind_ms),
+            None => Some(skep_system::clock::now_ms().saturating_sub(status.restore_point_ms?)),
+        });
+        let lost = lost_ms.map_or(0, |ms| ms.div_ceil(1_000));
         for gauges in [&self.lag, &self.seconds_behind, &self.bytes_behind] {
             gauges.clear();
         }

@@ -242,7 +242,10 @@ impl Store {
         verify_archive(&self.blobs, &plan.moment, &search.retry)
             .await
             .map_err(archive_failure)?;
-        Ok(Some(plan.moment.time_ms))
+        for note in &plan.notes {
+            eprintln!("note: {}", crate::text::line(note));
+        }
+        Ok(plan.moment.cut.map(|_| plan.moment.time_ms))
     }
 
     /// Marks the damaged objects, so that no later backup uses them. Returns how many were marked,

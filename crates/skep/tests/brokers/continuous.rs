@@ -97,6 +97,29 @@ fn the_journal_has_what_was_acknowledged_whoever_leads() {
     left.for_each(Running::kill);
 }
 
+#[test]
+fn a_lost_partition_makes_the_others_unrestorable() {
+    let mut cluster = Cluster::new(2, PARTITIONS, 1);
+    cluster.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
+    let mut brokers = cluster.start();
+    let await_restorable = |value: u8| {
+        let (line, end) = (
+            format!("\nskep_backup_restorable {value}\n"),
+            Instant::now() + TIMEOUT,
+        );
+        while !cluster.places[1].get("/metrics").1.contains(&line) {
+            assert!(Instant::now() < end, "no {line}");
+            std::thread::sleep(PAUSE);
+        }
+    };
+    await_restorable(1);
+    brokers.remove(0).kill();
+    await_restorable(0);
+    let (_, health) = cluster.places[1].get("/actuator/health");
+    assert!(health.contains("cannot be restored"), "{health}");
+    brokers.remove(0).kill();
+}
+
 /// Waits until a metric of partition 1 has this value.
 #[track_caller]
 fn await_metric(place: &Place, name: &str, value: u64) {

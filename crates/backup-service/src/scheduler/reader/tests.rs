@@ -196,6 +196,7 @@ async fn damaged_journal_goes_on_from_a_new_backup() {
         cluster: "test".to_owned(),
         key: "t".to_owned(),
         place: "here".to_owned(),
+        revision: None,
     };
     let path = skep_backup::StoreOwner::PATH;
     reader.store.put(path, owner.encode()).await.unwrap();
