@@ -39,7 +39,8 @@ mod tests {
 
     use super::*;
     use crate::format::layout::BackupObject;
-    use crate::journal::{Origin, record_origin};
+    use crate::history::legacy::record_origin;
+    use crate::history::{Cause, Origin, Timeline};
 
     #[tokio::test]
     async fn deleted_backups_and_bases_of_restores_reserve_ids() {
@@ -48,13 +49,14 @@ mod tests {
             let marker = BackupObject::Deleted.path(id);
             store.put(&marker, "{}".into()).await.unwrap();
         }
-        let origin = Origin {
-            timeline: "restored".to_owned(),
-            began_ms: 1,
-            backup_id: BackupId(3),
-            cut: 0,
-            from: None,
-            partition_count: 1,
+        let origin = Timeline {
+            origin: Some(Origin {
+                backup_id: BackupId(3),
+                cut: 0,
+                from: None,
+                partition_count: 1,
+            }),
+            ..Timeline::new(Cause::Restore, "restored", 1)
         };
         record_origin(&store, &origin, &retry).await.unwrap();
         for (from, first) in [

@@ -191,22 +191,21 @@ async fn damaged_journal_goes_on_from_a_new_backup() {
     // Nothing else is damaged.
     reader.cluster.upload(BackupId(2)).await;
     reader.visit(10 * HOUR_MS).await.unwrap();
-    let taken = *reader.cluster.taken.lock().unwrap();
-    let owner = skep_backup::StoreOwner {
-        cluster: "test".to_owned(),
-        key: "t".to_owned(),
-        place: "here".to_owned(),
-        revision: None,
-    };
-    let path = skep_backup::StoreOwner::PATH;
-    reader.store.put(path, owner.encode()).await.unwrap();
     let segment = format!(
         "journal/t/partition-00001/{:020}-{:020}-{:013}.log",
         2, 5, 0
     );
     reader.store.put(&segment, "rotten".into()).await.unwrap();
     reader.visit(20 * HOUR_MS).await.unwrap();
-    assert_eq!(*reader.cluster.taken.lock().unwrap(), taken + 1);
+    // The planner then sees the gap, and the scheduler takes the backup.
+    assert!(
+        reader
+            .store
+            .head(&format!("{segment}.damaged"))
+            .await
+            .is_ok()
+    );
+    assert!(futures::FutureExt::now_or_never(reader.shown.store_changed()).is_some());
 }
 
 #[tokio::test]
