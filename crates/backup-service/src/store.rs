@@ -215,7 +215,7 @@ mod tests {
         let blobs = Arc::new(FaultyBlobStore::new(memory, refuses));
         let data = tempfile::tempdir().unwrap();
         let found = DataDirState::Empty;
-        let owned = OwnedStore::new(blobs.clone(), ("orders", true), data.path(), &found);
+        let owned = OwnedStore::new(blobs.clone(), ("orders", 1), data.path(), &found);
         let store = StoreOfBroker {
             blobs: blobs.clone(),
             owned: Arc::new(owned),
@@ -239,7 +239,7 @@ mod tests {
         let blobs = Arc::new(FaultyBlobStore::new(memory, fails));
         let data = tempfile::tempdir().unwrap();
         let found = DataDirState::Empty;
-        let owned = OwnedStore::new(blobs.clone(), ("orders", true), data.path(), &found);
+        let owned = OwnedStore::new(blobs.clone(), ("orders", 1), data.path(), &found);
         let store = StoreOfBroker {
             blobs,
             owned: Arc::new(owned),

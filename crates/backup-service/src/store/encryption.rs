@@ -116,7 +116,7 @@ mod tests {
         let data = tempfile::tempdir().unwrap();
         let owned = OwnedStore::new(
             blobs.clone(),
-            ("orders", true),
+            ("orders", 1),
             data.path(),
             &DataDirState::Empty,
         );

@@ -70,6 +70,12 @@ pub struct OnItsWay<'a> {
     begun: Instant,
 }
 
+impl Default for RequestStats {
+    fn default() -> RequestStats {
+        RequestStats::new()
+    }
+}
+
 impl RequestStats {
     /// Creates empty statistics.
     pub fn new() -> RequestStats {

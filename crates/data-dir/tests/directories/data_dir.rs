@@ -296,9 +296,9 @@ fn a_restored_cluster_begins_with_its_first_start() {
         other => panic!("{other:?}"),
     };
     let mut marker = found();
-    assert_eq!(marker.began_ms(), marker.restored_at_ms);
+    assert_eq!(marker.started_at_ms, None);
     marker.note_start(dir.path(), 60_000).unwrap();
-    assert_eq!(found().began_ms(), 60_000);
+    assert_eq!(found().started_at_ms, Some(60_000));
     assert_eq!(found().incarnation, marker.incarnation);
 }
 

@@ -75,7 +75,7 @@ impl Content for History {
 fn identity(partition: u32) -> PartitionIdentity {
     PartitionIdentity {
         cluster_id: "test".to_owned(),
-        backup_id: BackupId(7),
+        backup_id: skep_backup::BackupId(7),
         partition: PartitionId(partition),
         partition_count: PARTITIONS,
         message_partitions: None,

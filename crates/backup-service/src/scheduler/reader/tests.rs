@@ -182,7 +182,7 @@ async fn damage_is_mended_from_the_live_content() {
 }
 
 #[tokio::test]
-async fn damaged_journal_goes_on_from_a_new_backup() {
+async fn a_damaged_segment_is_marked_for_the_planner() {
     let mut reader = damaged().await;
     reader.settings = Arc::new(KeeperSettings {
         continuous: true,
