@@ -139,24 +139,22 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
         let is_partial = is_partial || archives.iter().flatten().any(|one| one.next_index == 0);
         status.milliseconds_behind = lag_ms(present).map(|lag| lag.max(u64::from(is_partial)));
         status.needs_backup |= present.now_ms.abs_diff(coverage.base_ms) > BASE_AGE_MS_MAX;
-        let failure = archives
-            .iter()
-            .flatten()
-            .find_map(|archive| archive.failure.as_ref());
-        if let Some(silent) = archives.iter().position(Option::is_none) {
-            let partition = silent + 1;
-            status.problem = Some(format!(
-                "Partition {partition} has no leader that reports on its log archive. Without it, new work in the other partitions cannot be restored either"
-            ));
-            status.restorable = false;
-        } else if let Some(failure) = failure {
-            status.problem = Some(format!(
-                "Log archiving fails, so new work cannot be restored: {failure}"
-            ));
-            status.restorable = false;
+        if let Some(problem) = stalled(archives) {
+            (status.restorable, status.problem) = (false, Some(problem));
         }
     }
     status
+}
+
+/// Why new work does not become restorable, although the archive is intact so far.
+fn stalled(archives: &[Option<ArchiveProgress>]) -> Option<String> {
+    (1..).zip(archives).find_map(|(partition, archive)| {
+        let Some(archive) = archive else {
+            return Some(format!("Partition {partition} has no leader that reports on its log archive. Without it, new work in the other partitions cannot be restored either"));
+        };
+        let failure = archive.failure.as_ref()?;
+        Some(format!("Log archiving fails, so new work cannot be restored: {failure}"))
+    })
 }
 
 /// Why the archive does not lead from the base to the leaders' positions.

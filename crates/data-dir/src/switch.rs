@@ -505,7 +505,14 @@ mod tests {
     #[test]
     fn data_directory_has_nothing_that_a_switch_does_not_know() {
         let layout = include_str!("directory.rs");
-        let stays = ["broker.lock", "exporting", STATE, NEXT, KEPT];
+        let stays = [
+            "activation.json",
+            "broker.lock",
+            "exporting",
+            STATE,
+            NEXT,
+            KEPT,
+        ];
         let lines = layout.lines().skip_while(|line| !line.contains("```text"));
         let lines = lines.skip(1).take_while(|line| !line.contains("```"));
         let mut count = 0;

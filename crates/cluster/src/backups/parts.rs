@@ -247,7 +247,9 @@ impl BackupParts {
                 }
             }
             BackupTask::Store => {
-                let log = self.log_of(backup).await;
+                let limit = self.settings.limits.timeout;
+                let log = timeout(limit, self.log_of(backup)).await;
+                let log = log.unwrap_or(Err(skep_backup::BackupError::Deadline { limit }));
                 let time = backup.time.max(0) as u64;
                 let request = UploadRequest {
                     identity: self.identity(backup),

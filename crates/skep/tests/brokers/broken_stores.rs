@@ -36,7 +36,8 @@ impl Scene {
         for (name, value) in variables {
             place.set(name, value);
         }
-        let broker = place.start();
+        let mut broker = place.start();
+        broker.line("the backup store can be used");
         let order = repository().join("examples/order.bpmn");
         place.skep(&["deploy", order.to_str().unwrap()]);
         let mut scene = Scene {

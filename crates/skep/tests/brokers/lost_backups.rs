@@ -80,10 +80,10 @@ fn a_lost_cluster_is_not_confused_with_an_empty_one() {
     place.lose_data();
     let (code, text) = place.fails(&["restore"]);
     assert_eq!(code, 17, "{text}");
-    assert!(text.contains("backup 1 of the cluster before"), "{text}");
-    let (_, argument) = text.rsplit_once("Say which one you want: ").unwrap();
-    let argument = argument.split_whitespace().next().unwrap();
-    place.skep(&["restore", argument]);
+    assert!(text.contains("backups of the cluster before"), "{text}");
+    let (_, argument) = text.rsplit_once("shows all): ").unwrap();
+    let arguments: Vec<_> = argument.split_whitespace().collect();
+    place.skep(&["restore", arguments[0], arguments[1]]);
     let broker = place.start();
     let worked = place.skep(&["work", "payment", "--idle", "1s"]);
     let all = format!("Completed {INSTANCES} jobs");

@@ -264,9 +264,7 @@ fn swapped_files_of_a_store_stop_a_broker_alone_and_are_named() {
     let place = Place::without_store(1);
     let broker = place.start();
     deploy(&place);
-    // Each stop flushes the changes to a new file; four files would be merged.
-    broker.stop();
-    let broker = place.start();
+    // The feature level and the stop each flush a file; four files would be merged.
     place.skep(&["start", "order", "--count", "10"]);
     broker.stop();
     swap_tables(&place);
