@@ -10,7 +10,8 @@ use std::time::Duration;
 use futures::StreamExt;
 use skep_blob::testkit::{FaultyBlobStore, Plan};
 use skep_blob::{
-    BlobErrorKind, BlobRef, BlobStore, MasterKey, MemoryBlobStore, SealedStore, add_key, remove_key,
+    BlobErrorKind, BlobRef, BlobStore, MasterKey, MemoryBlobStore, SealedStore, add_key, key_ids,
+    rotate_data_key,
 };
 use tokio::runtime::Runtime;
 
@@ -244,7 +245,10 @@ async fn add(store: &Arc<MemoryBlobStore>, keys: &Keys) -> Check {
 
 async fn remove(store: &Arc<MemoryBlobStore>, keys: &Keys) -> Check {
     let (old, new) = (master(keys.newest - 1), master(keys.newest));
-    let removed = remove_key(&**store, &new, &old.id()).await;
+    // A restore may have interrupted an earlier change, whose key is still there.
+    let mut others = key_ids(&**store).await.map_err(failed)?;
+    others.retain(|id| *id != new.id());
+    let removed = rotate_data_key(&**store, &new, &[], &others).await;
     removed.map_err(failed)?;
     let with_old = SealedStore::new(Arc::clone(store) as BlobRef, old);
     match with_old.list("").next().await {
