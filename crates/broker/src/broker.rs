@@ -98,9 +98,9 @@ impl Broker {
     ) -> Result<Broker, BrokerError> {
         let keeper = keeper_settings(&config)?;
         let storage = Storage::open(&config).await?;
-        let (store, data) = (storage.store, storage.data);
-        let exporters = Arc::new(Exporters::open(&config, &data, storage.timeline)?);
-        let log = open_log(&config, &data)?;
+        let exporters = Arc::new(storage.open_exporters(&config)?);
+        let log = open_log(&config, &storage.data)?;
+        let (store, data, key_floor) = storage.check_log(&config, &log).await;
         let governed = govern_by(&log)?;
         let write_back = start_write_back()?;
         let certificates = Arc::new(Certificates::default());
@@ -114,7 +114,7 @@ impl Broker {
         let shared = Shared {
             config: Arc::new(config.clone()),
             data: data.clone(),
-            key_floor: storage.key_floor,
+            key_floor,
             time_zone: keeper.zone.clone(),
             log: log.clone(),
             store_options: StoreOptions::default(),

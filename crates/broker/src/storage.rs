@@ -3,10 +3,14 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 
+use skep_backup::PartitionId;
 use skep_backup_service::store::{StartingData, StoreOfBroker, activate, open_configured_store};
 use skep_config::BrokerConfig;
+use skep_consumers::exporters::Exporters;
 use skep_data_dir::DataDir;
 use skep_data_dir::ownership::open_owned;
+use skep_log::{GroupId, LogStore};
+use skep_protocol::Index;
 use skep_system::clock::now_ms;
 
 use crate::BrokerError;
@@ -53,5 +57,44 @@ impl Storage {
             key_floor,
             timeline,
         })
+    }
+
+    /// Opens the exporters, which name the timeline in their records.
+    pub fn open_exporters(&self, config: &BrokerConfig) -> Result<Exporters, BrokerError> {
+        Ok(Exporters::open(
+            config,
+            &self.data,
+            Arc::clone(&self.timeline),
+        )?)
+    }
+
+    /// Compares the log with its archive, and returns the store, the directory and the key floor.
+    /// One of several brokers may be behind the archive at any time.
+    pub async fn check_log(
+        mut self,
+        config: &BrokerConfig,
+        log: &LogStore,
+    ) -> (Option<StoreOfBroker>, DataDir, u64) {
+        if let Some(store) = &self.store
+            && config.cluster.size == 1
+            && config.backup.continuous.is_some()
+        {
+            // A partition with a missing or damaged log does not start.
+            let ends = (1..=config.partitions_count).filter_map(|id| {
+                let group = log.group(GroupId(id));
+                let end = group
+                    .next_index()
+                    .ok()
+                    .filter(|end| *end > 0 && group.damage().is_none())?;
+                Some((PartitionId(id), Index(end)))
+            });
+            let ends: Vec<_> = ends.collect();
+            self.key_floor = store
+                .owned
+                .branch_if_rolled_back(&ends)
+                .await
+                .unwrap_or(self.key_floor);
+        }
+        (self.store, self.data, self.key_floor)
     }
 }

@@ -10,14 +10,19 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use futures::future::BoxFuture;
-use skep_backup::history::{Cause, Origin, Recorded, publish_key_floor, read_owner};
-use skep_backup::{BackupError, RetryPolicy, StoreOwner};
+use futures::future::{BoxFuture, try_join_all};
+use skep_backup::history::{
+    Cause, Origin, Recorded, key_ceiling, next_key_floor, publish_key_floor, read_owner,
+};
+use skep_backup::journal::archive_reaches;
+use skep_backup::{BackupError, PartitionId, RetryPolicy, StoreOwner};
 use skep_blob::{BlobError, BlobErrorKind, BlobRef, Guard};
 use skep_data_dir::{Activation, DataDirState};
-use skep_system::clock::{Clock, SystemClock};
+use skep_protocol::Index;
+use skep_system::clock::{Clock, SystemClock, process_nonce};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
+use tracing::warn;
 
 use crate::error::SetupError;
 use crate::store::activation::{STORE_TIMEOUT, StartingData, activate, blank, save};
@@ -157,6 +162,51 @@ impl OwnedStore {
             current.log != key && current.members.len() > 1 && !current.members.contains(&key);
         (is_other && current.incarnation.as_ref() == Some(&restored.incarnation))
             .then_some(current.number)
+    }
+
+    /// Begins a timeline if the archive is ahead of a single broker's logs, which end before these
+    /// indexes: its data directory is an older copy, such as a volume snapshot. Returns the new key
+    /// floor.
+    pub async fn branch_if_rolled_back(&self, ends: &[(PartitionId, Index)]) -> Option<u64> {
+        let (store, key, retry) = (&*self.store, self.key()?, RetryPolicy::never());
+        let probes = ends
+            .iter()
+            .map(|(partition, end)| archive_reaches(store, (&key, *partition), *end, &retry));
+        let probed = timeout(STORE_TIMEOUT, try_join_all(probes))
+            .await
+            .ok()?
+            .ok()?;
+        if !probed.contains(&true) {
+            return None;
+        }
+        warn!(
+            "the data directory is older than the log archive. The later work stays restorable: see 'skep backup timeline'"
+        );
+        let recorded = Recorded::read(store, self.clock.now_ms(), &retry)
+            .await
+            .ok()?;
+        let ceiling = key_ceiling(store, &recorded.backups, &retry).await.ok()?;
+        let floor = {
+            let mut activation = self.activation();
+            activation.key_floor =
+                next_key_floor(ceiling.max(activation.key_floor), process_nonce());
+            activation.token = blank(None, false).token;
+            save(&activation, &self.directory);
+            activation.key_floor
+        };
+        // A cluster that has lost the store must not get it back this way.
+        if recorded.owner.is_some_and(|owner| owner.key == key) {
+            let mut claim = self.claim();
+            (claim.key, claim.restored) = (Some(claim.token.clone()), None);
+            let begun = match claim.take_over(Cause::TakeOver).await {
+                Ok(settled) => self.keep(settled).await,
+                Err(error) => Err(self.failed(error)),
+            };
+            if let Err(error) = begun {
+                warn!(%error, "no timeline could be begun for the older data");
+            }
+        }
+        Some(floor)
     }
 
     /// The number of the timeline in which the cluster's log began.

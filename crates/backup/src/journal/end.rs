@@ -2,10 +2,11 @@
 
 use bytes::Bytes;
 use skep_blob::BlobStore;
-use skep_protocol::{DecodeError, Index, LogEntry};
+use skep_protocol::{CutId, DecodeError, Index, LogEntry};
 
 use crate::error::BackupError;
-use crate::journal::listing::list_before;
+use crate::ids::PartitionId;
+use crate::journal::listing::{list_before, list_from};
 use crate::journal::names::JournalName;
 use crate::journal::place::LogPlace;
 use crate::journal::segment::{self, Segment, StoredForm};
@@ -109,4 +110,21 @@ pub async fn find_end(
         }
     }
     Ok(None)
+}
+
+/// Whether the archive of a partition's log has an entry at or after this index.
+pub async fn archive_reaches(
+    store: &dyn BlobStore,
+    (log, partition): (&str, PartitionId),
+    index: Index,
+    retry: &RetryPolicy,
+) -> Result<bool, BackupError> {
+    let journals = JournalName::all(store, log, partition, retry).await?;
+    let Some(latest) = journals.first() else {
+        return Ok(false);
+    };
+    Ok(!list_from(store, latest, (index.0, CutId::NONE), retry)
+        .await?
+        .names
+        .is_empty())
 }

@@ -31,7 +31,7 @@ pub mod testkit;
 mod writer;
 
 pub use cursor::{JournalCursor, NextBatches};
-pub use end::{Compared, JournalEnd, find_end};
+pub use end::{Compared, JournalEnd, archive_reaches, find_end};
 pub use moment::{JournalGap, Moment};
 pub use names::JournalName;
 pub use place::{LogHash, LogPlace};

@@ -150,7 +150,12 @@ impl Service for AdminService {
     }
 
     async fn check_restore(&self, request: admin::CheckRestore) -> Reply<admin::RestoreCheck> {
-        self.node.in_place.check(request.target).await
+        let is_stored = matches!(request.target, admin::RestoreTarget::Stored(_));
+        let mut check = self.node.in_place.check(request.target).await?;
+        // The store does not know of work that has not reached it.
+        let status = self.node.metrics.kept.recovery().filter(|_| is_stored);
+        check.notes.extend(status.and_then(|status| status.problem));
+        Ok(check)
     }
 
     async fn start_restore(&self, request: admin::StartRestore) -> Reply<String> {

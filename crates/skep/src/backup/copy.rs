@@ -71,6 +71,18 @@ async fn check(source: &dyn BlobStore, copy: &dyn BlobStore, id: BackupId) -> Re
         );
         return Err(Failure::new(Code::Refused, text));
     }
+    let status = skep_backup::read_status(copy, id, 0, search.now_ms, &search.retry).await;
+    let status = status.map_err(|error| failure(CopyError::Target(error)))?;
+    if status
+        .verified
+        .is_some_and(|one| !one.sound || one.index_damaged)
+    {
+        let text = format!(
+            "backup {id} is damaged in {}. Copy it to a new base path",
+            copy.location()
+        );
+        return Err(Failure::new(Code::Damaged, text));
+    }
     continuation(copy, search, id)
         .await
         .map(drop)

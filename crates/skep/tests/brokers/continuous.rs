@@ -197,3 +197,38 @@ fn a_restored_cluster_may_be_lost_again_at_once() {
     each_once(&created, &place);
     broker.kill();
 }
+
+#[test]
+fn an_older_copy_of_the_data_directory_begins_a_timeline() {
+    let (place, broker) = continuous(1);
+    broker.stop();
+    let copy = place.directory.path().join("snapshot");
+    let mut copying = std::process::Command::new("cp");
+    assert!(
+        copying
+            .arg("-a")
+            .arg(place.data())
+            .arg(&copy)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let broker = place.start();
+    let lost = create(&place, 5);
+    broker.stop();
+    std::fs::remove_dir_all(place.data()).unwrap();
+    std::fs::rename(copy, place.data()).unwrap();
+
+    let broker = place.start();
+    let later = create(&place, 5);
+    assert!(later.keys.iter().min() > lost.keys.iter().max());
+    place.insist(&["backup", "take", "--wait"]);
+    broker.stop();
+    for (timeline, expected) in [("--timeline=2", later), ("--timeline=1", lost)] {
+        place.lose_data();
+        place.skep(&["restore", timeline]);
+        let broker = place.start();
+        each_once(&expected, &place);
+        broker.kill();
+    }
+}
