@@ -115,6 +115,14 @@ impl Cluster {
         wanted["dryRun"] = true.into();
         let preview: RestoreCheck = self.call(Method::POST, RESTORE, Some(&wanted)).await?;
         output::print(format_args!("{}", shown(&preview)))?;
+        // The cluster keeps archiving, and resolves the newest state again.
+        let mut or_later = "";
+        if wanted["to"] == "now" {
+            or_later = ", or to a point that was archived since";
+            output::print_line(format_args!(
+                "Work that has not reached the backup store when the restore begins is left out."
+            ))?;
+        }
         if self.arguments.dry_run {
             return output::print_line(format_args!("Dry run: nothing was changed."));
         }
@@ -134,7 +142,7 @@ impl Cluster {
             _ = interrupts.next() => return self.cancel(id).await,
         };
         output::print_line(format_args!(
-            "The cluster was restored to {}. The previous data is kept as {id} ({}):\n  \
+            "The cluster was restored to {}{or_later}. The previous data is kept as {id} ({}):\n  \
              skep restore undo                switches back to it\n  \
              skep restore discard-previous    deletes it",
             target(&preview.back_to),

@@ -213,8 +213,12 @@ impl Surveyor<'_> {
             all.drain(..all.len().saturating_sub(1));
         }
         for journal in all {
-            let ahead = self.look_into(&journal, manifest, start, until).await?;
+            let mut ahead = self.look_into(&journal, manifest, start, until).await?;
             if ahead.part.is_some() {
+                if latest.is_some() && ahead.lacks.is_none() {
+                    let reason = "the partition continued with another log, for example from an older copy of its data directory";
+                    ahead.lacks = Some(reason.to_owned());
+                }
                 return Ok((partition, ahead));
             }
             latest.get_or_insert(ahead);

@@ -72,6 +72,35 @@ async fn expiry(store: &BlobRef) -> [Vec<u64>; 2] {
 }
 
 #[tokio::test]
+async fn a_later_log_that_does_not_continue_the_base_is_a_gap() {
+    let (_, store) = store();
+    begin(&store, Timeline::new(Cause::Start, CLUSTER, 9_000)).await;
+    let logs = cluster(20_000);
+    back_up(&store, 7, CLUSTER, logs.each_ref(), [2, 2]).await;
+    for log in &logs {
+        log.store(&store, CLUSTER, &[(0, log.next())]).await;
+    }
+    let gap = async || {
+        planner(&store)
+            .await
+            .coverage(CLUSTER)
+            .await
+            .unwrap()
+            .unwrap()
+            .gap
+    };
+    assert_eq!(gap().await, None);
+
+    // The volumes were rolled back to before the backup.
+    let later = JournalName::first(CLUSTER, PartitionId(1)).next();
+    let segment = logs[0].segment(0, 2).1.unwrap().finish().unwrap();
+    append(&*store, &later, &segment, &RetryPolicy::never())
+        .await
+        .unwrap();
+    assert!(gap().await.unwrap().reason.contains("another log"));
+}
+
+#[tokio::test]
 async fn the_recorded_order_decides_what_is_newest_whatever_the_clocks_say() {
     let (_, store) = store();
     branched(&store, 13_000, 29_000).await;
