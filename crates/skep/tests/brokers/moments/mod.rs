@@ -215,7 +215,10 @@ fn restore(backups: &Path, to: &str) -> Drill {
         .unwrap();
     let text = crate::common::text_of(&restored);
     assert!(restored.status.success(), "{text}");
-    assert!(text.contains("and its journal, the state of "), "{text}");
+    assert!(
+        text.contains("and its log archive, the state of "),
+        "{text}"
+    );
     Drill(place)
 }
 
