@@ -120,12 +120,16 @@ fn lag_survives_a_new_leader_and_a_restart_during_an_outage() {
     cluster.rebalance(0);
     std::fs::rename(directory.join("backups"), directory.join("aside")).unwrap();
     create(&cluster.places[0], 9);
-    let before = await_lag(&cluster.places, 2);
-    let stopping = Instant::now();
+    // The true age is the bound: a leader that has missed the last archived cut reports more.
+    let created = Instant::now();
+    let assert_lag = |places: &[Place]| {
+        let (age, lag) = (created.elapsed().as_secs(), await_lag(places, 0));
+        assert!(lag >= age, "a lag of {lag} s for work that is {age} s old");
+    };
+    await_lag(&cluster.places, 2);
     stop(brokers.remove(0), "cannot be archived");
-    let before = before + stopping.elapsed().as_secs();
-    assert!(await_lag(&cluster.places[1..], 0) >= before);
+    assert_lag(&cluster.places[1..]);
     brokers.into_iter().for_each(Running::kill);
     let _brokers = cluster.start();
-    assert!(await_lag(&cluster.places, 0) >= before);
+    assert_lag(&cluster.places);
 }
