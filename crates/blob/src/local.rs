@@ -86,7 +86,7 @@ impl LocalBlobStore {
     pub fn open(base: &Path) -> Result<Self> {
         let store = Self::existing(base)?;
         let inner = &store.inner;
-        let prepared = create_dirs(&inner.base.join(STAGING)).and_then(|()| inner.clean_staging());
+        let prepared = create_dirs(base, &base.join(STAGING)).and_then(|()| inner.clean_staging());
         prepared.map_err(|e| inner.error(STAGING, &e))?;
         Ok(store)
     }
@@ -175,7 +175,7 @@ impl Inner {
                 Ok(file) => file,
                 // The directory was emptied or replaced since the start.
                 Err(e) if e.kind() == io::ErrorKind::NotFound && self.base.is_dir() => {
-                    create_dirs(&self.base.join(STAGING))?;
+                    create_dirs(&self.base, &self.base.join(STAGING))?;
                     File::create_new(&staged)?
                 }
                 // A file of a process with the same id on another machine, or of an earlier process
@@ -197,7 +197,7 @@ impl Inner {
         let _work = turn_of_small(bytes, pace);
         let file = self.file(path);
         let staged = self.stage(bytes, pace)?;
-        let placed = create_parent(&file).and_then(|()| fs::rename(&staged, &file));
+        let placed = create_parent(&self.base, &file).and_then(|()| fs::rename(&staged, &file));
         if placed.is_err() {
             let _ = fs::remove_file(&staged);
         }
@@ -208,7 +208,7 @@ impl Inner {
         let _work = turn_of_small(bytes, pace);
         let file = self.file(path);
         let staged = self.stage(bytes, pace)?;
-        let placed = create_parent(&file)
+        let placed = create_parent(&self.base, &file)
             .and_then(|()| place_new(&staged, &file, |staged, file| fs::hard_link(staged, file)));
         ignore_absent(fs::remove_file(&staged))?;
         match placed {
@@ -486,8 +486,8 @@ fn ignore_absent(result: io::Result<()>) -> io::Result<()> {
     }
 }
 
-fn create_parent(file: &Path) -> io::Result<()> {
-    file.parent().map_or(Ok(()), create_dirs)
+fn create_parent(base: &Path, file: &Path) -> io::Result<()> {
+    file.parent().map_or(Ok(()), |dir| create_dirs(base, dir))
 }
 
 fn sync_parent(file: &Path) -> io::Result<()> {
@@ -495,11 +495,12 @@ fn sync_parent(file: &Path) -> io::Result<()> {
         .map_or(Ok(()), |dir| File::open(dir)?.sync_all())
 }
 
-/// Creates the directory and its parents, and syncs every directory with a new entry.
-fn create_dirs(dir: &Path) -> io::Result<()> {
+/// Creates the directory and its parents, and syncs every directory with a new entry. Never creates
+/// `base`: if its volume was unmounted, later backups would go to the wrong disk.
+fn create_dirs(base: &Path, dir: &Path) -> io::Result<()> {
     let mut missing: Vec<&Path> = Vec::new();
     let mut at = Some(dir);
-    while let Some(dir) = at.filter(|dir| !dir.as_os_str().is_empty() && !dir.is_dir()) {
+    while let Some(dir) = at.filter(|dir| *dir != base && !dir.is_dir()) {
         missing.push(dir);
         at = dir.parent();
     }
@@ -516,6 +517,14 @@ fn create_dirs(dir: &Path) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_base_that_vanishes_during_a_write_is_not_created_again() {
+        let directory = tempfile::tempdir().unwrap();
+        let base = directory.path().join("backups");
+        assert!(create_parent(&base, &base.join("chunks/00/object")).is_err());
+        assert!(!base.exists());
+    }
 
     #[test]
     fn objects_of_several_pieces_are_written_whole() {
