@@ -129,7 +129,7 @@ impl<C: Cluster> Keeper<C> {
             seen.due(schedule, now_ms, &self.settings.zone)
         });
         let base_due = self.base_due(now_ms).await;
-        due = due.min(base_due.unwrap_or(u64::MAX));
+        due = due.min(base_due.map_or(u64::MAX, |due| seen.after_running(due, now_ms)));
         let mut next = match seen.step(due, now_ms) {
             Step::Wait(until) => until,
             Step::Resume(id) if usable_id(&self.store, id).await? == id => {

@@ -134,6 +134,18 @@ impl Seen {
         may_go_on && self.latest.lowest < id.0
     }
 
+    /// Defers a base backup while the latest backup runs: that may become the base, and a newer one
+    /// would make it skip the index.
+    pub fn after_running(&self, due_ms: u64, now_ms: u64) -> u64 {
+        let is_running = self.backups.last().is_some_and(|last| {
+            last.state == BackupState::InProgress && last.backup_id.0 == self.latest.highest
+        });
+        match is_running {
+            true => due_ms.max(now_ms + RUNNING_MS),
+            false => due_ms,
+        }
+    }
+
     /// What to do now, if a backup is due at `due_ms`.
     pub fn step(&self, due_ms: u64, now_ms: u64) -> Step {
         if let Some(record) = self.scheduled.last() {

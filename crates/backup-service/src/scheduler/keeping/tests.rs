@@ -247,6 +247,19 @@ async fn a_backup_is_taken_each_hour_and_three_stay() {
 }
 
 #[tokio::test]
+async fn a_base_backup_waits_for_the_operators_backup() {
+    let mut test = Test::hourly();
+    (test.settings.continuous, test.settings.schedule) = (true, None);
+    test.take_over();
+    test.cluster.take(BackupId(7)).await.unwrap();
+    test.look().await.unwrap();
+    assert_eq!(test.cluster.ids(), [7]);
+    test.cluster.end(BackupState::Failed);
+    test.look().await.unwrap();
+    assert_eq!(test.cluster.ids(), [7, 8]);
+}
+
+#[tokio::test]
 async fn what_was_missed_is_made_up_for_once() {
     let mut test = Test::hourly();
     test.pass(MINUTE_MS).await;
