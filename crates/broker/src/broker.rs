@@ -12,6 +12,7 @@ use skep_backup_service::store::{StoreOfBroker, look_after, watch_encryption};
 use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
 use skep_cluster::catch_up::Transfers;
+use skep_cluster::catch_up::replica::Executor;
 use skep_cluster::drain::coordinator::announce;
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::partition::Partitions;
@@ -409,7 +410,7 @@ async fn log_failed(log: &LogStore) -> String {
 
 /// Enables the transfer of content to and from other brokers.
 fn move_content(metrics: &Metrics, router: &Router) -> Arc<Transfers> {
-    let transfers = Transfers::new(metrics.transfers.clone());
+    let transfers = Transfers::new(metrics.transfers.clone(), Executor::Threads);
     let transfers = Arc::new(transfers);
     router.nodes.move_content(Arc::clone(&transfers));
     transfers

@@ -14,6 +14,7 @@ use skep_cluster::catch_up::Transfers;
 use skep_cluster::catch_up::fetch::Leader;
 use skep_cluster::catch_up::index::FromOthers;
 use skep_cluster::catch_up::log::RemoteLog;
+use skep_cluster::catch_up::stored::StoredReplica;
 use skep_cluster::partition::Partition;
 use skep_cluster::peers::Members;
 use skep_cluster::router::Router;
@@ -135,9 +136,12 @@ async fn start_replica(
     if partition.raft.set(raft.handle()).is_err() {
         unreachable!("a replica is started once");
     }
-    let given = (shared.data.chunks(id.0), pins);
-    let inbox = partition.inbox.clone();
-    shared.transfers.register(id, inbox, &store, given);
+    let stored = StoredReplica {
+        inbox: partition.inbox.clone(),
+        store: Arc::downgrade(&store),
+        chunks: shared.data.chunks(id.0),
+    };
+    shared.transfers.register(id, Arc::new(stored), pins);
     shared.transfers.serve_log_of(exporters);
     let backups = shared.backups.clone();
     let backups = backups.map(|settings| take_part_in_backups(shared, partition, settings));

@@ -7,42 +7,39 @@
 //! comes from. A partition's index comes from another replica in the same way (`index.rs`). The
 //! messages are described in `docs/internals/formats/transfer.md`. A replica that is less far behind
 //! gets the log, in turns with other background work (`turns.rs`). Exporters fetch the entries
-//! that a snapshot has skipped (`log.rs`).
+//! that a snapshot has skipped (`log.rs`). The simulator runs the transfer of snapshots through the
+//! traits of `replica.rs`.
 
 mod cache;
-mod error;
+pub mod error;
 pub mod fetch;
 pub mod index;
 pub mod log;
 mod offered;
+pub mod replica;
 pub mod serve;
+pub mod stored;
 #[cfg(test)]
 mod tests;
 pub mod turns;
 mod wire;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use skep_consumers::exporters::Exporters;
 use skep_consumers::index::pins::Pins;
-use skep_partition::Inbox;
 use skep_protocol::PartitionId;
-use skep_store::PartitionStore;
 
 use crate::catch_up::error::TransferError;
 use crate::catch_up::offered::{OfferedIndex, OfferedSnapshot};
+use crate::catch_up::replica::{Executor, Replica};
 use crate::metrics::transfers::TransferMetrics;
 
 /// A partition of this node.
 #[derive(Clone)]
 struct Here {
-    inbox: Inbox,
-    /// The replica owns the store.
-    store: Weak<PartitionStore>,
-    /// Directory for received chunks.
-    chunks: PathBuf,
+    replica: Arc<dyn Replica>,
     /// Keeps the partition's index for others, if there is one.
     pins: Option<Arc<Pins>>,
 }
@@ -57,17 +54,19 @@ pub struct Transfers {
     /// Weak, because exporters use the connections that own this.
     exporters: OnceLock<Weak<Exporters>>,
     metrics: TransferMetrics,
+    executor: Executor,
 }
 
 impl Transfers {
     /// Creates the transfers.
-    pub fn new(metrics: TransferMetrics) -> Transfers {
+    pub fn new(metrics: TransferMetrics, executor: Executor) -> Transfers {
         Transfers {
             here: Mutex::default(),
             outgoing: Mutex::default(),
             indexes: Mutex::default(),
             exporters: OnceLock::new(),
             metrics,
+            executor,
         }
     }
 
@@ -80,17 +79,10 @@ impl Transfers {
     pub fn register(
         &self,
         partition: PartitionId,
-        inbox: Inbox,
-        store: &Arc<PartitionStore>,
-        (chunks, pins): (PathBuf, Option<Arc<Pins>>),
+        replica: Arc<dyn Replica>,
+        pins: Option<Arc<Pins>>,
     ) {
-        let here = Here {
-            inbox,
-            store: Arc::downgrade(store),
-            chunks,
-            pins,
-        };
-        lock(&self.here).insert(partition, here);
+        lock(&self.here).insert(partition, Here { replica, pins });
     }
 
     fn here(&self, partition: PartitionId) -> Result<Here, TransferError> {

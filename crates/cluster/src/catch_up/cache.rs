@@ -11,8 +11,10 @@ use bytes::Bytes;
 use skep_backup::{ChunkHash, chunk};
 use skep_governor::write_in_pieces;
 
+use crate::catch_up::replica::Chunks;
+
 /// The stored chunks of one partition.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub struct ChunkCache(PathBuf);
 
 impl ChunkCache {
@@ -25,9 +27,10 @@ impl ChunkCache {
     fn path(&self, hash: ChunkHash) -> PathBuf {
         self.0.join(hash.to_string())
     }
+}
 
-    /// The canonical encoding of a chunk, if it exists and is intact.
-    pub fn get(&self, hash: ChunkHash) -> Option<Bytes> {
+impl Chunks for ChunkCache {
+    fn get(&self, hash: ChunkHash) -> Option<Bytes> {
         let path = self.path(hash);
         let stored = fs::read(&path).ok()?;
         match chunk::decompress(&stored, hash) {
@@ -40,8 +43,7 @@ impl ChunkCache {
         }
     }
 
-    /// Stores a chunk in its compressed form.
-    pub fn put(&self, hash: ChunkHash, stored: &[u8]) -> io::Result<()> {
+    fn put(&self, hash: ChunkHash, stored: &[u8]) -> io::Result<()> {
         let written = File::create(self.path(hash)).and_then(|file| write_in_pieces(&file, stored));
         if written.is_err() {
             // The disk may be full.
@@ -50,8 +52,7 @@ impl ChunkCache {
         written
     }
 
-    /// Removes all chunks.
-    pub fn remove(&self) -> io::Result<()> {
+    fn remove(&self) -> io::Result<()> {
         match fs::remove_dir_all(&self.0) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => Ok(()),

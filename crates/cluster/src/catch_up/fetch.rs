@@ -5,27 +5,23 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use futures::future::{BoxFuture, FutureExt};
+use futures::future::{BoxFuture, FutureExt, join};
 use futures::{StreamExt, stream};
 use prost::Message as _;
 use skep_backup::chunk::{self, PairRun, decode_pairs};
 use skep_backup::{ChunkInfo, read_chunk_at};
 use skep_backup_service::content::SnapshotContent;
-use skep_governor::{Kind, work};
-use skep_partition::{Event, Inbox, LocalPosition};
+use skep_partition::{Event, LocalPosition};
 use skep_protocol::{Index, NodeId, PartitionId};
 use skep_raft::FetchedContent;
-use skep_state::StateError;
-use skep_store::Replacement;
 use skep_system::clock::process_nonce;
 use skep_transport::RequestError;
 use tokio::sync::{mpsc, oneshot};
-use tokio::task::{JoinHandle, spawn_blocking};
 use tracing::{info, warn};
 
 use crate::catch_up::Transfers;
-use crate::catch_up::cache::ChunkCache;
 use crate::catch_up::error::{TransferError, WireError};
+use crate::catch_up::replica::{Chunks, Destination, Executor, NewState, Replica};
 use crate::catch_up::wire::{self, Chunk, LISTED_MAX, List, Listed, Question};
 use crate::metrics::transfers::TransferMetrics;
 
@@ -61,14 +57,14 @@ pub trait Leader: Send + Sync {
 /// Lets the replica resume flushing when dropped: after the installation, or after a failed
 /// attempt.
 struct HeldBack {
-    inbox: Inbox,
+    replica: Arc<dyn Replica>,
     attempt: u64,
 }
 
 impl Drop for HeldBack {
     fn drop(&mut self) {
         let attempt = self.attempt;
-        self.inbox.push(Event::WriteBackAgain { attempt });
+        self.replica.send(Event::WriteBackAgain { attempt });
     }
 }
 
@@ -76,8 +72,9 @@ impl Drop for HeldBack {
 pub struct Fetched {
     partition: PartitionId,
     /// `None` after the installation.
-    replacement: Option<Replacement>,
-    cache: ChunkCache,
+    new: Option<Box<dyn NewState>>,
+    cache: Arc<dyn Chunks>,
+    executor: Executor,
     metrics: TransferMetrics,
     _held: HeldBack,
 }
@@ -89,7 +86,8 @@ struct Fetch {
     ticket: u64,
     leader: Arc<dyn Leader>,
     own: Arc<SnapshotContent>,
-    cache: ChunkCache,
+    cache: Arc<dyn Chunks>,
+    executor: Executor,
     metrics: TransferMetrics,
 }
 
@@ -123,47 +121,41 @@ pub async fn fetch(
 ) -> Result<Fetched, TransferError> {
     let here = transfers.here(partition)?;
     let ticket = wire::decode_ticket(ticket)?;
-    let held = hold_back(here.inbox.clone()).await?;
-    let store = here.store.upgrade();
-    let store = store.ok_or(TransferError::Stopped)?;
-    let own = skep_state::Store::snapshot(&*store)?;
-    let replacement = store.replace()?;
-    drop(store);
-    let cache = ChunkCache::open(&here.chunks).map_err(|source| TransferError::Disk {
-        path: here.chunks,
-        source,
-    })?;
+    let held = hold_back(&here.replica).await?;
+    let Destination { own, new, cache } = here.replica.receive()?;
     let fetch = Fetch {
         partition,
         from,
         ticket,
         leader,
         own: Arc::new(SnapshotContent::whole(own)),
-        cache: cache.clone(),
+        cache: Arc::clone(&cache),
+        executor: transfers.executor,
         metrics: transfers.metrics.clone(),
     };
-    let replacement = fetch.run(replacement).await?;
+    let new = fetch.run(new).await?;
     Ok(Fetched {
         partition,
-        replacement: Some(replacement),
+        new: Some(new),
         cache,
+        executor: transfers.executor,
         metrics: transfers.metrics.clone(),
         _held: held,
     })
 }
 
-async fn hold_back(inbox: Inbox) -> Result<HeldBack, TransferError> {
+async fn hold_back(replica: &Arc<dyn Replica>) -> Result<HeldBack, TransferError> {
     let attempt = process_nonce();
     let (told, held) = oneshot::channel();
     let guard = HeldBack {
-        inbox: inbox.clone(),
+        replica: Arc::clone(replica),
         attempt,
     };
     let told = Box::new(move || {
         // The receiver may have gone.
         let _ = told.send(());
     });
-    inbox.push(Event::HoldBack {
+    replica.send(Event::HoldBack {
         attempt,
         held: told,
     });
@@ -174,35 +166,18 @@ async fn hold_back(inbox: Inbox) -> Result<HeldBack, TransferError> {
     }
 }
 
-/// Runs a step on a blocking thread, which gives way to commands.
-pub fn in_background<T: Send + 'static>(
-    step: impl FnOnce() -> T + Send + 'static,
-) -> JoinHandle<T> {
-    spawn_blocking(move || {
-        let _work = work(Kind::CatchUp);
-        step()
-    })
-}
-
 impl Fetch {
     /// Writes all chunks in order, and waits for the result.
-    async fn run(&self, replacement: Replacement) -> Result<Replacement, TransferError> {
+    async fn run(&self, new: Box<dyn NewState>) -> Result<Box<dyn NewState>, TransferError> {
         let (sender, receiver) = mpsc::channel(CHUNKS_AHEAD);
-        let writer = in_background(move || write_all(replacement, receiver));
         let begun = Instant::now();
-        let fed = self.feed(&sender).await;
-        drop(sender);
-        let written = writer.await?;
+        let (fed, written) = join(self.feed(sender), write_all(self.executor, new, receiver)).await;
         // After a failed write, no more chunks were sent, so the write error is the cause.
-        let replacement = written?;
+        let new = written?;
         let count = fed?.ok_or(TransferError::Incomplete)?;
-        let mut replacement = replacement.ok_or(TransferError::Incomplete)?;
-        let (prepared, replacement) = in_background(move || {
-            let prepared = replacement.prepare();
-            (prepared, replacement)
-        })
-        .await?;
-        prepared?;
+        let mut new = new.ok_or(TransferError::Incomplete)?;
+        let prepared = self.executor.run(move || new.prepare().map(|()| new));
+        let new = prepared.await??;
         info!(
             partition = self.partition.0,
             from = self.from.0,
@@ -213,11 +188,11 @@ impl Fetch {
             took = ?begun.elapsed(),
             "has fetched the leader's snapshot"
         );
-        Ok(replacement)
+        Ok(new)
     }
 
     /// Sends all chunks to the writer in order; returns `None` if it has stopped.
-    async fn feed(&self, sender: &mpsc::Sender<Next>) -> Result<Option<Count>, TransferError> {
+    async fn feed(&self, sender: mpsc::Sender<Next>) -> Result<Option<Count>, TransferError> {
         let mut count = Count::default();
         let mut said = Instant::now();
         let mut listing = Some(self.list(Bytes::new()).boxed());
@@ -284,9 +259,9 @@ impl Fetch {
     /// Gets a chunk from wherever it is. Also returns its length, and the number of transferred
     /// bytes.
     async fn get(&self, info: ChunkInfo) -> Result<(PairRun, Place, u64, u64), TransferError> {
-        let (own, cache) = (Arc::clone(&self.own), self.cache.clone());
+        let (own, cache) = (Arc::clone(&self.own), Arc::clone(&self.cache));
         let wanted = info.clone();
-        let here = in_background(move || find(&own, &cache, &wanted));
+        let here = self.executor.run(move || find(&own, &*cache, &wanted));
         let here = here.await??;
         if let Some((pairs, place)) = here {
             return Ok((pairs, place, info.raw_bytes, 0));
@@ -300,8 +275,8 @@ impl Fetch {
             let stored = ask(&*self.leader, question.clone()).await?;
             let sent = stored.len();
             self.metrics.received(sent);
-            let (cache, wanted) = (self.cache.clone(), info.clone());
-            let checked = in_background(move || check(&cache, &wanted, &stored));
+            let (cache, wanted) = (Arc::clone(&self.cache), info.clone());
+            let checked = self.executor.run(move || check(&*cache, &wanted, &stored));
             match checked.await? {
                 Ok(pairs) => return Ok((pairs, Place::Leader, info.raw_bytes, sent as u64)),
                 Err(TransferError::Chunk(error)) => warn!(
@@ -363,7 +338,7 @@ impl Count {
 /// Finds a chunk that need not be transferred.
 fn find(
     own: &SnapshotContent,
-    cache: &ChunkCache,
+    cache: &dyn Chunks,
     wanted: &ChunkInfo,
 ) -> Result<Option<(PairRun, Place)>, TransferError> {
     let found = read_chunk_at(own, &wanted.first_key)?;
@@ -379,7 +354,7 @@ fn find(
 }
 
 /// Verifies a received chunk, and stores it for a later attempt.
-fn check(cache: &ChunkCache, wanted: &ChunkInfo, stored: &[u8]) -> Result<PairRun, TransferError> {
+fn check(cache: &dyn Chunks, wanted: &ChunkInfo, stored: &[u8]) -> Result<PairRun, TransferError> {
     let encoding = chunk::decompress(stored, wanted.hash)?;
     let pairs = decode_pairs(encoding)?;
     cache
@@ -389,47 +364,45 @@ fn check(cache: &ChunkCache, wanted: &ChunkInfo, stored: &[u8]) -> Result<PairRu
 }
 
 /// Writes the received chunks. Returns `None` if the sender stopped before the end of the state.
-fn write_all(
-    mut replacement: Replacement,
+async fn write_all(
+    executor: Executor,
+    mut new: Box<dyn NewState>,
     mut receiver: mpsc::Receiver<Next>,
-) -> Result<Option<Replacement>, StateError> {
+) -> Result<Option<Box<dyn NewState>>, TransferError> {
     let mut whole = false;
-    while let Some(next) = receiver.blocking_recv() {
+    while let Some(next) = receiver.recv().await {
         let Some((pairs, end)) = next else {
             if !whole {
                 // The state has no chunks.
-                let nothing = &mut std::iter::empty();
-                replacement.put(None, nothing)?;
+                new.put(None, &mut std::iter::empty())?;
             }
-            return Ok(Some(replacement));
+            return Ok(Some(new));
         };
         whole = end.is_none();
-        replacement.put(end.as_deref(), &mut pairs.iter())?;
+        let written = executor.run(move || {
+            let written = new.put(end.as_deref(), &mut pairs.iter());
+            written.map(|()| new)
+        });
+        new = written.await??;
     }
     Ok(None)
 }
 
 impl FetchedContent for Fetched {
     fn install(&mut self, index: Index, term: u64) -> BoxFuture<'_, Result<(), String>> {
-        let Some(replacement) = self.replacement.take() else {
-            let twice = "the snapshot is installed already".to_owned();
-            return futures::future::ready(Err(twice)).boxed();
-        };
-        let (partition, cache, metrics) =
-            (self.partition, self.cache.clone(), self.metrics.clone());
-        let installed = spawn_blocking(move || {
+        async move {
+            let new = self.new.take().ok_or("the snapshot is installed already")?;
             let index = index.0;
-            let meta = LocalPosition { index, term }.encode_to_vec().into();
-            replacement
-                .finish(&meta)
-                .map_err(|error| error.to_string())?;
-            metrics.replaced();
-            if let Err(error) = cache.remove() {
-                warn!(partition = partition.0, %error, "the received chunks could not be removed");
+            let installed = new.install(LocalPosition { index, term }).await;
+            installed.map_err(|error| error.to_string())?;
+            self.metrics.replaced();
+            let cache = Arc::clone(&self.cache);
+            if let Ok(Err(error)) = self.executor.run(move || cache.remove()).await {
+                warn!(partition = self.partition.0, %error, "the received chunks could not be removed");
             }
             Ok(())
-        });
-        async move { installed.await.map_err(|error| error.to_string())? }.boxed()
+        }
+        .boxed()
     }
 }
 
@@ -440,6 +413,7 @@ mod tests {
     use skep_state::{LocalMeta, MemoryStore, Store};
 
     use super::*;
+    use crate::catch_up::cache::ChunkCache;
 
     fn content(values: std::ops::Range<u8>) -> SnapshotContent {
         let store = MemoryStore::default();

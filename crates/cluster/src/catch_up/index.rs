@@ -22,7 +22,7 @@ use tokio::runtime::Handle;
 use tracing::info;
 
 use crate::catch_up::error::{TransferError, WireError};
-use crate::catch_up::fetch::{Leader, ask, in_background};
+use crate::catch_up::fetch::{Leader, ask};
 use crate::catch_up::offered::OfferedIndex;
 use crate::catch_up::wire::{IndexFile, IndexOffer, IndexPiece, IndexWanted, Question};
 use crate::catch_up::{Transfers, lock};
@@ -98,7 +98,7 @@ pub async fn piece(transfers: &Transfers, wanted: IndexPiece) -> Result<Bytes, T
     offered.asked.fetch_add(1, Ordering::Relaxed);
     let file = offered.files.get(wanted.file as usize);
     let file = file.cloned().ok_or(TransferError::NoSuchChunk)?;
-    let read = in_background(move || {
+    let read = transfers.executor.run(move || {
         let left = file.bytes.saturating_sub(wanted.offset);
         let mut file = File::open(offered.directory.join(&file.name))?;
         file.seek(SeekFrom::Start(wanted.offset))?;

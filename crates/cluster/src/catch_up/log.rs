@@ -11,7 +11,7 @@ use tokio::runtime::Handle;
 
 use crate::catch_up::Transfers;
 use crate::catch_up::error::{TransferError, WireError};
-use crate::catch_up::fetch::{Leader, in_background};
+use crate::catch_up::fetch::Leader;
 use crate::catch_up::wire::{ExportPosition, LogEntries, LogWanted, Question};
 use crate::topology::ClusterView;
 
@@ -26,7 +26,9 @@ pub(super) async fn answer(
     let exporters = transfers.exporters.get().and_then(Weak::upgrade);
     let exporters = exporters.ok_or(TransferError::Stopped)?;
     let (partition, from) = (PartitionId(wanted.partition), Index(wanted.from));
-    let read = in_background(move || exporters.retained(partition, &wanted.exporter, from));
+    let read = transfers
+        .executor
+        .run(move || exporters.retained(partition, &wanted.exporter, from));
     let Retained { entries, durable } = read.await?.map_err(TransferError::Log)?;
     let durable = durable.map(|durable| ExportPosition {
         next: durable.next.0,

@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use prost::Message as _;
-use skep_backup::{ContentChunk, chunk, read_chunk_at, run_as};
+use skep_backup::{ContentChunk, chunk, read_chunk_at};
 use skep_backup_service::content::SnapshotContent;
-use skep_governor::Kind;
 use skep_partition::{Event, FrozenContent};
 use skep_protocol::{Index, PartitionId};
 use skep_raft::Offer;
@@ -17,6 +16,7 @@ use tracing::info;
 
 use crate::catch_up::error::TransferError;
 use crate::catch_up::offered::OfferedSnapshot;
+use crate::catch_up::replica::Executor;
 use crate::catch_up::wire::{self, LISTED_MAX, Listed, ListedChunk, Question};
 use crate::catch_up::{Transfers, index, lock, log};
 
@@ -53,7 +53,7 @@ pub async fn offer(
 ) -> Result<Offer, TransferError> {
     let here = transfers.here(partition)?;
     let (told, frozen) = oneshot::channel();
-    here.inbox.push(Event::Freeze(Box::new(move |frozen| {
+    here.replica.send(Event::Freeze(Box::new(move |frozen| {
         // The receiver may have gone.
         let _ = told.send(frozen);
     })));
@@ -88,13 +88,14 @@ pub async fn answer(transfers: &Arc<Transfers>, question: Bytes) -> Result<Bytes
         let offered = lock(&transfers.outgoing).get(&ticket).cloned();
         offered.ok_or(TransferError::Expired)
     };
+    let executor = transfers.executor;
     match Question::decode(question)? {
         Question::Index(wanted) => index::offer(transfers, wanted).await,
         Question::Piece(wanted) => index::piece(transfers, wanted).await,
         Question::Log(wanted) => log::answer(transfers, wanted).await,
         Question::List(asked) => {
             let offered = offered(asked.ticket)?;
-            let listed = list(&offered, asked.from).await?;
+            let listed = list(executor, &offered, asked.from).await?;
             Ok(listed.encode_to_vec().into())
         }
         Question::Chunk(asked) => {
@@ -103,14 +104,13 @@ pub async fn answer(transfers: &Arc<Transfers>, question: Bytes) -> Result<Bytes
             let encoding = match offered.take(hash) {
                 Some(encoding) => encoding,
                 // It was requested before, and the answer was lost.
-                None => match read(&offered, asked.first_key).await? {
+                None => match read(executor, &offered, asked.first_key).await? {
                     Some(found) if found.info.hash == hash => found.encoding,
                     _ => return Err(TransferError::NoSuchChunk),
                 },
             };
-            let stored = run_as(Kind::CatchUp, move || {
-                chunk::compress(&encoding, COMPRESSION_LEVEL)
-            });
+            let stored =
+                executor.run_at_low_priority(move || chunk::compress(&encoding, COMPRESSION_LEVEL));
             let (stored, _) = stored.await??;
             transfers.metrics.sent(stored.len());
             Ok(stored)
@@ -118,7 +118,11 @@ pub async fn answer(transfers: &Arc<Transfers>, question: Bytes) -> Result<Bytes
     }
 }
 
-async fn list(offered: &OfferedSnapshot, from: Bytes) -> Result<Listed, TransferError> {
+async fn list(
+    executor: Executor,
+    offered: &OfferedSnapshot,
+    from: Bytes,
+) -> Result<Listed, TransferError> {
     let mut listed = Listed::default();
     let mut next = Some(from);
     let mut bytes = 0;
@@ -127,7 +131,7 @@ async fn list(offered: &OfferedSnapshot, from: Bytes) -> Result<Listed, Transfer
             listed.next = Some(from);
             break;
         }
-        let Some(found) = read(offered, from).await? else {
+        let Some(found) = read(executor, offered, from).await? else {
             break;
         };
         listed.chunks.push(ListedChunk::of(&found.info));
@@ -140,10 +144,11 @@ async fn list(offered: &OfferedSnapshot, from: Bytes) -> Result<Listed, Transfer
 
 /// Reads a chunk in the background.
 async fn read(
+    executor: Executor,
     offered: &OfferedSnapshot,
     from: Bytes,
 ) -> Result<Option<ContentChunk>, TransferError> {
     let content = Arc::clone(&offered.content);
-    let read = run_as(Kind::CatchUp, move || read_chunk_at(&*content, &from));
+    let read = executor.run_at_low_priority(move || read_chunk_at(&*content, &from));
     Ok(read.await??)
 }

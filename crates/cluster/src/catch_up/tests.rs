@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -15,15 +16,16 @@ use prost::Message as _;
 use skep_backup_service::content::SnapshotContent;
 use skep_governor::Kind;
 use skep_governor::testkit::PausePoints;
-use skep_partition::{Event, FlowControl, LocalPosition};
+use skep_partition::{Event, FlowControl, Inbox, LocalPosition};
 use skep_protocol::{Index, NodeId};
 use skep_raft::FetchedContent;
 use skep_state::{KeyRange, LocalMeta, MemoryStore, Store, Visit};
-use skep_store::StoreOptions;
+use skep_store::{PartitionStore, StoreOptions};
 use skep_transport::{RequestError, SendError};
 use tempfile::TempDir;
 
 use super::fetch::{Fetched, Leader};
+use super::stored::StoredReplica;
 use super::wire::{Listed, Question};
 use super::*;
 
@@ -108,9 +110,14 @@ impl Follower {
             }
             assert!(held_back.is_empty(), "it would never write back again");
         });
-        let transfers = Transfers::new(TransferMetrics::default());
+        let transfers = Transfers::new(TransferMetrics::default(), Executor::Threads);
         let chunks = directory.path().join("1.chunks");
-        transfers.register(PARTITION, inbox.clone(), &store, (chunks, None));
+        let stored = StoredReplica {
+            inbox: inbox.clone(),
+            store: Arc::downgrade(&store),
+            chunks,
+        };
+        transfers.register(PARTITION, Arc::new(stored), None);
         Follower {
             transfers,
             store,
@@ -200,7 +207,7 @@ impl FaultyLeader {
         let pairs = pairs(KEYS, |key| if key < 4_000 { 1 } else { generation });
         let store = MemoryStore::default();
         write(&store, &pairs);
-        let transfers = Transfers::new(TransferMetrics::default());
+        let transfers = Transfers::new(TransferMetrics::default(), Executor::Threads);
         let transfers = Arc::new(transfers);
         let ticket = u64::from(generation);
         let content = SnapshotContent::whole(store.snapshot().unwrap());

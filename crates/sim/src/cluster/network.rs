@@ -14,13 +14,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
+use skep_cluster::catch_up::Transfers;
 use skep_log::{GroupId, GroupLog};
+use skep_protocol::PartitionId;
 use skep_raft::{FetchedContent, Offer, PeerError, RaftHandle, RaftPeers};
 use skep_state::MemoryStore;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::content::{self, Changing, Outgoing};
+use super::content::{self, Cache, Changing};
 use super::mail::{Mail, Mailbox};
 use super::turns;
 use crate::invariants::votes;
@@ -62,6 +64,9 @@ pub(super) struct Endpoint {
     life: u64,
     pub(super) up: bool,
     pub(super) members: BTreeMap<u32, Member>,
+    /// Those of its present run, once it has needed them.
+    pub(super) transfers: Option<Arc<Transfers>>,
+    pub(super) caches: BTreeMap<PartitionId, Arc<Cache>>,
     paused_until: Instant,
 }
 
@@ -89,10 +94,6 @@ pub(super) struct State {
     /// State of each link: from, to.
     pub(super) cuts: Vec<Vec<Cut>>,
     links: BTreeMap<(usize, usize, u32), Link>,
-    /// Frozen states that nodes keep for others, by ticket.
-    pub(super) outgoing: BTreeMap<u64, Outgoing>,
-    /// Number of tickets and attempts so far.
-    pub(super) numbered: u64,
     /// A planted bug: an installed snapshot may be lost in a crash.
     pub(super) installs_unsynced: bool,
 }
@@ -131,6 +132,8 @@ impl Network {
             life: 0,
             up: false,
             members: BTreeMap::new(),
+            transfers: None,
+            caches: BTreeMap::new(),
             paused_until: now,
         };
         let state = State {
@@ -139,8 +142,6 @@ impl Network {
             endpoints: (0..nodes).map(endpoint).collect(),
             cuts: vec![vec![Cut::No; nodes]; nodes],
             links: BTreeMap::new(),
-            outgoing: BTreeMap::new(),
-            numbered: 0,
             installs_unsynced,
         };
         Arc::new_cyclic(|this| Network {
@@ -173,7 +174,8 @@ impl Network {
         state.endpoints[node].paused_until = Instant::now();
         // Messages to it are lost; messages from it still arrive.
         state.links.retain(|(_, to, _), _| *to != node);
-        state.outgoing.retain(|_, kept| !kept.is_of(node));
+        state.endpoints[node].transfers = None;
+        state.endpoints[node].caches.clear();
     }
 
     /// Registers a node's member, so that it receives requests.
