@@ -18,6 +18,9 @@ const LOCATIONS: [&str; 3] = [
     "springconfigimport",
 ];
 
+/// Bounds the walk through a configuration tree, which may have circular links.
+const TREE_ENTRIES_MAX: usize = 10_000;
+
 /// A place for messages, a key and its value.
 type Found = (String, String, String);
 
@@ -124,8 +127,54 @@ impl Source {
                 );
             }
         }
+        for location in self.elements_of("springconfigimport")? {
+            let location = location.trim_start_matches("optional:");
+            found.extend(
+                location
+                    .strip_prefix("configtree:")
+                    .into_iter()
+                    .flat_map(tree),
+            );
+        }
         Ok(found)
     }
+}
+
+/// The values of a configuration tree, such as a mounted Secret: each file's path is a key.
+fn tree(location: &str) -> Vec<Found> {
+    let entries = |directory: &Path| {
+        let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
+        entries.map(|entry| {
+            (
+                entry.path(),
+                entry.file_name().to_string_lossy().into_owned(),
+            )
+        })
+    };
+    let mut pending: Vec<_> = match location.trim_end_matches('/').strip_suffix('*') {
+        Some(parent) => entries(parent.as_ref())
+            .flat_map(|(root, _)| entries(&root))
+            .collect(),
+        None => entries(location.as_ref()).collect(),
+    };
+    let mut found = Vec::new();
+    for _ in 0..TREE_ENTRIES_MAX {
+        let Some((path, key)) = pending.pop() else {
+            break;
+        };
+        // Kubernetes keeps the targets of its links there.
+        if key.starts_with("..") {
+            continue;
+        }
+        if path.is_dir() {
+            pending.extend(entries(&path).map(|(path, name)| (path, format!("{key}.{name}"))));
+        } else if path.is_file() {
+            // A value that is binary or unreadable still asks for something.
+            let value = text_of(&path).unwrap_or_else(|_| "?".to_owned());
+            found.push((path.display().to_string(), key, value.trim().to_owned()));
+        }
+    }
+    found
 }
 
 fn properties(text: &str) -> impl Iterator<Item = (&str, &str)> {

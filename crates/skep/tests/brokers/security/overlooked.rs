@@ -42,6 +42,26 @@ fn protection_in_any_of_springs_files_is_refused() {
 }
 
 #[test]
+fn protection_in_a_configuration_tree_is_refused() {
+    for (import, file) in [
+        ("configtree:tree/", "camunda.security.authentication.method"),
+        (
+            "optional:configtree:tree/*/",
+            "one/camunda/security/authentication/method",
+        ),
+    ] {
+        let mut place = Place::new(1);
+        place.set("SPRING_CONFIG_IMPORT", import);
+        let path = place.directory.path().join("tree").join(file);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        place.skep(&READ);
+        std::fs::write(path, "basic\n").unwrap();
+        let (code, text) = place.fails(&READ);
+        assert!(code == 2 && text.contains(file), "{file}: {text}");
+    }
+}
+
+#[test]
 fn empty_or_half_given_protection_is_refused() {
     for (variable, value, named) in [
         (
