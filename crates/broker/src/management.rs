@@ -370,6 +370,7 @@ impl Node for ManagedNode {
     fn problems(&self) -> Vec<String> {
         let store = self.store.as_ref();
         let store = store.and_then(|store| store.health.problem());
+        let store = store.or_else(|| self.metrics.kept.obstacle());
         let store = store.or_else(|| self.metrics.kept.recovery()?.problem);
         store
             .into_iter()

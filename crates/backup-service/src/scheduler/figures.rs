@@ -26,6 +26,8 @@ pub struct Shown {
     read_at_ms: Mutex<Option<u64>>,
     /// Unlike the figures, every broker has it.
     recovery: Mutex<Option<RecoveryStatus>>,
+    /// Why the scheduler cannot take backups until an operator acts.
+    obstacle: Mutex<Option<String>>,
     needs_backup: Notify,
     store_changed: Notify,
 }
@@ -44,6 +46,16 @@ impl Shown {
             self.needs_backup.notify_one();
         }
         *recovery = status;
+    }
+
+    /// Why the scheduler cannot take backups until an operator acts.
+    pub fn obstacle(&self) -> Option<String> {
+        locked(&self.obstacle).clone()
+    }
+
+    /// Replaces that reason.
+    pub fn set_obstacle(&self, reason: Option<String>) {
+        *locked(&self.obstacle) = reason;
     }
 
     /// Waits until the need for a backup has changed.

@@ -92,11 +92,16 @@ impl<C: Cluster> Keeper<C> {
     async fn turn(&mut self) -> Duration {
         if !self.cluster.is_keeper() {
             self.shown.set(None);
+            self.shown.set_obstacle(None);
             (self.cleaned_at_ms, self.base_attempt) = (None, None);
             return ROLE_PAUSE;
         }
         let now = now_ms();
-        match self.look(now).await {
+        let looked = self.look(now).await;
+        let obstacle = looked.as_ref().err();
+        let obstacle = obstacle.filter(|error| matches!(error, KeeperError::IdsExhausted));
+        self.shown.set_obstacle(obstacle.map(ToString::to_string));
+        match looked {
             Ok(next) => {
                 self.troubles = 0;
                 Duration::from_millis(next.saturating_sub(now)).clamp(ROLE_PAUSE, LOOK_PAUSE)

@@ -72,6 +72,18 @@ fn a_cluster_under_load_recovers_from_the_highest_id() {
 }
 
 #[test]
+fn health_reports_a_schedule_that_the_highest_id_blocks() {
+    let mut place = Place::new(1);
+    let broker = place.start();
+    place.take_backup(HIGHEST);
+    broker.stop();
+    place.set("ZEEBE_BROKER_DATA_BACKUP_SCHEDULE", "PT2S");
+    let _broker = place.start();
+    let health = || place.get("/actuator/health");
+    await_answer(health, 200, "skep backup reset-state");
+}
+
+#[test]
 fn ids_stay_above_existing_backups_and_skip_deleted_ones() {
     let mut place = Place::new(2);
     let port = place.serve_rest();
