@@ -68,8 +68,8 @@ impl Storage {
         )?)
     }
 
-    /// Compares the log with its archive, and returns the store, the directory and the key floor.
-    /// One of several brokers may be behind the archive at any time.
+    /// Compares the log with its backups, and returns the store, the directory and the key floor.
+    /// One of several brokers may be behind them at any time.
     pub async fn check_log(
         mut self,
         config: &BrokerConfig,
@@ -77,7 +77,6 @@ impl Storage {
     ) -> (Option<StoreOfBroker>, DataDir, u64) {
         if let Some(store) = &self.store
             && config.cluster.size == 1
-            && config.backup.continuous.is_some()
         {
             // A partition with a missing or damaged log does not start.
             let ends = (1..=config.partitions_count).filter_map(|id| {

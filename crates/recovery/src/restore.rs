@@ -24,7 +24,7 @@ use skep_data_dir::{
     is_to_be_filled,
 };
 use skep_partition::Bookkeeping;
-use skep_protocol::CutId;
+use skep_protocol::{CutId, FeatureLevel};
 use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
@@ -63,6 +63,8 @@ pub struct Restored {
     pub timeline: Option<u32>,
     /// What the operator should know about it.
     pub notes: Vec<String>,
+    /// Whether the base backup is from before documents were part of backups.
+    pub predates_documents: bool,
 }
 
 /// What a restore has done.
@@ -168,6 +170,7 @@ pub async fn restore(
             added: 0,
             timeline: None,
             notes: Vec::new(),
+            predates_documents: false,
         });
     }
     let found = find(config, store, request).await?;
@@ -178,6 +181,8 @@ pub async fn restore(
         added: found.added(),
         timeline: found.number,
         notes: found.notes.clone(),
+        predates_documents: (found.backup.cluster.partitions.iter())
+            .all(|one| one.identity.state_version < FeatureLevel::TIMELINES.0),
     };
     if !is_to_be_filled(directory, found.point, nonce)? {
         return Ok(restored(already(directory)));

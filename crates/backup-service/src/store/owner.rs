@@ -164,27 +164,26 @@ impl OwnedStore {
             .then_some(current.number)
     }
 
-    /// Begins a timeline if the archive is ahead of a single broker's logs, which end before these
+    /// Begins a timeline if the store is ahead of a single broker's logs, which end before these
     /// indexes: its data directory is an older copy, such as a volume snapshot. Returns the new key
     /// floor.
     pub async fn branch_if_rolled_back(&self, ends: &[(PartitionId, Index)]) -> Option<u64> {
         let (store, key, retry) = (&*self.store, self.key()?, RetryPolicy::never());
-        let probes = ends
-            .iter()
-            .map(|(partition, end)| archive_reaches(store, (&key, *partition), *end, &retry));
-        let probed = timeout(STORE_TIMEOUT, try_join_all(probes))
-            .await
-            .ok()?
-            .ok()?;
-        if !probed.contains(&true) {
-            return None;
-        }
+        let probing = async {
+            let recorded = Recorded::read(store, self.clock.now_ms(), &retry).await?;
+            let probes = ends.iter().map(async |&(partition, end)| {
+                let log = (key.as_str(), partition);
+                let is_archived = archive_reaches(store, log, end, &retry).await?;
+                let is_backed_up = recorded.backup_reaches(store, log, end, &retry).await?;
+                Ok::<_, BackupError>(is_archived || is_backed_up)
+            });
+            let is_ahead = try_join_all(probes).await?.contains(&true);
+            Ok::<_, BackupError>(is_ahead.then_some(recorded))
+        };
+        let recorded = timeout(STORE_TIMEOUT, probing).await.ok()?.ok()??;
         warn!(
-            "the data directory is older than the log archive. The later work stays restorable: see 'skep backup timeline'"
+            "the data directory is older than the backups. The later work stays restorable: see 'skep backup timeline'"
         );
-        let recorded = Recorded::read(store, self.clock.now_ms(), &retry)
-            .await
-            .ok()?;
         let ceiling = key_ceiling(store, &recorded.backups, &retry).await.ok()?;
         let floor = {
             let mut activation = self.activation();

@@ -8,14 +8,16 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use skep_blob::{BlobErrorKind, BlobStore, PutOutcome, list_sorted};
+use skep_protocol::Index;
 
 use crate::error::BackupError;
 use crate::format::document::{self, Format};
+use crate::format::manifest::PartitionManifest;
 use crate::format::store_owner::StoreOwner;
 use crate::history::bases::Bases;
 use crate::history::legacy::{self, Traces};
 use crate::history::timeline::{Cause, History, Timeline};
-use crate::ids::BackupId;
+use crate::ids::{BackupId, PartitionId};
 use crate::inventory::status::BackupStatus;
 use crate::limits::TIMELINES_MAX;
 use crate::retry::RetryPolicy;
@@ -162,6 +164,23 @@ impl Recorded {
             .map(|origin| origin.backup_id)
             .chain(traces.bases())
             .collect())
+    }
+
+    /// Whether the newest backup of a log has a partition's entry at or after the given index.
+    pub async fn backup_reaches(
+        &self,
+        store: &dyn BlobStore,
+        (log, partition): (&str, PartitionId),
+        index: Index,
+        retry: &RetryPolicy,
+    ) -> Result<bool, BackupError> {
+        let bases = self.bases.of(&self.history, log, None);
+        let Some(newest) = bases.iter().find(|base| !base.damaged) else {
+            return Ok(false);
+        };
+        let read = PartitionManifest::read(store, newest.id, partition, retry).await?;
+        let place = read.and_then(|(manifest, _)| manifest.log);
+        Ok(place.is_some_and(|place| place.timeline == log && place.index >= index.0))
     }
 
     /// Saves what the next reader would otherwise have to look up in many manifests.

@@ -42,6 +42,12 @@ pub fn say(restored: &Restored, config: &BrokerConfig, nonce: &str) {
     for note in &restored.notes {
         warn!("{}", crate::text::line(note));
     }
+    if restored.predates_documents {
+        warn!(
+            "backup {} was taken below feature level 3 and contains no uploaded documents. If there were any, copy the directory 'documents' into the restored data directory",
+            restored.point.backup
+        );
+    }
     match &restored.outcome {
         Outcome::Done => info!("Successfully restored broker from {point}{after}"),
         Outcome::Already { has_run } => {
@@ -159,6 +165,7 @@ mod tests {
         Restored {
             timeline: None,
             notes: Vec::new(),
+            predates_documents: false,
             outcome: Outcome::Done,
             point: RestorePoint {
                 backup: BackupId(7),

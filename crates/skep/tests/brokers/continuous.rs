@@ -201,6 +201,19 @@ fn a_restored_cluster_may_be_lost_again_at_once() {
 #[test]
 fn an_older_copy_of_the_data_directory_begins_a_timeline() {
     let (place, broker) = continuous(1);
+    roll_back(place, broker, |_| {});
+}
+
+#[test]
+fn a_copy_older_than_the_last_backup_begins_a_timeline() {
+    let place = Place::new(1);
+    let broker = place.start();
+    deploy(&place);
+    place.take_backup(1);
+    roll_back(place, broker, |place| place.take_backup(2));
+}
+
+fn roll_back(place: Place, broker: Running, back_up: fn(&Place)) {
     broker.stop();
     let copy = place.directory.path().join("snapshot");
     let mut copying = std::process::Command::new("cp");
@@ -215,6 +228,7 @@ fn an_older_copy_of_the_data_directory_begins_a_timeline() {
     );
     let broker = place.start();
     let lost = create(&place, 5);
+    back_up(&place);
     broker.stop();
     std::fs::remove_dir_all(place.data()).unwrap();
     std::fs::rename(copy, place.data()).unwrap();

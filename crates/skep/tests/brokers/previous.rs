@@ -70,7 +70,10 @@ fn the_backup_of_an_earlier_build_can_be_restored() {
         let place = place_of(&archive);
         place.lose_data();
         place.skep(&["backup", "verify", "1"]);
-        place.skep(&["restore", "--backupId=1"]);
+        let output = place.run(&["restore", "--backupId=1"]);
+        let text = crate::common::text_of(&output);
+        assert!(output.status.success(), "{text}");
+        assert!(text.contains("contains no uploaded documents"), "{text}");
         let broker = place.start();
         goes_on(&place, broker, 5, 15);
     }
