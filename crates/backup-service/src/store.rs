@@ -23,7 +23,7 @@ use tracing::{info, warn};
 
 use crate::error::SetupError;
 
-pub use activation::{StartingData, activate};
+pub use activation::{StartingData, activate, timeline_name};
 pub use check::check_store;
 pub use claim::Peers;
 pub use encryption::watch_encryption;

@@ -21,6 +21,11 @@ pub trait Guard: Debug + Send + Sync + 'static {
         Box::pin(async { Ok(()) })
     }
 
+    /// An additional check before objects are deleted.
+    fn before_delete(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
+
     /// Called when `path` has been written; an error fails the call.
     fn after_write<'a>(&'a self, _path: &'a str) -> BoxFuture<'a, Result<()>> {
         Box::pin(async { Ok(()) })
@@ -109,6 +114,7 @@ impl BlobStore for GuardedStore {
 
     async fn delete(&self, paths: &[String]) -> Result<()> {
         self.guard.admit().await?;
+        self.guard.before_delete().await?;
         self.store.delete(paths).await
     }
 

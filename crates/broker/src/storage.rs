@@ -1,16 +1,17 @@
 //! Opens the data directory and the backup store, in the order in which they depend on each other.
 
-use std::sync::Arc;
-use std::sync::atomic::AtomicU32;
+use std::sync::{Arc, Mutex};
 
 use skep_backup::PartitionId;
-use skep_backup_service::store::{StartingData, StoreOfBroker, activate, open_configured_store};
+use skep_backup_service::store::{
+    StartingData, StoreOfBroker, activate, open_configured_store, timeline_name,
+};
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_data_dir::DataDir;
 use skep_data_dir::ownership::open_owned;
 use skep_log::{GroupId, LogStore};
-use skep_protocol::Index;
+use skep_protocol::{Index, TimelineName};
 use skep_system::clock::now_ms;
 
 use crate::BrokerError;
@@ -22,8 +23,8 @@ pub struct Storage {
     pub data: DataDir,
     /// Key counters start above this value.
     pub key_floor: u64,
-    /// The number of the timeline in which the log began.
-    pub timeline: Arc<AtomicU32>,
+    /// The timeline in which the log began.
+    pub timeline: Arc<Mutex<TimelineName>>,
 }
 
 impl Storage {
@@ -44,10 +45,8 @@ impl Storage {
             ),
             None => {
                 let activation = activate(starting, None, now_ms()).await;
-                (
-                    activation.key_floor,
-                    Arc::new(activation.next_timeline.into()),
-                )
+                let name = timeline_name(activation.next_timeline, &activation.incarnation.0);
+                (activation.key_floor, Arc::new(name.into()))
             }
         };
         startup::take_store_over(config, store.as_ref()).await;

@@ -5,7 +5,6 @@ pub mod phase;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -19,7 +18,7 @@ use skep_exporter::{
 };
 use skep_partition::{Bookkeeping, Inspection, LocalPosition, next_after};
 use skep_protocol::node_message::ExporterStatus;
-use skep_protocol::{Index, PartitionId, Position};
+use skep_protocol::{Index, PartitionId, Position, TimelineName};
 use skep_raft::{Retention, Subscribers, Subscription};
 use skep_system::clock::now_ms;
 use tracing::info;
@@ -40,7 +39,7 @@ pub struct Exporters {
     configured: Vec<Configured>,
     phase: Mutex<PhaseFile>,
     running: Mutex<Running>,
-    timeline: Arc<AtomicU32>,
+    timeline: Arc<Mutex<TimelineName>>,
     /// Whether other nodes have replicas too, so that only the leader's exporters export.
     take_turns: bool,
 }
@@ -96,7 +95,7 @@ impl Exporters {
     pub fn open(
         config: &BrokerConfig,
         data: &DataDir,
-        timeline: Arc<AtomicU32>,
+        timeline: Arc<Mutex<TimelineName>>,
     ) -> Result<Exporters, StartError> {
         let phase = data.path().join("exporting");
         let phase = PhaseFile::open(&phase)
@@ -370,7 +369,7 @@ impl Configured {
     fn worker(
         &self,
         source: Source,
-        timeline: Arc<AtomicU32>,
+        timeline: Arc<Mutex<TimelineName>>,
     ) -> Result<Worker, skep_exporter::ExportError> {
         let exporter = FileExporter::new(FileOptions {
             directory: partition_directory(&self.config.directory, source.partition),

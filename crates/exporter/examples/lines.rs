@@ -103,7 +103,7 @@ fn json_alone(records: &[Record]) -> Duration {
                 timestamp: 1_795_527_404_123,
                 record,
             };
-            exported.put_json(&mut out, "8.6.0", 1);
+            exported.put_json(&mut out, "8.6.0", Default::default());
         }
         begun.elapsed() / records.len() as u32
     });

@@ -1,6 +1,6 @@
 //! The interface that every exporter implements.
 
-use skep_protocol::{Intent, Need, PartitionId, Position, Record, RecordType};
+use skep_protocol::{Intent, Need, PartitionId, Position, Record, RecordType, TimelineName};
 
 use crate::{ExportError, json};
 
@@ -19,7 +19,7 @@ pub struct Exported<'a> {
 
 impl Exported<'_> {
     /// Appends the record as a JSON object on one line, without a line break.
-    pub fn put_json(&self, out: &mut Vec<u8>, broker_version: &str, timeline: u32) {
+    pub fn put_json(&self, out: &mut Vec<u8>, broker_version: &str, timeline: TimelineName) {
         json::put_record(out, self, broker_version, timeline);
     }
 }

@@ -11,7 +11,7 @@ use skep_exporter::Exported;
 use skep_protocol::values::{Job, Signal, Variable};
 use skep_protocol::{
     Intent, JobIntent, Key, OperationReference, PartitionId, Position, Record, RecordType,
-    RecordValue, Rejection, SignalIntent, ValueType, VariableIntent,
+    RecordValue, Rejection, SignalIntent, TimelineName, ValueType, VariableIntent,
 };
 
 fn record(intent: Intent, value: RecordValue) -> Record {
@@ -40,7 +40,14 @@ fn line(record: &Record) -> String {
         record,
     };
     let mut out = Vec::new();
-    exported.put_json(&mut out, "8.6.0", 1);
+    exported.put_json(
+        &mut out,
+        "8.6.0",
+        TimelineName {
+            number: 1,
+            id: 0xa1,
+        },
+    );
     String::from_utf8(out).unwrap()
 }
 
@@ -158,6 +165,7 @@ fn the_envelope_has_zeebes_fields() {
         "rejectionType",
         "sourceRecordPosition",
         "timeline",
+        "timelineId",
         "timestamp",
         "value",
         "valueType",

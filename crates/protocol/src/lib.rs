@@ -26,6 +26,7 @@ mod record;
 mod rejection;
 mod required_level;
 pub mod routing;
+mod timeline;
 mod unpacked;
 pub mod values;
 pub mod wire;
@@ -43,4 +44,5 @@ pub use ids::{
 pub use intent::*;
 pub use record::{Need, Record, RecordType};
 pub use rejection::{Rejection, RejectionType};
+pub use timeline::TimelineName;
 pub use values::RecordValue;

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use skep_backup::history::{Recorded, key_ceiling, next_key_floor};
 use skep_backup::testkit::Bug;
-use skep_backup::{BackupError, RetryPolicy};
+use skep_backup::{BackupError, ChunkHash, RetryPolicy};
 use skep_blob::{BlobStore, hidden_backups};
 use skep_data_dir::{Activation, Incarnation, RestoreMarker};
+use skep_protocol::TimelineName;
 use skep_system::clock::process_nonce;
 use tokio::time::timeout;
 use tracing::warn;
@@ -99,6 +100,14 @@ pub async fn activate(
     }
     save(&activation, data.directory);
     activation
+}
+
+/// The name of a timeline whose log has this key.
+pub fn timeline_name(number: u32, key: &[u8]) -> TimelineName {
+    let hash = ChunkHash::of(key);
+    let bytes = hash.as_bytes().iter().take(8);
+    let id = bytes.fold(0, |id, byte| id << 8 | u64::from(*byte));
+    TimelineName { number, id }
 }
 
 /// A full disk must not prevent a start.

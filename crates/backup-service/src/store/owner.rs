@@ -6,7 +6,6 @@
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -18,14 +17,14 @@ use skep_backup::journal::archive_reaches;
 use skep_backup::{BackupError, PartitionId, RetryPolicy, StoreOwner};
 use skep_blob::{BlobError, BlobErrorKind, BlobRef, Guard};
 use skep_data_dir::{Activation, DataDirState};
-use skep_protocol::Index;
+use skep_protocol::{Index, TimelineName};
 use skep_system::clock::{Clock, SystemClock, process_nonce};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 use tracing::warn;
 
 use crate::error::SetupError;
-use crate::store::activation::{STORE_TIMEOUT, StartingData, activate, blank, save};
+use crate::store::activation::{STORE_TIMEOUT, StartingData, activate, blank, save, timeline_name};
 use crate::store::claim::{Claim, ClaimError, Peers, RESTORED, Restored, Settled, line};
 
 const OWNER: &str = StoreOwner::PATH;
@@ -39,6 +38,8 @@ const DATA_OWNER: &str = "owner.json";
 /// How long a positive check is valid: the owner changes rarely, and the store is used all the
 /// time.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// The same before a deletion or a change to a backup, which would harm a new owner.
+const FENCE_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a refusal is valid; its cause may be resolved soon.
 const REFUSAL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -58,7 +59,7 @@ pub struct OwnedStore {
     directory: PathBuf,
     restored: Option<Restored>,
     activation: std::sync::Mutex<Activation>,
-    timeline: Arc<AtomicU32>,
+    timeline: Arc<std::sync::Mutex<TimelineName>>,
     others: OnceLock<Arc<dyn Peers>>,
     last: Mutex<Option<Checked>>,
 }
@@ -135,8 +136,8 @@ impl OwnedStore {
         let known = self
             .key()
             .and_then(|key| activation.timelines.get(&key).copied());
-        self.timeline
-            .store(known.unwrap_or(activation.next_timeline), Ordering::Relaxed);
+        let log = self.key().unwrap_or_else(|| activation.token.clone());
+        self.name_timeline(known.unwrap_or(activation.next_timeline), &log);
         let floor = activation.key_floor;
         *self.activation() = activation;
         match timeout(STORE_TIMEOUT, self.repetition()).await {
@@ -208,9 +209,14 @@ impl OwnedStore {
         Some(floor)
     }
 
-    /// The number of the timeline in which the cluster's log began.
-    pub fn timeline(&self) -> Arc<AtomicU32> {
+    /// The timeline in which the cluster's log began.
+    pub fn timeline(&self) -> Arc<std::sync::Mutex<TimelineName>> {
         Arc::clone(&self.timeline)
+    }
+
+    fn name_timeline(&self, number: u32, log: &str) {
+        let mut name = self.timeline.lock().unwrap_or_else(PoisonError::into_inner);
+        *name = timeline_name(number, log.as_bytes());
     }
 
     /// Enables questions to other brokers.
@@ -279,10 +285,14 @@ impl OwnedStore {
 
     /// Checks whether this cluster may use the store.
     pub async fn checked(&self) -> Result<(), BlobError> {
+        self.checked_within(CHECK_INTERVAL).await
+    }
+
+    async fn checked_within(&self, valid_for: Duration) -> Result<(), BlobError> {
         let mut last = self.last.lock().await;
         if let Some((at, answer)) = &*last {
             let interval = match answer {
-                Ok(()) => CHECK_INTERVAL,
+                Ok(()) => valid_for,
                 Err(_) => REFUSAL_INTERVAL,
             };
             if at.elapsed() < interval {
@@ -370,7 +380,7 @@ impl OwnedStore {
             .timelines
             .entry(owner.key.clone())
             .or_insert(timeline);
-        self.timeline.store(timeline, Ordering::Relaxed);
+        self.name_timeline(timeline, &owner.key);
         save(&activation, &self.directory);
         let file = self.directory.join(KEY_FILE);
         let written = skep_system::durable::write(&file, &owner.encode());
@@ -410,6 +420,18 @@ impl Guard for OwnedStore {
     fn admit(&self) -> BoxFuture<'_, Result<(), BlobError>> {
         Box::pin(self.checked())
     }
+
+    fn before_write<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<(), BlobError>> {
+        // Chunks and segments are frequent, and harm no other cluster.
+        match path.starts_with("backups/") {
+            true => Box::pin(self.checked_within(FENCE_INTERVAL)),
+            false => Box::pin(async { Ok(()) }),
+        }
+    }
+
+    fn before_delete(&self) -> BoxFuture<'_, Result<(), BlobError>> {
+        Box::pin(self.checked_within(FENCE_INTERVAL))
+    }
 }
 
 #[cfg(test)]
@@ -417,7 +439,7 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
     use skep_backup::BackupId;
-    use skep_blob::MemoryBlobStore;
+    use skep_blob::{BlobStore, GuardedStore, MemoryBlobStore};
     use skep_data_dir::{Incarnation, RestoreMarker};
 
     use super::*;
@@ -487,6 +509,42 @@ mod tests {
         assert!(stranger.checked().await.is_err());
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn a_former_owner_changes_no_backup_after_a_take_over() {
+        let directory = tempfile::tempdir().unwrap();
+        let store: BlobRef = Arc::new(MemoryBlobStore::new());
+        let [old, new] = ["old", "new"].map(|name| directory.path().join(name));
+        let old = Arc::new(broker(&store, "orders", &old, None));
+        let guarded = GuardedStore::new(Arc::clone(&store), old);
+        let path = "backups/1/manifest.json".to_owned();
+        guarded.put(&path, "one".into()).await.unwrap();
+        may_use(&broker(&store, "orders", &new, Some(("orders", 7)))).await;
+        tokio::time::advance(FENCE_INTERVAL).await;
+        let deleted = guarded.delete(std::slice::from_ref(&path)).await;
+        assert!(deleted.unwrap_err().to_string().contains("takeOver"));
+        assert!(guarded.put(&path, "two".into()).await.is_err());
+        assert_eq!(store.get(&path).await.unwrap(), "one");
+    }
+
+    #[tokio::test]
+    async fn timelines_with_one_number_in_two_stores_have_different_ids() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut names = Vec::new();
+        for name in ["original", "copy"] {
+            let store: BlobRef = Arc::new(MemoryBlobStore::new());
+            let owned = broker(
+                &store,
+                "orders",
+                &directory.path().join(name),
+                Some(("orders", 7)),
+            );
+            may_use(&owned).await;
+            names.push(*owned.timeline().lock().unwrap());
+        }
+        assert_eq!(names[0].number, names[1].number);
+        assert_ne!(names[0].id, names[1].id);
+    }
+
     #[tokio::test]
     async fn broker_with_removed_data_keeps_its_backup_store() {
         let directory = tempfile::tempdir().unwrap();
@@ -534,7 +592,7 @@ mod tests {
         };
         let timeline = async |broker: &OwnedStore| {
             may_use(broker).await;
-            broker.timeline().load(Ordering::Relaxed)
+            broker.timeline().lock().unwrap().number
         };
         let b = restored("b", &[]);
         assert!(

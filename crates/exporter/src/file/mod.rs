@@ -13,9 +13,9 @@ mod series;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
+use skep_protocol::TimelineName;
 use tracing::warn;
 
 use crate::limits::{UNSYNCED_BYTES, WRITE_BYTES};
@@ -35,8 +35,8 @@ pub struct FileOptions {
     pub series: u64,
     /// Broker version to write into the records.
     pub broker_version: &'static str,
-    /// Number of the timeline in which the partition's log began.
-    pub timeline: Arc<AtomicU32>,
+    /// The timeline in which the partition's log began.
+    pub timeline: Arc<Mutex<TimelineName>>,
 }
 
 /// Writes records as JSON lines to files.
@@ -233,7 +233,8 @@ impl Exporter for FileExporter {
         if self.is_finished {
             self.rotate()?;
         }
-        let timeline = self.options.timeline.load(Ordering::Acquire);
+        let timeline = self.options.timeline.lock();
+        let timeline = *timeline.unwrap_or_else(PoisonError::into_inner);
         record.put_json(&mut self.lines, self.options.broker_version, timeline);
         self.lines.push(b'\n');
         if self.lines.len() >= WRITE_BYTES {

@@ -2,7 +2,7 @@
 //!
 //! Names and selection of fields follow Zeebe's record stream. Fields that only Skep needs are left
 //! out. Fields of features that Skep does not have (tenants, authorizations) are written as Zeebe
-//! writes them when the feature is not used. The only addition is `timeline`.
+//! writes them when the feature is not used. The only additions name the timeline.
 
 mod batch_operation;
 mod cluster;
@@ -24,7 +24,7 @@ mod user_task;
 mod variable;
 mod writer;
 
-use skep_protocol::{Key, RecordValue, Rejection};
+use skep_protocol::{Key, RecordValue, Rejection, TimelineName};
 
 use crate::Exported;
 use writer::Object;
@@ -37,7 +37,7 @@ pub(crate) fn put_record(
     out: &mut Vec<u8>,
     exported: &Exported<'_>,
     broker_version: &str,
-    timeline: u32,
+    timeline: TimelineName,
 ) {
     let record = exported.record;
     let rejection = record.rejection.as_ref();
@@ -57,7 +57,8 @@ pub(crate) fn put_record(
             .text("brokerVersion", broker_version)
             .number("recordVersion", RECORD_VERSION)
             .number("partitionId", exported.partition.0)
-            .number("timeline", timeline)
+            .number("timeline", timeline.number)
+            .text("timelineId", &format!("{:016x}", timeline.id))
             .object("authorizations", |_| {})
             .number("operationReference", record.operation_reference.0)
             .object("value", |object| {

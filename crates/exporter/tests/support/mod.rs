@@ -12,7 +12,7 @@ use skep_exporter::{CommittedLog, Filter, Progress, Source, Worker};
 use skep_protocol::values::Variable;
 use skep_protocol::{
     Batch, BatchHeader, CheckpointId, Epoch, EpochEntry, Index, Key, LogEntry, OperationReference,
-    PartitionId, Position, Record, RecordType, Sequence, VariableIntent,
+    PartitionId, Position, Record, RecordType, Sequence, TimelineName, VariableIntent,
 };
 
 /// A log to which tests append entries, and which remembers what was released.
@@ -187,7 +187,7 @@ impl Place {
             files_max: self.files_max,
             series: 1_795_527_404_123,
             broker_version: "8.6.0",
-            timeline: Arc::new(3.into()),
+            timeline: Arc::new(TimelineName { number: 3, id: 7 }.into()),
         });
         let source = Source {
             partition: PartitionId(1),
@@ -225,6 +225,7 @@ pub fn files(directory: &Path) -> Vec<PathBuf> {
 fn position(line: &str) -> i64 {
     let record: serde_json::Value = serde_json::from_str(line).unwrap();
     assert_eq!(record["timeline"], 3);
+    assert_eq!(record["timelineId"], "0000000000000007");
     record["position"].as_i64().unwrap()
 }
 
