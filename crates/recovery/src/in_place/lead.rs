@@ -65,6 +65,12 @@ impl InPlace {
                     let text = "nothing is kept from before such a restore";
                     return Err(RequestError::NotFound(text.to_owned()));
                 };
+                let lacks = |one: &&Report| one.kept.iter().all(|kept| kept.restore_id != found);
+                if let Some(Report { broker_id, .. }) = reports.iter().find(lacks) {
+                    return Err(RequestError::Conflict(format!(
+                        "broker {broker_id} does not have the data from before the restore {found}. Restore that state from the backup store instead: 'skep backup timeline' shows its timeline for 'skep restore cluster --timeline'"
+                    )));
+                }
                 (BackTo::Before(found), Vec::new())
             }
         };
