@@ -14,6 +14,9 @@ use skep_blob::{BlobStore, hidden_backups};
 /// Age at which a base backup is replaced: a long archive is slow to restore.
 const BASE_AGE_MS_MAX: u64 = 24 * 60 * 60 * 1000;
 
+/// How far restore points may be dated ahead without a report: an assessment itself takes time.
+const CLOCK_AHEAD_S_MAX: u64 = 60;
+
 /// The running cluster.
 #[derive(Clone, Debug)]
 pub struct Present {
@@ -139,6 +142,12 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
         let is_partial = is_partial || archives.iter().flatten().any(|one| one.next_index == 0);
         status.milliseconds_behind = lag_ms(present).map(|lag| lag.max(u64::from(is_partial)));
         status.needs_backup |= present.now_ms.abs_diff(coverage.base_ms) > BASE_AGE_MS_MAX;
+        let ahead_s = coverage.time_ms.saturating_sub(present.now_ms) / 1000;
+        if ahead_s > CLOCK_AHEAD_S_MAX {
+            status.problem.get_or_insert_with(|| format!(
+                "Restore points are dated {ahead_s} s in the future, because a broker's clock is or was ahead. All work can be restored, but not by its true time. Check the clocks"
+            ));
+        }
         if let Some(problem) = stalled(archives) {
             (status.restorable, status.problem) = (false, Some(problem));
         }

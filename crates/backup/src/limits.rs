@@ -157,3 +157,7 @@ const _: () = assert!(CHUNK_BYTES_MAX < PAIR_BYTES_MAX as u64);
 const _: () = assert!(CHUNK_CHANGED_KEYS_MAX < CHANGED_KEYS_MAX);
 const _: () = assert!(MARKS_MAX + DAMAGED_MARKS_MAX < MARKS_LISTED_MAX);
 const _: () = assert!(RAW_BYTES_MAX < u32::MAX as usize);
+
+/// Smallest error of a clock that a restore reports, in milliseconds. Synchronised clocks differ by
+/// far less.
+pub const CLOCK_JUMP_MS: u64 = 10_000;

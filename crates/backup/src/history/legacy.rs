@@ -30,6 +30,9 @@ const EMPTY: Format = Format {
 struct Restored {
     timeline: String,
     began_ms: u64,
+    /// Earlier releases recorded none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    members: Vec<String>,
     #[serde(flatten)]
     origin: Origin,
 }
@@ -48,7 +51,7 @@ pub async fn record_origin(
     let began_ms = timeline.began_ms;
     let (kind, bytes) = match (timeline.origin.clone(), timeline.cause) {
         (Some(origin), _) => {
-            let timeline = timeline.log.clone();
+            let (timeline, members) = (timeline.log.clone(), timeline.members.clone());
             (
                 "json",
                 document::encode(
@@ -56,6 +59,7 @@ pub async fn record_origin(
                     &Restored {
                         timeline,
                         began_ms,
+                        members,
                         origin,
                     },
                 ),
@@ -170,7 +174,7 @@ impl Traces {
                 origin.from = source(origin, history, bases);
             }
             history.push(Timeline {
-                legacy: true,
+                legacy: next.members.is_empty(),
                 ..next
             });
         }
@@ -200,6 +204,7 @@ async fn read_one(
             let read = read.filter(|(restored, _)| restored.timeline == log);
             read.map(|(restored, _)| Timeline {
                 origin: Some(restored.origin),
+                members: restored.members,
                 ..Timeline::new(Cause::Restore, log, restored.began_ms)
             })
         }

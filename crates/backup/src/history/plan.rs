@@ -13,7 +13,7 @@ use crate::ids::{BackupId, PartitionId};
 use crate::inventory::status::BackupState;
 use crate::journal::moment::{JournalGap, shown};
 use crate::journal::survey::{Start, Survey, Until};
-use crate::limits::{ALTERNATIVES_MAX, RESTORES_CHAINED_MAX};
+use crate::limits::{ALTERNATIVES_MAX, CLOCK_JUMP_MS, RESTORES_CHAINED_MAX};
 use crate::restore_error::RestoreError;
 use crate::testkit::Bug;
 
@@ -605,6 +605,13 @@ impl Facts {
                 notes.push(format!(
                     "Backup {} is newer, but cannot be used: {reason}",
                     base.id
+                ));
+            } else if base.begun_ms <= time_ms
+                && time_ms.saturating_add(CLOCK_JUMP_MS) < base.time_ms
+            {
+                let (id, dated) = (base.id, shown(base.time_ms));
+                notes.push(format!(
+                    "Backup {id} was taken before that time, but is dated {dated}, because a broker's clock was ahead"
                 ));
             }
         }

@@ -6,10 +6,12 @@ use std::collections::BTreeMap;
 use skep_admin::Overview;
 use skep_blob::BlobStore;
 
+use crate::error::BackupError;
 use crate::history::plan::{Checkpoint, Choice, Facts, Need, Refusal, Route, Target, Wanted};
 use crate::history::protection::{Expiry, Rules};
 use crate::history::record::Recorded;
 use crate::ids::BackupId;
+use crate::journal::misdated::misdated_cut;
 use crate::journal::moment::{JournalGap, Moment, shown, timeline_of};
 use crate::journal::survey::{Surveyor, Until};
 use crate::limits::PARTITIONS_MAX;
@@ -148,10 +150,23 @@ impl<'a> Planner<'a> {
         if let Some(objection) = objection {
             return Err(objection);
         }
+        if let Some(cut) = self.misdated(&route).await? {
+            let reason = format!(
+                "from before that time is dated up to {}, because a broker's clock was ahead",
+                shown(cut)
+            );
+            let [earlier, later] =
+                [route.time_ms, cut].map(|to| format!("--timeline={timeline} --to={}", shown(to)));
+            if target.timeline.is_none() {
+                let (reason, candidates) = (format!("work {reason}"), vec![earlier, later]);
+                return Err(RestoreError::Ambiguous { reason, candidates });
+            }
+            notes.push(format!("Work {reason}. To include it, use {later}"));
+        }
         if let Some(leg) = route
             .examined
             .as_ref()
-            .filter(|leg| leg.until == Until::END)
+            .filter(|leg| leg.until == Until::END && route.gap.is_none())
         {
             let records = self
                 .surveyor()
@@ -166,6 +181,22 @@ impl<'a> Planner<'a> {
             timeline,
             notes,
         })
+    }
+
+    /// The time of a later restore point that is nevertheless from before the wanted time.
+    async fn misdated(&self, route: &Route) -> Result<Option<u64>, RestoreError> {
+        let Some(leg) = &route.examined else {
+            return Ok(None);
+        };
+        let (Until::Time(time), Some(part)) = (leg.until, self.facts.surveys[leg].first_part())
+        else {
+            return Ok(None);
+        };
+        let retry = &self.search.retry;
+        let found = retry.run(|| misdated_cut(self.store, part, time)).await;
+        Ok(found
+            .map_err(BackupError::from)?
+            .map(|cut| cut.0.unsigned_abs()))
     }
 
     /// Plans the restore of a backup alone.

@@ -46,6 +46,7 @@ impl Facts {
                 || lineage.contains(&one.backup_id)
                 || Bug::AncestryIgnored.is_planted()
         };
+        let is_completed = |one: &&&BackupStatus| one.state == BackupState::Completed;
         let (own, others): (Vec<_>, Vec<_>) = backups.iter().partition(is_own);
         let mut superfluous = rules(&own);
         let mut foreign = rules(&backups.iter().collect::<Vec<_>>());
@@ -66,6 +67,18 @@ impl Facts {
             {
                 superfluous.retain(|id| *id != base.id);
                 foreign.push(base.id);
+            }
+        }
+        for pair in own
+            .iter()
+            .filter(is_completed)
+            .collect::<Vec<_>>()
+            .windows(2)
+        {
+            let earlier = pair[0].backup_id;
+            if superfluous.contains(&earlier) && has_gone_back(&self.recorded, pair[0], pair[1]) {
+                superfluous.retain(|id| *id != earlier);
+                foreign.push(earlier);
             }
         }
         foreign.sort_unstable();
@@ -89,6 +102,20 @@ impl Facts {
         let tip = self.tip(&left.log)?;
         Ok(tip.is_some_and(|tip| !self.descends_from(current, &tip)))
     }
+}
+
+/// Whether a partition went back between two backups of one log without a restore: its loss was
+/// accepted, or its volumes were rolled back.
+fn has_gone_back(recorded: &Recorded, earlier: &BackupStatus, later: &BackupStatus) -> bool {
+    let bases = [earlier, later].map(|one| recorded.bases.get(one.backup_id));
+    let [Some(first), Some(second)] = bases else {
+        return false;
+    };
+    let mut parts = earlier.details.iter().zip(&later.details);
+    first.log.is_some()
+        && first.log == second.log
+        && first.time_ms < second.time_ms
+        && parts.any(|(before, after)| after.checkpoint_position < before.checkpoint_position)
 }
 
 /// The backup that leads to the branch point of a restored timeline: the one that it began with,

@@ -19,6 +19,7 @@
 mod cursor;
 mod end;
 pub(crate) mod listing;
+pub(crate) mod misdated;
 pub(crate) mod moment;
 pub(crate) mod names;
 mod place;

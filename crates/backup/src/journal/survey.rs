@@ -86,6 +86,11 @@ impl Survey {
         cuts.max().unwrap_or(0).max(0).unsigned_abs()
     }
 
+    /// The segments of the first partition, which has every cut that the others have.
+    pub(crate) fn first_part(&self) -> Option<&Part> {
+        self.partitions.first()?.1.part.as_ref()
+    }
+
     /// For each partition, the first index that is not archived without a gap.
     pub(crate) fn reached(&self) -> Vec<u64> {
         self.partitions

@@ -116,7 +116,7 @@ pub enum CopyError {
     },
     /// Chunks of the backup are just being deleted in the other store.
     #[error(
-        "{place} is just deleting chunks that this backup needs; copy it again in {} hours",
+        "{place} has recently marked chunks that this backup needs as damaged or unused; copy it again in {} hours, or to a new base path",
         LEASE_EXPIRED.as_secs() / 3600
     )]
     BeingDeleted {

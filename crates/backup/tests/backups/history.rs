@@ -1,6 +1,7 @@
 //! Timelines and the planner. The simulator tries random histories; these are the named cases.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -131,6 +132,65 @@ async fn a_time_that_two_timelines_contain_is_ambiguous() {
     assert_eq!(point(&store, at(17_000), None).await, Err(17));
     assert_eq!(point(&store, at(17_000), Some(1)).await, Ok((1, 17_000)));
     assert_eq!(point(&store, at(17_000), Some(2)).await, Ok((2, 13_000)));
+}
+
+#[tokio::test]
+async fn work_that_a_wrong_clock_dated_too_late_is_not_passed_over() {
+    // The store's clock may be wrong, too.
+    for (ahead_ms, slow_ms) in [(0, 0), (0, 90_000), (600_000, 0), (600_000, 90_000)] {
+        let (memory, store) = store();
+        begin(&store, Timeline::new(Cause::Start, CLUSTER, 9_000)).await;
+        let mut logs = cluster(12_000);
+        back_up(&store, 7, CLUSTER, logs.each_ref(), [2, 2]).await;
+        let (mut stored, mut store_ms) = (0, slow_ms);
+        for (time, error) in [(100_000, 0), (130_000, ahead_ms), (160_000, ahead_ms)] {
+            memory.advance(Duration::from_millis(time - store_ms));
+            store_ms = time;
+            for log in &mut logs {
+                log.work((time + error) as i64, (time + error) as i64);
+                log.store(&store, CLUSTER, &[(stored, log.next())]).await;
+            }
+            stored = logs[0].next();
+        }
+        let planned = planner(&store).await.plan(at(150_000).into()).await;
+        match planned {
+            Ok(plan) => assert_eq!((ahead_ms, plan.moment.time_ms), (0, 130_000)),
+            Err(error) => {
+                let text = error.to_string();
+                assert!(text.contains("--to=1970-01-01T00:12:10Z"), "{text}");
+                assert_eq!(point(&store, at(150_000), Some(1)).await, Ok((1, 100_000)));
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn retention_keeps_the_last_backup_before_a_partition_went_back() {
+    for (position, expected) in [(100, [vec![7], vec![]]), (5, [vec![], vec![7]])] {
+        let (_, store) = store();
+        begin(&store, Timeline::new(Cause::Start, CLUSTER, 9_000)).await;
+        for (id, time, positions) in [(7, 10_000, [100, 100]), (8, 20_000, [200, position])] {
+            let mut logs = [1, 2].map(|at| Log::from(at, 0, (1, positions[at as usize - 1]), 0));
+            logs.iter_mut().for_each(|log| log.lead(time));
+            back_up(&store, id, CLUSTER, logs.each_ref(), [0, 0]).await;
+        }
+        assert_eq!(expiry(&store).await, expected);
+    }
+}
+
+/// The rules for logs of release 6db3a4c5 rely on clocks.
+#[tokio::test]
+async fn a_timeline_of_a_lost_revision_is_not_taken_for_an_old_one() {
+    let (_, store) = store();
+    begin(&store, Timeline::new(Cause::Start, CLUSTER, 9_000)).await;
+    let mut restored = origin("c2", 29_000, 13_000, CLUSTER);
+    restored.members = vec!["c2".to_owned()];
+    begin(&store, restored).await;
+    let revision = ["history/0000000002.json".to_owned()];
+    store.delete(&revision).await.unwrap();
+    let planner = planner(&store).await;
+    let inferred = planner.recorded().history.current().unwrap();
+    assert_eq!((inferred.log.as_str(), inferred.legacy), ("c2", false));
 }
 
 #[tokio::test]

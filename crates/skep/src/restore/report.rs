@@ -42,6 +42,9 @@ pub fn say(restored: &Restored, config: &BrokerConfig, nonce: &str) {
     for note in &restored.notes {
         warn!("{}", crate::text::line(note));
     }
+    if let Some(gap) = restored.place.as_ref().and_then(|one| one.gap.as_ref()) {
+        warn!("The log archive has a gap: {}", crate::text::line(gap));
+    }
     if restored.predates_documents {
         warn!(
             "backup {} was taken below feature level 3 and contains no uploaded documents. If there were any, copy the directory 'documents' into the restored data directory",
