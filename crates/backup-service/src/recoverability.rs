@@ -136,11 +136,8 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
         ));
         (status.restorable, status.needs_backup) = (false, true);
     } else if let Some(coverage) = coverage {
-        // A cut counts only when all partitions have archived it.
-        let is_partial = coverage.newest_ms > coverage.time_ms;
-        // A new leader cannot tell what is missing before it has found the end of its archive.
-        let is_partial = is_partial || archives.iter().flatten().any(|one| one.next_index == 0);
-        status.milliseconds_behind = lag_ms(present).map(|lag| lag.max(u64::from(is_partial)));
+        let least_ms = least_lag_ms(coverage, archives, present.now_ms);
+        status.milliseconds_behind = lag_ms(present).map(|lag| lag.max(least_ms));
         status.needs_backup |= present.now_ms.abs_diff(coverage.base_ms) > BASE_AGE_MS_MAX;
         let ahead_s = coverage.time_ms.saturating_sub(present.now_ms) / 1000;
         if ahead_s > CLOCK_AHEAD_S_MAX {
@@ -153,6 +150,19 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
         }
     }
     status
+}
+
+/// The lag that remains even if every leader reports none.
+fn least_lag_ms(coverage: &Coverage, archives: &[Option<ArchiveProgress>], now_ms: u64) -> u64 {
+    // A cut counts only when all partitions have archived it.
+    let is_partial = coverage.newest_ms > coverage.time_ms;
+    // A new leader cannot tell what is missing before it has found the end of its archive.
+    let is_starting = archives.iter().flatten().any(|one| one.next_index == 0);
+    match is_starting && coverage.is_base {
+        // The work since the backup may be from before archiving was enabled.
+        true => now_ms.saturating_sub(coverage.time_ms).max(1),
+        false => u64::from(is_partial || is_starting),
+    }
 }
 
 /// Why new work does not become restorable, although the archive is intact so far.

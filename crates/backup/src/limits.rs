@@ -97,7 +97,7 @@ pub(crate) const RESTORES_CHAINED_MAX: usize = 32;
 pub(crate) const KEY_FLOORS_MAX: usize = 1_000_000;
 
 /// Other timelines that a plan examines and names, the most recent first.
-pub(crate) const ALTERNATIVES_MAX: usize = 8;
+pub(crate) const ALTERNATIVES_MAX: usize = 64;
 
 /// Backups of one log after which an overview examines the archive, the most recent first.
 pub(crate) const RANGES_MAX: usize = 50;

@@ -77,6 +77,10 @@ pub async fn plan(
     if matches!(planned, Err(RestoreError::NothingBefore { .. })) {
         return Err(RestoreError::Hidden(hidden));
     }
+    if let Err(RestoreError::Ambiguous { reason, candidates }) = planned {
+        let reason = format!("{reason}. Also, {hidden}");
+        return Err(RestoreError::Ambiguous { reason, candidates });
+    }
     let mut plan = planned?;
     // The hidden part may have a state that is closer to the wanted time.
     let is_exact = match point {

@@ -35,6 +35,14 @@ fn histories_find_nothing() {
     }
 }
 
+/// Each of these once violated an invariant. A change to the operations changes what they do.
+#[test]
+fn histories_that_once_failed_find_nothing() {
+    [2455, 3185, 4635, 7166, 7414, 8472, 8574, 9966, 10523]
+        .into_iter()
+        .for_each(check);
+}
+
 #[test]
 fn each_planted_bug_is_found_by_its_invariant() {
     for (bug, name, invariant) in BUGS {

@@ -115,7 +115,9 @@ pub async fn run(
 
 fn none_found(report: &Report) -> Failure {
     let when = shown_points(report);
-    let text = format!("no such instance was running at {when}. --at chooses another moment");
+    let text = format!(
+        "no such instance was running at {when}. --at chooses another moment. --state and --ended-since select root instances; name a called instance by its key"
+    );
     Failure::new(Code::NotFound, text)
 }
 

@@ -89,7 +89,14 @@ impl Claim<'_> {
             };
             let may_succeed = self.may_succeed(owner);
             let Some(answers) = self.ask(current, may_succeed, questions).await else {
-                return Ok(Some(settled(&recorded, owner.clone())));
+                let completed = recorded
+                    .complete_origin(self.store, &RetryPolicy::never())
+                    .await;
+                return match completed {
+                    Err(error) if error.is_transient() => Err(error.into()),
+                    // A full store can still be read and emptied.
+                    _ => Ok(Some(settled(&recorded, owner.clone()))),
+                };
             };
             // A broker with a key knows which log the cluster continues.
             if !may_succeed || known_log(&recorded, &answers).is_some() {

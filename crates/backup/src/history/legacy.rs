@@ -72,6 +72,17 @@ pub async fn record_origin(
     Ok(retry.run(|| store.put(&path, bytes.clone())).await?)
 }
 
+/// Whether the beginning of a log is recorded.
+pub(crate) async fn has_origin(
+    store: &dyn BlobStore,
+    log: &str,
+    retry: &RetryPolicy,
+) -> Result<bool, BackupError> {
+    let [restored, empty] = ["json", "empty"].map(|kind| format!("{TIMELINES}/{log}.{kind}"));
+    Ok(document::exists(store, &restored, retry).await?
+        || document::exists(store, &empty, retry).await?)
+}
+
 /// Records that a log was left by an undo.
 pub async fn end_timeline(
     store: &dyn BlobStore,

@@ -1,6 +1,8 @@
 //! The rules that choose a restore point. Pure: a rule that lacks a fact stops and names it, and
 //! the planner fetches it and asks again. So only what a plan depends on is ever read.
 
+mod omitted;
+
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -10,10 +12,9 @@ use crate::history::bases::BaseBackup;
 use crate::history::record::Recorded;
 use crate::history::timeline::{Cause, Origin, Timeline};
 use crate::ids::{BackupId, PartitionId};
-use crate::inventory::status::BackupState;
 use crate::journal::moment::{JournalGap, shown};
 use crate::journal::survey::{Start, Survey, Until};
-use crate::limits::{ALTERNATIVES_MAX, CLOCK_JUMP_MS, RESTORES_CHAINED_MAX};
+use crate::limits::{ALTERNATIVES_MAX, RESTORES_CHAINED_MAX};
 use crate::restore_error::RestoreError;
 use crate::testkit::Bug;
 
@@ -330,10 +331,15 @@ impl Facts {
         if Bug::LatestById.is_planted() {
             return bases.all.last();
         }
-        bases
-            .lineage(history, self.current_at(u64::MAX)?)
-            .first()
-            .copied()
+        // A cluster that brought its own data has nothing in common with its predecessor's backups.
+        let current = history.current()?;
+        let first = history.first_of(&current.log).unwrap_or(current);
+        let is_foreign = first.cause == Cause::TakeOver && first.origin.is_none() && !first.legacy;
+        let timeline = match is_foreign {
+            true => current,
+            false => self.current_at(u64::MAX)?,
+        };
+        bases.lineage(history, timeline).first().copied()
     }
 
     /// The timeline of a target, and the time up to which its log is applied.
@@ -346,7 +352,10 @@ impl Facts {
             number,
             count: history.all().len(),
         })?;
-        let time_ms = time_ms.min(history.end_of(named).unwrap_or(u64::MAX));
+        // An end before the branch point comes from a wrong clock.
+        let end = history.plausible_end_of(named);
+        let end = end.filter(|end| Some(*end) >= self.branch_ms(named));
+        let time_ms = time_ms.min(end.unwrap_or(u64::MAX));
         let has_branched = |one: &&Timeline| {
             // After a clock was set back, a backup can seem older than its timeline's branch point.
             let own = self.recorded.bases.of(history, &one.log, None);
@@ -580,82 +589,6 @@ impl Facts {
             || origins.any(|origin| {
                 tip.cut <= Some(CutId(origin.cut)) && origin.from.as_ref() == Some(&leg.log)
             })
-    }
-
-    /// Names the backups and timelines with work that may be newer than a restore point.
-    fn passed_over(
-        &self,
-        timeline: &Timeline,
-        route: &Route,
-        time_ms: u64,
-    ) -> Result<Vec<String>, Need> {
-        let Recorded {
-            history,
-            bases,
-            backups,
-            ..
-        } = &self.recorded;
-        let mut notes = Vec::new();
-        if Bug::NotesOmitted.is_planted() {
-            return Ok(notes);
-        }
-        let lineage = bases.lineage(history, timeline);
-        for base in lineage.iter().take_while(|base| base.id != route.base) {
-            if let Some(Err(reason)) = self.checkpoints.get(&base.id) {
-                notes.push(format!(
-                    "Backup {} is newer, but cannot be used: {reason}",
-                    base.id
-                ));
-            } else if base.begun_ms <= time_ms
-                && time_ms.saturating_add(CLOCK_JUMP_MS) < base.time_ms
-            {
-                let (id, dated) = (base.id, shown(base.time_ms));
-                notes.push(format!(
-                    "Backup {id} was taken before that time, but is dated {dated}, because a broker's clock was ahead"
-                ));
-            }
-        }
-        let later = backups
-            .iter()
-            .rev()
-            .take_while(|one| one.backup_id > route.base && time_ms == u64::MAX);
-        for backup in later
-            .filter(|one| one.state != BackupState::Completed)
-            .take(ALTERNATIVES_MAX)
-        {
-            notes.push(format!(
-                "Backup {} is newer, but {}",
-                backup.backup_id,
-                backup.state.as_str()
-            ));
-        }
-        // The timelines since the one that took the base backup.
-        let base = bases.get(route.base);
-        let since = base.and_then(|base| history.of(base.log_in(history), base.time_ms));
-        let since = since.unwrap_or(timeline);
-        let since = since.parent.unwrap_or(since.number);
-        // The cluster before an empty start may have the only data that matters.
-        let root = history.ancestry(timeline).last().unwrap_or(timeline);
-        let is_before_root =
-            |one: &Timeline| one.number < root.number && !bases.lineage(history, one).is_empty();
-        for (other, tip) in self.alternatives(Some(&timeline.log), &|one| {
-            one.number >= since || is_before_root(one)
-        })? {
-            let number = other.number;
-            match tip {
-                Some(tip) if tip.gap.is_none() && self.descends_from(timeline, &tip) => {}
-                Some(tip) => notes.push(format!(
-                    "Timeline {number} has other work, which is not restored. Its last restore point is {}",
-                    candidate(other, &tip)
-                )),
-                None if number > timeline.number => notes.push(format!(
-                    "Timeline {number} began later, at {}, but has no restore point",
-                    shown(other.began_ms)
-                )),
-                None => {}
-            }
-        }
-        Ok(notes)
     }
 }
 

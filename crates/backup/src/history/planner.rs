@@ -65,6 +65,8 @@ pub struct Coverage {
     pub base_ms: u64,
     /// The time of the restore point.
     pub time_ms: u64,
+    /// Whether the restore point is the base backup itself.
+    pub is_base: bool,
     /// The latest cut that any partition has archived.
     pub newest_ms: u64,
     /// Why nothing later can be restored.
@@ -249,6 +251,7 @@ impl<'a> Planner<'a> {
                 base: tip.base,
                 base_ms: self.backups[&tip.base].cluster.created_at_ms,
                 time_ms: tip.time_ms,
+                is_base: tip.cut.is_none(),
                 newest_ms: tip.newest_ms,
                 gap: tip.gap,
                 reached: leg.map_or_else(Vec::new, |leg| self.facts.surveys[&leg].reached()),

@@ -183,6 +183,21 @@ impl Recorded {
         Ok(place.is_some_and(|place| place.timeline == log && place.index >= index.0))
     }
 
+    /// Writes the second record of how the current timeline began, if its broker was interrupted.
+    pub async fn complete_origin(
+        &self,
+        store: &dyn BlobStore,
+        retry: &RetryPolicy,
+    ) -> Result<(), BackupError> {
+        let current = self.history.current();
+        match current.and_then(|current| self.history.first_of(&current.log)) {
+            Some(first) if !legacy::has_origin(store, &first.log, retry).await? => {
+                legacy::record_origin(store, first, retry).await
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Saves what the next reader would otherwise have to look up in many manifests.
     pub async fn cache(&self, store: &dyn BlobStore) {
         self.bases.cache(store).await;

@@ -124,6 +124,13 @@ impl History {
         Some(next.resumed_ms.unwrap_or(next.began_ms))
     }
 
+    /// The same, unless it is inferred from a clock that was set back in between.
+    pub(crate) fn plausible_end_of(&self, timeline: &Timeline) -> Option<u64> {
+        let end = self.end_of(timeline)?;
+        let is_recorded = self.0.iter().any(|one| one.resumed_ms == Some(end));
+        (is_recorded || end >= timeline.began_ms).then_some(end)
+    }
+
     /// Appends a timeline, which becomes current.
     pub fn push(&mut self, mut timeline: Timeline) {
         let restored = timeline.origin.as_ref().and_then(|origin| {

@@ -190,14 +190,12 @@ impl<'a> Restorer<'a> {
 
     /// The newest state, for an operator who answers an ambiguity with the current timeline.
     pub async fn restore_current(&mut self) -> Check<Attempt> {
-        let timeline = self
-            .planner
-            .recorded()
-            .history
-            .current()
-            .map(|one| one.number);
         match self.restore(NEWEST).await? {
             Err(RestoreError::Ambiguous { .. }) => {
+                // After an empty start without a backup, the newest candidate is an earlier timeline.
+                let newest = self.planner.newest().await.map(|plan| plan.timeline);
+                let current = self.planner.recorded().history.current();
+                let timeline = newest.ok().or(current.map(|one| one.number));
                 self.restore(Selection { timeline, ..NEWEST }).await
             }
             attempt => Ok(attempt),

@@ -1,0 +1,99 @@
+//! Names the work in a store that a restore point leaves out. Pure.
+
+use super::{Facts, Need, Route, candidate};
+use crate::history::record::Recorded;
+use crate::history::timeline::Timeline;
+use crate::inventory::status::BackupState;
+use crate::journal::moment::shown;
+use crate::limits::{ALTERNATIVES_MAX, CLOCK_JUMP_MS};
+use crate::testkit::Bug;
+
+impl Facts {
+    /// Names the backups and timelines with work that may be newer than a restore point.
+    pub(super) fn passed_over(
+        &self,
+        timeline: &Timeline,
+        route: &Route,
+        time_ms: u64,
+    ) -> Result<Vec<String>, Need> {
+        let Recorded {
+            history,
+            bases,
+            backups,
+            ..
+        } = &self.recorded;
+        let mut notes = Vec::new();
+        if Bug::NotesOmitted.is_planted() {
+            return Ok(notes);
+        }
+        let lineage = bases.lineage(history, timeline);
+        for base in lineage.iter().take_while(|base| base.id != route.base) {
+            if let Some(Err(reason)) = self.checkpoints.get(&base.id) {
+                notes.push(format!(
+                    "Backup {} is newer, but cannot be used: {reason}",
+                    base.id
+                ));
+            } else if base.begun_ms <= time_ms
+                && time_ms.saturating_add(CLOCK_JUMP_MS) < base.time_ms
+            {
+                let (id, dated) = (base.id, shown(base.time_ms));
+                notes.push(format!(
+                    "Backup {id} was taken before that time, but is dated {dated}, because a broker's clock was ahead"
+                ));
+            }
+        }
+        let later = backups
+            .iter()
+            .rev()
+            .take_while(|one| one.backup_id > route.base && time_ms == u64::MAX);
+        for backup in later
+            .filter(|one| one.state != BackupState::Completed)
+            .take(ALTERNATIVES_MAX)
+        {
+            notes.push(format!(
+                "Backup {} is newer, but {}",
+                backup.backup_id,
+                backup.state.as_str()
+            ));
+        }
+        notes.extend(self.other_timelines(timeline, route)?);
+        Ok(notes)
+    }
+
+    fn other_timelines(&self, timeline: &Timeline, route: &Route) -> Result<Vec<String>, Need> {
+        let Recorded { history, bases, .. } = &self.recorded;
+        let mut notes = Vec::new();
+        // The timelines since the one that took the base backup.
+        let base = bases.get(route.base);
+        let since = base.and_then(|base| history.of(base.log_in(history), base.time_ms));
+        let since = since.unwrap_or(timeline);
+        let since = since.parent.unwrap_or(since.number);
+        // The cluster before an empty start may have the only data that matters.
+        let root = history.ancestry(timeline).last().unwrap_or(timeline);
+        let is_before_root =
+            |one: &Timeline| one.number < root.number && !bases.lineage(history, one).is_empty();
+        let counts = |one: &Timeline| one.number >= since || is_before_root(one);
+        let others = self.alternatives(Some(&timeline.log), &counts)?;
+        if others.len() == ALTERNATIVES_MAX {
+            notes.push(format!(
+                "Only the last {ALTERNATIVES_MAX} other timelines were examined for work that is not restored"
+            ));
+        }
+        for (other, tip) in others {
+            let number = other.number;
+            match tip {
+                Some(tip) if tip.gap.is_none() && self.descends_from(timeline, &tip) => {}
+                Some(tip) => notes.push(format!(
+                    "Timeline {number} has other work, which is not restored. Its last restore point is {}",
+                    candidate(other, &tip)
+                )),
+                None if number > timeline.number => notes.push(format!(
+                    "Timeline {number} began later, at {}, but has no restore point",
+                    shown(other.began_ms)
+                )),
+                None => {}
+            }
+        }
+        Ok(notes)
+    }
+}
