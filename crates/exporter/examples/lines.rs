@@ -151,7 +151,7 @@ fn main() {
         files_max: Some(2),
         series: 1,
         broker_version: "8.6.0",
-        timeline: std::sync::Arc::new(1.into()),
+        timeline: Default::default(),
     });
     let interval = Duration::from_secs(1);
     let mut worker = Worker::new(source, Box::new(exporter), Filter::default(), interval).unwrap();
