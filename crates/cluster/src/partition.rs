@@ -173,7 +173,8 @@ impl Partitions {
 
     /// Whether a replica has failed, leads, or follows a leader.
     pub fn is_settled(&self, partition: &Partition) -> bool {
-        partition.leads() || partition.failure().is_some() || self.is_led(partition.id)
+        // Requests are routed by the view, which learns of a new leader after the replica does.
+        partition.failure().is_some() || self.is_led(partition.id)
     }
 
     /// Whether a replica leads, or follows a leader and could replace it.
@@ -193,5 +194,33 @@ impl Partitions {
     pub async fn settled(&self) {
         let all_are = || self.iter().all(|partition| self.is_settled(partition));
         self.view.until(all_are).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use skep_partition::FlowControl;
+    use skep_protocol::NodeId;
+    use skep_transport::Shape;
+
+    use super::*;
+
+    #[test]
+    fn leader_is_settled_only_once_requests_reach_it() {
+        let id = PartitionId(1);
+        let shape = Shape {
+            cluster_size: 1,
+            partitions: 1,
+            replication_factor: 1,
+        };
+        let view = ClusterView::of_broker(NodeId(0), String::new(), shape, [id], None);
+        let (inbox, _receiver) = skep_partition::inbox(FlowControl::default());
+        let partitions = Partitions::new(Arc::new(view), 1, vec![Partition::new(id, inbox)]);
+        let partition = &partitions.all[0];
+        // The first half of `set_role`.
+        partition.leads.store(true, Ordering::Release);
+        assert!(!partitions.is_settled(partition));
+        partitions.set_role(id, Role::Leader, Epoch(1));
+        assert!(partitions.is_settled(partition));
     }
 }
