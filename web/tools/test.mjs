@@ -2,7 +2,7 @@
 // against the broker at SKEP_CONSOLE. Further arguments choose files by a part of their names.
 
 import { spawnSync } from "node:child_process";
-import { mkdir, readdir, rm } from "node:fs/promises";
+import { mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { build } from "esbuild";
 import { web } from "./options.mjs";
@@ -18,7 +18,6 @@ if (names.length === 0) {
   process.exit(1);
 }
 const built = join(web, "test/built");
-await rm(built, { recursive: true, force: true });
 await mkdir(built, { recursive: true });
 await build({
   entryPoints: names.map((name) => join(folder, name)),
