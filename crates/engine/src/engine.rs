@@ -429,6 +429,7 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         Of::VariableDocument(_) => to::variable_document::process(p, command),
         Of::Timer(_) => to::timer::process(p, command),
         Of::Deployment(_) => to::deployment::process(p, command),
+        Of::AgentInstance(_) => to::agent_instance::process(p, command),
         Of::Document(_) => to::document::process(p, command),
         Of::CommandDistribution(_) => to::command_distribution::process(p, command),
         Of::Message(_) | Of::MessageBatch(_) => to::message::process(p, command),
@@ -478,6 +479,7 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         | Of::Form(_)
         | Of::Resource(_)
         | Of::RuntimeInstruction(_)
+        | Of::AgentHistory(_)
         | Of::AsyncRequest(_)
         | Of::ProcessEvent(_)
         | Of::Decision(_)

@@ -73,6 +73,8 @@ pub(crate) struct ElementInstance {
     pub given: Option<Arc<Given>>,
     /// For an ad-hoc sub-process: whether the condition for its end was true the last time.
     pub is_fulfilled: bool,
+    /// For a process instance: whether it has agent instances.
+    pub has_agents: bool,
 }
 
 impl ElementInstance {
@@ -131,6 +133,7 @@ impl ElementInstance {
             compensation_key: Key::NONE,
             given: None,
             is_fulfilled: false,
+            has_agents: false,
         }
     }
 
@@ -294,6 +297,7 @@ impl ElementInstance {
             compensation_key: key_or_none(stored.compensation_key),
             given: stored.given.clone().map(Arc::new),
             is_fulfilled: stored.is_fulfilled,
+            has_agents: stored.has_agents,
         })
     }
 
@@ -335,6 +339,7 @@ impl ElementInstance {
             listeners_done: self.listeners_done,
             given: self.given.as_deref().cloned(),
             is_fulfilled: self.is_fulfilled,
+            has_agents: self.has_agents,
         }
     }
 }

@@ -44,6 +44,7 @@ const TABLES: &[u8] = &[
     prefix::SIGNAL_SUBSCRIPTIONS,
     prefix::CONDITIONAL_SUBSCRIPTIONS,
     prefix::TIMERS,
+    prefix::AGENTS,
     prefix::BATCH_OPERATIONS,
     prefix::BATCH_OPERATION_ITEMS,
 ];
@@ -146,6 +147,7 @@ impl Inventory {
             prefix::PROCESS_MESSAGE_SUBSCRIPTIONS => instances::message(entry, records),
             prefix::SIGNAL_SUBSCRIPTIONS => instances::signal(entry, records),
             prefix::CONDITIONAL_SUBSCRIPTIONS => instances::condition(entry, records),
+            prefix::AGENTS => instances::agent(entry, records),
             prefix::TIMERS => instances::timer(entry, records),
             prefix::BATCH_OPERATIONS => batches::operation(state, entry, records),
             prefix::BATCH_OPERATION_ITEMS => batches::item(state, entry, records),

@@ -191,3 +191,9 @@ pub const RETURNED_KEPT_MS: i64 = 90 * 24 * 60 * 60 * 1_000;
 /// Entries about instances that were brought back that are looked at each time, to delete old ones:
 /// more than one, so that they become fewer.
 pub const RETURNED_FORGOTTEN_AT_ONCE: usize = 8;
+
+/// Pending history items of an agent's job. The end of the job commits or discards all at once.
+pub const AGENT_PENDING_ITEMS_MAX: usize = 5_000;
+
+/// Element instances of one agent instance. Each of its records lists them all.
+pub const AGENT_ELEMENTS_MAX: usize = 10_000;

@@ -198,3 +198,6 @@ pub const METADATA_VALUE_CHARS_MAX: usize = 8192;
 /// How long a broker may take to tell how it is. One that works answers within milliseconds, and the
 /// others should be shown soon.
 pub const BROKER_REPORT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Length of the id of an agent's history item, which is part of a key in the state.
+pub const AGENT_ITEM_ID_CHARACTERS_MAX: usize = 256;

@@ -329,6 +329,15 @@ intents! {
     BufferedCommand = 76, "BUFFERED_COMMAND", BufferedCommandIntent {
         Buffer = 0 "BUFFER" command, Buffered = 1 "BUFFERED" event, Drain = 2 "DRAIN" command, Drained = 3 "DRAINED" event,
     }
+    /// One run of an AI agent.
+    AgentInstance = 70, "AGENT_INSTANCE", AgentInstanceIntent {
+        Create = 0 "CREATE" command, Created = 1 "CREATED" event, Update = 2 "UPDATE" command, Updated = 3 "UPDATED" event,
+        Complete = 4 "COMPLETE" command, Completed = 5 "COMPLETED" event, Migrated = 6 "MIGRATED" event,
+    }
+    /// An item of an AI agent's conversation.
+    AgentHistory = 72, "AGENT_HISTORY", AgentHistoryIntent {
+        Created = 0 "CREATED" event, Committed = 1 "COMMITTED" event, Discarded = 2 "DISCARDED" event,
+    }
     /// A file that a client has uploaded. Zeebe has no such value type.
     Document = 77, "DOCUMENT", DocumentIntent {
         Append = 0 "APPEND" command, Appended = 1 "APPENDED" event, Create = 2 "CREATE" command, Created = 3 "CREATED" event,

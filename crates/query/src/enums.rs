@@ -224,6 +224,26 @@ pub fn index_of(names: &[&str], name: &str) -> Option<i64> {
     Some(index as i64)
 }
 
+/// Kind of an AI agent.
+pub const AGENT_TYPE: &[&str] = &["AI_AGENT_SUB_PROCESS", "AI_AGENT_TASK", "EXTERNAL_AGENT"];
+
+/// Status of an agent instance.
+pub const AGENT_STATUS: &[&str] = &[
+    "COMPLETED",
+    "IDLE",
+    "INITIALIZING",
+    "THINKING",
+    "TOOL_CALLING",
+    "TOOL_DISCOVERY",
+    "UNKNOWN",
+];
+
+/// Role of an item of an agent's conversation.
+pub const AGENT_ROLE: &[&str] = &["ASSISTANT", "CONFIGURATION", "TOOL_RESULT", "USER"];
+
+/// Whether the job that reported such an item has completed.
+pub const AGENT_COMMIT_STATUS: &[&str] = &["COMMITTED", "DISCARDED", "PENDING"];
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -22,6 +22,7 @@ impl<'a> Compiler<'_, 'a> {
             headers: headers(node.node),
             priority: priority?,
             linked_resources: linked_resources?,
+            is_agent: extension(node.node, "agentDefinition").is_some(),
         })
     }
 

@@ -19,6 +19,8 @@ pub struct Job {
     pub priority: Option<Number>,
     /// Deployed files that the worker needs.
     pub linked_resources: Vec<LinkedResource>,
+    /// Whether the element is marked as an AI agent.
+    pub is_agent: bool,
 }
 
 /// A deployed file that a worker needs for a job.

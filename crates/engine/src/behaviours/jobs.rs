@@ -6,7 +6,7 @@ use skep_protocol::{JobIntent, Key, values};
 
 use crate::behaviours::incidents::{self, Step};
 use crate::behaviours::secrets;
-use crate::behaviours::{expressions, linked_resources};
+use crate::behaviours::{agents, expressions, linked_resources};
 use crate::instances::ElementInstance;
 use crate::json::{ObjectBuilder, string};
 use crate::processing::{Processing, Result};
@@ -20,9 +20,16 @@ pub(crate) fn prepare(
 ) -> Step<values::Job> {
     let mut job = prepare_from(p, instance, &model.job_type, &model.retries, &model.headers)?;
     job.priority = priority(p, instance, model.priority.as_ref())?;
+    let mut reserved = Vec::new();
     if !model.linked_resources.is_empty() {
         let links = linked_resources::header(p, instance, &model.linked_resources)?;
-        let reserved = [(linked_resources::HEADER, links)];
+        reserved.push((linked_resources::HEADER, links));
+    }
+    if model.is_agent {
+        let key = values::agent_definition_key(instance.process.key.0, &instance.element().id);
+        reserved.push(("io.camunda.zeebe:agentDefinitionKey", key.to_string()));
+    }
+    if !reserved.is_empty() {
         job.custom_headers = headers_with(&model.headers, &reserved);
     }
     job.secret_references = secrets::of_job(p, instance)?;
@@ -198,6 +205,7 @@ pub(crate) fn cancel_of(p: &mut Processing, instance: &ElementInstance) -> Resul
     }
     if let Some(stored) = jobs::get(p.txn, key)? {
         jobs::delete(p.txn, key, &stored);
+        agents::job_ended(p, &stored.job, false)?;
         p.event(key, JobIntent::Canceled, stored.job);
         incidents::resolve_of(p, key)?;
     }

@@ -16,9 +16,9 @@ use skep_protocol::{Command, Key, ProcessInstanceBatchIntent, ProcessInstanceInt
 
 use crate::behaviours::incidents::Step;
 use crate::behaviours::{
-    ad_hoc, business_ids, calls, compensation, deletions, event_sub_processes, events, incidents,
-    jobs, joins, listeners, message_starts, repetitions, runtime_instructions, subscriptions,
-    suspension, task_listeners,
+    ad_hoc, agents, business_ids, calls, compensation, deletions, event_sub_processes, events,
+    incidents, jobs, joins, listeners, message_starts, repetitions, runtime_instructions,
+    subscriptions, suspension, task_listeners,
 };
 use crate::instances::ElementInstance;
 use crate::limits;
@@ -477,6 +477,7 @@ pub(crate) fn instance_ended(
     if instance.given.as_ref().map(|given| given.inbox) == Some(instance.key.0) {
         crate::tables::inboxes::clear(p.txn, instance.key)?;
     }
+    agents::instance_ended(p, instance);
     business_ids::instance_ended(p, instance);
     message_starts::instance_ended(p, instance.key)?;
     message_starts::business_id_is_free(p, instance)?;

@@ -2,6 +2,7 @@
 
 pub(crate) mod ad_hoc;
 mod ad_hoc_output;
+pub(crate) mod agents;
 pub(crate) mod banned;
 pub(crate) mod batch_operations;
 pub(crate) mod bindings;

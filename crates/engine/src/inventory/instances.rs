@@ -2,8 +2,8 @@
 
 use skep_protocol::values::{self, ActivatedJob, BpmnEventType, JobBatch, JobListenerEventType};
 use skep_protocol::{
-    ConditionalSubscriptionIntent, IncidentIntent, JobBatchIntent, JobIntent, Key,
-    ProcessInstanceIntent, ProcessMessageSubscriptionIntent, Record, SignalSubscriptionIntent,
+    AgentInstanceIntent, ConditionalSubscriptionIntent, IncidentIntent, JobBatchIntent, JobIntent,
+    Key, ProcessInstanceIntent, ProcessMessageSubscriptionIntent, Record, SignalSubscriptionIntent,
     TimerIntent, UserTaskIntent, VariableIntent,
 };
 use skep_state::{KeyReader, Read, StateError};
@@ -198,5 +198,12 @@ pub(super) fn condition(entry: &Entry, records: &mut Vec<Record>) -> Result<(), 
 pub(super) fn timer(entry: &Entry, records: &mut Vec<Record>) -> Result<(), StateError> {
     let timer: values::Timer = entry.decode()?;
     records.push(event(owned(entry), TimerIntent::Created, timer));
+    Ok(())
+}
+
+pub(super) fn agent(entry: &Entry, records: &mut Vec<Record>) -> Result<(), StateError> {
+    let agent: values::AgentInstance = entry.decode()?;
+    let key = Key(agent.agent_instance_key);
+    records.push(event(key, AgentInstanceIntent::Created, agent));
     Ok(())
 }

@@ -121,6 +121,9 @@ pub(crate) struct PastElement {
     /// The change of its user task that waits for listeners.
     #[prost(message, optional, tag = "16")]
     pub task_transition: Option<TaskTransition>,
+    /// For a process instance: its agent instances.
+    #[prost(message, repeated, tag = "20")]
+    pub agents: Vec<values::AgentInstance>,
 }
 
 /// A variable, without the items of a list stored in pages.

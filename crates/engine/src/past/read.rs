@@ -11,6 +11,7 @@ use skep_state::{Read, StateError};
 
 use super::{Claim, Keyed, PastElement, PastInstance, PastVariable};
 use crate::limits::PAST_INSTANCE_BYTES_MAX;
+use crate::tables::agents::Agents;
 use crate::tables::suspensions::{self, Waits};
 use crate::tables::{
     channels, compensation_subscriptions, conditional_subscriptions, continuations,
@@ -291,6 +292,10 @@ fn element(state: &dyn Read, key: Key) -> Result<PastElement, StateError> {
         started_for: started_for.map_or_else(String::new, |started| started.correlation_key),
         conditions: keyed(conditional_subscriptions::of(state, key)?),
         task_transition,
+        agents: match instance.has_agents {
+            true => Agents(key).all(state)?,
+            false => Vec::new(),
+        },
         instance,
     })
 }

@@ -2,7 +2,7 @@
 
 use skep_protocol::{Command, JobIntent, Key, values};
 
-use crate::behaviours::ad_hoc;
+use crate::behaviours::{ad_hoc, agents};
 use crate::json::Document;
 use crate::processing::{Processing, Result};
 use crate::processors::job;
@@ -38,6 +38,7 @@ pub(super) fn complete(
     });
     let job = job::completed(p, value, stored);
     p.event(command.key, JobIntent::Completed, job.clone());
+    agents::job_ended(p, &job, true)?;
     p.respond(command.key, JobIntent::Completed, job);
     ad_hoc::decided(p, &sub_process, variables, &decision, activations)
 }

@@ -9,8 +9,8 @@ use crate::behaviours::banned;
 use crate::behaviours::errors::{self, Caught};
 use crate::behaviours::incidents::{self, Failure};
 use crate::behaviours::{
-    business_ids, events, jobs as behaviour, lifecycle, listeners, suspension, task_listeners,
-    variables,
+    agents, business_ids, events, jobs as behaviour, lifecycle, listeners, suspension,
+    task_listeners, variables,
 };
 use crate::json::Document;
 use crate::processing::{Processing, Result};
@@ -112,6 +112,7 @@ fn complete(p: &mut Processing, command: &Command, value: &values::Job) -> Resul
         .change(instance.key, |instance| instance.job_key = Key::NONE);
     let job = completed(p, value, stored);
     p.event(command.key, JobIntent::Completed, job.clone());
+    agents::job_ended(p, &job, true)?;
     match job.kind() {
         JobKind::ExecutionListener => listeners::job_completed(p, &instance, &value.variables)?,
         JobKind::TaskListener => {
@@ -253,6 +254,7 @@ fn throw_error(p: &mut Processing, command: &Command, value: &values::Job) -> Re
     match caught {
         Caught::By { catcher, event } => {
             jobs::delete(p.txn, command.key, &before);
+            agents::job_ended(p, &before.job, false)?;
             p.instances
                 .change(instance.key, |instance| instance.job_key = Key::NONE);
             events::trigger_open(p, &catcher, event, &value.variables)?;

@@ -2,6 +2,7 @@
 
 mod ad_hoc_job;
 pub(crate) mod ad_hoc_sub_process_instruction;
+pub(crate) mod agent_instance;
 pub(crate) mod batch_operation;
 pub(crate) mod batch_operation_execution;
 pub(crate) mod channel;

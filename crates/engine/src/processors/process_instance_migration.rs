@@ -25,7 +25,7 @@ use skep_protocol::{
 
 use crate::behaviours::banned;
 use crate::behaviours::{
-    business_ids, deletions, instance_tree, jobs as job_behaviour, message_starts,
+    agents, business_ids, deletions, instance_tree, jobs as job_behaviour, message_starts,
 };
 use crate::definitions::Definition;
 use crate::instances::ElementInstance;
@@ -160,6 +160,7 @@ fn migrate(
         message_starts::instance_migrated(p, root.key, &target.id)?;
         message_starts::business_id_is_free(p, root)?;
     }
+    agents::instance_migrated(p, root, value)?;
     let mut migrated = value.clone();
     migrated.process_instance_key = command.key.0;
     let intent = ProcessInstanceMigrationIntent::Migrated;

@@ -121,6 +121,9 @@ pub struct StoredElementInstance {
     /// For an ad-hoc sub-process: whether it completes when nothing in it is active any more.
     #[prost(bool, tag = "38")]
     pub is_fulfilled: bool,
+    /// For a process instance: whether it has agent instances.
+    #[prost(bool, tag = "40")]
+    pub has_agents: bool,
 }
 
 /// What a client has given to a new process instance beside variables. Every element instance has a

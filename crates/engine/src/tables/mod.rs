@@ -4,6 +4,7 @@
 //! the partition, which stores its own bookkeeping in the same key space.
 
 pub mod added_partition;
+pub(crate) mod agents;
 pub mod awaited_correlations;
 pub mod awaited_results;
 pub mod backups;
@@ -248,6 +249,11 @@ pub mod prefix {
     pub const DOCUMENT_DEADLINES: u8 = 105;
     /// Content of uploads: (upload, number).
     pub const DOCUMENT_PIECES: u8 = 106;
+
+    /// Runs of AI agents: (process instance, key).
+    pub const AGENTS: u8 = 120;
+    /// Bookkeeping of agents' reports: (process instance, kind, owner, item).
+    pub const AGENT_REPORTS: u8 = 121;
 
     /// Suspended process instances.
     pub const SUSPENDED_INSTANCES: u8 = 94;

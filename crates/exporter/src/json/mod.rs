@@ -4,6 +4,7 @@
 //! out. Fields of features that Skep does not have (tenants, authorizations) are written as Zeebe
 //! writes them when the feature is not used. The only additions name the timeline.
 
+mod agent;
 mod batch_operation;
 mod cluster;
 mod conditional;
@@ -117,6 +118,8 @@ fn put_value(object: &mut Object<'_>, value: &RecordValue, key: Key) {
         RecordValue::Decision(value) => decision::decision(object, value),
         RecordValue::DecisionRequirements(value) => decision::requirements(object, value),
         RecordValue::DecisionEvaluation(value) => decision::evaluation(object, value),
+        RecordValue::AgentInstance(value) => agent::instance(object, value),
+        RecordValue::AgentHistory(value) => agent::history(object, value),
         RecordValue::Document(value) => document::document(object, value),
         RecordValue::Form(value) => form::form(object, value),
         RecordValue::Resource(value) => resource::resource(object, value),

@@ -2,6 +2,7 @@
 
 #![allow(dead_code, reason = "each test uses a part")]
 
+mod agents;
 mod batch_operations;
 mod cluster;
 mod instances;
@@ -25,6 +26,7 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
     all.extend(conditions());
     all.extend(cluster::all());
     all.extend(listeners::all());
+    all.extend(agents::all());
     let clock = Clock {
         time: 1_795_527_464_123,
         offset: 0,

@@ -6,6 +6,7 @@
 mod activation;
 mod ad_hoc;
 mod admin;
+mod agents;
 mod asked;
 mod backup_history;
 mod backups;

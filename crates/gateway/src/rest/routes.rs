@@ -17,7 +17,7 @@ use super::older::Older;
 use super::problem::Problem;
 use super::shape::Schemas;
 use super::{
-    activation, ad_hoc, backup_history, backups, batches, brokers, clock, cluster,
+    activation, ad_hoc, agents, backup_history, backups, batches, brokers, clock, cluster,
     cluster_variables, conditionals, decisions, documents, elements, expressions, global_listeners,
     identity, instances, jobs, live, messages, modification, openapi, recovery, resources,
     restoration, restoration_jobs, search, secrets, usage, user_tasks, whole_cluster,
@@ -167,6 +167,8 @@ fn commands() -> Vec<Route> {
         // The path of older Node.js clients.
         Route::new(POST, "/element-instances/{elementInstanceKey}/variables", "The same as `PUT`", elements::set_variables).queried(&[DRY_RUN]),
         Route::new(POST, "/element-instances/ad-hoc-activities/{adHocSubProcessInstanceKey}/activation", "Activate elements of an ad-hoc sub-process", ad_hoc::activate),
+        Route::new(POST, "/agent-instances", "Create an agent instance", agents::create),
+        Route::new(PATCH, "/agent-instances/{agentInstanceKey}", "Update an agent instance and append to its history", agents::update),
         Route::new(POST, "/incidents/{incidentKey}/resolution", "Resolve an incident", elements::resolve_incident).queried(&[DRY_RUN]),
         Route::new(POST, "/jobs/activation", "Get jobs for a worker; waits if there are none", activation::activate),
         Route::new(POST, "/jobs/{jobKey}/completion", "Complete a job", jobs::complete),

@@ -10,6 +10,7 @@
 //!
 //! **Absent on purpose**: files, searches, the clock.
 
+mod agents;
 mod audit;
 mod batches;
 mod choices;
@@ -255,6 +256,8 @@ fn event_needs(intent: Intent) -> Need {
         | Intent::BatchOperationPartitionLifecycle(_)
         | Intent::BatchOperationLifecycleManagement(_)
         | Intent::HistoryDeletion(_)
+        | Intent::AgentInstance(_)
+        | Intent::AgentHistory(_)
         | Intent::ClusterVariable(_)
         | Intent::GlobalListener(_) => Need::All,
         other => audit::needs_event(other),
@@ -324,6 +327,12 @@ fn event(fold: &mut Fold, intent: Intent, value: &RecordValue) -> Result<()> {
         },
         (Intent::GlobalListener(intent), RecordValue::GlobalListener(value)) => {
             listeners::event(fold, intent, value)
+        }
+        (Intent::AgentInstance(intent), RecordValue::AgentInstance(value)) => {
+            agents::instance(fold, intent, value)
+        }
+        (Intent::AgentHistory(intent), RecordValue::AgentHistory(value)) => {
+            agents::history(fold, intent, value)
         }
         _ => batch_event(fold, intent, value),
     }

@@ -19,6 +19,8 @@ pub(super) struct Model {
     /// By element id: the expression of a correlation key, or the variable that gets the result of a
     /// decision.
     pub variables: FxHashMap<Box<str>, Box<str>>,
+    /// Ids of the elements that are AI agents, with their type in the API.
+    pub agents: Vec<(Box<str>, &'static str)>,
 }
 
 impl Model {
@@ -40,12 +42,25 @@ impl Model {
             if let (Some(id), Some(name)) = (node.attribute("id"), name(node)) {
                 model.elements.insert(id.into(), name.into());
             }
+            model.agents.extend(agent_of(node));
             if let Some((id, variable)) = variable_of(node) {
                 model.variables.insert(id.into(), variable.into());
             }
         }
         model
     }
+}
+
+fn agent_of(node: Node<'_, '_>) -> Option<(Box<str>, &'static str)> {
+    if !node.has_tag_name((ZEEBE, "agentDefinition")) {
+        return None;
+    }
+    let kind = match node.attribute("agentType")? {
+        "aiAgentTask" => "AI_AGENT_TASK",
+        "aiAgentSubProcess" => "AI_AGENT_SUB_PROCESS",
+        _ => "EXTERNAL_AGENT",
+    };
+    Some((node.parent()?.parent()?.attribute("id")?.into(), kind))
 }
 
 /// What `Model::variables` has of an element.

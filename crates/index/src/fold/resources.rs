@@ -14,7 +14,7 @@ use super::choices::choice;
 use super::definitions::Definition;
 use super::model::Model;
 use super::versions::{DECISIONS, FORMS, PROCESSES};
-use super::{Fold, Result, TENANT};
+use super::{Fold, Result, TENANT, agents};
 use crate::Row;
 
 const ACTIVE: i64 = choice(enums::PROCESS_DEFINITION_STATE, "ACTIVE");
@@ -40,6 +40,9 @@ pub(super) fn process(
     };
     if let Some(mut row) = fold.rows.get(Entity::ProcessDefinition, key)? {
         row.set(ProcessColumn::State, state);
+    }
+    if state == DELETED {
+        agents::undefine(fold, key)?;
     }
     PROCESSES.deleted(fold.rows, key)
 }
@@ -78,6 +81,7 @@ fn process_created(fold: &mut Fold, value: &values::Process) -> Result<()> {
     fold.known
         .definitions
         .keep(key, definition, value.resource.len());
+    agents::define(fold, key)?;
     PROCESSES.added(fold.rows, key, id, value.version)
 }
 

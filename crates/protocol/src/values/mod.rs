@@ -4,6 +4,7 @@
 //! Documents (variables, headers) are JSON text; empty text stands for the empty document.
 
 mod ad_hoc;
+mod agent;
 mod batch_operation;
 mod buffered_command;
 mod cluster;
@@ -25,6 +26,7 @@ mod user_task;
 mod variable;
 
 pub use ad_hoc::*;
+pub use agent::*;
 pub use batch_operation::*;
 pub use buffered_command::*;
 pub use cluster::*;
@@ -110,4 +112,5 @@ record_values! {
     BufferedCommand(BufferedCommand), Document(StoredDocument),
     ClusterVariable(ClusterVariable), Expression(Expression), SecretReference(SecretReference),
     AsyncRequest(AsyncRequest), GlobalListener(GlobalListener), GlobalListenerBatch(GlobalListenerBatch),
+    AgentInstance(AgentInstance), AgentHistory(AgentHistory),
 }

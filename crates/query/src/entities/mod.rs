@@ -1,5 +1,6 @@
 //! The entities: one table of fields for each, in the order in which answers have them.
 
+mod agents;
 mod cluster;
 mod decisions;
 mod definitions;
@@ -9,6 +10,7 @@ mod messages;
 mod operations;
 mod work;
 
+pub use agents::*;
 pub use cluster::*;
 pub use decisions::*;
 pub use definitions::*;
@@ -113,6 +115,12 @@ entities! {
     ClusterVariable = cluster::CLUSTER_VARIABLE,
     /// Listeners of all user tasks.
     GlobalTaskListener = listeners::GLOBAL_TASK_LISTENER,
+    /// Elements that are marked as AI agents.
+    AgentDefinition = agents::AGENT_DEFINITION,
+    /// Runs of AI agents.
+    AgentInstance = agents::AGENT_INSTANCE,
+    /// Items of agents' conversations.
+    AgentHistory = agents::AGENT_HISTORY,
 }
 
 impl Entity {

@@ -20,6 +20,8 @@ const TRANSIENT: &[(u8, &str)] = &[
     (prefix::RANKED_JOBS, "activatable jobs with priorities"),
     (prefix::BUSINESS_IDS, "business ids"),
     (prefix::INBOXES, "restored messages"),
+    (prefix::AGENTS, "agent instances"),
+    (prefix::AGENT_REPORTS, "reports of agents"),
     (prefix::JOB_DEADLINES, "deadlines of jobs"),
     (prefix::JOB_BACK_OFFS, "back-offs of jobs"),
     (prefix::INCIDENTS, "incidents"),

@@ -33,7 +33,8 @@ use skep_protocol::values::JobListenerEventType;
 use self::check::Refused;
 use self::keys::Keys;
 use crate::behaviours::{
-    business_ids, channel, conditions, events, jobs as job_behaviour, messages, task_listeners,
+    agents, business_ids, channel, conditions, events, jobs as job_behaviour, messages,
+    task_listeners,
 };
 use crate::instances::ElementInstance;
 use crate::past::{Keyed, PastElement, PastInstance};
@@ -80,6 +81,9 @@ pub(crate) fn bring_back(
         subscriptions.append(&mut element.messages);
         let transition = element.task_transition.clone();
         tell(p, &instance);
+        for agent in std::mem::take(&mut element.agents) {
+            agents::restore(p, &instance, agent)?;
+        }
         keep(p, &instance, element)?;
         if let Some(transition) = transition {
             task_listeners::bring_back(p, &instance, transition)?;

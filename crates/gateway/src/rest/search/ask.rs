@@ -21,7 +21,8 @@ use crate::queries::Queries;
 use crate::rest::problem::Problem;
 
 /// Fields with keys of the partition that has the row.
-const KEYS_OF_ITS_PARTITION: [&str; 10] = [
+const KEYS_OF_ITS_PARTITION: [&str; 11] = [
+    "agentInstanceKey",
     "processInstanceKey",
     "rootProcessInstanceKey",
     "parentProcessInstanceKey",
@@ -328,6 +329,7 @@ fn is_deployed(entity: Entity) -> bool {
     matches!(
         entity,
         Entity::ProcessDefinition
+            | Entity::AgentDefinition
             | Entity::DecisionDefinition
             | Entity::DecisionRequirements
             | Entity::Form

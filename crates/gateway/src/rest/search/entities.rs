@@ -78,6 +78,10 @@ searches! {
     search_audit_logs = AuditLog;
     /// Searches for listeners of all user tasks.
     search_global_task_listeners = GlobalTaskListener;
+    /// Searches for agent definitions.
+    search_agent_definitions = AgentDefinition;
+    /// Searches for agent instances.
+    search_agent_instances = AgentInstance;
 }
 
 singles! {
@@ -105,6 +109,10 @@ singles! {
     get_batch_operation = BatchOperation;
     /// Gets a line of the audit log.
     get_audit_log = AuditLog;
+    /// Gets an agent definition.
+    get_agent_definition = AgentDefinition;
+    /// Gets an agent instance.
+    get_agent_instance = AgentInstance;
 }
 
 /// Gets a listener of all user tasks by its id.

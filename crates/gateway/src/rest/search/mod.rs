@@ -10,6 +10,7 @@
 //!
 //! **Absent on purpose**: the meaning of filters, sorting and pages, which is in `skep-query`.
 
+mod agents;
 mod ask;
 mod causes;
 mod decisions;

@@ -106,6 +106,11 @@ fn work() -> Vec<Route> {
     vec![
         route(POST, "/jobs/search", "Search for jobs", search_jobs).finds(Job),
         route(POST, "/job-attempts/search", "Search for attempts at jobs that have failed", search_job_attempts).finds(JobAttempt),
+        route(POST, "/agent-definitions/search", "Search for agent definitions", search_agent_definitions).finds(AgentDefinition),
+        route(GET, "/agent-definitions/{agentDefinitionKey}", "Get an agent definition", get_agent_definition).gets(AgentDefinition),
+        route(POST, "/agent-instances/search", "Search for agent instances", search_agent_instances).finds(AgentInstance),
+        route(GET, "/agent-instances/{agentInstanceKey}", "Get an agent instance", get_agent_instance).gets(AgentInstance),
+        route(POST, "/agent-instances/{agentInstanceKey}/history/search", "Search the conversation history of an agent instance", agents::search_history).finds(AgentHistory),
         route(POST, "/user-tasks/search", "Search for user tasks", search_user_tasks).finds(UserTask),
         route(GET, "/user-tasks/{userTaskKey}", "Get a user task", get_user_task).gets(UserTask),
         route(GET, "/user-tasks/{userTaskKey}/form", "Get the form of a user task", get_user_task_form).gets(Form),

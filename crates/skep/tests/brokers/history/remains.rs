@@ -28,6 +28,8 @@ fn belongs_to_an_instance(table: u8) -> bool {
             prefix::CONDITIONAL_SUBSCRIPTIONS,
             prefix::CONDITIONS_BY_VARIABLE,
             prefix::INBOXES,
+            prefix::AGENTS,
+            prefix::AGENT_REPORTS,
             prefix::OUTBOX,
             prefix::RANKED_JOBS,
             prefix::TASK_TRANSITIONS,

@@ -1,0 +1,106 @@
+//! How agent instances follow their jobs and their process instance. They never affect the flow.
+
+use skep_protocol::values::{self, AgentInstance};
+use skep_protocol::{AgentHistoryIntent, AgentInstanceIntent, Command, Key};
+
+use crate::instances::ElementInstance;
+use crate::processing::{Processing, Result};
+use crate::tables::agents::{Agents, Reporter};
+
+/// Stores an agent and writes its event.
+pub(crate) fn save(p: &mut Processing, intent: AgentInstanceIntent, agent: AgentInstance) {
+    Agents(Key(agent.process_instance_key)).set(p.txn, &agent);
+    p.event(Key(agent.agent_instance_key), intent, agent);
+}
+
+/// Commits the pending history of a job that completed under the lease of its reports, and
+/// discards it otherwise.
+pub(crate) fn job_ended(p: &mut Processing, job: &values::Job, is_completed: bool) -> Result<()> {
+    // Reports need a lease, so other jobs cost no read.
+    if job.lease_token.is_empty() {
+        return Ok(());
+    }
+    let (agents, element) = (
+        Agents(Key(job.process_instance_key)),
+        job.element_instance_key,
+    );
+    if let Some(mut reporter) = agents.reporter(p.txn, element)? {
+        let commit = is_completed && reporter.lease_token == job.lease_token;
+        settle(p, agents, element, &mut reporter, commit)?;
+        agents.set_reporter(p.txn, element, &reporter);
+    }
+    Ok(())
+}
+
+/// Commits or discards the pending items of an element instance.
+pub(crate) fn settle(
+    p: &mut Processing,
+    agents: Agents,
+    element: i64,
+    reporter: &mut Reporter,
+    commit: bool,
+) -> Result<()> {
+    if std::mem::take(&mut reporter.pending) == 0 {
+        return Ok(());
+    }
+    let intent = match commit {
+        true => AgentHistoryIntent::Committed,
+        false => AgentHistoryIntent::Discarded,
+    };
+    for item in agents.take_pending(p.txn, element, commit)? {
+        p.event(Key(item.history_item_key), intent, item);
+    }
+    Ok(())
+}
+
+/// Schedules the completion of an ended process instance's agents.
+pub(crate) fn instance_ended(p: &mut Processing, instance: &ElementInstance) {
+    if instance.has_agents {
+        let value = AgentInstance {
+            process_instance_key: instance.key.0,
+            ..AgentInstance::default()
+        };
+        p.follow_up(Command::new(
+            instance.key,
+            AgentInstanceIntent::Complete,
+            value,
+        ));
+    }
+}
+
+/// Moves the agents of a migrated process instance to the target definition.
+pub(crate) fn instance_migrated(
+    p: &mut Processing,
+    instance: &ElementInstance,
+    migration: &values::ProcessInstanceMigration,
+) -> Result<()> {
+    if !instance.has_agents {
+        return Ok(());
+    }
+    for mut agent in Agents(instance.key).all(p.txn)? {
+        let mut mappings = migration.mapping_instructions.iter();
+        if let Some(mapping) = mappings.find(|one| one.source_element_id == agent.element_id) {
+            agent.element_id.clone_from(&mapping.target_element_id);
+        }
+        agent.process_definition_key = migration.target_process_definition_key;
+        save(p, AgentInstanceIntent::Migrated, agent);
+    }
+    Ok(())
+}
+
+/// Recreates an agent of an individually restored process instance. Its earlier history stays
+/// with the ended instance.
+pub(crate) fn restore(
+    p: &mut Processing,
+    instance: &ElementInstance,
+    mut agent: AgentInstance,
+) -> Result<()> {
+    agent.former_keys.push(agent.agent_instance_key);
+    agent.agent_instance_key = p.next_key()?.0;
+    agent.process_instance_key = instance.key.0;
+    agent.process_definition_key = instance.process.key.0;
+    agent.element_instance_key = Key::NONE.0;
+    agent.element_instance_keys.clear();
+    save(p, AgentInstanceIntent::Created, agent);
+    Ok(())
+}

@@ -1,0 +1,242 @@
+//! Reports of AI agents' workers, and the completion of agents after their process instance.
+//!
+//! **Invariant**: a report is accepted only under the current lease of its element instance's job.
+
+use skep_protocol::values::{AgentHistory, AgentInstance};
+use skep_protocol::{
+    AgentHistoryIntent, AgentInstanceIntent, Command, Intent, Key, RecordValue, Rejection,
+};
+
+use crate::behaviours::{agents, banned};
+use crate::instances::ElementInstance;
+use crate::limits::{AGENT_ELEMENTS_MAX, AGENT_PENDING_ITEMS_MAX, FOLLOW_UP_RECORDS_MAX};
+use crate::processing::{Processing, Result};
+use crate::tables::agents::{Agents, Reporter};
+use crate::tables::jobs::{self, JobState};
+
+type Checked<T> = Result<std::result::Result<T, Rejection>>;
+
+/// Processes a command about an agent instance.
+pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
+    let (Intent::AgentInstance(intent), RecordValue::AgentInstance(value)) =
+        (command.intent, &command.value)
+    else {
+        unreachable!("commands are dispatched by their value");
+    };
+    let outcome = match intent {
+        AgentInstanceIntent::Create => report(p, command, value, AgentInstanceIntent::Created)?,
+        AgentInstanceIntent::Update => report(p, command, value, AgentInstanceIntent::Updated)?,
+        AgentInstanceIntent::Complete => Ok(complete(p, command.key, value)?),
+        _ => Err(Rejection::invalid_argument(format!(
+            "{} is not a command",
+            command.intent.name()
+        ))),
+    };
+    if let Err(rejection) = outcome {
+        p.reject(command, rejection);
+    }
+    Ok(())
+}
+
+fn report(
+    p: &mut Processing,
+    command: &Command,
+    report: &AgentInstance,
+    event: AgentInstanceIntent,
+) -> Checked<()> {
+    let Some(element) = p.instance(Key(report.element_instance_key))? else {
+        let key = report.element_instance_key;
+        return Ok(Err(Rejection::not_found(format!(
+            "Expected to find an active element instance with key '{key}', but there is none"
+        ))));
+    };
+    if banned::refuses(p, command, element.process_instance_key.0)? {
+        return Ok(Ok(()));
+    }
+    let table = Agents(element.process_instance_key);
+    let mut reporter = table.reporter(p.txn, element.key.0)?.unwrap_or_default();
+    let found = match check_job(p, &element, &reporter, report)? {
+        Ok(()) if event == AgentInstanceIntent::Created => create(p, &element, &reporter)?,
+        Ok(()) => claim(p, &element, &reporter, report.agent_instance_key)?,
+        Err(rejection) => Err(rejection),
+    };
+    let mut agent = match found {
+        Ok(agent) => agent,
+        Err(rejection) => return Ok(Err(rejection)),
+    };
+    if reporter.agent == 0 {
+        reporter.agent = agent.agent_instance_key;
+        agent.element_instance_keys.push(element.key.0);
+    }
+    if reporter.lease_token != report.job_lease_token {
+        agents::settle(p, table, element.key.0, &mut reporter, false)?;
+        reporter.lease_token.clone_from(&report.job_lease_token);
+    }
+    agent.element_instance_key = element.key.0;
+    if !report.status.is_empty() {
+        agent.status.clone_from(&report.status);
+    }
+    let history = append(p, &mut agent, report)?;
+    reporter.pending += history.iter().filter(|item| !item.is_duplicate).count() as u32;
+    table.set_reporter(p.txn, element.key.0, &reporter);
+    agents::save(p, event, agent);
+    let response = AgentInstance {
+        history,
+        ..AgentInstance::default()
+    };
+    p.respond(Key(reporter.agent), event, response);
+    Ok(Ok(()))
+}
+
+fn check_job(
+    p: &mut Processing,
+    element: &ElementInstance,
+    reporter: &Reporter,
+    report: &AgentInstance,
+) -> Checked<()> {
+    let (key, lease) = (Key(report.job_key), &report.job_lease_token);
+    let is_held = jobs::get(p.txn, key)?.is_some_and(|stored| {
+        matches!(stored.state(), JobState::Activatable | JobState::Activated)
+            && stored.job.lease_token == *lease
+    });
+    if !is_held || lease.is_empty() || element.job_key != key {
+        return Ok(Err(Rejection::not_found(format!(
+            "Expected element instance with key '{}' to have an active job with key '{key}' and the given lease token, but the job has ended, has another lease or belongs to another element instance",
+            element.key
+        ))));
+    }
+    let pending = if reporter.lease_token == *lease {
+        reporter.pending as usize
+    } else {
+        0
+    };
+    if pending + report.history.len() > AGENT_PENDING_ITEMS_MAX {
+        return Ok(Err(Rejection::invalid_state(format!(
+            "Expected at most {AGENT_PENDING_ITEMS_MAX} pending history items for job '{key}'. Complete the job to commit them"
+        ))));
+    }
+    Ok(Ok(()))
+}
+
+/// The AI agent connector parses this exact text to find the existing agent.
+fn already_associated(element: &ElementInstance, reporter: &Reporter) -> Rejection {
+    Rejection::already_exists(format!(
+        "Expected to associate element instance with key '{}' with an agent instance, but it is already associated with agent instance with key '{}'.",
+        element.key, reporter.agent
+    ))
+}
+
+fn create(
+    p: &mut Processing,
+    element: &ElementInstance,
+    reporter: &Reporter,
+) -> Checked<AgentInstance> {
+    if reporter.agent != 0 {
+        return Ok(Err(already_associated(element, reporter)));
+    }
+    let process = p.existing_instance(element.process_instance_key)?;
+    p.instances
+        .change(process.key, |process| process.has_agents = true);
+    Ok(Ok(AgentInstance {
+        agent_instance_key: p.next_key()?.0,
+        element_id: element.element().id.to_string(),
+        process_instance_key: process.key.0,
+        process_definition_key: process.process.key.0,
+        status: "INITIALIZING".to_owned(),
+        ..AgentInstance::default()
+    }))
+}
+
+/// The agent with this key, if the element instance may report for it.
+fn claim(
+    p: &mut Processing,
+    element: &ElementInstance,
+    reporter: &Reporter,
+    key: i64,
+) -> Checked<AgentInstance> {
+    let lead = format!("Expected to update agent instance with key '{key}'");
+    let Some(agent) = Agents(element.process_instance_key).get(p.txn, key)? else {
+        let process = element.process_instance_key;
+        let reason = format!("{lead}, but process instance '{process}' has no such agent instance");
+        return Ok(Err(Rejection::not_found(reason)));
+    };
+    let last = Key(agent.element_instance_key);
+    let is_held =
+        last != element.key && p.instance(last)?.is_some_and(|last| last.job_key.is_some());
+    Ok(
+        if reporter.agent != 0 && reporter.agent != agent.agent_instance_key {
+            Err(already_associated(element, reporter))
+        } else if agent.element_id != *element.element().id {
+            let reason = format!("{lead}, but it belongs to element '{}'", agent.element_id);
+            Err(Rejection::invalid_argument(reason))
+        } else if is_held {
+            let reason =
+                format!("{lead}, but the job of element instance '{last}' still reports for it");
+            Err(Rejection::invalid_state(reason))
+        } else if reporter.agent == 0 && agent.element_instance_keys.len() >= AGENT_ELEMENTS_MAX {
+            Err(Rejection::invalid_state(format!(
+                "{lead}, but it already spans {AGENT_ELEMENTS_MAX} element instances. Create a new agent instance"
+            )))
+        } else {
+            Ok(agent)
+        },
+    )
+}
+
+/// Records the new items of a report, and returns the id and key of each of its items.
+fn append(
+    p: &mut Processing,
+    agent: &mut AgentInstance,
+    report: &AgentInstance,
+) -> Result<Vec<AgentHistory>> {
+    let table = Agents(Key(agent.process_instance_key));
+    let mut results = Vec::with_capacity(report.history.len());
+    for item in &report.history {
+        let known = table.item(p.txn, agent.agent_instance_key, &item.history_item_id)?;
+        let key = known.map_or_else(|| p.next_key(), |key| Ok(Key(key)))?;
+        results.push(AgentHistory {
+            history_item_key: key.0,
+            history_item_id: item.history_item_id.clone(),
+            is_duplicate: known.is_some(),
+            ..AgentHistory::default()
+        });
+        if known.is_none() {
+            let item = AgentHistory {
+                history_item_key: key.0,
+                agent_instance_key: agent.agent_instance_key,
+                process_instance_key: agent.process_instance_key,
+                element_instance_key: report.element_instance_key,
+                job_key: report.job_key,
+                job_lease_token: report.job_lease_token.clone(),
+                ..item.clone()
+            };
+            agent.configuration.apply(&item.configuration);
+            agent.usage.add(&item.usage);
+            table.add_pending(p.txn, &item);
+            p.event(key, AgentHistoryIntent::Created, item);
+        }
+    }
+    Ok(results)
+}
+
+/// Completes one agent at a time, because a process instance can have any number of them.
+fn complete(p: &mut Processing, process_instance: Key, value: &AgentInstance) -> Result<()> {
+    let table = Agents(process_instance);
+    let next = Command::new(
+        process_instance,
+        AgentInstanceIntent::Complete,
+        value.clone(),
+    );
+    if let Some(mut agent) = table.take_first(p.txn)? {
+        agent.status = "COMPLETED".to_owned();
+        p.event(
+            Key(agent.agent_instance_key),
+            AgentInstanceIntent::Completed,
+            agent,
+        );
+        p.follow_up(next);
+    } else if table.clear_reports(p.txn, FOLLOW_UP_RECORDS_MAX)? {
+        p.follow_up_alone(next);
+    }
+    Ok(())
+}

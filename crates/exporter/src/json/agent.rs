@@ -1,0 +1,63 @@
+//! Runs of AI agents and their conversation history.
+
+use skep_protocol::values::{
+    AgentConfiguration, AgentHistory, AgentInstance, agent_definition_key,
+};
+
+use super::writer::Object;
+
+pub(super) fn instance(object: &mut Object<'_>, value: &AgentInstance) {
+    let definition = match value.process_definition_key {
+        0 => -1,
+        process => agent_definition_key(process, &value.element_id),
+    };
+    object
+        .optional("agentInstanceKey", value.agent_instance_key)
+        .number("agentDefinitionKey", definition)
+        .optional("elementInstanceKey", value.element_instance_key)
+        .numbers(
+            "elementInstanceKeys",
+            value.element_instance_keys.iter().copied(),
+        )
+        .text("elementId", &value.element_id)
+        .optional("processInstanceKey", value.process_instance_key)
+        .optional("processDefinitionKey", value.process_definition_key)
+        .text("status", &value.status)
+        .object("metrics", |metrics| {
+            for (name, count) in value.usage.named() {
+                metrics.number(name, count);
+            }
+        });
+    configuration(object, &value.configuration);
+}
+
+pub(super) fn history(object: &mut Object<'_>, value: &AgentHistory) {
+    object
+        .number("historyItemKey", value.history_item_key)
+        .text("historyItemId", &value.history_item_id)
+        .number("agentInstanceKey", value.agent_instance_key)
+        .number("processInstanceKey", value.process_instance_key)
+        .number("elementInstanceKey", value.element_instance_key)
+        .number("jobKey", value.job_key)
+        .number("loopIteration", value.loop_iteration)
+        .text("role", &value.role)
+        .document("content", array(&value.content))
+        .document("toolCalls", array(&value.tool_calls))
+        .document("metrics", &value.metrics)
+        .optional("producedAt", value.produced_at);
+    configuration(object, &value.configuration);
+}
+
+fn configuration(object: &mut Object<'_>, value: &AgentConfiguration) {
+    object
+        .text("model", &value.model)
+        .text("provider", &value.provider)
+        .document("systemPrompt", array(&value.system_prompt))
+        .document("tools", array(&value.tools))
+        .document("limits", value.limits_json())
+        .tenant();
+}
+
+fn array(json: &str) -> &str {
+    if json.is_empty() { "[]" } else { json }
+}

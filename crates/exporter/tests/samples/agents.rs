@@ -1,0 +1,46 @@
+//! Runs of AI agents.
+
+use skep_protocol::values::*;
+use skep_protocol::*;
+
+use super::text;
+
+/// Intents and values.
+pub fn all() -> Vec<(Intent, RecordValue)> {
+    let configuration = AgentConfiguration {
+        model: text("small"),
+        provider: text("local"),
+        system_prompt: text(r#"[{"contentType":"TEXT","text":"Be brief."}]"#),
+        tools: text(r#"[{"name":"refund","description":null,"elementId":"refund"}]"#),
+        limits: text(r#"{"maxModelCalls":9,"maxToolCalls":-1,"maxTokens":-1}"#),
+    };
+    let item = AgentHistory {
+        history_item_key: 21,
+        history_item_id: text("turn-1"),
+        agent_instance_key: 20,
+        process_instance_key: 3,
+        element_instance_key: 4,
+        job_key: 5,
+        loop_iteration: 1,
+        role: text("ASSISTANT"),
+        content: text(r#"[{"contentType":"TEXT","text":"Refunded."}]"#),
+        metrics: text(r#"{"inputTokens":7}"#),
+        produced_at: 1_000,
+        ..AgentHistory::default()
+    };
+    let agent = AgentInstance {
+        agent_instance_key: 20,
+        element_instance_key: 4,
+        element_instance_keys: vec![4],
+        element_id: text("agent"),
+        process_instance_key: 3,
+        process_definition_key: 2,
+        status: text("THINKING"),
+        configuration,
+        ..AgentInstance::default()
+    };
+    vec![
+        (AgentInstanceIntent::Updated.into(), agent.into()),
+        (AgentHistoryIntent::Created.into(), item.into()),
+    ]
+}
