@@ -1,32 +1,29 @@
 // The console: which address shows which view.
 
 import "./app.css";
+import "./shell.css";
 import "./tasks.css";
 import "./backups.css";
 import "./instance.css";
 import "./processes.css";
 import "./lists.css";
+import "./charts.css";
+import "./cards.css";
 import { type FunctionComponent, render } from "preact";
 import { listen, useLoaded } from "./live.ts";
 import { followLinks, type Place, usePlace } from "./router.ts";
 import { Shell } from "./shell.tsx";
 import { Empty, Failure, Title } from "./ui/parts.tsx";
-import { backupsView } from "./views/backups/index.tsx";
-import { clusterView } from "./views/cluster.tsx";
-import { decisionViews } from "./views/decisions/index.tsx";
 import { acceptDrops } from "./views/deploy/files.ts";
 import { homeView } from "./views/home/index.tsx";
 import { incidentViews } from "./views/incidents/index.tsx";
 import { instancesView } from "./views/instances/index.tsx";
-import { operationViews } from "./views/operations/index.tsx";
-import { searchView } from "./views/search.tsx";
 import { signInView } from "./views/sign-in.tsx";
-import { taskViews } from "./views/tasks/index.tsx";
 
 /** A view gets its place: the path behind its name, and the query. */
 export type View = FunctionComponent<{ place: Place }>;
 
-/** A view that comes with the others that show processes, when somebody asks for one. */
+/** A view that is loaded on demand, to keep the first load small. */
 function later(name: string): View {
   return (properties) => {
     const { data, error } = useLoaded(() => import("./model.tsx"), [], { live: false });
@@ -41,14 +38,14 @@ const views: Record<string, View> = {
   ...homeView,
   ...incidentViews,
   ...instancesView,
-  ...operationViews,
-  ...searchView,
+  operations: later("operations"),
+  search: later("search"),
   processes: later("processes"),
   deploy: later("deploy"),
-  ...taskViews,
-  ...decisionViews,
-  ...backupsView,
-  ...clusterView,
+  tasks: later("tasks"),
+  decisions: later("decisions"),
+  backups: later("backups"),
+  cluster: later("cluster"),
   ...signInView,
 };
 
@@ -58,14 +55,14 @@ function App() {
   const names = place.path[1] ? [`${name}/`, name] : [name];
   const found = names.find((one) => Object.hasOwn(views, one));
   const View = found === undefined ? undefined : views[found];
-  return <Shell>{View ? <View place={place} /> : <Nowhere />}</Shell>;
+  return <Shell>{View ? <View place={place} /> : <NotFound />}</Shell>;
 }
 
-function Nowhere() {
+function NotFound() {
   return (
     <>
-      <Title>There is nothing here</Title>
-      <Empty title="This address has no view.">
+      <Title>Page not found</Title>
+      <Empty title="There is no page at this URL.">
         <a href="/">Go to the home page</a>
       </Empty>
     </>

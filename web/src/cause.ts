@@ -1,4 +1,4 @@
-// What messages have in common: without numbers and keys, as the API groups incidents.
+// What messages have in common: for grouping rejections, to which the API assigns no cause.
 
 /** Stands for whatever was taken out. */
 const LEFT_OUT = "#";
@@ -15,4 +15,15 @@ export function common(message: string): string {
   });
   // One mark for several with a sign between them, as in addresses, times and UUIDs.
   return words.replace(/#(?:[-.:,/]#)+/g, LEFT_OUT);
+}
+
+/** What two messages of one cause share: only the words in which they differ are blanked. */
+export function shared(a: string, b: string): string {
+  const others = b.split(" ");
+  const words = a.split(" ").map((word, at) => {
+    const other = others[at] ?? "";
+    if (word === other) return word;
+    return common(word) === common(other) ? common(word) : LEFT_OUT;
+  });
+  return words.join(" ");
 }

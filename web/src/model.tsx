@@ -1,8 +1,24 @@
-// The views that show processes, apart from the rest of the page: lists come without them.
+// The views that are loaded on demand: all but Home, Incidents, Instances and signing in.
 
 import type { View } from "./app.tsx";
+import { backupsView } from "./views/backups/index.tsx";
+import { clusterView } from "./views/cluster.tsx";
+import { decisionViews } from "./views/decisions/index.tsx";
 import { deployView } from "./views/deploy/index.tsx";
 import { instanceView } from "./views/instance/index.tsx";
+import { operationViews } from "./views/operations/index.tsx";
 import { processesView } from "./views/processes/index.tsx";
+import { searchView } from "./views/search.tsx";
+import { taskViews } from "./views/tasks/index.tsx";
 
-export const views: Record<string, View> = { ...instanceView, ...processesView, ...deployView };
+export const views: Record<string, View> = {
+  ...backupsView,
+  ...clusterView,
+  ...operationViews,
+  ...searchView,
+  ...instanceView,
+  ...processesView,
+  ...deployView,
+  ...decisionViews,
+  ...taskViews,
+};

@@ -1,6 +1,6 @@
 // What came of things that were retried: whether they went on, failed again or wait for a worker.
 
-import { common } from "./cause.ts";
+import { common, shared } from "./cause.ts";
 
 /** Something that was retried, as the API answers its incident. */
 export interface Retried {
@@ -23,6 +23,13 @@ export interface Job {
 export type Result =
   "went on" | "failed again" | "waits" | "working" | "refused" | "not known" | "done";
 
+export interface ItemResult {
+  result: Result;
+  about: string;
+  /** The cause of the new incident. */
+  cause?: string;
+}
+
 /** Things that went the same way. */
 export interface Group {
   result: Result;
@@ -35,37 +42,35 @@ const ended = new Set(["COMPLETED", "ERROR_THROWN", "CANCELED"]);
 
 /**
  * How an element goes on after its incident was resolved. `open` is the incident that it has now, and
- * `job` the one whose retries were used up.
+ * `job` the one whose retries were used up. As in the API, failing again means a new incident.
  */
 export function resultOf(
   retried: Retried,
-  open: { incidentKey: string; errorMessage: string } | undefined,
+  open: { incidentKey: string; errorMessage: string; cause?: string } | undefined,
   job: Job | undefined,
-): { result: Result; about: string } {
-  const failed = (message: string | null) => ({
+  hasFailedAgain = false,
+): ItemResult {
+  const failed = (message: string) => ({
     result: "failed again" as const,
-    about: headline(message ?? ""),
+    about: headline(message),
   });
   if (open?.incidentKey === retried.incidentKey) return { result: "not known", about: "" };
-  if (open) return failed(open.errorMessage);
+  if (open) return { ...failed(open.errorMessage), ...(open.cause && { cause: open.cause }) };
+  if (hasFailedAgain) return failed("The new incident is no longer open.");
   if (!job || ended.has(job.state)) return { result: "went on", about: "" };
   // A job keeps its state while a worker has it.
   if (job.deadline) return { result: "working", about: job.type };
-  if (job.state === "FAILED") return failed(job.errorMessage);
   return { result: "waits", about: job.type };
 }
 
-/**
- * The first line of a message, without what differs from one to the next. A line that ends in a colon
- * needs the one behind it.
- */
+/** The first line of a message, and the second if the first ends in a colon. */
 export function headline(message: string): string {
   const [first = "", second = ""] = message.trim().split(/\r?\n/);
-  return common(first.endsWith(":") ? `${first} ${second.trim()}` : first);
+  return first.endsWith(":") ? `${first} ${second.trim()}` : first;
 }
 
 /** Counts equal results, in the order in which people want to know them. */
-export function grouped(results: Iterable<{ result: Result; about: string }>): Group[] {
+export function grouped(results: Iterable<ItemResult>): Group[] {
   const order: Result[] = [
     "failed again",
     "refused",
@@ -76,10 +81,12 @@ export function grouped(results: Iterable<{ result: Result; about: string }>): G
     "not known",
   ];
   const groups = new Map<string, Group>();
-  for (const { result, about } of results) {
-    const key = `${result}\n${about}`;
+  for (const { result, about, cause } of results) {
+    const isMessage = result === "failed again" || result === "refused";
+    const key = `${result}\n${cause ?? (isMessage ? common(about) : about)}`;
     const known = groups.get(key);
-    if (known) known.count += 1;
+    if (known)
+      groups.set(key, { result, about: shared(known.about, about), count: known.count + 1 });
     else groups.set(key, { result, about, count: 1 });
   }
   const place = (group: Group) => order.indexOf(group.result);
@@ -97,7 +104,7 @@ export interface Tried {
 }
 
 /** What would become of an item, by its dry run. */
-export function expected({ preview }: Tried): { result: Result; about: string } {
+export function expected({ preview }: Tried): ItemResult {
   const { accepted, rejection, incidentsCreated, waitsBegun } = preview;
   if (!accepted) return { result: "refused", about: headline(rejection?.detail ?? "") };
   const [incident] = incidentsCreated;

@@ -7,41 +7,65 @@ import { useFreshness } from "./live.ts";
 import { go, usePlace } from "./router.ts";
 import { duration } from "./ui/time.tsx";
 
-const views = [
-  ["", "Home"],
-  ["incidents", "Incidents"],
-  ["instances", "Instances"],
-  ["processes", "Processes"],
-  ["tasks", "Tasks"],
-  ["decisions", "Decisions"],
-  ["operations", "Operations"],
-  ["backups", "Backups"],
-  ["cluster", "Cluster"],
+/** Path, label and icon of each view, in groups. Icons are outlines in a box of 16 by 16. */
+const groups = [
+  [
+    ["", "Home", "M2 7.5 8 2l6 5.5V14h-4v-4H6v4H2z"],
+    ["incidents", "Incidents", "M8 2l6.5 12h-13zM8 7v3m0 2v.01"],
+    ["instances", "Instances", "M6 3.5h8M6 8h8m-8 4.5h8M2 3.5h1M2 8h1m-1 4.5h1"],
+    ["tasks", "Tasks", "M2 2h12v12H2zm3 6 2 2.5L11 6"],
+    ["operations", "Operations", "M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3"],
+  ],
+  [
+    ["processes", "Processes", "M2 2h5v5H2zm7 7h5v5H9zM7 4.5h4.5V9"],
+    ["decisions", "Decisions", "M2 2.5h12v11H2zM2 6h12M2 10h12M6.5 6v7.5"],
+    ["deploy", "Deploy", "M8 10.5V2M4.5 5.5 8 2l3.5 3.5M2 10v4h12v-4"],
+  ],
+  [
+    ["backups", "Backups", "M2 2.5h12V6H2zM3 6v8h10V6M6.5 9h3"],
+    ["cluster", "Cluster", "M2 2h12v5H2zm0 7h12v5H2zm2.5-4.5h1m-1 7h1"],
+  ],
 ] as const;
+
+function Icon({ path }: { path: string }) {
+  return (
+    <svg class="icon" viewBox="0 0 16 16" aria-hidden="true">
+      <path d={path} />
+    </svg>
+  );
+}
 
 export function Shell({ children }: { children: ComponentChildren }) {
   const place = usePlace();
   const here = place.path[0] ?? "";
+  // The sidebar is a popover on narrow screens; on wide ones the style sheet always shows it.
+  const side = useRef<HTMLElement>(null);
+  useLayoutEffect(() => {
+    side.current?.togglePopover(false);
+  }, [place]);
   return (
     <div class="shell">
       <a class="skip" href="#main">
-        Skip to the content
+        Skip to content
       </a>
-      <aside class="side">
+      <aside class="side" id="side" popover="auto" ref={side}>
         <a class="brand" href="/">
           <img src="/icon.svg" width="24" height="24" alt="" />
           Skep
         </a>
         <nav aria-label="Views">
-          <ul>
-            {views.map(([path, name]) => (
-              <li key={path}>
-                <a href={`/${path}`} aria-current={path === here ? "page" : undefined}>
-                  {name}
-                </a>
-              </li>
-            ))}
-          </ul>
+          {groups.map((views) => (
+            <ul key={views[0][0]}>
+              {views.map(([path, name, icon]) => (
+                <li key={path}>
+                  <a href={`/${path}`} aria-current={path === here ? "page" : undefined}>
+                    <Icon path={icon} />
+                    {name}
+                  </a>
+                </li>
+              ))}
+            </ul>
+          ))}
         </nav>
         <footer>
           <User />
@@ -49,10 +73,13 @@ export function Shell({ children }: { children: ComponentChildren }) {
         </footer>
       </aside>
       <div>
-        <div class="top">
+        <header class="top">
+          <button type="button" popovertarget="side" aria-label="Menu">
+            <Icon path="M2 3.5h12M2 8h12M2 12.5h12" />
+          </button>
           <SearchBox />
           <Live />
-        </div>
+        </header>
         <main id="main" tabIndex={-1}>
           {children}
         </main>
@@ -95,8 +122,9 @@ function SearchBox() {
       <input
         ref={input}
         type="search"
-        aria-label="Find a key, an id or a value"
-        placeholder="Find a key, an id or a value  ( / )"
+        aria-label="Search"
+        aria-keyshortcuts="/"
+        placeholder="Search keys, names, values ( / )"
       />
     </form>
   );
@@ -146,10 +174,10 @@ function Theme() {
   }, [theme]);
   const change = (event: Event) => setTheme((event.target as HTMLSelectElement).value);
   return (
-    <select aria-label="Colours" value={theme} onChange={change}>
-      <option value="">As the system</option>
-      <option value="light">Light</option>
-      <option value="dark">Dark</option>
+    <select aria-label="Theme" value={theme} onChange={change}>
+      <option value="">Theme: system</option>
+      <option value="light">Theme: light</option>
+      <option value="dark">Theme: dark</option>
     </select>
   );
 }

@@ -42,7 +42,7 @@ test("a partition without a leader is told once, and first", () => {
     { ...broker, nodeId: 2, isConnected: false, partitions: [] },
   ]);
   assert.deepEqual(found, [
-    "Partition 1 has no leader: its instances stand still.",
+    "Partition 1 has no leader: its instances cannot proceed.",
     "Broker 2 is not reachable.",
   ]);
 });
@@ -50,7 +50,14 @@ test("a partition without a leader is told once, and first", () => {
 test("a full disk and a partition that takes nothing are told", () => {
   const refusing = { ...replica, takesCommands: false, refusal: "the disk is full" };
   assert.deepEqual(troubles([{ ...broker, diskFreeBytes: 5, partitions: [refusing] }]), [
-    "Partition 1 takes no commands: the disk is full",
+    "Partition 1 rejects commands: the disk is full",
     "The disk of broker 0 is nearly full: 5 bytes are free.",
+  ]);
+});
+
+test("a dead follower is a problem", () => {
+  const partitions = [{ ...replica, role: "follower", health: "dead" } as const];
+  assert.deepEqual(troubles([broker, { ...broker, nodeId: 1, partitions }]), [
+    "Partition 1 is dead on broker 1.",
   ]);
 });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Operation, withCounts } from "../src/views/operations/data.ts";
+import { describeFilter } from "../src/views/operations/filter.ts";
 
 const operation = (batchOperationType: string): Operation => ({
   batchOperationKey: "1",
@@ -27,4 +28,20 @@ test("what an operation has counted itself is shown whole", () => {
     seen: 12_000,
   });
   assert.equal(withCounts(operation("RESOLVE_INCIDENT"), outcome), outcome);
+});
+
+test("every condition of an operation's filter is described", () => {
+  const filter = {
+    processInstanceKey: { $in: ["1", "2", "3", "4", "5"] },
+    $or: [{ hasIncident: true }, { hasIncident: false, businessId: { $exists: false } }],
+    $and: [{ variables: [{ path: "amount", value: { $gt: 5, $lte: 9 } }] }],
+  };
+  assert.deepEqual(describeFilter(filter).split(" · "), [
+    "key in (1, 2, 3 and 2 more)",
+    "(has incident) or (has incident = false, business id is not set)",
+    "amount > 5",
+    "amount ≤ 9",
+  ]);
+  assert.equal(describeFilter({}), "All instances");
+  assert.equal(describeFilter(null), "Not recorded");
 });

@@ -43,13 +43,40 @@ test("a preview says what ends, begins and fails", () => {
   });
   assert.deepEqual(
     lines.map((line) => line.text),
-    ["Ends: a (2)", "No longer waits for job payment", "Begins: b", "Bill would fail: no price"],
+    [
+      "Cancels: a (2)",
+      "No longer waits for job payment",
+      "Activates: b",
+      "Bill would fail: no price",
+    ],
   );
 });
 
 test("a refused command says why", () => {
   const rejection = { title: "INVALID_STATE", detail: "it has ended" };
   const lines = inLines({ ...nothing, accepted: false, rejection });
-  assert.deepEqual(lines, [{ kind: "stuck", text: "Refused: it has ended" }]);
+  assert.deepEqual(lines, [{ kind: "stuck", text: "Rejected: it has ended" }]);
   assert.equal(inLines(nothing)[0]?.text, "Nothing else would change.");
+});
+
+test("a timer that changes is shown with its dates", () => {
+  const timer = (eventId: string, year: number) => ({
+    ...at("task"),
+    eventId,
+    waitStateType: "TIMER",
+    dueDate: Date.UTC(year, 6),
+    jobType: null,
+    messageName: null,
+    signalName: null,
+    expression: null,
+  });
+  const lines = inLines({
+    ...nothing,
+    waitsEnded: [timer("a", 2031), timer("b", 2032)],
+    waitsBegun: [timer("a", 2033), timer("c", 2034)],
+  });
+  assert.match(
+    lines.map((line) => line.text).join("\n"),
+    /^Timer a restarts.*2033.*instead of.*2031.*\nTimer b is cancelled.*2032.*\nTimer c starts.*2034.*$/,
+  );
 });

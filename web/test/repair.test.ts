@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { common } from "../src/cause.ts";
 import { expected, grouped, headline, type Job, resultOf } from "../src/outcome.ts";
-import { flowNodes, proposed, repairable } from "../src/repair.ts";
+import { repairable } from "../src/repair.ts";
 
 test("a repair takes only what it can change", () => {
   assert.deepEqual(repairable({ processDefinitionId: "order" }, "retry"), {
@@ -11,32 +11,37 @@ test("a repair takes only what it can change", () => {
     hasIncident: true,
   });
   assert.deepEqual(repairable({}, "resume"), { state: "SUSPENDED" });
-  assert.equal(repairable({ state: "SUSPENDED" }, "suspend"), undefined);
-  assert.equal(repairable({ state: "COMPLETED" }, "cancel"), undefined);
-  assert.equal(repairable({ parentProcessInstanceKey: "5" }, "cancel"), undefined);
-  assert.equal(repairable({ state: "ACTIVE", hasIncident: false }, "retry"), undefined);
 });
 
-test("tokens go on at the same id, else at the same name", () => {
-  const task = (id: string, name: string, type = "serviceTask") => ({ id, name, type });
-  const sources = [task("pay", "Pay"), task("ship", "Ship"), task("wait", ""), task("a", "Twice")];
-  const targets = [
-    task("pay", "Collect"),
-    task("send", "Ship"),
-    task("wait", "", "userTask"),
-    task("b", "Twice"),
-    task("c", "Twice"),
-  ];
-  const found = proposed(sources, targets).map((mapping) => mapping.targetElementId);
-  assert.deepEqual(found, ["pay", "send", "", ""]);
+test("an operation replaces no condition of the filter", () => {
+  assert.deepEqual(repairable({ state: "SUSPENDED", $and: [{ tags: ["vip"] }] }, "suspend"), {
+    state: "SUSPENDED",
+    $and: [{ tags: ["vip"] }, { state: "ACTIVE" }],
+  });
+  assert.equal(
+    repairable({ parentProcessInstanceKey: "5" }, "cancel").parentProcessInstanceKey,
+    "5",
+  );
+  assert.equal(repairable({ state: "ACTIVE", hasIncident: false }, "retry").hasIncident, false);
 });
 
-test("tokens can only be at flow nodes", () => {
-  const tags = ["process", "startEvent", "serviceTask", "sequenceFlow", "subProcess", "BPMNShape"];
-  const nodes = flowNodes(tags.map((type) => ({ type, id: type, name: "" })));
+test("grouped results keep what their messages share", () => {
+  const failed = (about: string, cause: string) => ({
+    result: "failed again" as const,
+    about,
+    cause,
+  });
+  const groups = grouped([
+    failed("limit 5000 of a@x.org in order-1", "1"),
+    failed("limit 5000 of b@y.org in order-2", "1"),
+    failed("HTTP 401", "2"),
+    failed("HTTP 503", "3"),
+    { result: "waits", about: "pay-1" },
+    { result: "waits", about: "pay-2" },
+  ]);
   assert.deepEqual(
-    nodes.map((node) => node.id),
-    ["startEvent", "serviceTask", "subProcess"],
+    groups.map(({ about }) => about),
+    ["limit 5000 of # in order-#", "HTTP 401", "HTTP 503", "pay-1", "pay-2"],
   );
 });
 
@@ -54,11 +59,18 @@ test("what was retried says how it is now", () => {
   const result = (open?: { incidentKey: string; errorMessage: string }, of?: Job) =>
     Object.values(resultOf(retried, open, of)).join(": ");
   assert.equal(result({ incidentKey: "1", errorMessage: "old" }), "not known: ");
-  assert.equal(result({ incidentKey: "9", errorMessage: "card 12\nat x" }), "failed again: card #");
+  assert.equal(
+    result({ incidentKey: "9", errorMessage: "card 12\nat x" }),
+    "failed again: card 12",
+  );
   assert.equal(result(undefined, job({ state: "COMPLETED" })), "went on: ");
   assert.equal(result(undefined, job({})), "waits: pay");
   assert.equal(result(undefined, job({ deadline: "2026-12-24T18:00:00Z" })), "working: pay");
-  assert.equal(result(undefined, job({ state: "FAILED", errorMessage: "e" })), "failed again: e");
+  assert.equal(result(undefined, job({ state: "FAILED", errorMessage: "e" })), "waits: pay");
+  assert.equal(
+    resultOf(retried, undefined, job({ state: "COMPLETED" }), true).result,
+    "failed again",
+  );
   assert.equal(result(), "went on: ");
 });
 
@@ -73,12 +85,12 @@ test("a dry run says what would become of an item", () => {
     Object.values(expected({ preview: { ...preview, ...change } })).join(": ");
   assert.equal(result({}), "done: ");
   assert.equal(result({ waitsBegun: [{ jobType: "pay" }] }), "waits: pay");
-  assert.equal(result({ incidentsCreated: [{ errorMessage: "no x 7" }] }), "failed again: no x #");
+  assert.equal(result({ incidentsCreated: [{ errorMessage: "no x 7" }] }), "failed again: no x 7");
   assert.equal(result({ accepted: false, rejection: { detail: "no" } }), "refused: no");
 });
 
 test("a message is known by its first line, and what it announces", () => {
-  assert.equal(headline("card 12 has expired\n  at pay.js:4:1"), "card # has expired");
+  assert.equal(headline("card 12 has expired\n  at pay.js:4:1"), "card 12 has expired");
   assert.equal(headline("The warnings:\n[A] no x\n[B] no y"), "The warnings: [A] no x");
 });
 

@@ -17,6 +17,9 @@ interface PreviewedWait extends Place {
   signalName: string | null;
   expression: string | null;
   dueDate: number | null;
+  /** The event itself, which is not the waiting element in the case of a boundary event. */
+  eventId?: string | null;
+  eventName?: string | null;
 }
 
 interface PreviewedIncident extends Place {
@@ -74,8 +77,6 @@ function subject(wait: PreviewedWait): string {
       return `message ${wait.messageName}`;
     case "SIGNAL":
       return `signal ${wait.signalName}`;
-    case "TIMER":
-      return `timer of ${nameOf(wait)}`;
     case "CONDITION":
       return `condition ${wait.expression}`;
     default:
@@ -83,10 +84,33 @@ function subject(wait: PreviewedWait): string {
   }
 }
 
+const isTimer = (wait: PreviewedWait) => wait.waitStateType === "TIMER";
+const eventOf = (wait: PreviewedWait) => wait.eventId ?? wait.elementId;
+const dates = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
+
+/** The old and new due dates of each timer that changes; those of many instances as a range. */
+export function timerLines(answers: readonly Preview[]): Line[] {
+  const ended = answers.flatMap((answer) => answer.waitsEnded).filter(isTimer);
+  const begun = answers.flatMap((answer) => answer.waitsBegun).filter(isTimer);
+  const events = new Map([...ended, ...begun].map((wait) => [eventOf(wait), wait]));
+  return [...events].map(([id, wait]) => {
+    const [before, after] = [ended, begun].map((waits) => {
+      const due = waits.flatMap((one) => (eventOf(one) === id ? (one.dueDate ?? []) : []));
+      // A model can compute dates beyond those of JavaScript.
+      const valid = due.map((ms) => Math.max(-8.64e15, Math.min(ms, 8.64e15)));
+      return due.length > 0 && dates.formatRange(Math.min(...valid), Math.max(...valid));
+    });
+    const timer = `Timer ${wait.eventName || wait.eventId || nameOf(wait)}`;
+    if (!after) return { kind: "ended", text: `${timer} is cancelled; it was due ${before}` };
+    if (!before) return { kind: "waiting", text: `${timer} starts; due ${after}` };
+    return { kind: "stuck", text: `${timer} restarts: due ${after} instead of ${before}` };
+  });
+}
+
 /** Says in a few lines what would happen. */
 export function inLines(answer: Preview): Line[] {
   if (!answer.accepted) {
-    return [{ kind: "stuck", text: `Refused: ${answer.rejection?.detail ?? "no reason given"}` }];
+    return [{ kind: "stuck", text: `Rejected: ${answer.rejection?.detail ?? "no reason given"}` }];
   }
   const lines: Line[] = [];
   const say = (kind: Kind, lead: string, texts: string[]) => {
@@ -94,12 +118,14 @@ export function inLines(answer: Preview): Line[] {
   };
   const changed = (change: string) =>
     answer.changes.filter((one) => one.change === change).map(nameOf);
-  say("ended", "Ends:", changed("TERMINATED"));
-  say("ended", "No longer waits for", answer.waitsEnded.map(subject));
-  say("done", "Runs through:", changed("COMPLETED"));
-  say("running", "Begins:", changed("ACTIVATED"));
-  say("running", "Goes on in the other version:", changed("MIGRATED"));
-  say("waiting", "Then waits for", answer.waitsBegun.map(subject));
+  const subjects = (waits: PreviewedWait[]) => waits.filter((one) => !isTimer(one)).map(subject);
+  say("ended", "Cancels:", changed("TERMINATED"));
+  say("ended", "No longer waits for", subjects(answer.waitsEnded));
+  say("done", "Completes:", changed("COMPLETED"));
+  say("running", "Activates:", changed("ACTIVATED"));
+  say("running", "Migrates:", changed("MIGRATED"));
+  say("waiting", "Then waits for", subjects(answer.waitsBegun));
+  lines.push(...timerLines([answer]));
   say(
     "done",
     "Sets",
@@ -112,11 +138,10 @@ export function inLines(answer: Preview): Line[] {
   if (sent > 0) {
     lines.push({
       kind: "waiting",
-      text: "Other partitions take part. What happens there is not known before.",
+      text: "Effects on other partitions are not included.",
     });
   }
-  if (answer.isTruncated)
-    lines.push({ kind: "waiting", text: "More would happen than is listed." });
+  if (answer.isTruncated) lines.push({ kind: "waiting", text: "The preview is truncated." });
   if (lines.length === 0) lines.push({ kind: "done", text: "Nothing else would change." });
   return lines;
 }

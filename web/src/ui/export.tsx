@@ -16,6 +16,8 @@ interface Properties<T> {
   /** The path of the search, such as `/process-instances`. */
   path: string;
   query: () => Search;
+  /** Loads a page, for a list that is not the result of a single search. */
+  load?: (page: { limit: number; after?: string }, signal: AbortSignal) => Promise<Page<T>>;
   fields: readonly Field<T>[];
   /** Adds to the items of a page what the search does not have. */
   complete?: ((items: T[], signal: AbortSignal) => Promise<T[]>) | undefined;
@@ -52,7 +54,7 @@ function Choice<T>(props: Properties<T> & { close: () => void }) {
     props.close();
   };
   const choice = (value: string, title: string, about: string) => (
-    <label class="choice">
+    <label>
       <input
         type="radio"
         name="format"
@@ -71,7 +73,7 @@ function Choice<T>(props: Properties<T> & { close: () => void }) {
       <fieldset class="choices">
         <legend class="hidden">Format</legend>
         {choice("csv", "CSV", "For spreadsheets: the columns of this list")}
-        {choice("jsonl", "JSON lines", "For programs: all that the API knows of each")}
+        {choice("jsonl", "JSON lines", "For scripts: all fields of the API")}
       </fieldset>
       {done && (
         <div role="status">
@@ -86,7 +88,7 @@ function Choice<T>(props: Properties<T> & { close: () => void }) {
 
 /** The parts of the file. Each page becomes a blob at once, which browsers keep out of memory. */
 async function write<T>(
-  { path, query, complete }: Properties<T>,
+  { path, query, load, complete }: Properties<T>,
   format: Format<T>,
   signal: AbortSignal,
   tell: (rows: number, page: Page<T>["page"]) => void,
@@ -96,8 +98,9 @@ async function write<T>(
   let rows = 0;
   let after: string | undefined;
   while (true) {
+    const next = { limit: PAGE, ...(after && { after }) };
     const page = await patient(
-      () => search<T>(path, { ...asked, page: { limit: PAGE, ...(after && { after }) } }, signal),
+      () => load?.(next, signal) ?? search<T>(path, { ...asked, page: next }, signal),
       signal,
     );
     if (page.items.length === 0) return parts;

@@ -9,7 +9,7 @@ import { Failure } from "./parts.tsx";
 import { useSteady } from "./steady.ts";
 
 const PAGE = 100;
-/** Height of a row, as `--row` says, with its line. */
+/** Height of a row until one has been measured. */
 const ROW = 41;
 /** Rows that are drawn above and below those that can be seen. */
 const MARGIN = 20;
@@ -21,6 +21,8 @@ export interface Column<T> {
   isNumber?: boolean;
   /** It is left out where there is little room. */
   isMinor?: boolean;
+  /** It is the heading of the row's card on a phone. By default the first column is. */
+  isTitle?: boolean;
   /** The field by which the list can be sorted. */
   field?: string;
   cell: (item: T) => ComponentChildren;
@@ -99,7 +101,8 @@ export function List<T>(props: Properties<T>) {
   };
 
   const body = useRef<HTMLTableSectionElement>(null);
-  const [begin, end] = useWindow(body, items.length);
+  const [begin, end, height] = useWindow(body, items.length);
+  const heading = props.columns.find((column) => column.isTitle) ?? props.columns[0];
   useEffect(() => {
     if (!failure && hasMore && end >= items.length) loadMore();
   }, [end, items.length, hasMore, failure]);
@@ -114,18 +117,19 @@ export function List<T>(props: Properties<T>) {
     <div class="list" ref={box}>
       {first.isBehind && (
         <button type="button" class="newer" onClick={catchUp}>
-          Show newer ones
+          Show new items
         </button>
       )}
       <table
+        class="cards"
         aria-rowcount={total ?? -1}
         aria-label={props.name}
         aria-busy={!first.page}
-        style={props.room ? { minWidth: `${props.room}px` } : undefined}
+        style={props.room ? { "--room": `${props.room}px` } : undefined}
       >
         <Head {...props} items={items} />
         <tbody ref={body}>
-          <Spacer rows={begin} />
+          <Spacer height={begin * height} />
           {items.slice(begin, end).map((item, place) => (
             <tr
               key={props.itemKey(item)}
@@ -136,13 +140,21 @@ export function List<T>(props: Properties<T>) {
                 <Choose item={item} items={items} itemKey={props.itemKey} {...props.selection} />
               )}
               {props.columns.map((column, index) => (
-                <td key={index} class={classOf(column)}>
+                <td
+                  key={index}
+                  class={`${classOf(column)}${column === heading ? " card-title" : ""}`}
+                  data-label={
+                    column !== heading && typeof column.title === "string"
+                      ? column.title
+                      : undefined
+                  }
+                >
                   {column.cell(item)}
                 </td>
               ))}
             </tr>
           ))}
-          <Spacer rows={items.length - end} />
+          <Spacer height={(items.length - end) * height} />
         </tbody>
       </table>
       <Failure error={failure ?? loaded.error} />
@@ -193,7 +205,7 @@ function Choose<T>(props: Selection<T> & { item: T; items: T[]; itemKey: (item: 
     <td class="choose">
       <input
         type="checkbox"
-        aria-label={`Choose ${props.nameOf(item)}`}
+        aria-label={`Select ${props.nameOf(item)}`}
         checked={keys.has(key)}
         onClick={choose}
       />
@@ -210,7 +222,7 @@ function ChooseAll<T>(props: Selection<T> & { items: T[]; itemKey: (item: T) => 
     <th scope="col" class="choose">
       <input
         type="checkbox"
-        aria-label="Choose all that are shown"
+        aria-label="Select all loaded rows"
         checked={isAll}
         indeterminate={chosen > 0 && !isAll}
         onClick={() => props.change(new Set(isAll ? [] : all))}
@@ -263,23 +275,30 @@ function Head<T>({
 }
 
 /** Takes the room of rows that are not drawn. */
-function Spacer({ rows }: { rows: number }) {
-  if (rows <= 0) return null;
+function Spacer({ height }: { height: number }) {
+  if (height <= 0) return null;
   return (
-    <tr>
-      <td aria-hidden="true" style={{ height: `${rows * ROW}px`, padding: 0 }} />
+    <tr class="spacer">
+      <td aria-hidden="true" style={{ height: `${height}px`, padding: 0 }} />
     </tr>
   );
 }
 
-/** The rows that can be seen, with a margin. */
-function useWindow(body: { current: HTMLElement | null }, length: number): [number, number] {
+/** The range of visible rows, with a margin, and the height of a row, which a card exceeds. */
+function useWindow(
+  body: { current: HTMLElement | null },
+  length: number,
+): [number, number, number] {
   const [top, setTop] = useState(0);
+  const [height, setHeight] = useState(ROW);
   useLayoutEffect(() => {
     const update = () => {
       const offset = body.current?.getBoundingClientRect().top ?? 0;
+      const row = body.current?.querySelector<HTMLElement>("[aria-rowindex]")?.offsetHeight;
+      if (!row) return;
+      setHeight(row);
       // In steps, so that most movements draw nothing anew.
-      setTop(Math.max(0, Math.floor(-offset / ROW / MARGIN) * MARGIN));
+      setTop(Math.max(0, Math.floor(-offset / row / MARGIN) * MARGIN));
     };
     update();
     addEventListener("scroll", update, { passive: true });
@@ -288,8 +307,8 @@ function useWindow(body: { current: HTMLElement | null }, length: number): [numb
       removeEventListener("scroll", update);
       removeEventListener("resize", update);
     };
-  }, [length > 0]);
-  const seen = Math.ceil(innerHeight / ROW);
-  const begin = Math.min(Math.max(0, top - MARGIN), length);
-  return [begin, Math.min(length, top + seen + 2 * MARGIN)];
+  }, [length]);
+  const seen = Math.ceil(innerHeight / height);
+  const begin = Math.max(0, Math.min(top, length) - MARGIN);
+  return [begin, Math.min(length, top + seen + 2 * MARGIN), height];
 }

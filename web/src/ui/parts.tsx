@@ -20,7 +20,7 @@ export function Title(props: {
   return (
     <div class="title">
       {props.trail && (
-        <nav class="trail" aria-label="Where this belongs">
+        <nav class="trail" aria-label="Breadcrumb">
           {props.trail}
         </nav>
       )}
@@ -112,11 +112,11 @@ export function Dialog(props: {
         <Failure error={error} />
         <div class="actions">
           <button type="button" onClick={() => dialog.current?.close()}>
-            {props.dismissal ?? "Cancel"}
+            {props.dismissal ?? "Close"}
           </button>
           <button
             type="submit"
-            class={props.isDanger ? "danger" : "primary"}
+            class={props.isDanger ? "primary danger" : "primary"}
             disabled={isBusy || props.isReady === false}
           >
             {isBusy ? "Working…" : props.action}

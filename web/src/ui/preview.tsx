@@ -1,6 +1,6 @@
 // Shows what a command would do before somebody gives it.
 
-import { inLines, preview } from "../api/preview.ts";
+import { inLines, type Line, preview } from "../api/preview.ts";
 import { useLoaded } from "../live.ts";
 import { Shape } from "./state.tsx";
 
@@ -14,19 +14,24 @@ export function Preview(props: { method: string; path: string; body: unknown }) 
   );
   return (
     <div class="preview" aria-live="polite">
-      <h3>What would happen</h3>
-      {error && <p class="muted">This cannot be said beforehand: {error.message}</p>}
-      {!data && !error && <p class="muted">Asking the engine…</p>}
-      {data && (
-        <ul>
-          {inLines(data).map(({ kind, text }) => (
-            <li key={text} data-kind={kind}>
-              <Shape kind={kind} />
-              {text}
-            </li>
-          ))}
-        </ul>
-      )}
+      <h3>Preview</h3>
+      {error && <p class="muted">No preview: {error.message}</p>}
+      {!data && !error && <p class="muted">Loading…</p>}
+      {data && <Lines lines={inLines(data)} />}
     </div>
+  );
+}
+
+export function Lines({ lines }: { lines: readonly Line[] }) {
+  if (lines.length === 0) return null;
+  return (
+    <ul>
+      {lines.map(({ kind, text }) => (
+        <li key={text} data-kind={kind}>
+          <Shape kind={kind} />
+          {text}
+        </li>
+      ))}
+    </ul>
   );
 }

@@ -35,7 +35,7 @@ export function State({ kind, children }: { kind: Kind; children: ComponentChild
 export function InstanceState({ state, hasIncident }: { state: string; hasIncident: boolean }) {
   if (state === "COMPLETED") return <State kind="done">Completed</State>;
   if (state === "TERMINATED") return <State kind="ended">Cancelled</State>;
-  if (hasIncident) return <State kind="stuck">Stuck</State>;
   if (state === "SUSPENDED") return <State kind="waiting">Suspended</State>;
+  if (hasIncident) return <State kind="stuck">Incident</State>;
   return <State kind="running">Running</State>;
 }

@@ -58,18 +58,20 @@ export function troubles(brokers: Broker[]): string[] {
   }
   for (const [id, replicas] of [...partitions].sort(([a], [b]) => a - b)) {
     const leader = replicas.find((replica) => replica.role === "leader");
-    if (!leader) found.push(`Partition ${id} has no leader: its instances stand still.`);
+    if (!leader) found.push(`Partition ${id} has no leader: its instances cannot proceed.`);
     else if (leader.takesCommands === false) {
-      found.push(
-        `Partition ${id} takes no commands${leader.refusal ? `: ${leader.refusal}` : "."}`,
-      );
+      found.push(`Partition ${id} rejects commands${leader.refusal ? `: ${leader.refusal}` : "."}`);
     }
     if (leader?.exporterFailure) {
-      found.push(`Exporting from partition ${id} is stuck: ${leader.exporterFailure}`);
+      found.push(`Exporting from partition ${id} fails: ${leader.exporterFailure}`);
     }
   }
   for (const broker of brokers) {
     if (!broker.isConnected) found.push(`Broker ${broker.nodeId} is not reachable.`);
+    for (const { partitionId, health } of broker.isConnected ? broker.partitions : []) {
+      if (health !== "healthy")
+        found.push(`Partition ${partitionId} is ${health} on broker ${broker.nodeId}.`);
+    }
     const { diskFreeBytes: free, diskBytes: size } = broker;
     if (free != null && size && free / size < LITTLE_DISK) {
       found.push(`The disk of broker ${broker.nodeId} is nearly full: ${bytes(free)} are free.`);
@@ -94,7 +96,7 @@ const Cluster: View = () => {
       <Failure error={error} />
       {brokers.length > 0 && found.length === 0 && problems?.length === 0 && (
         <p>
-          <State kind="done">All is well</State> {counted(brokers.length, "broker")},{" "}
+          <State kind="done">Cluster is healthy</State> {counted(brokers.length, "broker")},{" "}
           {counted(
             new Set(brokers.flatMap((one) => one.partitions.map((part) => part.partitionId))).size,
             "partition",
@@ -103,7 +105,7 @@ const Cluster: View = () => {
         </p>
       )}
       {found.length > 0 && (
-        <ul class="problem" aria-label="What needs somebody">
+        <ul class="problem" aria-label="Cluster problems">
           {found.map((trouble) => (
             <li key={trouble}>{trouble}</li>
           ))}
@@ -171,32 +173,38 @@ function Disk({ broker }: { broker: Broker }) {
 
 function Replicas({ replicas }: { replicas: Replica[] }) {
   return (
-    <table>
+    <table class="cards">
       <Head
         of={[
           "Partition",
           "Role",
-          "State",
-          { name: "Behind the leader", kind: "number" },
-          { name: "Searches behind", kind: "number" },
-          { name: "Exporters behind", kind: "number" },
+          "Health",
+          { name: "Replication lag", kind: "number" },
+          { name: "Index lag", kind: "number" },
+          { name: "Exporter lag", kind: "number" },
         ]}
       />
       <tbody>
         {replicas.map((replica) => (
           <tr key={replica.partitionId}>
-            <td>{replica.partitionId}</td>
-            <td>{replica.role === "leader" ? <strong>leader</strong> : replica.role}</td>
-            <td>
+            <td data-label="Partition">{replica.partitionId}</td>
+            <td data-label="Role">
+              {replica.role === "leader" ? <strong>leader</strong> : replica.role}
+            </td>
+            <td data-label="Health">
               <Health replica={replica} />
             </td>
-            <td class="number">{records(replica.recordsBehind)}</td>
-            <td class="number">
+            <td class="number" data-label="Replication lag">
+              {records(replica.recordsBehind)}
+            </td>
+            <td class="number" data-label="Index lag">
               {replica.indexMillisecondsBehind == null
                 ? "–"
                 : duration(replica.indexMillisecondsBehind)}
             </td>
-            <td class="number">{records(replica.exporterRecordsBehind)}</td>
+            <td class="number" data-label="Exporter lag">
+              {records(replica.exporterRecordsBehind)}
+            </td>
           </tr>
         ))}
       </tbody>
@@ -209,9 +217,9 @@ function records(count: number | null): string {
 }
 
 function Health({ replica }: { replica: Replica }) {
-  if (replica.health === "dead") return <State kind="stuck">Needs an operator</State>;
-  if (replica.health === "unhealthy") return <State kind="waiting">Not working now</State>;
-  if (replica.takesCommands === false) return <State kind="waiting">Takes no commands</State>;
+  if (replica.health === "dead") return <State kind="stuck">Dead</State>;
+  if (replica.health === "unhealthy") return <State kind="waiting">Unhealthy</State>;
+  if (replica.takesCommands === false) return <State kind="waiting">Rejects commands</State>;
   return <State kind="done">Healthy</State>;
 }
 

@@ -7,10 +7,10 @@ import { Failure, Title } from "../ui/parts.tsx";
 
 /** Why the identity provider's way has ended here. */
 const failures: Record<string, string> = {
-  expired: "It took too long, or was begun in another tab. Try again.",
-  refused: "The identity provider has refused it.",
+  expired: "The sign-in expired or was started in another tab. Try again.",
+  refused: "The identity provider rejected the sign-in.",
   unavailable: "The identity provider does not answer. Try again in a minute.",
-  token: "You are known there, but your token is not for this cluster. Ask who runs it.",
+  token: "Your token is not valid for this cluster. Contact its administrator.",
 };
 
 const SignIn: View = ({ place }) => {
@@ -32,18 +32,18 @@ const SignIn: View = ({ place }) => {
         <Title>Sign in</Title>
       </header>
       <div class="inside">
-        <Failure error={failed ? new Error(failures[failed] ?? "It did not work.") : way.error} />
+        <Failure error={failed ? new Error(failures[failed] ?? "Sign-in failed.") : way.error} />
         {way.data === "BASIC" && <Password then={then} />}
         {way.data === "OIDC" && (
           <a class="button" href={`/sign-in/start?then=${encodeURIComponent(then)}`}>
-            Go to the sign-in page of your organisation
+            Sign in with your identity provider
           </a>
         )}
-        {way.data === "DONE" && <a href={then}>You are signed in. Go on</a>}
+        {way.data === "DONE" && <a href={then}>You are signed in. Continue</a>}
         {way.data === "NOWHERE" && (
           <p>
-            This cluster takes tokens of an identity provider, but nobody can sign in by browser
-            until <code>oidc.clientId</code> is configured.
+            This cluster accepts OIDC tokens. Signing in with a browser also requires the setting{" "}
+            <code>oidc.clientId</code>.
           </p>
         )}
       </div>

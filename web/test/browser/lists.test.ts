@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import type { Page } from "playwright-core";
+import { action } from "./batch.ts";
 import { exported, picture, withPage } from "./page.ts";
 import { api, approver, deploy, failJobs, process, start, takeJobs } from "./world.ts";
 
@@ -24,7 +25,7 @@ test("home says what is broken, since when and how much", async () => {
     await page.getByRole("heading", { name: /instances are stuck/ }).waitFor();
     const cause = causeOf(page);
     assert.match(await cause.innerText(), /ago|just now/);
-    await page.getByRole("heading", { name: "Last minute" }).waitFor();
+    await page.getByRole("heading", { name: "Processes" }).waitFor();
     await picture(page, "home");
   });
 });
@@ -67,7 +68,7 @@ test("a filter is typed, changed and taken away by keyboard", async () => {
 test("a filter with an unknown condition shows nothing", async () => {
   await withPage("/instances?state=happy", async (page) => {
     await page.getByText("There is no state “happy”").waitFor();
-    assert.equal(await page.getByRole("button", { name: /Cancel/ }).count(), 0);
+    assert.equal(await page.getByRole("button", { name: /Actions|Retry/ }).count(), 0);
   });
 });
 
@@ -82,9 +83,9 @@ test("all of a cause are retried, and the result is true", async () => {
     await picture(page, "retry");
     await confirm.focus();
     await page.keyboard.press("Enter");
-    await page.getByRole("heading", { name: /What came of the 5/ }).waitFor();
+    await page.getByRole("heading", { name: "Results" }).waitFor();
     // Nobody works on them yet, so none of them has gone on.
-    await page.getByRole("row", { name: /5.*wait for a worker/ }).waitFor();
+    await page.getByRole("row", { name: /5.*waiting for a worker/ }).waitFor();
     const jobs = await takeJobs(pay, 10);
     const retried = await stuckBefore(jobs.map((job) => job.processInstanceKey));
     const [again, ...others] = jobs.filter((job) => retried.has(job.processInstanceKey));
@@ -92,7 +93,7 @@ test("all of a cause are retried, and the result is true", async () => {
     await api("POST", `/jobs/${again.jobKey}/failure`, { retries: 0, errorMessage: "still" });
     for (const { jobKey } of others) await api("POST", `/jobs/${jobKey}/completion`, {});
     await page.getByRole("row", { name: /1.*failed again.*still/ }).waitFor();
-    await page.getByRole("row", { name: /4.*went on/ }).waitFor();
+    await page.getByRole("row", { name: /4.*continued/ }).waitFor();
     await picture(page, "operation");
   });
 });
@@ -111,11 +112,11 @@ test("chosen rows are cancelled, and no others", async () => {
   await deploy({ "idle.bpmn": process(`idle-${run}`, [`wait-${run}`]) });
   for (let count = 0; count < 4; count++) await start(`idle-${run}`);
   await withPage(`/instances?process=idle-${run}`, async (page) => {
-    const rows = page.getByRole("checkbox", { name: new RegExp(`Choose idle-${run}`) });
+    const rows = page.getByRole("checkbox", { name: new RegExp(`Select idle-${run}`) });
     await rows.first().click();
     await rows.nth(1).press("Space");
-    await page.getByText("2 chosen").waitFor();
-    await page.getByRole("button", { name: "Cancel…" }).click();
+    await page.getByText("2 selected").waitFor();
+    await action(page, "Cancel instances…");
     await page.getByRole("button", { name: "Cancel 2 instances" }).click();
     await page.getByRole("row", { name: /2.*cancelled/ }).waitFor();
   });
@@ -142,12 +143,12 @@ test("the search box finds a customer's case by keyboard", async () => {
 });
 
 test("a list arrives whole in a spreadsheet and in programs", async () => {
-  const query = `process=shop-${run}&columns=state,key,%3Dnote`;
+  const query = `process=shop-${run}&columns=state,key,duration,%3Dnote`;
   await withPage(`/instances?${query}`, async (page) => {
     const csv = await exported(page, /CSV/);
     const [first, titles] = csv.split("\r\n");
     assert.match(first ?? "", new RegExp(`^\ufeff# http.*process=shop-${run}`));
-    assert.equal(titles, "State,Key,note");
+    assert.equal(titles, "State,Key,Duration (s),note");
     assert.equal(csv.match(/"'=1\+1, ""ä""\nnew line"/g)?.length, 12);
     const lines = (await exported(page, /JSON lines/)).trimEnd().split("\n");
     const [question, ...items] = lines.map((line) => JSON.parse(line));
@@ -167,14 +168,25 @@ test("processes, tasks and evaluated decisions become files, too", async () => {
   await api("POST", "/decision-definitions/evaluation", { decisionDefinitionId: id, variables });
   for (const [path, shown, titles, row] of [
     ["/processes", `${id}${id}110`, /^Process,Id,Version,Running,Stuck$/m, `${id},${id},1,1,0`],
-    ["/tasks", id, /^Task,State,Process,Assignee,/m, `ask-${run},created,${id},,50,`],
+    [`/tasks?process=${id}`, id, /^Task,State,Process,Assignee,/m, `ask-${run},created,${id},,50,`],
     [`/decisions/${id}`, "nobody", /^When .*,Decision,Version,Result,/m, `,${id},1,nobody,`],
   ] as const) {
     await withPage(path, async (page) => {
-      await page.locator(".list tr", { hasText: shown }).waitFor();
+      await page.locator(".list tr, .inbox li", { hasText: shown }).waitFor();
       const csv = (await exported(page, /CSV/)).replaceAll("\r", "");
       assert.match(csv, titles);
       assert.ok(csv.includes(row), `${row} in ${csv}`);
     });
   }
+});
+
+test("rows show the business id and the current element", async () => {
+  const id = `named-${run}`;
+  await deploy({
+    "named.bpmn": process(id, ["score"]).replace('name="score"', 'name="Fetch score"'),
+  });
+  await start(id, {}, `LN-${run}`);
+  await withPage(`/instances?process=${id}`, async (page) => {
+    await page.getByRole("row", { name: `LN-${run} Fetch score` }).waitFor();
+  });
 });

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { action } from "./batch.ts";
 import { picture, withPage } from "./page.ts";
 import { api, deploy, process, start } from "./world.ts";
 
@@ -31,12 +32,13 @@ test("many instances are moved to another element", async () => {
   for (let count = 0; count < 2; count++) await start(id);
   await withPage(`/instances?process=${id}`, async (page) => {
     await page.getByText("All 2").waitFor();
-    await page.getByRole("button", { name: "Move…" }).click();
-    await page.getByLabel("Where pick goes on").selectOption("pack");
+    await action(page, "Move tokens…");
+    await page.getByLabel("Target of pick").selectOption("pack");
     await page.getByText("would wait for a worker").waitFor();
     await picture(page, "move-many");
     await page.getByRole("button", { name: "Move 2 instances" }).click();
     await page.getByRole("row", { name: /2 moved/ }).waitFor();
+    await page.getByText("pick → pack").waitFor();
   });
   const [only] = await versionsOf(id);
   assert.deepEqual(await placesOf(id), [`pack in ${only}`, `pack in ${only}`]);
@@ -49,11 +51,12 @@ test("many instances go on in the next version", async () => {
   await deploy({ "renewed.bpmn": process(id, ["pick", "pack"]) });
   await withPage(`/instances?process=${id}`, async (page) => {
     await page.getByText("All 2").waitFor();
-    await page.getByRole("button", { name: "Migrate…" }).click();
+    await action(page, "Migrate…");
     await page.getByText("would be migrated").waitFor();
     await picture(page, "migrate-many");
     await page.getByRole("button", { name: "Migrate 2 instances" }).click();
     await page.getByRole("row", { name: /2 migrated/ }).waitFor();
+    await page.getByText(`${id} version 2`).waitFor();
   });
   const [, next] = await versionsOf(id);
   assert.deepEqual(await placesOf(id), [`pick in ${next}`, `pick in ${next}`]);

@@ -48,12 +48,12 @@ test("a mistake is deployed, found and mended with 8 clicks", async () => {
     const cause = page.getByRole("row").filter({ hasText: `send in ${id}` });
     await mouse.click(cause.getByRole("link"));
     await mouse.click(page.getByRole("link", { name: id }));
-    await mouse.click(button("Change country"));
+    await mouse.click(button("Edit country"));
     await page.getByLabel("Value, as JSON").fill('"de"');
-    await mouse.click(button("Set"));
+    await mouse.click(button("Save"));
     await page.getByText("A retry would succeed now.").waitFor();
     await mouse.click(button("Retry"));
-    await page.getByText("went on").waitFor();
+    await page.getByText("continued").waitFor();
     assert.equal(mouse.clicks, 8);
   });
   assert.equal((await takeJobs(`${id}-de`)).length, 1);
@@ -69,12 +69,12 @@ test("a mended cause is retried for all with 2 clicks", async () => {
     await page.getByRole("heading", { name: "3 instances are stuck" }).waitFor();
     await mouse.click(page.getByRole("button", { name: "Retry: the printer has no paper" }));
     await mouse.click(page.getByRole("button", { name: "Retry 3 instances" }));
-    await page.getByRole("row", { name: /3 wait for a worker/ }).waitFor();
+    await page.getByRole("row", { name: /3 waiting for a worker/ }).waitFor();
     for (const { jobKey } of await takeJobs(`${id}-print`, 3))
       await api("POST", `/jobs/${jobKey}/completion`, {});
-    await page.getByRole("row", { name: /3 went on/ }).waitFor();
+    await page.getByRole("row", { name: /3 continued/ }).waitFor();
     await page.getByRole("link", { name: "Home" }).click();
-    await page.getByRole("heading", { name: "Nothing is stuck" }).waitFor();
+    await page.getByRole("heading", { name: "No open incidents" }).waitFor();
     assert.equal(mouse.clicks, 2);
   });
 });

@@ -4,7 +4,7 @@ import { picture, withPage } from "./page.ts";
 test("a backup is taken, and tells how to go back to it", async () => {
   await withPage("/backups", async (page) => {
     await page.getByRole("button", { name: "Take a backup" }).click();
-    const id = await page.getByLabel(/Its number/).inputValue();
+    const id = await page.getByLabel(/Backup ID/).inputValue();
     await page.keyboard.press("Enter");
     const backup = page.getByRole("listitem").filter({ hasText: new RegExp(`Backup ${id}\\b`) });
     await backup.locator("summary").getByText("Complete").waitFor();
@@ -16,7 +16,7 @@ test("a backup is taken, and tells how to go back to it", async () => {
 
 test("the cluster tells how it is", async () => {
   await withPage("/cluster", async (page) => {
-    await page.getByText("All is well").waitFor();
+    await page.getByText("Cluster is healthy").waitFor();
     await page.getByRole("region", { name: "Broker 0" }).getByText("leader").first().waitFor();
   });
 });

@@ -8,7 +8,7 @@ test("a restore is previewed, an instance restored, and a problem named", async 
   const instance = await start("regretted");
   await withPage("/backups", async (page) => {
     await page.getByRole("button", { name: "Take a backup" }).click();
-    const field = page.getByLabel(/Its number/);
+    const field = page.getByLabel(/Backup ID/);
     // An odd id above 2^53, which a JavaScript number would round.
     const id = (BigInt(await field.inputValue()) + 2n ** 53n) | 1n;
     await field.fill(String(id));
@@ -36,7 +36,7 @@ test("a restore is previewed, an instance restored, and a problem named", async 
     }
     const broker = page.getByRole("region", { name: "Broker 0" });
     await broker.waitFor();
-    assert.equal(await page.getByText("All is well").count(), 0);
+    assert.equal(await page.getByText("Cluster is healthy").count(), 0);
     await page.route("**/v2/brokers", (route) => route.abort());
     await broker.waitFor({ state: "detached" });
   });

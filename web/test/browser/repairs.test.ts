@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { action } from "./batch.ts";
 import { withPage } from "./page.ts";
 import { deploy, failJobs, process, start, takeJobs } from "./world.ts";
 
@@ -21,7 +22,7 @@ test("retry all reaches the instances that were called", async () => {
   await withPage(`/instances/${instance}`, async (page) => {
     await page.getByRole("heading", { name: "2 incidents" }).waitFor();
     await page.getByRole("button", { name: "Retry all" }).click();
-    await page.getByRole("cell", { name: "wait for a worker" }).waitFor();
+    await page.getByRole("cell", { name: "waiting for a worker" }).waitFor();
     assert.equal((await takeJobs(`${inner}-pay`, 2)).length, 2);
   });
 });
@@ -33,9 +34,9 @@ test("what was typed into a filter counts for a repair without Enter", async () 
   await withPage(`/instances?process=${id}&state=running`, async (page) => {
     await page.getByText("All 3").waitFor();
     await page.getByLabel("Add to the filter").fill("item=wax");
-    await page.getByRole("button", { name: "Cancel…" }).click();
+    await action(page, "Cancel instances…");
     await page.getByRole("button", { name: "Cancel 1 instance" }).click();
-    await page.getByRole("heading", { name: "What came of it" }).waitFor();
+    await page.getByRole("heading", { name: "Results" }).waitFor();
     await page.getByRole("cell", { name: "cancelled", exact: true }).waitFor();
   });
 });

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { action } from "./batch.ts";
 import { isAccessible, picture, withPage } from "./page.ts";
 import { api, deploy, process, start } from "./world.ts";
 
@@ -14,7 +15,7 @@ test("a variable is set in all found that still run", async () => {
   // The new value is not what the filter asks for: the list is empty before the result is read.
   await withPage(`/instances?process=${id}&state=active&variable=order%3D1`, async (page) => {
     await page.getByText("All 3").waitFor();
-    await page.getByRole("button", { name: "Set a variable…" }).click();
+    await action(page, "Set a variable…");
     await page.getByLabel("Name").fill("order");
     await page.getByLabel("Value, as JSON").fill("12345678901234567890");
     await page.getByText("Sets order").waitFor();
@@ -22,14 +23,14 @@ test("a variable is set in all found that still run", async () => {
     await isAccessible(page);
     await api("POST", `/process-instances/${ended}/cancellation`, {});
     await page.getByRole("button", { name: "Set in 3 instances" }).click();
-    await page.getByRole("heading", { name: "What came of it" }).waitFor();
+    await page.getByRole("heading", { name: "Results" }).waitFor();
     await page
       .getByRole("listitem")
       .filter({ hasText: /^2\s*set$/ })
       .waitFor();
-    const refused = page.getByRole("listitem").filter({ hasText: /^1\s*refused/ });
+    const refused = page.getByRole("listitem").filter({ hasText: /^1\s*rejected/ });
     await refused.getByRole("link", { name: ended ?? "" }).waitFor();
-    await page.getByText("No instance fits all of these words.").waitFor();
+    await page.getByText("No instances match this filter.").waitFor();
     await picture(page, "set-variable-result");
   });
   const filter = { processInstanceKey: { $in: instances }, name: "order" };

@@ -1,8 +1,10 @@
-// Every view and the dialogs that change something, light and dark, by the rules of WCAG 2.2 AA.
+// Every view and the dialogs that change something, on a desktop and a phone, light and dark, by
+// the rules of WCAG 2.2 AA.
 
+import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import type { Page } from "playwright-core";
-import { isAccessible, picture, withPage } from "./page.ts";
+import { fitsScreen, isAccessible, picture, withPage } from "./page.ts";
 import { api, deploy, failJobs, process, start } from "./world.ts";
 
 const run = `seen-${Date.now()}`;
@@ -43,33 +45,40 @@ before(async () => {
   await failJobs(job, "the door is locked");
 });
 
-async function inBothColours(page: Page, name: string): Promise<void> {
-  await page.emulateMedia({ colorScheme: "light" });
-  await picture(page, `${name}-light`);
-  await isAccessible(page);
-  await page.emulateMedia({ colorScheme: "dark" });
-  await picture(page, `${name}-dark`);
-  await isAccessible(page, "colours");
+/** Checks both widths in both colour schemes. Only the rules about colours depend on the scheme. */
+async function inAllLayouts(page: Page, name: string): Promise<void> {
+  for (const width of [390, 1440]) {
+    await page.setViewportSize({ width, height: 844 });
+    for (const colorScheme of ["light", "dark"] as const) {
+      await page.emulateMedia({ colorScheme });
+      await picture(page, `${name}-${width}-${colorScheme}`);
+      await isAccessible(page, colorScheme === "dark" ? "colours" : undefined);
+    }
+    await fitsScreen(page);
+    for (const dialog of await page.getByRole("dialog").all()) {
+      assert.ok(await dialog.evaluate((box) => box.scrollWidth <= box.clientWidth), name);
+    }
+  }
 }
 
-test("every view is accessible, light and dark", async () => {
+test("every view is accessible and fits a phone", async () => {
   // Each address with something that is there as soon as the view has its data.
   const drawing = ".djs-shape";
   const views: [string, string][] = [
     ["/", ".causes td"],
     ["/incidents", ".causes td"],
-    [`/instances?process=${run}`, "text=The one found"],
+    [`/instances?process=${run}`, "text=1 result"],
     [`/instances/${keys.stuck}`, drawing],
     ["/processes", "td"],
     [`/processes/${run}?version=1`, drawing],
-    ["/tasks", "td"],
-    [`/tasks/${keys.task}`, "text=Complete the task"],
+    ["/tasks", ".inbox li"],
+    [`/tasks/${keys.task}`, "text=Complete task"],
     ["/decisions", "td"],
     [`/decisions/${run}-fee`, "td[data-row-id=any]"],
     ["/operations", "td"],
     [`/operations/${keys.operation}`, "text=failed again"],
     ["/backups", "text=Work at risk"],
-    ["/cluster", "text=All is well"],
+    ["/cluster", "text=Cluster is healthy"],
     ["/deploy", "text=Drop files here"],
     [`/search?q=${run}`, "text=Variables with this value"],
     ["/sign-in", "text=You are signed in"],
@@ -79,24 +88,25 @@ test("every view is accessible, light and dark", async () => {
       await page.goto(path);
       await page.getByRole("main").locator(sign).first().waitFor();
       const [, name, one] = path.split(/[/?]/);
-      await inBothColours(page, `view-${name || "home"}${one ? "-one" : ""}`);
+      await inAllLayouts(page, `view-${name || "home"}${one ? "-one" : ""}`);
     }
   });
 });
 
-test("dialogs are accessible, light and dark", async () => {
+test("dialogs are accessible and fit a phone", async () => {
   const dialogs: [string, string, string][] = [
-    [`/instances/${keys.stuck}`, "Cancel it", "No longer waits"],
-    [`/instances/${keys.stuck}`, "Change amount", "Value, as JSON"],
-    [`/instances/${keys.stuck}`, "Migrate", "Goes on in the other version"],
-    ["/backups", "Take a backup", "Its number"],
+    [`/instances/${keys.stuck}`, "Cancel instance", "No longer waits"],
+    [`/instances/${keys.stuck}`, "Edit amount", "Value, as JSON"],
+    [`/instances/${keys.stuck}`, "Migrate", "Migrates:"],
+    [`/instances?process=${run}`, "Retry…", "would wait for a worker"],
+    ["/backups", "Take a backup", "Backup ID"],
   ];
   await withPage("/", async (page) => {
     for (const [path, button, text] of dialogs) {
       await page.goto(path);
       await page.getByRole("button", { name: button }).click();
       await page.getByRole("dialog").getByText(text).waitFor();
-      await inBothColours(page, `dialog-${button.toLowerCase().replaceAll(" ", "-")}`);
+      await inAllLayouts(page, `dialog-${button.toLowerCase().replaceAll(" ", "-")}`);
       await page.keyboard.press("Escape");
     }
   });

@@ -46,28 +46,10 @@ test("by keyboard, an instance goes on in the next version", async () => {
   await withPage(`/instances/${instance}`, async (page) => {
     await tabTo(page, page.getByRole("button", { name: "Migrate" }));
     await page.keyboard.press("Enter");
-    await page.getByText(/Goes on in the other version: /).waitFor();
+    await page.getByText(/Migrates: /).waitFor();
     await tabTo(page, page.getByRole("dialog").getByRole("button", { name: "Migrate" }));
     await page.keyboard.press("Enter");
     await page.getByRole("link", { name: `${id} version 2` }).waitFor();
-  });
-});
-
-test("by keyboard, a task is taken and given back", async () => {
-  const id = `way-${Date.now()}`;
-  await deploy({ "way.bpmn": process(id, ["sign"], "user") });
-  await start(id);
-  await withPage("/tasks", async (page) => {
-    await tabTo(page, page.getByLabel("You are"));
-    await page.keyboard.type("ada");
-    await tabTo(page, page.getByRole("link", { name: id }));
-    await page.keyboard.press("Enter");
-    await tabTo(page, page.getByRole("button", { name: "Take it" }));
-    await page.keyboard.press("Enter");
-    await page.getByText("ada has this task.").waitFor();
-    await tabTo(page, page.getByRole("button", { name: "Give it back" }));
-    await page.keyboard.press("Enter");
-    await page.getByText("Nobody has this task yet.").waitFor();
   });
 });
 
@@ -94,7 +76,7 @@ test("by mouse, all instances of a cause are retried", async () => {
   await withPage(`/incidents?process=${id}`, async (page) => {
     await page.getByRole("button", { name: "Retry: the door is locked" }).click();
     await page.getByRole("button", { name: "Retry 2 instances" }).click();
-    await page.getByRole("row", { name: /2 wait for a worker/ }).waitFor();
+    await page.getByRole("row", { name: /2 waiting for a worker/ }).waitFor();
   });
   assert.equal((await takeJobs(`${id}-work`, 2)).length, 2);
 });

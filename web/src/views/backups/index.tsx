@@ -105,7 +105,7 @@ const Backups: View = ({ place }) => {
       {!backups.error && backups.data?.length === 0 && (
         <section class="panel">
           <Empty title="There is no backup yet.">
-            A backup has everything that runs, at one moment. Nothing stops while it is taken.
+            A backup is a consistent snapshot of all partitions, taken while processing continues.
           </Empty>
         </section>
       )}
@@ -199,21 +199,23 @@ function Repair({ id, isRestorable }: { id: string; isRestorable: boolean }) {
 
 function Parts({ parts }: { parts: Part[] }) {
   return (
-    <table>
-      <Head of={["Partition", "State", "Cut at", "Took", "Uploaded by"]} />
+    <table class="cards">
+      <Head of={["Partition", "State", "Checkpoint", "Duration", "Uploaded by"]} />
       <tbody>
         {parts.map((part) => (
           <tr key={part.partitionId}>
-            <td>{part.partitionId}</td>
-            <td>
+            <td data-label="Partition">{part.partitionId}</td>
+            <td data-label="State">
               {states[part.state]?.[1] ?? part.state}
               {part.failureReason && <div class="wrong">{part.failureReason}</div>}
             </td>
-            <td>
+            <td data-label="Checkpoint">
               <Time at={part.createdAt} />
             </td>
-            <td>{took(part)}</td>
-            <td>{part.brokerId == null ? "–" : `Broker ${part.brokerId}`}</td>
+            <td data-label="Duration">{took(part)}</td>
+            <td data-label="Uploaded by">
+              {part.brokerId == null ? "–" : `Broker ${part.brokerId}`}
+            </td>
           </tr>
         ))}
       </tbody>
@@ -236,17 +238,16 @@ function Take({ last, close, done }: { last: bigint; close: () => void; done: ()
   return (
     <Dialog
       title="Take a backup"
-      action="Take it"
+      action="Start backup"
       submit={submit}
       close={close}
       isReady={/^\d+$/.test(id) && BigInt(id) > last}
     >
       <p>
-        It has everything that was acknowledged until now. Work goes on meanwhile, and only what has
-        changed is sent.
+        The backup is incremental and contains every acknowledged command. Processing continues.
       </p>
       <label class="field">
-        Its number
+        Backup ID
         <small>{last ? `Higher than ${last}, the latest` : "Any number above 0"}</small>
         <input
           inputMode="numeric"

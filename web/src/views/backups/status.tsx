@@ -36,7 +36,7 @@ export function workAtRisk(status: Recovery, nowMs: number): string {
 
 export function Status({ status }: { status: Recovery }) {
   return (
-    <dl class="panel recovery">
+    <dl class="panel figures recovery">
       <div>
         <dt>Work at risk (current RPO)</dt>
         <dd>{workAtRisk(status, Date.now())}</dd>

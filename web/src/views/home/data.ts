@@ -14,36 +14,55 @@ export interface Process {
   id: string;
   name: string;
   running: number;
+  /** With an incident, in the instance itself or in a called one. */
   stuck: number;
+  /** Those of `stuck` that only wait for a called instance. */
+  callers: number;
+  suspended: number;
   finished: Total;
 }
 
-interface Running {
+interface Statistics {
   processDefinitionId: string;
   latestProcessDefinitionName: string | null;
   activeInstancesWithIncidentCount: number;
   activeInstancesWithoutIncidentCount: number;
+  /** Older brokers lack these two. */
+  activeInstancesWithOwnIncidentCount?: number;
+  suspendedInstancesCount?: number;
 }
 
-/** Counts process instances. */
-export const total = (filter: Record<string, unknown>, signal: AbortSignal): Promise<Total> =>
-  count(INSTANCES, filter, signal);
+export interface Overview {
+  items: Process[];
+  /** The number of deployed processes. */
+  total: number;
+  /** Instances with an incident of their own: those that the causes count. */
+  stuck: Total;
+  /** Those of `stuck` that are suspended. */
+  suspended: number;
+  callers: number;
+}
 
-/** The processes that matter most: those with stuck instances, then those with running ones. */
-export async function processes(
-  limit: number,
-  signal: AbortSignal,
-): Promise<{ items: Process[]; total: number }> {
-  const body = {
-    sort: [
-      { field: "activeInstancesWithIncidentCount", order: "DESC" },
-      { field: "activeInstancesWithoutIncidentCount", order: "DESC" },
-    ],
-    page: { limit },
+/** The largest page of the API. Sums of the statistics are exact, while search totals are capped. */
+const PROCESSES_MAX = 10_000;
+
+function figuresOf(item: Statistics) {
+  const stuck = item.activeInstancesWithIncidentCount;
+  return {
+    id: item.processDefinitionId,
+    name: item.latestProcessDefinitionName || item.processDefinitionId,
+    running: item.activeInstancesWithoutIncidentCount,
+    stuck,
+    callers: stuck - (item.activeInstancesWithOwnIncidentCount ?? stuck),
+    suspended: item.suspendedInstancesCount ?? 0,
   };
-  const [running, deployed] = await Promise.all([
-    call<Page<Running>>("POST", "/process-definitions/statistics/process-instances", {
-      body,
+}
+
+/** The totals, and the processes with the most incidents, suspended and running instances. */
+export async function overview(limit: number, signal: AbortSignal): Promise<Overview> {
+  const [statistics, deployed, suspended] = await Promise.all([
+    call<Page<Statistics>>("POST", "/process-definitions/statistics/process-instances", {
+      body: { page: { limit: PROCESSES_MAX } },
       signal,
     }),
     search<{ processDefinitionId: string; name: string | null }>(
@@ -51,56 +70,25 @@ export async function processes(
       { filter: { isLatestVersion: true }, page: { limit: 2 * limit } },
       signal,
     ),
+    count(INSTANCES, { state: "SUSPENDED", incidentCause: { $exists: true } }, signal),
   ]);
-  const shown = running.items.map((item) => ({
-    id: item.processDefinitionId,
-    name: item.latestProcessDefinitionName || item.processDefinitionId,
-    running: item.activeInstancesWithoutIncidentCount,
-    stuck: item.activeInstancesWithIncidentCount,
-  }));
-  // Those without a running instance follow, while there is room.
+  const busy = statistics.items
+    .map(figuresOf)
+    .sort((a, b) => b.stuck - a.stuck || b.suspended - a.suspended || b.running - a.running);
+  const none = { running: 0, stuck: 0, callers: 0, suspended: 0 };
   const idle = deployed.items
-    .filter((item) => !shown.some(({ id }) => id === item.processDefinitionId))
-    .map(({ processDefinitionId: id, name }) => ({ id, name: name || id, running: 0, stuck: 0 }));
-  const items = [...shown, ...idle].slice(0, limit).map(async (item) => {
-    const state = { $in: ["COMPLETED", "TERMINATED"] };
-    return { ...item, finished: await total({ processDefinitionId: item.id, state }, signal) };
+    .filter((item) => !busy.some(({ id }) => id === item.processDefinitionId))
+    .map(({ processDefinitionId: id, name }) => ({ id, name: name || id, ...none }));
+  const items = [...busy, ...idle].slice(0, limit).map(async (item) => {
+    const filter = { processDefinitionId: item.id, state: { $in: ["COMPLETED", "TERMINATED"] } };
+    return { ...item, finished: await count(INSTANCES, filter, signal) };
   });
-  return { items: await Promise.all(items), total: deployed.page.totalItems };
-}
-
-/** Started and finished instances of a minute. */
-export interface Minute {
-  started: Total;
-  finished: Total;
-}
-
-const MINUTE = 60_000;
-/** Minutes that are long over do not change, so each is counted once. */
-const counted = new Map<number, Minute>();
-
-function countMinute(from: number, signal: AbortSignal): Promise<Minute> {
-  const span = { $gte: new Date(from).toISOString(), $lt: new Date(from + MINUTE).toISOString() };
-  return Promise.all([total({ startDate: span }, signal), total({ endDate: span }, signal)]).then(
-    ([started, finished]) => ({ started, finished }),
-  );
-}
-
-/** What was started and finished in the last minute. */
-export const lastMinute = (signal: AbortSignal) => countMinute(Date.now() - MINUTE, signal);
-
-/** The minutes before this one, the oldest first. */
-export async function minutes(length: number, signal: AbortSignal): Promise<Minute[]> {
-  const now = Math.floor(Date.now() / MINUTE) * MINUTE;
-  const wanted = Array.from({ length }, (_, at) => now - (length - at) * MINUTE);
-  const found: Minute[] = [];
-  for (const from of wanted) {
-    // One after the other: the rest of the page comes first.
-    const minute = counted.get(from) ?? (await countMinute(from, signal));
-    // Searches may still lack the end of the last one.
-    if (from < now - MINUTE) counted.set(from, minute);
-    found.push(minute);
-  }
-  for (const from of counted.keys()) if (from < (wanted[0] ?? 0)) counted.delete(from);
-  return found;
+  const sum = (field: "stuck" | "callers") => busy.reduce((all, item) => all + item[field], 0);
+  return {
+    items: await Promise.all(items),
+    total: deployed.page.totalItems,
+    stuck: { count: sum("stuck") - sum("callers") + suspended.count, isMore: suspended.isMore },
+    suspended: suspended.count,
+    callers: sum("callers"),
+  };
 }

@@ -8,10 +8,10 @@ import { Head } from "../../ui/head.tsx";
 import { Copy, counted, Failure, number, Title } from "../../ui/parts.tsx";
 import { useBackupProblems } from "../backups/data.ts";
 import { BackupProblems } from "../backups/status.tsx";
+import { Activity } from "../charts/activity.tsx";
 import { Causes } from "../incidents/causes.tsx";
 import { causes } from "../incidents/data.ts";
-import { PAUSE, type Process, processes, total } from "./data.ts";
-import { Throughput } from "./throughput.tsx";
+import { type Overview, overview, PAUSE } from "./data.ts";
 
 /** Causes and processes on this page; others have pages of their own. */
 const CAUSES = 8;
@@ -23,22 +23,22 @@ const Home: View = () => {
   const stuck = useLoaded((signal) => causes({ state: "ACTIVE" }, CAUSES, signal), [], {
     pause: PAUSE,
   });
-  const all = useLoaded((signal) => processes(PROCESSES, signal), [], { pause: PAUSE });
+  const all = useLoaded((signal) => overview(PROCESSES, signal), [], {
+    pause: PAUSE,
+    every: EVERY,
+  });
   const found = stuck.data?.page.totalItems ?? 0;
-  const instances = useLoaded(
-    (signal) => total({ state: "ACTIVE", hasIncident: true }, signal),
-    [],
-    { pause: PAUSE, every: EVERY },
-  );
+  // After a failed request, the previous result may no longer be true.
+  const current = all.error ? undefined : all.data;
   const problems = useBackupProblems();
   if (all.data?.total === 0) return <Welcome problems={problems} />;
   return (
     <>
-      <Title name={instances.data?.count ? `${number(instances.data.count)} stuck` : "Home"}>
-        {instances.data && !instances.error ? headline(instances.data) : "Home"}
-        {found > 1 && <small class="total">{number(found)} causes</small>}
+      <Title name={current?.stuck.count ? `${number(current.stuck.count)} stuck` : "Home"}>
+        {current ? headline(current.stuck) : "Home"}{" "}
+        {current && <small class="total">{details(current, found)}</small>}
       </Title>
-      <Failure error={stuck.error ?? instances.error} />
+      <Failure error={stuck.error ?? all.error} />
       <BackupProblems problems={problems} hasLink />
       {found > 0 && (
         <section class="panel" aria-label="Causes">
@@ -50,22 +50,29 @@ const Home: View = () => {
           )}
         </section>
       )}
-      <Failure error={all.error} />
-      <div class="overview">
-        {all.data && <Processes {...all.data} />}
-        <Throughput />
-      </div>
+      <Activity />
+      {all.data && <Processes {...all.data} />}
     </>
   );
 };
 
 function headline({ count, isMore }: Total): string {
-  if (count === 0) return "Nothing is stuck";
+  if (count === 0) return "No open incidents";
   const instances = counted(count, "instance");
   return `${isMore ? "More than " : ""}${instances} ${count === 1 ? "is" : "are"} stuck`;
 }
 
-function Processes({ items, total: all }: { items: Process[]; total: number }) {
+function details({ suspended, callers }: Overview, causeCount: number): string {
+  const parts = [
+    suspended > 0 && `${number(suspended)} of them suspended`,
+    callers > 0 &&
+      `${counted(callers, "calling instance waits", "calling instances wait")} for them`,
+    causeCount > 1 && counted(causeCount, "cause"),
+  ];
+  return parts.filter(Boolean).join(" · ");
+}
+
+function Processes({ items, total: all }: Overview) {
   const show = (process: string, state: string, count: Total | number) => {
     const { count: value, isMore } = typeof count === "number" ? { count, isMore: false } : count;
     const text = `${number(value)}${isMore ? "+" : ""}`;
@@ -78,28 +85,37 @@ function Processes({ items, total: all }: { items: Process[]; total: number }) {
         <h2 id="processes">Processes</h2>
         {all > items.length && <a href="/processes">Show all {number(all)}</a>}
       </header>
-      <table>
+      <table class="cards process-counts">
         <Head
           of={[
             "Process",
-            { name: "Stuck", kind: "number" },
+            { name: "With incident", kind: "number" },
             { name: "Running", kind: "number" },
+            { name: "Suspended", kind: "number" },
             { name: "Finished", kind: "number" },
           ]}
         />
         <tbody>
-          {items.map(({ id, name, running, stuck, finished }) => (
+          {items.map(({ id, name, running, stuck, callers, suspended, finished }) => (
             <tr key={id}>
-              <td>
-                <a href={address(["instances"], { process: id })} title={id}>
+              <td class="card-title">
+                <a href={address(["processes", id])} title={id}>
                   {name}
                 </a>
               </td>
-              <td class={stuck > 0 ? "number stuck" : "number"}>
+              <td class={stuck > 0 ? "number stuck" : "number"} data-label="With incident">
                 {show(id, "state=stuck", stuck)}
+                {callers > 0 && <small>{number(callers)} in called instances</small>}
               </td>
-              <td class="number">{show(id, "state=running", running)}</td>
-              <td class="number">{show(id, "state=completed&state=cancelled", finished)}</td>
+              <td class="number" data-label="Running">
+                {show(id, "state=running", running)}
+              </td>
+              <td class="number" data-label="Suspended">
+                {show(id, "state=suspended", suspended)}
+              </td>
+              <td class="number" data-label="Finished">
+                {show(id, "state=completed&state=cancelled", finished)}
+              </td>
             </tr>
           ))}
         </tbody>
@@ -125,7 +141,7 @@ function Welcome({ problems }: { problems: string[] | undefined }) {
               Deploy a file
             </a>
           </p>
-          <p>In a terminal, with the example that comes along:</p>
+          <p>Or deploy the bundled example from a terminal:</p>
           <div>
             {commands.map((command) => (
               <div key={command} class="command">
@@ -134,7 +150,7 @@ function Welcome({ problems }: { problems: string[] | undefined }) {
               </div>
             ))}
           </div>
-          <p class="muted">This page then shows what runs, and what is stuck and why.</p>
+          <p class="muted">This page then shows running instances and the causes of incidents.</p>
         </div>
       </section>
     </>

@@ -6,7 +6,15 @@ import { address } from "../../router.ts";
 import { Head } from "../../ui/head.tsx";
 import { counted, number } from "../../ui/parts.tsx";
 import { Ago } from "../../ui/time.tsx";
-import { instanceFilter, instancesOf, instanceWords, type Word, withWords } from "../../words.ts";
+import {
+  incidentFilter,
+  instanceFilter,
+  instancesOf,
+  instanceWords,
+  type Word,
+  withWords,
+} from "../../words.ts";
+import { Sparkline, useCauseTrends } from "../charts/incidents.tsx";
 import { RepairDialog } from "../repair/index.tsx";
 import { type Cause, typeInWords } from "./data.ts";
 
@@ -14,16 +22,18 @@ import { type Cause, typeInWords } from "./data.ts";
 export function Causes(props: { items: readonly Cause[]; words: readonly Word[]; now?: Date }) {
   const { items, words, now = new Date() } = props;
   const [retried, setRetried] = useState<Cause>();
+  const trends = useCauseTrends(items, incidentFilter(words, now));
   return (
     <>
-      <table class="causes">
+      <table class="causes cards">
         <Head
           of={[
-            "What is behind them",
+            "Cause",
+            { name: "Trend", kind: "minor" },
             { name: "Instances", kind: "number" },
-            { name: "Began", kind: "minor" },
-            "Last",
-            { name: "Repair", kind: "hidden" },
+            { name: "First seen", kind: "minor" },
+            "Last seen",
+            { name: "Actions", kind: "hidden" },
           ]}
         />
         <tbody>
@@ -31,14 +41,18 @@ export function Causes(props: { items: readonly Cause[]; words: readonly Word[];
             <tr key={item.cause + item.errorType}>
               <td>
                 <a href={listOf(item, words)} title={item.example?.errorMessage}>
-                  <Message text={headline(item.message ?? "") || typeInWords(item.errorType)} />
+                  {headline(item.message ?? "") || typeInWords(item.errorType)}
                 </a>
                 <small>
                   {item.message && `${typeInWords(item.errorType)} · `}
                   <Places {...item} />
                 </small>
+                <Variants {...item} />
               </td>
-              <td class="number">
+              <td class="minor">
+                <Sparkline trend={trends.get(item.cause)} />
+              </td>
+              <td class="number" data-label="Instances">
                 <strong>{number(item.processInstanceCount ?? item.incidentCount)}</strong>
                 {item.processInstanceCount !== item.incidentCount && (
                   <small>{counted(item.incidentCount, "incident")}</small>
@@ -47,7 +61,7 @@ export function Causes(props: { items: readonly Cause[]; words: readonly Word[];
               <td class="minor">
                 <Ago at={item.firstCreationTime} />
               </td>
-              <td>
+              <td data-label="Last seen">
                 <Ago at={item.lastCreationTime} />
               </td>
               <td class="number">
@@ -74,41 +88,44 @@ export function Causes(props: { items: readonly Cause[]; words: readonly Word[];
   );
 }
 
-/** The words for the instances of a cause; the filter stays. */
+/** The words for the instances of a cause, suspended ones included; the filter stays. */
 function wordsFor({ cause }: Cause, words: readonly Word[]): Word[] {
   const others = instancesOf(words).filter((word) => word.name !== "cause");
-  return [{ name: "state", value: "stuck" }, { name: "cause", value: cause }, ...others];
+  return [{ name: "cause", value: cause }, ...others];
 }
 
 const listOf = (cause: Cause, words: readonly Word[]) =>
   address(["instances"], withWords(new URLSearchParams(), wordsFor(cause, words), instanceWords));
 
-/** A message in which what differs stands back. */
-function Message({ text }: { text: string }) {
+/** The most frequent messages of a cause, if they differ. */
+function Variants({ variants = [], variantCount }: Cause) {
+  if (!variantCount || variantCount < 2) return null;
   return (
-    <>
-      {text.split(/(#)/).map((part, index) =>
-        part === "#" ? (
-          <span key={index} class="muted">
-            …
-          </span>
-        ) : (
-          part
-        ),
-      )}
-    </>
+    <details class="variants">
+      <summary>{counted(variantCount, "variant")}</summary>
+      <ul>
+        {variants.map(({ message, incidentCount }) => (
+          <li key={message} title={message}>
+            <span class="muted">{number(incidentCount)} ×</span> {headline(message)}
+          </li>
+        ))}
+        {variantCount > variants.length && (
+          <li class="muted">and {number(variantCount - variants.length)} more</li>
+        )}
+      </ul>
+    </details>
   );
 }
 
 /** At most so many places are named. */
 const NAMED = 3;
 
-function Places({ processDefinitionIds, elementIds }: Cause) {
+function Places({ processDefinitionIds, elementIds, processNames, elementNames }: Cause) {
   const some = (ids: string[]) =>
     ids.slice(0, NAMED).join(", ") + (ids.length > NAMED ? ` and ${ids.length - NAMED} more` : "");
   return (
     <>
-      {some(elementIds)} in {some(processDefinitionIds)}
+      {some(elementNames ?? elementIds)} in {some(processNames ?? processDefinitionIds)}
     </>
   );
 }

@@ -1,8 +1,8 @@
-// Incidents by what is behind them.
+// Incidents grouped by cause.
 
 import { call, type Page } from "../../api/client.ts";
 
-/** Incidents whose messages differ only in numbers and keys. */
+/** Incidents whose messages differ only in numbers, keys and addresses. */
 export interface Cause {
   cause: string;
   /** What the messages have in common, with # for what differs. */
@@ -15,6 +15,12 @@ export interface Cause {
   lastCreationTime: string;
   processDefinitionIds: string[];
   elementIds: string[];
+  /** Older brokers lack the names and the variants. */
+  processNames?: string[];
+  elementNames?: string[];
+  /** The most frequent messages. */
+  variants?: { message: string; incidentCount: number }[];
+  variantCount?: number | null;
   /** The newest of them. */
   example: { errorMessage: string } | null;
 }
@@ -30,19 +36,10 @@ export function causes(
 }
 
 const types: Record<string, string> = {
-  CALLED_DECISION_ERROR: "The decision cannot be called",
-  CALLED_ELEMENT_ERROR: "The process cannot be called",
-  CONDITION_ERROR: "A condition cannot be decided",
-  DECISION_EVALUATION_ERROR: "A decision failed",
-  EXECUTION_LISTENER_NO_RETRIES: "A listener's job has no retries left",
-  EXTRACT_VALUE_ERROR: "An expression has no usable result",
-  FORM_NOT_FOUND: "The form is missing",
-  IO_MAPPING_ERROR: "A variable cannot be mapped",
-  JOB_NO_RETRIES: "A job has no retries left",
-  MESSAGE_SIZE_EXCEEDED: "Too much data",
-  RESOURCE_NOT_FOUND: "A resource is missing",
-  TASK_LISTENER_NO_RETRIES: "A listener's job has no retries left",
-  UNHANDLED_ERROR_EVENT: "Nothing catches this error",
+  EXECUTION_LISTENER_NO_RETRIES: "Execution listener: no retries left",
+  IO_MAPPING_ERROR: "I/O mapping error",
+  JOB_NO_RETRIES: "Job: no retries left",
+  TASK_LISTENER_NO_RETRIES: "Task listener: no retries left",
 };
 
 /** A type of errors, as people say it. */

@@ -8,6 +8,7 @@ import { Export } from "../../ui/export.tsx";
 import { Filter, Refused } from "../../ui/filter.tsx";
 import { counted, Empty, Failure, Title } from "../../ui/parts.tsx";
 import { faultIn, incidentFilter, incidentWords, wordsOf } from "../../words.ts";
+import { IncidentChart } from "../charts/incidents.tsx";
 import { useDefinitions } from "../definitions.ts";
 import { Causes } from "./causes.tsx";
 import { causes, typeInWords } from "./data.ts";
@@ -31,7 +32,7 @@ const fields: Field<Incident>[] = [
   { title: "Process", value: (item) => item.processDefinitionId },
   { title: "Element", value: (item) => item.elementId },
   { title: "Instance", value: (item) => item.processInstanceKey },
-  { title: "Began", value: (item) => item.creationTime, isTime: true },
+  { title: "Created", value: (item) => item.creationTime, isTime: true },
   { title: "Incident", value: (item) => item.incidentKey },
 ];
 
@@ -65,8 +66,7 @@ const Incidents: View = ({ place }) => {
           />
         }
       >
-        Incidents
-        {total > 0 && <small class="total">{counted(total, "cause")}</small>}
+        Incidents {total > 0 && <small class="total">{counted(total, "cause")}</small>}
       </Title>
       <section class="panel">
         <header>
@@ -76,9 +76,9 @@ const Incidents: View = ({ place }) => {
         {data && total > 0 && <Causes items={data.items} words={words} now={now} />}
         {data && total === 0 && (
           <Empty
-            title={words.length > 0 ? "No incident fits all of these words." : "Nothing is stuck."}
+            title={words.length > 0 ? "No incidents match this filter." : "No open incidents."}
           >
-            {words.length > 0 ? "Take one away, or change it." : "Every instance can go on."}
+            {words.length > 0 && "Remove or change a condition."}
           </Empty>
         )}
         {data && data.items.length < total && (
@@ -89,6 +89,7 @@ const Incidents: View = ({ place }) => {
           </p>
         )}
       </section>
+      <IncidentChart title="Open incidents by creation time" filter={incidentFilter(words, now)} />
     </>
   );
 };

@@ -3,12 +3,11 @@
 import { useEffect, useState } from "preact/hooks";
 import { call } from "../../api/client.ts";
 import type { ModelElement } from "../../diagram.ts";
+import { canActivate } from "../../migration.ts";
 import { Failure } from "../../ui/parts.tsx";
 import { Preview } from "../../ui/preview.tsx";
 import type { Counts } from "./data.ts";
 
-/** Types at which nothing can begin. */
-const never = new Set(["SequenceFlow", "StartEvent", "BoundaryEvent", "Process"]);
 /** Chosen instead of an element. */
 const NOWHERE = "-";
 
@@ -24,7 +23,14 @@ interface Properties {
 export function Move({ instance, model, counts, picked, close }: Properties) {
   const active = counts.filter((one) => one.active + one.incidents > 0);
   const isSource = (id: string) => active.some((one) => one.elementId === id);
+  // A sub-process is active only because of the tokens inside it.
+  const innermost = active.filter(
+    ({ elementId }) => !model.some((one) => one.parent === elementId && isSource(one.id)),
+  );
+  const only = innermost.length === 1 ? innermost[0]?.elementId : undefined;
   const [source, setSource] = useState(picked && isSource(picked) ? picked : "");
+  // Set once, so that the source does not follow a token that advances.
+  useEffect(() => setSource((chosen) => chosen || (only ?? "")), [only]);
   const [target, setTarget] = useState("");
   const [error, setError] = useState<Error>();
   const [isBusy, setBusy] = useState(false);
@@ -34,12 +40,12 @@ export function Move({ instance, model, counts, picked, close }: Properties) {
     else if (
       source &&
       picked !== source &&
-      model.some((one) => one.id === picked && !never.has(one.type))
+      model.some((one) => one.id === picked && canActivate(one.type))
     ) {
       setTarget(picked);
     }
   }, [picked]);
-  const targets = model.filter((element) => element.parent && !never.has(element.type));
+  const targets = model.filter((element) => element.parent && canActivate(element.type));
   const body = instruction(source, target);
   const path = `/process-instances/${instance}/modification`;
   const submit = async (event: Event) => {
@@ -59,41 +65,41 @@ export function Move({ instance, model, counts, picked, close }: Properties) {
     <form class="panel move" onSubmit={submit} aria-labelledby="move">
       <h2 id="move">Move a token</h2>
       <p class="muted">
-        {source ? "Click where it goes on" : "Click the element where it is"}, or choose here.
+        Select the {source ? "target" : "source"} element on the diagram or below.
       </p>
       <label class="field">
         From
         <select value={source} onChange={(event) => setSource(event.currentTarget.value)}>
-          <option value="">Choose…</option>
+          <option value="">Select…</option>
           {active.map(({ elementId, active: running, incidents }) => (
             <option key={elementId} value={elementId}>
               {nameOf(elementId)}
               {running + incidents > 1 ? ` (all ${running + incidents})` : ""}
             </option>
           ))}
-          <option value={NOWHERE}>Nowhere: begin one more</option>
+          <option value={NOWHERE}>Add a token</option>
         </select>
       </label>
       <label class="field">
         To
         <select value={target} onChange={(event) => setTarget(event.currentTarget.value)}>
-          <option value="">Choose…</option>
+          <option value="">Select…</option>
           {targets.map((element) => (
             <option key={element.id} value={element.id}>
               {element.name}
             </option>
           ))}
-          <option value={NOWHERE}>Nowhere: end it</option>
+          <option value={NOWHERE}>Cancel the token</option>
         </select>
       </label>
       {body && <Preview method="POST" path={path} body={body} />}
       <Failure error={error} />
       <div class="actions">
         <button type="button" onClick={close}>
-          Leave it
+          Close
         </button>
         <button type="submit" class="primary" disabled={!body || isBusy}>
-          {isBusy ? "Moving…" : "Move"}
+          {source === NOWHERE ? "Add token" : target === NOWHERE ? "Cancel token" : "Move"}
         </button>
       </div>
     </form>

@@ -1,14 +1,14 @@
 // Dialogs that end an instance or bring it to another version.
 
-import { useEffect, useState } from "preact/hooks";
-import { call, search } from "../../api/client.ts";
-import type { ModelElement } from "../../diagram.ts";
+import { useState } from "preact/hooks";
+import { call } from "../../api/client.ts";
 import { useLoaded } from "../../live.ts";
-import { diagrams } from "../../ui/diagram.tsx";
+import { type Choices, instructions, propose } from "../../migration.ts";
 import { Dialog, Failure } from "../../ui/parts.tsx";
 import { Preview } from "../../ui/preview.tsx";
-import { type Counts, type Instance, xmlOf } from "./data.ts";
-import { candidatesFor, type Mapped, propose } from "./mapping.ts";
+import { MappingTable, TargetVersion, versionsOf } from "../repair/mapping.tsx";
+import { elementsOf } from "../repair/model.ts";
+import type { Counts, Instance } from "./data.ts";
 
 interface Properties {
   instance: Instance;
@@ -23,13 +23,15 @@ export function Cancel({ instance, close }: Properties) {
   return (
     <Dialog
       title="Cancel this instance?"
-      action="Cancel the instance"
+      action="Cancel instance"
       isDanger
-      dismissal="Keep it"
       submit={submit}
       close={close}
     >
-      <p>It ends at once, with all that it has called. It can be restored only from a backup.</p>
+      <p>
+        The instance and its called instances are terminated. They can be restored only from a
+        backup.
+      </p>
       <Preview method="POST" path={path} body={{}} />
     </Dialog>
   );
@@ -42,10 +44,10 @@ export function Suspend({ instance, close }: Properties) {
     });
   };
   return (
-    <Dialog title="Suspend this instance?" action="Suspend it" submit={submit} close={close}>
+    <Dialog title="Suspend this instance?" action="Suspend instance" submit={submit} close={close}>
       <p>
-        It stands still until somebody resumes it: workers get none of its jobs, tasks can't be
-        completed, and timers wait. Processes that it has called go on.
+        Until it is resumed, its jobs are not activated, its user tasks cannot be completed, and its
+        timers do not fire. Called instances keep running.
       </p>
     </Dialog>
   );
@@ -58,122 +60,61 @@ export function Resume({ instance, close }: Properties) {
     });
   };
   return (
-    <Dialog title="Resume this instance?" action="Resume it" submit={submit} close={close}>
-      <p>It goes on where it stands. Timers that were due meanwhile fire now.</p>
+    <Dialog title="Resume this instance?" action="Resume instance" submit={submit} close={close}>
+      <p>The instance continues. Overdue timers fire immediately.</p>
     </Dialog>
   );
 }
 
-interface Definition {
-  processDefinitionKey: string;
-  processDefinitionId: string;
-  name: string | null;
-  version: number;
-}
-
-/** Brings an instance to another version of its process. */
-export function Migrate(props: Properties & { model: ModelElement[]; counts: Counts[] }) {
-  const { instance, model, counts, close } = props;
-  const versions = useLoaded(
-    (signal) =>
-      search<Definition>(
-        "/process-definitions",
-        {
-          filter: { processDefinitionId: instance.processDefinitionId },
-          sort: [{ field: "version", order: "DESC" }],
-          page: { limit: 100 },
-        },
-        signal,
-      ),
-    [instance.processDefinitionId],
-    { live: false },
-  );
-  const others = versions.data?.items.filter(
-    (one) => one.processDefinitionKey !== instance.processDefinitionKey,
-  );
+/** Migrates an instance to another version of its process. */
+export function Migrate({ instance, counts, close }: Properties & { counts: Counts[] }) {
+  const { processDefinitionId: id, processDefinitionKey: source } = instance;
+  const versions = useLoaded((signal) => versionsOf(id, signal), [id], { live: false });
+  const others = versions.data?.filter((one) => one.processDefinitionKey !== source);
   const [chosen, setChosen] = useState<string>();
+  const [choices, setChoices] = useState<Choices>();
   const target = chosen ?? others?.[0]?.processDefinitionKey;
-  const other = useLoaded(
-    async () => {
-      if (!target) return undefined;
-      const { readModel } = await diagrams();
-      return (await readModel(await xmlOf(target), instance.processDefinitionId)).elements;
-    },
-    [target],
+  const models = useLoaded(
+    async (signal) =>
+      target
+        ? Promise.all([elementsOf(source, id, signal), elementsOf(target, id, signal)])
+        : undefined,
+    [source, target],
     { live: false },
   );
-  const [mapped, setMapped] = useState<Mapped[]>([]);
   const active = new Set(
     counts.filter((one) => one.active + one.incidents > 0).map((one) => one.elementId),
   );
-  useEffect(() => {
-    const sources = model.filter((element) => active.has(element.id));
-    setMapped(other.data ? propose(sources, other.data) : []);
-  }, [other.data, model]);
-  const isWhole = mapped.length > 0 && mapped.every((one) => one.target);
-  const body = {
-    targetProcessDefinitionKey: target,
-    mappingInstructions: mapped
-      .filter((one) => one.target)
-      .map((one) => ({ sourceElementId: one.source.id, targetElementId: one.target })),
-  };
+  const proposals = models.data && propose(...models.data, active, choices);
+  const mappingInstructions = proposals && instructions(proposals);
+  const body = { targetProcessDefinitionKey: target, mappingInstructions };
   const path = `/process-instances/${instance.processInstanceKey}/migration`;
-  const submit = async () => {
-    await call("POST", path, { body });
+  const chooseVersion = (key: string) => {
+    setChosen(key);
+    setChoices(undefined);
   };
-  const change = (source: string, to: string) =>
-    setMapped(
-      mapped.map((one) =>
-        one.source.id === source ? { ...one, target: to || undefined, reason: undefined } : one,
-      ),
-    );
   return (
     <Dialog
       title="Migrate to another version"
       action="Migrate"
-      isReady={isWhole}
-      submit={submit}
+      isReady={!!mappingInstructions}
+      submit={() => call("POST", path, { body })}
       close={close}
     >
-      <Failure error={versions.error ?? other.error} />
+      <Failure error={versions.error ?? models.error} />
       {others?.length === 0 && <p>This process has no other version. Deploy one first.</p>}
-      {others && others.length > 0 && (
-        <label class="field">
-          From version {instance.processDefinitionVersion} to
-          <select value={target} onChange={(event) => setChosen(event.currentTarget.value)}>
-            {others.map((one) => (
-              <option key={one.processDefinitionKey} value={one.processDefinitionKey}>
-                Version {one.version}
-              </option>
-            ))}
-          </select>
-        </label>
+      {others && target && (
+        <TargetVersion versions={others} value={target} change={chooseVersion} />
       )}
-      {target && !other.data && !other.error && <p class="muted">Comparing the versions…</p>}
-      {mapped.length > 0 && (
-        <fieldset class="mapping">
-          <legend>Where its tokens go on</legend>
-          {mapped.map(({ source, target: to, reason }) => (
-            <label key={source.id}>
-              <span>{source.name}</span>
-              <select
-                value={to ?? ""}
-                aria-invalid={!to}
-                onChange={(event) => change(source.id, event.currentTarget.value)}
-              >
-                <option value="">Choose…</option>
-                {candidatesFor(source, other.data ?? []).map((element) => (
-                  <option key={element.id} value={element.id}>
-                    {element.name}
-                  </option>
-                ))}
-              </select>
-              <small class="muted">{to ? reason : "has a token, so it needs a place"}</small>
-            </label>
-          ))}
-        </fieldset>
+      {target && !models.data && !models.error && <p class="muted">Comparing versions…</p>}
+      {proposals && (
+        <MappingTable
+          version={instance.processDefinitionVersion}
+          proposals={proposals}
+          choose={(from, to) => setChoices(new Map(choices).set(from, to))}
+        />
       )}
-      {isWhole && <Preview method="POST" path={path} body={body} />}
+      {mappingInstructions && <Preview method="POST" path={path} body={body} />}
     </Dialog>
   );
 }

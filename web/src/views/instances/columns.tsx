@@ -12,11 +12,13 @@ import type { Instance, Wanted } from "./data.ts";
 export interface Known extends Column<Instance>, Field<Instance> {
   name: string;
   title: string;
+  /** The heading in exported files, if it differs. */
+  fileTitle?: string;
 }
 
 const none = <span class="muted">–</span>;
 const stateOf = ({ state, hasIncident }: Instance) => {
-  if (state === "ACTIVE") return hasIncident ? "stuck" : "running";
+  if (state === "ACTIVE") return hasIncident ? "incident" : "running";
   return state === "TERMINATED" ? "cancelled" : state.toLowerCase();
 };
 const lasted = ({ startDate, endDate }: Instance) =>
@@ -27,7 +29,7 @@ export const columns: readonly Known[] = [
   {
     name: "state",
     title: "State",
-    width: "136px",
+    width: "132px",
     field: "state",
     cell: (item) => <InstanceState {...item} />,
     value: stateOf,
@@ -35,6 +37,7 @@ export const columns: readonly Known[] = [
   {
     name: "process",
     title: "Process",
+    isTitle: true,
     field: "processDefinitionId",
     cell: (item) => (
       <a href={`/instances/${item.processInstanceKey}`} title={item.processDefinitionId}>
@@ -68,17 +71,27 @@ export const columns: readonly Known[] = [
   },
   {
     name: "business",
-    title: "Business id",
+    title: "Business ID",
     field: "businessId",
     cell: (item) =>
       item.businessId ? <span title={item.businessId}>{item.businessId}</span> : none,
     value: (item) => item.businessId,
   },
   {
+    name: "element",
+    title: "Current element",
+    cell: ({ elements = [] }) =>
+      elements.length > 0 ? <span title={elements.join(", ")}>{elements.join(", ")}</span> : none,
+    value: (item) => item.elements?.join(", "),
+  },
+  {
     name: "error",
     title: "Error",
-    width: "34%",
-    cell: (item) => (item.error ? <span title={item.error}>{item.error}</span> : none),
+    width: "22%",
+    cell: ({ error, hasIncident, endDate }) => {
+      if (error) return <span title={error}>{error}</span>;
+      return hasIncident && !endDate ? <span class="muted">In a called instance</span> : none;
+    },
     value: (item) => item.error,
   },
   {
@@ -103,6 +116,7 @@ export const columns: readonly Known[] = [
   {
     name: "duration",
     title: "Duration",
+    fileTitle: "Duration (s)",
     width: "112px",
     isNumber: true,
     isMinor: true,
@@ -117,7 +131,7 @@ export const columns: readonly Known[] = [
   },
   {
     name: "parent",
-    title: "Called by",
+    title: "Parent instance",
     width: "158px",
     field: "parentProcessInstanceKey",
     cell: (item) =>
@@ -154,7 +168,7 @@ export function chosen(query: URLSearchParams, words: readonly Word[]): string[]
     words.some(
       (word) => word.name === name && (values.length === 0 || values.includes(word.value)),
     );
-  const isStuck = has("state", "stuck") || has("cause") || has("error");
+  const isStuck = has("state", "stuck", "incident") || has("cause") || has("error");
   const variables = words
     .filter((word) => word.name === "variable")
     .map((word) => `=${word.value.split("=")[0]}`);
@@ -162,7 +176,8 @@ export function chosen(query: URLSearchParams, words: readonly Word[]): string[]
     "state",
     "process",
     "key",
-    ...(has("business") ? ["business"] : []),
+    "business",
+    "element",
     ...new Set(variables),
     ...(has("tag") ? ["tags"] : []),
     ...(isStuck ? ["error"] : []),
@@ -193,5 +208,5 @@ export function columnsOf(names: readonly string[]): Known[] {
 /** What these columns need besides the instances. */
 export function wantedBy(names: readonly string[]): Wanted {
   const variables = names.filter((name) => name.startsWith("=")).map((name) => name.slice(1));
-  return { variables, errors: names.includes("error") };
+  return { variables, errors: names.includes("error"), elements: names.includes("element") };
 }

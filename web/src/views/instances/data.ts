@@ -19,6 +19,8 @@ export interface Instance {
   variables?: Record<string, string>;
   /** What the first of its incidents says. */
   error?: string;
+  /** The names of its innermost active elements. */
+  elements?: string[];
 }
 
 /** The path of their searches. */
@@ -31,33 +33,49 @@ const KEYS = 1000;
 export interface Wanted {
   variables: readonly string[];
   errors: boolean;
+  elements: boolean;
 }
 
-/** Adds variables and errors to the instances of a page. */
+/** Adds variables, errors and active elements to the instances of a page. */
 export async function complete(
   items: Instance[],
   wanted: Wanted,
   signal: AbortSignal,
 ): Promise<Instance[]> {
-  const keys = items.map((item) => item.processInstanceKey);
-  const stuck = items.filter((item) => item.hasIncident && item.state === "ACTIVE");
-  const [variables, errors] = await Promise.all([
-    wanted.variables.length > 0 ? variablesOf(keys, wanted.variables, signal) : undefined,
+  const keys = (some: Instance[]) => some.map((item) => item.processInstanceKey);
+  const open = items.filter((item) => item.endDate === null);
+  const failed = open.filter((item) => item.hasIncident);
+  const [variables, incidents, elements] = await Promise.all([
+    wanted.variables.length > 0 ? variablesOf(keys(items), wanted.variables, signal) : undefined,
     wanted.errors
-      ? errorsOf(
-          stuck.map((item) => item.processInstanceKey),
-          signal,
-        )
+      ? activeRows<{ errorMessage: string }>("/incidents", keys(failed), signal)
+      : undefined,
+    wanted.elements
+      ? activeRows<ElementInstance>("/element-instances", keys(open), signal)
       : undefined,
   ]);
   return items.map((item) => {
-    const error = errors?.get(item.processInstanceKey);
+    const key = item.processInstanceKey;
+    const error = incidents?.get(key)?.[0]?.errorMessage;
     return {
       ...item,
-      ...(variables && { variables: variables.get(item.processInstanceKey) ?? {} }),
+      ...(variables && { variables: variables.get(key) ?? {} }),
       ...(error && { error }),
+      ...(elements && { elements: innermost(elements.get(key) ?? []) }),
     };
   });
+}
+
+interface ElementInstance {
+  elementId: string;
+  elementName: string | null;
+  type: string;
+}
+
+function innermost(elements: ElementInstance[]): string[] {
+  const leaves = elements.filter(({ type }) => !type.includes("PROCESS"));
+  const shown = leaves.length > 0 ? leaves : elements;
+  return [...new Set(shown.map((one) => one.elementName || one.elementId))];
 }
 
 interface Variable {
@@ -81,17 +99,24 @@ async function variablesOf(keys: string[], names: readonly string[], signal: Abo
   return found;
 }
 
-async function errorsOf(keys: string[], signal: AbortSignal): Promise<Map<string, string>> {
-  const found = new Map<string, string>();
-  for (const part of parts(keys)) {
-    const filter = { processInstanceKey: { $in: part }, state: "ACTIVE" };
-    const page = await search<{ processInstanceKey: string; errorMessage: string }>(
-      "/incidents",
-      { filter, page: { limit: 2 * KEYS } },
-      signal,
-    );
-    for (const { processInstanceKey, errorMessage } of page.items) {
-      if (!found.has(processInstanceKey)) found.set(processInstanceKey, errorMessage);
+/** The active rows of each instance. Of an instance with very many, only the first are read. */
+async function activeRows<T>(path: string, keys: string[], signal: AbortSignal) {
+  const found = new Map<string, T[]>();
+  for (let pending of parts(keys)) {
+    while (pending.length > 0) {
+      const filter = { processInstanceKey: { $in: pending }, state: "ACTIVE" };
+      const query = { filter, sort: [{ field: "processInstanceKey" }], page: { limit: KEYS } };
+      const { items, page } = await search<T & { processInstanceKey: string }>(path, query, signal);
+      for (const item of items) {
+        const rows = found.get(item.processInstanceKey);
+        if (rows) rows.push(item);
+        else found.set(item.processInstanceKey, [item]);
+      }
+      const last = items.at(-1)?.processInstanceKey;
+      if (!last || items.length >= page.totalItems) break;
+      // The page may end within its last instance.
+      if (last !== items[0]?.processInstanceKey) found.delete(last);
+      pending = pending.filter((key) => !found.has(key));
     }
   }
   return found;

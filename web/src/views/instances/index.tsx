@@ -8,10 +8,11 @@ import { refine } from "../../router.ts";
 import { Export } from "../../ui/export.tsx";
 import { Filter, Refused } from "../../ui/filter.tsx";
 import { List, type Sorting } from "../../ui/list.tsx";
-import { counted, Empty, number, Title } from "../../ui/parts.tsx";
+import { Empty, number, Title } from "../../ui/parts.tsx";
 import { faultIn, instanceFilter, instanceWords, type Word, wordsOf } from "../../words.ts";
 import { useDefinitions } from "../definitions.ts";
-import { Repairs } from "../repair/index.tsx";
+import { type Action, Actions } from "../repair/actions.tsx";
+import { RepairDialog } from "../repair/index.tsx";
 import { SetVariable } from "../repair/variable.tsx";
 import { chosen, columnsOf, roomFor, wantedBy } from "./columns.tsx";
 import { complete, INSTANCES, type Instance } from "./data.ts";
@@ -27,7 +28,8 @@ const Instances: View = ({ place }) => {
   const asked = JSON.stringify(words);
   const [selected, setSelected] = useState({ of: asked, keys: new Set() as ReadonlySet<string> });
   const keys = selected.of === asked ? selected.keys : none;
-  const [changed, setChanged] = useState<Record<string, unknown>>();
+  const [dialog, setDialog] = useState<{ action: Action; filter: Record<string, unknown> }>();
+  const close = () => setDialog(undefined);
   // An age such as 2h means the same moment for all pages of a list.
   const query = useMemo(() => queryOf(words, sorting), [asked, JSON.stringify(sorting)]);
   const wanted = wantedBy(names);
@@ -45,8 +47,25 @@ const Instances: View = ({ place }) => {
     return <Refused name="Instances" fault={fault} meanings={instanceWords} known={known} />;
   return (
     <>
-      <Title name="Instances">
-        Instances
+      <Title
+        name="Instances"
+        actions={
+          <>
+            <Columns names={names} />
+            <Export<Instance>
+              name="instances"
+              path={INSTANCES}
+              query={() => query}
+              fields={shown.map((column) => ({
+                ...column,
+                title: column.fileTitle ?? column.title,
+              }))}
+              complete={(items, signal) => complete(items, wanted, signal)}
+            />
+          </>
+        }
+      >
+        Instances{" "}
         {total && total.count > 0 && (
           <small class="total">{`${number(total.count)}${total.isMore ? "+" : ""}`}</small>
         )}
@@ -62,18 +81,8 @@ const Instances: View = ({ place }) => {
             total={total}
             filter={query.filter ?? {}}
             clear={() => setSelected({ of: asked, keys: none })}
-            setVariable={setChanged}
+            open={(action, filter) => setDialog({ action, filter })}
           />
-          <div class="actions">
-            <Columns names={names} />
-            <Export<Instance>
-              name="instances"
-              path={INSTANCES}
-              query={() => query}
-              fields={shown}
-              complete={(items, signal) => complete(items, wanted, signal)}
-            />
-          </div>
         </header>
         <List<Instance>
           name="Process instances"
@@ -93,8 +102,11 @@ const Instances: View = ({ place }) => {
           empty={<Nothing isFiltered={words.length > 0} />}
         />
       </section>
-      {/* Not beside its button, which goes if the filter finds none with the new value. */}
-      {changed && <SetVariable filter={changed} close={() => setChanged(undefined)} />}
+      {/* Not beside their buttons, which disappear when the list becomes empty. */}
+      {dialog?.action === "set" && <SetVariable filter={dialog.filter} close={close} />}
+      {dialog && dialog.action !== "set" && (
+        <RepairDialog repair={dialog.action} filter={dialog.filter} close={close} />
+      )}
     </>
   );
 };
@@ -119,41 +131,26 @@ function Scope(props: {
   /** That of the list: an age such as 2h must not mean other instances by now. */
   filter: Record<string, unknown>;
   clear: () => void;
-  /** Asks for a variable of all that a filter finds. */
-  setVariable: (filter: Record<string, unknown>) => void;
+  open: (action: Action, filter: Record<string, unknown>) => void;
 }) {
-  const { words, keys, total, clear } = props;
-  const variable = (filter: () => Record<string, unknown>) => (
-    <button type="button" onClick={() => props.setVariable(filter())}>
-      Set a variable…
-    </button>
-  );
-  if (keys.size > 0) {
-    const filter = () => ({ processInstanceKey: { $in: [...keys] } });
-    return (
-      <div class="scope">
-        <strong>{counted(keys.size, "chosen", "chosen")}</strong>
-        <Repairs filter={filter} />
-        {variable(filter)}
-        <button type="button" class="plain" onClick={clear}>
-          Choose none
-        </button>
-      </div>
-    );
-  }
-  if (words.length === 0 || !total) {
-    return <p class="muted">Filter, or choose rows, to change many at once.</p>;
+  const { words, keys, total, clear, open } = props;
+  const hasSelection = keys.size > 0;
+  if (!total || (words.length === 0 && !hasSelection)) {
+    return <p class="muted">Filter or select rows for a batch operation.</p>;
   }
   if (total.count === 0) return <span />;
+  const filter = hasSelection ? { processInstanceKey: { $in: [...keys] } } : props.filter;
+  const all =
+    total.count === 1 ? "1 result" : `All ${number(total.count)}${total.isMore ? "+" : ""}`;
   return (
     <div class="scope">
-      <strong>
-        {total.count === 1
-          ? "The one found"
-          : `All ${number(total.count)}${total.isMore ? "+" : ""}`}
-      </strong>
-      <Repairs filter={() => props.filter} />
-      {variable(() => props.filter)}
+      <strong>{hasSelection ? `${number(keys.size)} selected` : all}</strong>
+      <Actions filter={filter} open={(action) => open(action, filter)} />
+      {hasSelection && (
+        <button type="button" class="plain" onClick={clear}>
+          Clear selection
+        </button>
+      )}
     </div>
   );
 }
@@ -161,14 +158,14 @@ function Scope(props: {
 function Nothing({ isFiltered }: { isFiltered: boolean }) {
   if (isFiltered) {
     return (
-      <Empty title="No instance fits all of these words.">
-        Take one away, or change it. Ended instances are kept for 30 days, unless set otherwise.
+      <Empty title="No instances match this filter.">
+        Remove or change a condition. By default, finished instances are kept for 30 days.
       </Empty>
     );
   }
   return (
-    <Empty title="No process has been started yet.">
-      <a href="/processes">Start one</a>
+    <Empty title="No process instances yet.">
+      <a href="/processes">Start an instance</a>
     </Empty>
   );
 }

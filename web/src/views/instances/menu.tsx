@@ -2,6 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { refine } from "../../router.ts";
+import { Dropdown } from "../../ui/menu.tsx";
 import { columns } from "./columns.tsx";
 
 /** The menu of columns. Variables are columns, too. */
@@ -32,32 +33,27 @@ export function Columns({ names }: { names: readonly string[] }) {
   };
   const variables = names.filter((name) => name.startsWith("="));
   return (
-    <>
-      <button type="button" popovertarget="columns">
-        Columns
+    <Dropdown label="Columns">
+      {[...columns.map(({ name, title }) => ({ name, title })), ...variables.map(asItem)].map(
+        ({ name, title }) => (
+          <label key={name}>
+            <input type="checkbox" checked={names.includes(name)} onChange={() => toggle(name)} />
+            {title}
+          </label>
+        ),
+      )}
+      <form onSubmit={add}>
+        <input
+          aria-label="Variable to show"
+          placeholder="Variable, such as orderId"
+          value={variable}
+          onInput={(event) => setVariable(event.currentTarget.value)}
+        />
+      </form>
+      <button type="button" class="plain" onClick={() => show([])}>
+        Reset to default
       </button>
-      <div id="columns" popover="auto" class="menu" role="group" aria-label="Columns">
-        {[...columns.map(({ name, title }) => ({ name, title })), ...variables.map(asItem)].map(
-          ({ name, title }) => (
-            <label key={name}>
-              <input type="checkbox" checked={names.includes(name)} onChange={() => toggle(name)} />
-              {title}
-            </label>
-          ),
-        )}
-        <form onSubmit={add}>
-          <input
-            aria-label="Variable to show"
-            placeholder="Variable, such as orderId"
-            value={variable}
-            onInput={(event) => setVariable(event.currentTarget.value)}
-          />
-        </form>
-        <button type="button" class="plain" onClick={() => show([])}>
-          As at first
-        </button>
-      </div>
-    </>
+    </Dropdown>
   );
 }
 

@@ -1,7 +1,16 @@
 // Batch operations, and what came of what they have changed.
 
 import { search } from "../../api/client.ts";
-import { type Group, grouped, headline, type Job, type Retried, resultOf } from "../../outcome.ts";
+import type { Mapping } from "../../migration.ts";
+import {
+  type Group,
+  grouped,
+  headline,
+  type ItemResult,
+  type Job,
+  type Retried,
+  resultOf,
+} from "../../outcome.ts";
 
 export interface Operation {
   batchOperationKey: string;
@@ -13,6 +22,11 @@ export interface Operation {
   operationsTotalCount: number;
   operationsFailedCount: number;
   operationsCompletedCount: number;
+  /** Completed retries whose element raised a new incident. Older brokers lack this and the next three. */
+  operationsFailedAgainCount?: number;
+  processDefinitionIds?: string[];
+  filter?: Record<string, unknown> | null;
+  plan?: { targetProcessDefinitionKey?: string; moveInstructions?: Mapping[] } | null;
   errors: { partitionId: number; type: string; message: string }[];
 }
 
@@ -20,6 +34,7 @@ export interface Item {
   itemKey: string;
   processInstanceKey: string | null;
   state: string;
+  failedAgain?: boolean;
   processedDate: string | null;
   errorMessage: string | null;
 }
@@ -47,6 +62,10 @@ export const nameOf = (type: string) => names[type]?.[0] ?? inWords(type);
 export const doneOf = (type: string) => names[type]?.[1] ?? "done";
 export const isRetry = (type: string) => type === "RESOLVE_INCIDENT";
 
+/** Items that were rejected, or retried without success. */
+export const failuresOf = (operation: Operation) =>
+  operation.operationsFailedCount + (operation.operationsFailedAgainCount ?? 0);
+
 /** What came of the items of an operation. */
 export interface Outcome {
   groups: Group[];
@@ -64,7 +83,7 @@ export const SEEN_MAX = 10_000;
  * were refused are looked at: `withCounts` adds the rest.
  */
 export async function outcomeOf(operation: Operation, signal: AbortSignal): Promise<Outcome> {
-  const results: { result: Group["result"]; about: string }[] = [];
+  const results: ItemResult[] = [];
   const { batchOperationKey } = operation;
   const hasAll = isRetry(operation.batchOperationType);
   const refused = { state: { $in: ["FAILED", "SKIPPED", "CANCELED"] } };
@@ -90,16 +109,18 @@ async function resultsOf(items: Item[], signal: AbortSignal) {
         ? { result: "not known" as const, about: "" }
         : { result: "refused" as const, about: headline(errorMessage ?? inWords(state)) },
     );
-  const keys = executed.map((item) => item.itemKey);
-  return [...others, ...(await look(keys, signal))];
+  return [...others, ...(await look(executed, signal))];
 }
 
 /** The outcome with what the operation has counted itself, if its items need no look. */
 export function withCounts(operation: Operation, outcome: Outcome): Outcome {
   if (isRetry(operation.batchOperationType)) return outcome;
   const { operationsTotalCount: total, operationsCompletedCount: done } = operation;
-  const left = Math.max(0, total - done - outcome.seen);
+  // Beyond `SEEN_MAX`, failures are counted without their reasons.
+  const unread = Math.max(0, operation.operationsFailedCount - outcome.seen);
+  const left = Math.max(0, total - done - outcome.seen - unread);
   const counts: Group[] = [
+    { result: "refused", about: "", count: unread },
     { result: "done", about: "", count: done },
     { result: "not known", about: "", count: left },
   ];
@@ -107,13 +128,14 @@ export function withCounts(operation: Operation, outcome: Outcome): Outcome {
 }
 
 /** Where the elements are whose incidents were resolved. */
-async function look(keys: string[], signal: AbortSignal) {
+async function look(items: Item[], signal: AbortSignal) {
+  const keys = items.map((item) => item.itemKey);
   const retried = await byKey<Retried>("/incidents", "incidentKey", keys, {}, signal);
   const known = [...retried.values()];
   const elements = known.map((one) => one.elementInstanceKey);
   const jobs = known.flatMap((one) => one.jobKey ?? []);
   const [open, current] = await Promise.all([
-    byKey<{ incidentKey: string; elementInstanceKey: string; errorMessage: string }>(
+    byKey<{ incidentKey: string; elementInstanceKey: string; errorMessage: string; cause: string }>(
       "/incidents",
       "elementInstanceKey",
       elements,
@@ -122,10 +144,15 @@ async function look(keys: string[], signal: AbortSignal) {
     ),
     byKey<Job>("/jobs", "jobKey", jobs, {}, signal),
   ]);
-  return keys.map((key) => {
-    const one = retried.get(key);
+  return items.map(({ itemKey, failedAgain }) => {
+    const one = retried.get(itemKey);
     if (!one) return { result: "not known" as const, about: "" };
-    return resultOf(one, open.get(one.elementInstanceKey), current.get(one.jobKey ?? ""));
+    return resultOf(
+      one,
+      open.get(one.elementInstanceKey),
+      current.get(one.jobKey ?? ""),
+      failedAgain,
+    );
   });
 }
 

@@ -8,27 +8,39 @@ import { Export } from "../../ui/export.tsx";
 import { type Column, List } from "../../ui/list.tsx";
 import { Empty, number, Title } from "../../ui/parts.tsx";
 import { Ago } from "../../ui/time.tsx";
-import { nameOf, OPERATIONS, type Operation } from "./data.ts";
+import { failuresOf, nameOf, OPERATIONS, type Operation } from "./data.ts";
+import { describeFilter } from "./filter.ts";
 import { OneOperation } from "./operation.tsx";
 import { OperationState, Progress } from "./state.tsx";
+
+/** The width in pixels that the columns need. */
+const ROOM = 1000;
+
+function textColumn(title: string, value: (item: Operation) => string | null | undefined) {
+  const cell = (item: Operation) => <span title={value(item) ?? ""}>{value(item) || "–"}</span>;
+  return { title, value, cell };
+}
 
 const columns: (Column<Operation> & Field<Operation>)[] = [
   {
     title: "Operation",
+    width: "130px",
     cell: (item) => (
       <a href={`/operations/${item.batchOperationKey}`}>{nameOf(item.batchOperationType)}</a>
     ),
     value: (item) => nameOf(item.batchOperationType),
   },
+  textColumn("Process", (item) => item.processDefinitionIds?.join(", ")),
+  { ...textColumn("Filter", (item) => describeFilter(item.filter)), isMinor: true },
   {
     title: "State",
-    width: "124px",
-    cell: (item) => <OperationState state={item.state} />,
+    width: "180px",
+    cell: (item) => <OperationState operation={item} />,
     value: (item) => item.state.toLowerCase(),
   },
   {
     title: "Items",
-    width: "200px",
+    width: "130px",
     isNumber: true,
     cell: (item) => <Progress operation={item} />,
     value: (item) => item.operationsTotalCount,
@@ -37,25 +49,12 @@ const columns: (Column<Operation> & Field<Operation>)[] = [
     title: "Failed",
     width: "80px",
     isNumber: true,
-    cell: (item) => number(item.operationsFailedCount),
-    value: (item) => item.operationsFailedCount,
+    cell: (item) => number(failuresOf(item)),
+    value: failuresOf,
   },
+  { ...textColumn("User", (item) => item.actorId), width: "100px" },
   {
-    title: "By",
-    width: "160px",
-    isMinor: true,
-    cell: (item) => item.actorId ?? <span class="muted">–</span>,
-    value: (item) => item.actorId,
-  },
-  {
-    title: "Key",
-    width: "158px",
-    isMinor: true,
-    cell: (item) => <span class="key">{item.batchOperationKey}</span>,
-    value: (item) => item.batchOperationKey,
-  },
-  {
-    title: "Began",
+    title: "Started",
     width: "116px",
     field: "startDate",
     isTime: true,
@@ -77,7 +76,7 @@ const Operations: View = ({ place }) => {
             name="operations"
             path={OPERATIONS}
             query={() => ({ sort: [sorting] })}
-            fields={columns}
+            fields={[...columns, { title: "Key", value: (item) => item.batchOperationKey }]}
           />
         }
       >
@@ -90,12 +89,13 @@ const Operations: View = ({ place }) => {
           load={(page, signal) => search(OPERATIONS, { sort: [sorting], page }, signal)}
           itemKey={(item) => item.batchOperationKey}
           columns={columns}
+          room={ROOM}
           sorting={sorting}
           onSort={({ order }) => refine({ sort: order === "ASC" ? "startDate" : undefined })}
           empty={
-            <Empty title="Nothing has been changed for many instances at once.">
+            <Empty title="No batch operations yet.">
               Retries, cancellations, moves and migrations of <a href="/instances">instances</a> are
-              listed here, with what came of them.
+              listed here, with their results.
             </Empty>
           }
         />

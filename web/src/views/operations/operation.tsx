@@ -9,8 +9,10 @@ import { List } from "../../ui/list.tsx";
 import { counted, Empty, Failure, number, Title } from "../../ui/parts.tsx";
 import { type Kind, State } from "../../ui/state.tsx";
 import { Ago, Time } from "../../ui/time.tsx";
+import type { Definition } from "../definitions.ts";
 import {
   doneOf,
+  failuresOf,
   ITEMS,
   type Item,
   isRetry,
@@ -21,6 +23,7 @@ import {
   SEEN_MAX,
   withCounts,
 } from "./data.ts";
+import { describeFilter } from "./filter.ts";
 import { OperationState, Progress } from "./state.tsx";
 
 /** Time between two looks, and what each item adds: many cost the cluster more. */
@@ -42,12 +45,12 @@ export function OneOperation({ of }: { of: string }) {
         trail={<a href="/operations">Operations</a>}
         actions={operation && <Actions operation={operation} reload={loaded.reload} />}
       >
-        {title} {operation && <OperationState state={operation.state} />}
+        {title} {operation && <OperationState operation={operation} />}
       </Title>
       {isUnknown ? (
         <section class="panel">
-          <Empty title="No such operation is known yet.">
-            One that has just begun appears here by itself.
+          <Empty title="Operation not found.">
+            If it has just been started, it will appear here automatically.
           </Empty>
         </section>
       ) : (
@@ -90,7 +93,7 @@ function Actions({ operation, reload }: { operation: Operation; reload: () => vo
         </button>
       )}
       <button type="button" class="danger" onClick={() => change("cancellation")}>
-        Stop for good
+        Cancel operation
       </button>
     </>
   );
@@ -99,14 +102,13 @@ function Actions({ operation, reload }: { operation: Operation; reload: () => vo
 const results: Record<Result, { kind: Kind; say: (operation: Operation) => string }> = {
   "failed again": { kind: "stuck", say: () => "failed again" },
   refused: { kind: "stuck", say: ({ batchOperationType }) => `not ${doneOf(batchOperationType)}` },
-  waits: { kind: "waiting", say: () => "wait for a worker" },
-  working: { kind: "running", say: () => "are with a worker" },
-  "went on": { kind: "done", say: () => "went on" },
+  waits: { kind: "waiting", say: () => "waiting for a worker" },
+  working: { kind: "running", say: () => "activated by a worker" },
+  "went on": { kind: "done", say: () => "continued" },
   done: { kind: "done", say: ({ batchOperationType }) => doneOf(batchOperationType) },
   "not known": {
     kind: "ended",
-    say: ({ batchOperationType }) =>
-      isRetry(batchOperationType) ? "not known yet" : "still to be done",
+    say: ({ state }) => (state === "CANCELED" ? "not processed" : "pending"),
   },
 };
 
@@ -125,12 +127,12 @@ function Outcome({ operation }: { operation: Operation }) {
   return (
     <section class="panel" aria-labelledby="outcome">
       <header>
-        <h2 id="outcome">What came of {total === 1 ? "it" : `the ${number(total)}`}</h2>
-        {isRetry(operation.batchOperationType) && (
-          <span class="muted">Incidents, as their instances are now</span>
-        )}
+        <h2 id="outcome">Results</h2>
+        <span class="muted">
+          {counted(total, isRetry(operation.batchOperationType) ? "incident" : "instance")}
+        </span>
       </header>
-      {!data && <p class="inside muted">Looking…</p>}
+      {!data && <p class="inside muted">Loading…</p>}
       {data && data.groups.length === 0 && <Nothing operation={operation} />}
       {data && data.groups.length > 0 && (
         <div class="inside outcome">
@@ -155,8 +157,8 @@ function Outcome({ operation }: { operation: Operation }) {
 }
 
 function Nothing({ operation }: { operation: Operation }) {
-  if (operation.state === "CREATED") return <Empty title="The cluster is looking for instances." />;
-  return <Empty title="There was nothing to change any more." />;
+  if (operation.state === "CREATED") return <Empty title="Selecting instances…" />;
+  return <Empty title="No instance matched the filter when the operation started." />;
 }
 
 /** The parts of all, as large as their numbers. The table has the same in words. */
@@ -188,13 +190,13 @@ function Row({ group, operation }: { group: Group; operation: Operation }) {
       <td>
         {group.result === "waits" || group.result === "working" ? (
           <>
-            type <code>{group.about}</code>
+            job type <code>{group.about}</code>
           </>
         ) : (
           group.about
         )}
       </td>
-      <td class="number">{link && <a href={link}>Show them</a>}</td>
+      <td class="number">{link && <a href={link}>Show instances</a>}</td>
     </tr>
   );
 }
@@ -202,13 +204,20 @@ function Row({ group, operation }: { group: Group; operation: Operation }) {
 function Facts({ operation }: { operation: Operation }) {
   const all = address(["instances"], { operation: operation.batchOperationKey });
   return (
-    <section class="panel" aria-label="About it">
+    <section class="panel" aria-label="Details">
       <dl class="inside facts">
+        <dt>Process</dt>
+        <dd>{operation.processDefinitionIds?.join(", ") || "–"}</dd>
+        <dt>Filter</dt>
+        <dd>{describeFilter(operation.filter)}</dd>
+        {operation.plan && <Target {...operation.plan} />}
         <dt>Processed</dt>
         <dd>
-          <Progress operation={operation} /> · <a href={all}>Show the instances</a>
+          <Progress operation={operation} /> · <a href={all}>Show all instances</a>
         </dd>
-        <dt>Began</dt>
+        <dt>Failed</dt>
+        <dd>{number(failuresOf(operation))}</dd>
+        <dt>Started</dt>
         <dd>
           <Ago at={operation.startDate} />
           {operation.actorId && ` by ${operation.actorId}`}
@@ -237,6 +246,30 @@ function Facts({ operation }: { operation: Operation }) {
   );
 }
 
+/** The target version of a migration, or the moves of a modification. */
+function Target({
+  targetProcessDefinitionKey: key,
+  moveInstructions = [],
+}: NonNullable<Operation["plan"]>) {
+  const { data } = useLoaded(
+    async (signal) =>
+      key ? call<Definition>("GET", `/process-definitions/${key}`, { signal }) : undefined,
+    [key],
+    { live: false },
+  );
+  const moves = moveInstructions.map((one) => `${one.sourceElementId} → ${one.targetElementId}`);
+  return (
+    <>
+      <dt>{key ? "Target" : "Moves"}</dt>
+      <dd>
+        {data
+          ? `${data.name || data.processDefinitionId} version ${data.version}`
+          : (key ?? moves.join(", "))}
+      </dd>
+    </>
+  );
+}
+
 /** The items that could not be changed, with their reasons. */
 function Items({ operation }: { operation: Operation }) {
   const failed = operation.operationsFailedCount;
@@ -245,10 +278,10 @@ function Items({ operation }: { operation: Operation }) {
   return (
     <section class="panel" aria-labelledby="items">
       <header>
-        <h2 id="items">{counted(failed, "item")} could not be changed</h2>
+        <h2 id="items">{counted(failed, "rejected item")}</h2>
       </header>
       <List<Item>
-        name="Items that could not be changed"
+        name="Rejected items"
         inputs={[operation.batchOperationKey]}
         load={(page, signal) => search(ITEMS, { filter, page }, signal)}
         itemKey={(item) => item.itemKey}
@@ -270,7 +303,7 @@ function Items({ operation }: { operation: Operation }) {
             cell: ({ errorMessage }) => <span title={errorMessage ?? ""}>{errorMessage}</span>,
           },
         ]}
-        empty={<Empty title="The list is not there yet." />}
+        empty={<Empty title="The items are not indexed yet." />}
       />
     </section>
   );

@@ -2,19 +2,26 @@
 
 import { number } from "../../ui/parts.tsx";
 import { type Kind, State } from "../../ui/state.tsx";
-import type { Operation } from "./data.ts";
+import { failuresOf, type Operation } from "./data.ts";
 
 const states: Record<string, [Kind, string]> = {
-  CREATED: ["running", "Collecting"],
+  CREATED: ["running", "Created"],
   ACTIVE: ["running", "Running"],
   SUSPENDED: ["waiting", "Suspended"],
-  COMPLETED: ["done", "Done"],
-  PARTIALLY_COMPLETED: ["stuck", "Partly done"],
+  COMPLETED: ["done", "Completed"],
+  PARTIALLY_COMPLETED: ["stuck", "Partially completed"],
   FAILED: ["stuck", "Failed"],
   CANCELED: ["ended", "Cancelled"],
 };
 
-export function OperationState({ state }: { state: string }) {
+export function OperationState({ operation }: { operation: Operation }) {
+  const { state, operationsTotalCount: total } = operation;
+  const failures = failuresOf(operation);
+  if (state === "COMPLETED" && failures > 0) {
+    return (
+      <State kind="stuck">{failures < total ? "Some items failed" : "All items failed"}</State>
+    );
+  }
   const [kind, name] = states[state] ?? ["ended", state];
   return <State kind={kind}>{name}</State>;
 }

@@ -1,80 +1,100 @@
-// What a repair needs to know before it begins, and how it is begun.
+// Counts the instances of a batch operation, previews it and starts it.
 
-import { call, callForText, count, type Search, search, type Total } from "../../api/client.ts";
-import { preview } from "../../api/preview.ts";
-import { expected, type Group, grouped, type Tried } from "../../outcome.ts";
-import { type Element, flowNodes, type Mapping, type Repair, repairable } from "../../repair.ts";
+import { call, count, search, type Total } from "../../api/client.ts";
+import { type Preview, preview, timerLines } from "../../api/preview.ts";
+import type { FlowElement } from "../../migration.ts";
+import { expected, grouped } from "../../outcome.ts";
+import { both, narrowed, type Repair, repairable } from "../../repair.ts";
 import { INSTANCES, type Instance } from "../instances/data.ts";
+import { elementsOf } from "./model.ts";
 
 type Filter = Record<string, unknown>;
 
-/** A version of a process with instances that would be changed. */
+/** The affected instances of one process version. */
 export interface Version extends Total {
   key: string;
   id: string;
   name: string;
   version: number;
+  filter: Filter;
 }
 
-/** What a repair would change. */
+/** The instances that an operation would change. */
 export interface Affected extends Total {
-  /** `undefined` if it can change none. */
-  filter: Filter | undefined;
+  filter: Filter;
   versions: Version[];
-  /** There may be others of further versions. */
+  /** There are further versions. */
   isPart: boolean;
+  /** Selected instances to which it does not apply; 0 if there are too many to count. */
+  skipped: number;
+  /** The number of those that only need to be resumed, and their filter. */
+  suspended: (Total & { filter: Filter }) | undefined;
 }
 
-/** Instances whose versions are looked at. */
-const SAMPLE = 1000;
+/** A request that starts a batch operation, and the number of its instances. */
+export interface Batch extends Total {
+  body: object;
+}
 
-/** Counts what a repair would change, and says of which versions it is. */
+/** Versions that a dialog lists, and that one migration or modification handles. */
+const VERSIONS_MAX = 20;
+
+export async function matching(filter: Filter, signal: AbortSignal) {
+  return { ...(await count(INSTANCES, filter, signal)), filter };
+}
+
 export async function affected(
   given: Filter,
   repair: Repair,
   signal: AbortSignal,
 ): Promise<Affected> {
   const filter = repairable(given, repair);
-  if (!filter) return { filter, count: 0, isMore: false, versions: [], isPart: false };
-  const query: Search = { filter, page: { limit: SAMPLE } };
-  const { items, page } = await search<Instance>(INSTANCES, query, signal);
-  const versions = new Map<string, Version>();
-  for (const item of items) {
-    const key = item.processDefinitionKey;
-    const known = versions.get(key);
-    if (known) known.count += 1;
-    else {
-      const id = item.processDefinitionId;
-      const name = item.processDefinitionName || id;
-      versions.set(key, {
-        key,
-        id,
-        name,
-        version: item.processDefinitionVersion,
-        count: 1,
-        isMore: false,
-      });
-    }
-  }
-  const found = [...versions.values()];
-  if (items.length < page.totalItems) {
-    await Promise.all(found.map((version) => countAll(version, filter, signal)));
-  }
-  const sum = found.reduce((all, version) => all + version.count, 0);
+  const needsResume = ["retry", "move", "migrate"].includes(repair);
+  const resumable = narrowed(given, {
+    state: "SUSPENDED",
+    ...(repair === "retry" && { hasIncident: true }),
+  });
+  const [total, all, suspended, versions] = await Promise.all([
+    matching(filter, signal),
+    matching(given, signal),
+    needsResume ? matching(resumable, signal) : undefined,
+    versionsIn(filter, signal),
+  ]);
   return {
-    filter,
-    count: page.totalItems,
-    isMore: page.hasMoreTotalItems,
-    versions: found.sort((a, b) => b.count - a.count),
-    isPart: sum < page.totalItems || page.hasMoreTotalItems,
+    ...total,
+    versions: versions.slice(0, VERSIONS_MAX),
+    isPart: versions.length > VERSIONS_MAX,
+    skipped: all.isMore ? 0 : Math.max(0, all.count - total.count),
+    suspended,
   };
 }
 
-/** Counts the instances of a version, of which only some were looked at. */
-async function countAll(version: Version, filter: Filter, signal: AbortSignal): Promise<void> {
-  const asked = filter.processDefinitionKey;
-  const processDefinitionKey = { ...(typeof asked === "object" && asked), $eq: version.key };
-  Object.assign(version, await count(INSTANCES, { ...filter, processDefinitionKey }, signal));
+/** Finds the versions one by one: a sample of instances would miss the rare ones. */
+async function versionsIn(given: Filter, signal: AbortSignal): Promise<Version[]> {
+  const versions: Version[] = [];
+  let rest = given;
+  while (versions.length <= VERSIONS_MAX) {
+    const found = await search<Instance>(INSTANCES, { filter: rest, page: { limit: 1 } }, signal);
+    const [item] = found.items;
+    if (!item) break;
+    const filter = narrowed(given, { processDefinitionKey: item.processDefinitionKey });
+    versions.push({
+      ...(await count(INSTANCES, filter, signal)),
+      key: item.processDefinitionKey,
+      id: item.processDefinitionId,
+      name: item.processDefinitionName || item.processDefinitionId,
+      version: item.processDefinitionVersion,
+      filter,
+    });
+    rest = narrowed(given, { processDefinitionKey: { $notIn: versions.map(({ key }) => key) } });
+  }
+  return versions.sort((a, b) => b.count - a.count);
+}
+
+/** The instances with a token at one of these elements. */
+export function activeAt(filter: Filter, elements: string[], signal: AbortSignal) {
+  const there = { elementId: { $in: elements }, elementInstanceState: "ACTIVE" };
+  return matching(both(filter, there), signal);
 }
 
 const paths: Record<Repair, string> = {
@@ -86,78 +106,49 @@ const paths: Record<Repair, string> = {
   resume: "resumption",
 };
 
-/** What migrations and moves need besides the filter. */
-export interface Plan {
-  /** Whom it changes, if that depends on it. */
-  affected?: Affected;
-  target?: string;
-  mappings?: readonly Mapping[];
-}
-
-function bodyOf(repair: Repair, { target, mappings = [] }: Plan): object {
-  if (repair === "migrate") {
-    const plan = { targetProcessDefinitionKey: target, mappingInstructions: mappings };
-    return { migrationPlan: plan };
-  }
-  return repair === "move" ? { moveInstructions: mappings } : {};
-}
-
-/** Begins a repair, and gives the key of its batch operation. */
-export async function begin(repair: Repair, filter: Filter, plan: Plan = {}): Promise<string> {
-  const body = { filter, ...bodyOf(repair, plan) };
+/** Starts a batch operation and returns its key. */
+export async function begin(repair: Repair, { body }: Batch): Promise<string> {
   const path = `${INSTANCES}/${paths[repair]}`;
   const { batchOperationKey } = await call<{ batchOperationKey: string }>("POST", path, { body });
   return batchOperationKey;
 }
 
-/** Lets the engine evaluate a repair for some of the instances, without changing anything. */
-export async function tryOut(
-  repair: Repair,
-  filter: Filter,
-  plan: Plan,
-  signal: AbortSignal,
-): Promise<Group[]> {
-  const body = { filter, ...bodyOf(repair, plan) };
+/** Runs the batches as dry runs, each on a sample of its instances. */
+export async function tryOut(repair: Repair, batches: readonly Batch[], signal: AbortSignal) {
   const path = `${INSTANCES}/${paths[repair]}`;
-  const { sample } = await preview<{ sample: Tried[] }>("POST", path, body, signal);
-  return grouped(sample.map(expected));
+  const tried: { preview: Preview }[] = [];
+  for (const { body } of batches) {
+    tried.push(...(await preview<{ sample: typeof tried }>("POST", path, body, signal)).sample);
+  }
+  return {
+    size: tried.length,
+    groups: grouped(tried.map(expected)),
+    timers: timerLines(tried.map((one) => one.preview)),
+  };
 }
 
-/** The elements of a version, from its model. */
-export async function elementsOf(key: string, signal?: AbortSignal): Promise<Element[]> {
-  const xml = await callForText(`/process-definitions/${key}/xml`, signal);
-  const model = new DOMParser().parseFromString(xml, "application/xml");
-  const tags = [...model.getElementsByTagName("*")].map((tag) => ({
-    type: tag.localName,
-    id: tag.getAttribute("id") ?? "",
-    name: tag.getAttribute("name") ?? "",
-  }));
-  return flowNodes(tags);
+/** A version with its elements, and the number of tokens at each active one. */
+export interface Source extends Version {
+  elements: FlowElement[];
+  tokens: Map<string, number>;
 }
 
-/** The elements at which the instances are, with the number of their tokens. */
-export async function places(
+export async function sourcesOf(
   versions: readonly Version[],
-  filter: Filter,
   signal: AbortSignal,
-): Promise<(Element & { tokens: number })[]> {
-  const found = new Map<string, Element & { tokens: number }>();
-  for (const { key } of versions) {
+): Promise<Source[]> {
+  const sources: Source[] = [];
+  for (const version of versions) {
     const [elements, { items }] = await Promise.all([
-      elementsOf(key, signal),
+      elementsOf(version.key, version.id, signal),
       call<{ items: { elementId: string; active: number; incidents: number }[] }>(
         "POST",
-        `/process-definitions/${key}/statistics/element-instances`,
-        { body: { filter }, signal },
+        `/process-definitions/${version.key}/statistics/element-instances`,
+        { body: { filter: version.filter }, signal },
       ),
     ]);
-    for (const { elementId, active, incidents } of items) {
-      const element = elements.find((one) => one.id === elementId);
-      const tokens = active + incidents;
-      if (!element || tokens === 0) continue;
-      const before = found.get(elementId)?.tokens ?? 0;
-      found.set(elementId, { ...element, tokens: before + tokens });
-    }
+    const tokens = items.map((one) => [one.elementId, one.active + one.incidents] as const);
+    sources.push({ ...version, elements, tokens: new Map(tokens.filter(([, sum]) => sum > 0)) });
   }
-  return [...found.values()];
+  return sources;
 }

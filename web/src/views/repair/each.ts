@@ -2,6 +2,7 @@
 // What came of every one is counted once. Knows no browser.
 
 import { type Page, Problem } from "../../api/client.ts";
+import { common } from "../../cause.ts";
 import { headline } from "../../outcome.ts";
 
 /** A page that somebody has to keep open sends so many requests in a few minutes. */
@@ -91,7 +92,7 @@ export async function setEach(
         const status = error instanceof Problem ? error.status : 0;
         if (status === 0) isCutOff = true;
         const kind = status >= 400 && status < 500 ? "refused" : "unsure";
-        const reason = headline(error instanceof Error ? error.message : String(error));
+        const reason = common(headline(error instanceof Error ? error.message : String(error)));
         const alike = failed[kind].get(reason);
         if (alike) alike.push(key);
         else failed[kind].set(reason, [key]);

@@ -1,157 +1,156 @@
-// Repairs of many instances at once. Before each stands how many it changes; afterwards the page of
-// its operation says what came of them.
+// The dialog of a batch operation: which instances it changes, which it skips, and its preview.
 
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
+import type { Total } from "../../api/client.ts";
 import { useLoaded } from "../../live.ts";
 import type { Repair } from "../../repair.ts";
 import { go } from "../../router.ts";
-import { Dialog, Failure, number } from "../../ui/parts.tsx";
-import { type Affected, affected, begin, type Plan } from "./data.ts";
-import { Elements } from "./elements.tsx";
+import { counted, Dialog, Failure, number } from "../../ui/parts.tsx";
+import { type Affected, affected, type Batch, begin } from "./data.ts";
+import { Plan } from "./elements.tsx";
 import { hasPreview, Preview } from "./preview.tsx";
 
 type Filter = Record<string, unknown>;
 
-interface Kind {
-  repair: Repair;
-  action: string;
-  about: string;
-  /** Why it can change none. */
-  none: string;
-  isDanger?: boolean;
-}
-
-const kinds: readonly Kind[] = [
-  {
-    repair: "retry",
+/** The verb of each operation, its effect, and why it skips an instance. */
+const texts: Record<Repair, { action: string; about: string; scope: string }> = {
+  retry: {
     action: "Retry",
     about:
-      "All that has failed in these instances is tried again, whatever the cause. Jobs that have used up their retries get a new one.",
-    none: "None of these is stuck.",
+      "All incidents of these instances and their called instances are retried, whatever their cause. A job without retries gets one more.",
+    scope: "Only running instances with an incident can be retried.",
   },
-  {
-    repair: "move",
+  move: {
     action: "Move",
-    about: "Tokens leave an element, and go on at another one.",
-    none: "None of these is running.",
+    about: "Tokens are cancelled at the source element and added at the target element.",
+    scope: "Only running instances can be modified.",
   },
-  {
-    repair: "migrate",
+  migrate: {
     action: "Migrate",
-    about: "The instances go on in another version of their process.",
-    none: "None of these is running.",
+    about: "The instances continue in another version of their process.",
+    scope: "Only running instances can be migrated.",
   },
-  {
-    repair: "suspend",
+  suspend: {
     action: "Suspend",
-    about: "The instances stand still until somebody resumes them. Workers get none of their jobs.",
-    none: "None of these is running.",
+    about:
+      "Until the instances are resumed, their jobs are not activated and their timers do not fire. Called instances keep running unless they are selected too.",
+    scope: "Only running instances can be suspended.",
   },
-  {
-    repair: "resume",
+  resume: {
     action: "Resume",
-    about: "The instances go on where they stand. What was due meanwhile happens now.",
-    none: "None of these is suspended.",
+    about:
+      "The instances continue, and overdue timers fire immediately. Suspended called instances are resumed only if they are selected too.",
+    scope: "Only suspended instances can be resumed.",
   },
-  {
-    repair: "cancel",
+  cancel: {
     action: "Cancel",
-    about: "The instances end here, with all that they have called. This can't be undone.",
-    none: "None of these can be cancelled: they have ended, or were called by others, which can be.",
-    isDanger: true,
+    about:
+      "The instances and their called instances are terminated. They can be restored only from a backup.",
+    scope:
+      "Finished instances cannot be cancelled, and called instances only through their root instance.",
   },
-];
+};
 
-/** What is suspended can only be resumed, and what runs can't. */
-const offered = ({ state }: Filter) =>
-  kinds.filter(({ repair }) => (repair === "resume") === (state === "SUSPENDED"));
-
-/** Buttons for all repairs of what a filter finds. */
-export function Repairs({ filter }: { filter: () => Filter }) {
-  const [open, setOpen] = useState<{ repair: Repair; filter: Filter }>();
-  return (
-    <>
-      {offered(filter()).map(({ repair, action }) => (
-        <button type="button" key={repair} onClick={() => setOpen({ repair, filter: filter() })}>
-          {action}…
-        </button>
-      ))}
-      {open && <RepairDialog {...open} close={() => setOpen(undefined)} />}
-    </>
-  );
+interface Properties {
+  repair: Repair;
+  filter: Filter;
+  close: () => void;
 }
 
-/** Asks before a repair, begins it, and goes to its operation. */
-export function RepairDialog(props: { repair: Repair; filter: Filter; close: () => void }) {
-  const { repair, filter, close } = props;
-  const kind = kinds.find((one) => one.repair === repair);
-  const { data, error } = useLoaded(
-    (signal) => affected(filter, repair, signal),
-    [filter, repair],
-    {
-      live: false,
-    },
-  );
-  const [plan, setPlan] = useState<Plan>();
+/** Confirms an operation, starts it, and opens its page. */
+export function RepairDialog(props: Properties) {
+  const [suspended, resume] = useState<Filter>();
+  const shown: Properties = suspended ? { ...props, repair: "resume", filter: suspended } : props;
+  return <Confirmation key={shown.repair} {...shown} resume={resume} />;
+}
+
+type Resume = (filter: Filter) => void;
+
+function Confirmation({ repair, filter, close, resume }: Properties & { resume: Resume }) {
+  const { action, about, scope } = texts[repair];
+  const { data, error } = useLoaded((signal) => affected(filter, repair, signal), [filter], {
+    live: false,
+  });
+  const [planned, setPlanned] = useState<Batch[]>([]);
   const needsPlan = repair === "migrate" || repair === "move";
-  if (!kind) return null;
-  const changed = needsPlan ? plan?.affected : data;
-  const submit = async () => {
-    if (!changed?.filter) return;
-    const key = await begin(repair, changed.filter, plan);
-    go(`/operations/${key}`);
-  };
   const hasAny = !!data && data.count > 0;
-  const count = changed && changed.count > 0 ? ` ${amount(changed)}` : "";
+  const batches = hasAny && !needsPlan ? [{ ...data, body: { filter: data.filter } }] : planned;
+  // If one batch is rejected, a second attempt must not repeat those before it.
+  const started = useRef(new Map<Batch, string>()).current;
+  const submit = async () => {
+    for (const batch of batches) {
+      if (!started.has(batch)) started.set(batch, await begin(repair, batch));
+    }
+    const [key, second] = started.values();
+    go(second ? "/operations" : `/operations/${key}`);
+  };
+  const count = batches.reduce((sum, batch) => sum + batch.count, 0);
+  const isMore = batches.some((batch) => batch.isMore);
+  const title = `${action} ${count > 0 ? amount({ count, isMore }) : "instances"}`;
   return (
     <Dialog
-      title={`${kind.action}${count || " instances"}`}
-      action={`${kind.action}${count}`}
-      isDanger={kind.isDanger === true}
-      {...(repair === "cancel" && { dismissal: "Keep them" })}
-      isReady={!!count}
+      title={title}
+      action={title}
+      isDanger={repair === "cancel"}
+      isReady={count > 0}
       submit={submit}
       close={close}
     >
       <Failure error={error} />
       {!data && !error && <p class="muted">Counting…</p>}
-      {data && (hasAny ? <p>{kind.about}</p> : <p class="notice">{kind.none}</p>)}
+      {hasAny && <p>{about}</p>}
+      {data && <Skipped {...data} scope={scope} resume={resume} />}
       {hasAny && <Versions {...data} />}
-      {hasAny && needsPlan && <Elements repair={repair} affected={data} change={setPlan} />}
-      {changed?.filter && count && hasPreview(repair) && (
-        <Preview repair={repair} filter={changed.filter} plan={plan ?? {}} />
+      {data?.isPart && (
+        <p class="notice">
+          Instances of further versions are {needsPlan ? "skipped" : "included, but not listed"}.
+        </p>
       )}
+      {hasAny && needsPlan && <Plan repair={repair} versions={data.versions} change={setPlanned} />}
+      {count > 0 && hasPreview(repair) && <Preview repair={repair} batches={batches} />}
     </Dialog>
   );
 }
 
 /** `1 instance`, `1,203 instances`, `more than 10,000 instances`. */
-function amount({ count, isMore }: Affected): string {
-  return `${isMore ? "more than " : ""}${number(count)} ${count === 1 ? "instance" : "instances"}`;
+const amount = ({ count, isMore }: Total, noun = "instance") =>
+  `${isMore ? "more than " : ""}${counted(count, noun)}`;
+
+function Skipped({
+  count,
+  skipped,
+  suspended,
+  scope,
+  resume,
+}: Affected & { scope: string; resume: Resume }) {
+  if (count > 0 && skipped === 0 && !suspended?.count) return null;
+  return (
+    <p class="notice">
+      {skipped > 0 && `${counted(skipped, "instance is", "instances are")} skipped. `}
+      {scope}{" "}
+      {!!suspended?.count && (
+        <button type="button" class="plain" onClick={() => resume(suspended.filter)}>
+          Resume {amount(suspended, "suspended instance")}…
+        </button>
+      )}
+    </p>
+  );
 }
 
-/** At most so many versions are named. */
-const NAMED = 6;
-
-function Versions({ versions, isPart }: Affected) {
-  const others = versions.length - NAMED;
+function Versions({ versions }: Affected) {
   return (
-    <div>
-      <ul class="versions">
-        {versions.slice(0, NAMED).map(({ key, name, version, count, isMore }) => (
-          <li key={key}>
-            <span>
-              {name} <span class="muted">v{version}</span>
-            </span>
-            <span class="number">
-              {number(count)}
-              {isMore && "+"}
-            </span>
-          </li>
-        ))}
-      </ul>
-      {others > 0 && <p class="muted">and {number(others)} more versions</p>}
-      {isPart && <p class="muted">There may be others, of further versions.</p>}
-    </div>
+    <ul class="versions">
+      {versions.map(({ key, name, version, count, isMore }) => (
+        <li key={key}>
+          <span>
+            {name} <span class="muted">v{version}</span>
+          </span>
+          <span class="number">
+            {number(count)}
+            {isMore && "+"}
+          </span>
+        </li>
+      ))}
+    </ul>
   );
 }

@@ -46,7 +46,6 @@ export function SetVariable({ filter, close }: { filter: Filter; close: () => vo
 
 async function running(given: Filter, signal: AbortSignal): Promise<Found> {
   const filter = repairable(given, "set");
-  if (!filter) return { count: 0, isMore: false, keys: [] };
   // In the order of their keys, no page changes when an instance does.
   const query = { filter, sort: [{ field: "processInstanceKey" }] };
   return keysOf((after) =>
@@ -81,7 +80,7 @@ function Question(props: { filter: Filter; begin: (task: Task) => void; close: (
     >
       <Failure error={error} />
       {!data && !error && <p class="muted">Counting…</p>}
-      {data?.count === 0 && <p class="notice">None of these is running.</p>}
+      {data?.count === 0 && <p class="notice">None of these instances is running.</p>}
       {data && !data.keys && <TooMany {...data} />}
       {first !== undefined && (
         <>
@@ -104,7 +103,7 @@ function Question(props: { filter: Filter; begin: (task: Task) => void; close: (
       {isReady && (
         <div>
           <Preview method="PUT" path={pathOf(first)} body={bodyOf({ name, value })} />
-          <p class="muted">Tried with one of them, {first}. Nothing has been changed yet.</p>
+          <p class="muted">Dry run on instance {first}. Nothing has been changed yet.</p>
         </div>
       )}
     </Dialog>
@@ -187,11 +186,11 @@ function Running({ tally, total }: { tally: Tally; total: number }) {
       <div>
         <progress aria-label="Instances done" max={total} value={set + refused + unsure} />
         {number(set)} of {number(total)} set
-        {refused > 0 && `, ${number(refused)} refused`}
-        {unsure > 0 && `, ${number(unsure)} without an answer`}
+        {refused > 0 && `, ${number(refused)} rejected`}
+        {unsure > 0 && `, ${number(unsure)} without a response`}
       </div>
       <p class="notice">
-        Keep this page open: if you leave it, the instances that are not done yet stay as they are.
+        Keep this page open: if you leave it, the remaining instances are skipped.
       </p>
     </>
   );
@@ -200,22 +199,22 @@ function Running({ tally, total }: { tally: Tally; total: number }) {
 function Results({ set, refused, unsure, left }: Outcome) {
   return (
     <div class="preview">
-      <h3>What came of it</h3>
+      <h3>Results</h3>
       <ul>
         <li>
           <strong>{number(set)}</strong>
           <State kind="done">set</State>
         </li>
         {refused.map((group) => (
-          <Failures key={group.reason} {...group} kind="stuck" what="refused" />
+          <Failures key={group.reason} {...group} kind="stuck" what="rejected" />
         ))}
         {unsure.map((group) => (
-          <Failures key={group.reason} {...group} kind="waiting" what="not known, set or not" />
+          <Failures key={group.reason} {...group} kind="waiting" what="result unknown" />
         ))}
         {left > 0 && (
           <li>
             <strong>{number(left)}</strong>
-            <State kind="ended">left as they were</State>
+            <State kind="ended">skipped</State>
           </li>
         )}
       </ul>
