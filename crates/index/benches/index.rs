@@ -6,6 +6,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a benchmark fails by panicking")]
 
+#[path = "index/charts.rs"]
+mod charts;
 #[path = "index/offered.rs"]
 mod offered;
 
@@ -259,7 +261,7 @@ fn questions(n: i64) -> Vec<(&'static str, Question)> {
     let like = |pattern: &str| Test::Like(Pattern::new(pattern));
     let of_instance = || Condition::is("processInstanceKey", key(n));
     let started = "startDate";
-    vec![
+    let mut questions = vec![
         (
             "newest instances",
             search(instances, Condition::everything(), started),
@@ -375,7 +377,9 @@ fn questions(n: i64) -> Vec<(&'static str, Question)> {
                 highest: Some("creationTime".to_owned()),
             }),
         ),
-    ]
+    ];
+    questions.extend(charts::questions(BEGIN));
+    questions
 }
 
 /// Asks the questions whose names contain something.
@@ -402,6 +406,7 @@ fn read(index: &Index, instances: i64, named: &str) {
                 Answer::Found(found) => found.items.len(),
                 Answer::Counted(groups) => groups.len(),
                 Answer::Summarized(summaries) => summaries.len(),
+                Answer::Histograms(groups) => groups.len(),
                 Answer::Reached(_) => 0,
             };
         }

@@ -44,6 +44,9 @@ pub const COUNTED_BLOCKS: usize = if cfg!(test) { 1 << 32 } else { 64 };
 /// Groups of a count: more than anybody reads, and few enough for memory.
 pub const GROUPS: usize = 10_000;
 
+/// Occupied buckets in the histograms of one question: about 3 MB in a message between nodes.
+pub const HISTOGRAM_BUCKETS: usize = if cfg!(test) { 500 } else { 200_000 };
+
 /// Different keys that a summary tells apart: 16 MB of memory while it is made. If there are more, it
 /// has no number of them.
 pub const DISTINCT: usize = if cfg!(test) { 200 } else { 1 << 20 };
@@ -76,3 +79,9 @@ pub const UPKEEP: Duration = Duration::from_secs(60);
 
 /// Time for finding what may go, after which something must be wrong.
 pub const UPKEEP_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// Bytes of a batch operation's filter or plan that its row shows: a list has many such rows.
+pub const SHOWN_REQUEST_BYTES: usize = 16 << 10;
+
+/// Records before the end of a batch item that are searched for the audit entry of its command.
+pub const ITEM_RECORDS: usize = 10_000;

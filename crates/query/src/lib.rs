@@ -15,6 +15,7 @@
 //!
 //! **Absent on purpose**: storage, HTTP, async.
 
+mod body;
 pub mod cause;
 mod condition;
 mod cursor;
@@ -22,7 +23,9 @@ mod entities;
 pub mod enums;
 mod field;
 mod filter;
+mod histogram;
 mod instant;
+pub mod json;
 pub mod limits;
 mod listing;
 mod order;
@@ -36,10 +39,11 @@ mod value;
 pub use condition::{Condition, Relation, Test};
 pub use entities::*;
 pub use field::{Class, Column, Field, Kind, Schema};
+pub use histogram::{Histogram, HistogramQuery, Histograms, Measure};
 pub use instant::{instant, shown_instant};
 pub use listing::ListRequest;
 pub use order::{Order, Paging};
-pub use page::{PageInfo, compare_places, join_pages};
+pub use page::compare_places;
 pub use pattern::Pattern;
 pub use question::{Answer, Changes, Count, Found, Group, Item, Question, Reached, Search, Sort};
 pub use request::{RequestError, SearchRequest};

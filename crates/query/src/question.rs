@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Condition, Summarize, Summary, Value};
+use crate::{Condition, HistogramQuery, Histograms, Summarize, Summary, Value};
 
 /// A question to the index of a partition.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -15,6 +15,8 @@ pub enum Question {
     Changes(Changes),
     /// What groups of rows have in common.
     Summarize(Summarize),
+    /// The distribution of timestamps or durations. Nodes of earlier versions refuse it.
+    Histogram(HistogramQuery),
 }
 
 /// Asks for rows of an entity.
@@ -91,6 +93,8 @@ pub enum Answer {
     Reached(Reached),
     /// Of a summary, in any order.
     Summarized(Vec<Summary>),
+    /// The histogram of each group, in any order.
+    Histograms(Histograms),
 }
 
 /// Rows that were found, in the order of the search.

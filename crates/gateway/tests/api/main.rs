@@ -5,6 +5,7 @@
 mod activate_jobs;
 mod authentication;
 mod calls;
+mod charts;
 mod conditionals;
 mod console;
 mod decisions;

@@ -4,8 +4,12 @@
 //! its least and greatest values exclude it, and of the others only the columns are read that the
 //! condition names. Of the rows that match, the first ones are kept, and read whole in the end.
 
+mod aggregate;
+mod ancestors;
+mod candidates;
 mod condition;
 mod count;
+mod histogram;
 mod known;
 mod order;
 mod page;
@@ -21,6 +25,7 @@ use skep_query::{Answer, Question};
 
 use crate::IndexError;
 use crate::snapshot::Snapshot;
+pub use ancestors::numbers;
 pub use ranges::Share;
 pub use scan::Scan;
 pub use source::{Selection, Source};
@@ -35,14 +40,19 @@ pub fn answer(
         Question::Search(search) => (&search.entity, &search.condition),
         Question::Count(count) => (&count.entity, &count.condition),
         Question::Changes(_) => return Err(not_about_rows()),
+        Question::Histogram(query) => (&query.entity, &query.condition),
         Question::Summarize(asked) => (&asked.entity, &asked.condition),
     };
     let entity = condition::entity(name)?;
+    let condition = &*ancestors::expand(snapshot, condition, until)?;
     let (scan, node) = Scan::new(snapshot, entity, condition, until)?;
     Ok(match question {
         Question::Search(search) => Answer::Found(page::search(&scan, &node, search)?),
         Question::Count(count) => Answer::Counted(count::count(&scan, &node, count)?),
         Question::Changes(_) => return Err(not_about_rows()),
+        Question::Histogram(query) => {
+            Answer::Histograms(histogram::histograms(&scan, &node, query)?)
+        }
         Question::Summarize(asked) => Answer::Summarized(summary::summarize(&scan, &node, asked)?),
     })
 }

@@ -6,14 +6,13 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use skep_query::limits::NAMES_MAX;
 use skep_query::{Column, Schema, Summarize, Summary, Value};
 
+use super::aggregate::aggregate;
 use super::condition::{Node, column, entity};
-use super::ranges::Share;
 use super::scan::Scan;
 use super::source::{Selection, Source, Values};
 use crate::IndexError;
 use crate::limits::{DISTINCT, GROUPS};
 use crate::memory::NULL;
-use crate::part::BLOCK_ROWS;
 
 /// The columns that are looked at.
 struct Wanted {
@@ -61,35 +60,13 @@ pub fn summarize(
     let entity = entity(&asked.entity)?;
     let wanted = Wanted::new(entity.schema(), asked)?;
     let mut joined = Joined::default();
-    let rows: Vec<&[i64]> = scan.snapshot.tables[entity as usize].rows().collect();
-    for some in rows.chunks(BLOCK_ROWS) {
-        scan.check()?;
-        let source = Source::Memory(some, &scan.snapshot.texts);
-        let mut selected = source.live();
-        scan.select(node, source, &mut selected)?;
-        let mut found = Found::default();
-        found.add(&wanted, source, &selected)?;
-        joined.add(&wanted, source, found)?;
-    }
-    for (index, live) in scan.snapshot.parts.iter().enumerate() {
-        let node = scan.in_part(entity, index, node)?;
-        let mut found = Found::default();
-        for block in 0..live.part.table(entity).map_or(0, |table| table.blocks()) {
-            let share = scan.share(entity, index, block, &node);
-            if share == Share::None {
-                continue;
-            }
-            scan.check()?;
-            let source = Source::Block(live, entity, block);
-            let mut selected = source.live();
-            if share == Share::Some {
-                scan.select(&node, source, &mut selected)?;
-            }
-            found.add(&wanted, source, &selected)?;
-        }
-        // The numbers of texts are the same in all blocks of a part.
-        joined.add(&wanted, Source::Block(live, entity, 0), found)?;
-    }
+    aggregate(
+        scan,
+        entity,
+        node,
+        |found: &mut Found, source, rows| found.add(&wanted, source, rows),
+        |found, source| joined.add(&wanted, source, found),
+    )?;
     Ok(joined.summaries())
 }
 
@@ -122,9 +99,6 @@ impl Found {
         source: Source<'_>,
         rows: &Selection,
     ) -> Result<(), IndexError> {
-        if rows.count() == 0 {
-            return Ok(());
-        }
         let values = |columns: &[Column]| -> Result<Vec<Values<'_>>, IndexError> {
             columns
                 .iter()

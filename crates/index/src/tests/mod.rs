@@ -2,10 +2,12 @@
 
 mod costs;
 mod damage;
+mod histogram;
 mod model;
 mod paced;
 mod pinned;
 mod retention;
+mod spellings;
 mod summary;
 mod versions;
 

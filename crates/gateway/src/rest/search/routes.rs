@@ -53,6 +53,13 @@ impl Route {
         self
     }
 
+    /// It returns a time series or durations.
+    fn charts(mut self, shape: &'static charts::Shape) -> Route {
+        self.request = Box::new(move |_| Some((JSON, shape.describe_request())));
+        self.answer = Box::new(move |_| (200, Some((JSON, shape.describe_answer()))));
+        self
+    }
+
     /// It finds the causes of incidents.
     fn counts_causes(mut self) -> Route {
         self.request = Box::new(|_| Some((JSON, causes::describe_request())));
@@ -116,6 +123,7 @@ fn work() -> Vec<Route> {
         route(GET, "/user-tasks/{userTaskKey}/form", "Get the form of a user task", get_user_task_form).gets(Form),
         route(POST, "/user-tasks/{userTaskKey}/variables/search", "Search for the variables that a user task can see", search_user_task_variables).finds(Variable).queried(CUT),
         route(POST, "/user-tasks/{userTaskKey}/effective-variables/search", "Search for the innermost variable of each name that a user task can see", search_effective_user_task_variables).finds(Variable).queried(CUT),
+        route(POST, "/element-instances/{elementInstanceKey}/effective-variables/search", "Search for the innermost variable of each name that an element instance can see", search_effective_element_variables).finds(Variable).queried(CUT),
         route(POST, "/user-tasks/{userTaskKey}/audit-logs/search", "Search for the commands about a user task", search_user_task_audit_logs).finds(AuditLog),
         route(POST, "/global-task-listeners/search", "Search for listeners of all user tasks", search_global_task_listeners).finds(GlobalTaskListener),
         route(GET, "/global-task-listeners/{id}", "Get a listener of all user tasks", get_global_task_listener).gets(GlobalTaskListener),
@@ -161,6 +169,10 @@ fn statistics() -> Vec<Route> {
         route(POST, "/incidents/statistics/process-instances-by-error", "Count the process instances with an incident by its message", get_error_statistics),
         route(POST, "/incidents/statistics/process-instances-by-definition", "Count the process instances with an incident by process definition", get_error_statistics_by_definition),
         route(POST, "/incidents/statistics/by-cause", "Count incidents by what is behind them", get_cause_statistics).counts_causes(),
+        route(POST, "/process-instances/statistics/time-series", "Count started, completed and canceled process instances over time", charts::instance_series).charts(&charts::INSTANCE_SERIES),
+        route(POST, "/process-instances/statistics/durations", "Get counts and durations of process instances by state", charts::instance_durations).charts(&charts::INSTANCE_DURATIONS),
+        route(POST, "/element-instances/statistics/durations", "Get counts and durations of element instances by element and state", charts::element_durations).charts(&charts::ELEMENT_DURATIONS),
+        route(POST, "/incidents/statistics/time-series", "Count created incidents over time", charts::incident_series).charts(&charts::INCIDENT_SERIES),
         route(GET, "/jobs/statistics/global", "Count jobs in a span of time", get_job_statistics).queried(SPAN),
         route(POST, "/jobs/statistics/by-types", "Count jobs by type", get_job_statistics_by_type),
         route(POST, "/jobs/statistics/by-workers", "Count the jobs of a type by worker", get_job_statistics_by_worker),

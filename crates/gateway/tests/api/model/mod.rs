@@ -18,6 +18,7 @@ use skep_query::{
     Answer, Column, Condition, Count, Entity, Found, Group, Item, Kind, Question, Search, Sort,
     Summarize, Summary, Test, Value,
 };
+use skep_query::{Histogram, HistogramQuery, Histograms};
 use tokio::sync::broadcast;
 
 use super::support::topology;
@@ -84,6 +85,7 @@ impl Model {
             Question::Search(search) => Answer::Found(self.search(&of, search)),
             Question::Count(asked) => Answer::Counted(count(&of, asked)),
             Question::Changes(_) => panic!("searches do not ask for changes"),
+            Question::Histogram(query) => Answer::Histograms(histograms(&of, query)),
             Question::Summarize(asked) => Answer::Summarized(summarize(&of, asked)),
         }
     }
@@ -183,6 +185,19 @@ fn count<'a>(of: &impl Fn(Entity) -> &'a [Row], asked: &Count) -> Vec<Group> {
     groups.into_iter().map(group).collect()
 }
 
+/// One histogram for each row, which the gateway merges.
+fn histograms<'a>(of: &impl Fn(Entity) -> &'a [Row], query: &HistogramQuery) -> Histograms {
+    let rows = of(Entity::of_name(&query.entity).unwrap()).iter();
+    let matching = rows.filter(|row| holds(of, row, &query.condition));
+    let histogram = |row: &Row| {
+        let [start, end] = query.measure.fields().map(|field| row[field].number());
+        let sample = query.measure.sample(start, end)?;
+        let values = query.by.iter().map(|field| row[field.as_str()].clone());
+        Some((values.collect(), Histogram::of(sample)))
+    };
+    matching.filter_map(histogram).collect()
+}
+
 fn summarize<'a>(of: &impl Fn(Entity) -> &'a [Row], asked: &Summarize) -> Vec<Summary> {
     let entity = Entity::of_name(&asked.entity).unwrap();
     let key = entity.schema().fields[0].name;
@@ -208,7 +223,9 @@ fn summarize<'a>(of: &impl Fn(Entity) -> &'a [Row], asked: &Summarize) -> Vec<Su
             last: time,
             newest: row[key].number().unwrap(),
             distinct: Some(u64::from(is_new)),
-            names: names.map(|name| vec![name.unwrap().to_owned()]).collect(),
+            names: names
+                .map(|name| Vec::from_iter(name.map(str::to_owned)))
+                .collect(),
         };
         match groups.get_mut(&values) {
             Some(known) => known.join(summary),
@@ -241,6 +258,10 @@ fn passes(value: &Value, test: &Test) -> bool {
             from.is_none_or(|from| from <= number) && to.is_none_or(|to| number <= to)
         }),
         Test::Like(pattern) => value.text().is_some_and(|text| pattern.matches(text)),
+        Test::ILike(like) => value
+            .text()
+            .is_some_and(|text| like.matches_ignoring_case(text)),
+        Test::Json(test) => value.text().is_some_and(|json| test.passes(json)),
         Test::Member(test) => {
             let members: Vec<String> = serde_json::from_str(value.text().unwrap()).unwrap();
             members

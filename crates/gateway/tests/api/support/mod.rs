@@ -209,6 +209,7 @@ impl Queries for Fake {
                 highest: Value::Null,
             }]),
             Question::Changes(_) => unreachable!(),
+            Question::Histogram(_) => skep_query::Answer::Histograms(Vec::new()),
             Question::Summarize(_) => skep_query::Answer::Summarized(Vec::new()),
         });
         async { answer }.boxed()
