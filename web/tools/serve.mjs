@@ -2,6 +2,7 @@
 //
 //   node tools/serve.mjs [PORT] [BROKER]    by default 8090 and http://127.0.0.1:8080
 
+import { readdirSync, statSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { createServer, request } from "node:http";
 import { extname, join } from "node:path";
@@ -11,9 +12,14 @@ import { builds, web } from "./options.mjs";
 const port = Number(process.argv[2] ?? 8090);
 const broker = new URL(process.argv[3] ?? "http://127.0.0.1:8080");
 const source = join(web, "src");
-const plain = { write: false, minify: false, sourcemap: "inline" };
+const plain = { write: false, minify: false, sourcemap: "linked" };
 const built = await Promise.all(builds("/").map((options) => context({ ...options, ...plain })));
-const types = { ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml" };
+const types = {
+  ".js": "text/javascript",
+  ".css": "text/css",
+  ".map": "application/json",
+  ".svg": "image/svg+xml",
+};
 
 createServer(async (asked, answer) => {
   const path = new URL(asked.url, "http://localhost").pathname;
@@ -34,9 +40,16 @@ createServer(async (asked, answer) => {
   }
 }).listen(port, "127.0.0.1", () => console.log(`http://127.0.0.1:${port}, with ${broker.href}`));
 
+let cache = { changed: 0, results: [] };
+
 async function fileAt(path) {
-  for (const one of built) {
-    const { outputFiles } = await one.rebuild();
+  const names = readdirSync(source, { recursive: true });
+  const changed = Math.max(...names.map((name) => statSync(join(source, name)).ctimeMs));
+  if (changed !== cache.changed) cache = { changed, results: [] };
+  const { results } = cache;
+  for (const [index, one] of built.entries()) {
+    results[index] ??= one.rebuild();
+    const { outputFiles } = await results[index];
     const file = outputFiles.find((output) => output.path === path);
     if (file) return file;
   }
