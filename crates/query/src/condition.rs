@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::json::JsonTest;
 use crate::{Pattern, Value};
 
 /// A condition on the rows of an entity.
@@ -28,6 +29,10 @@ pub struct Relation {
     pub ours: String,
     /// The field of the related rows.
     pub theirs: String,
+    /// For a relation of rows to their parents: whether any ancestor may match. Brokers of earlier
+    /// releases test only the parent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub transitive: bool,
 }
 
 /// A test of one value. Enumerated values are given by name, and flags as 0 or 1.
@@ -43,6 +48,20 @@ pub enum Test {
     Like(Pattern),
     /// The value is a list, and one of its members passes.
     Member(Box<Test>),
+    /// The whole text matches, ignoring case.
+    ILike(Pattern),
+    /// The text is JSON that passes.
+    Json(JsonTest),
+}
+
+impl Test {
+    fn is_extended(&self) -> bool {
+        match self {
+            Test::ILike(_) | Test::Json(_) => true,
+            Test::Member(test) => test.is_extended(),
+            Test::Exists | Test::OneOf(_) | Test::Between(..) | Test::Like(_) => false,
+        }
+    }
 }
 
 impl Condition {
@@ -75,6 +94,16 @@ impl Condition {
             Condition::Not(condition) => condition.names(field),
             Condition::Field(tested, _) => tested == field,
             Condition::Related(..) => false,
+        }
+    }
+
+    /// Whether it has tests that brokers below feature level 3 refuse.
+    pub fn has_extended_tests(&self) -> bool {
+        match self {
+            Condition::All(all) | Condition::Any(all) => all.iter().any(Self::has_extended_tests),
+            Condition::Not(one) | Condition::Related(_, one) => one.has_extended_tests(),
+            Condition::Field(field, Test::Like(_)) => field == "batchOperationKey",
+            Condition::Field(_, test) => test.is_extended(),
         }
     }
 
@@ -112,6 +141,7 @@ impl Relation {
             entity: entity.schema().name.to_owned(),
             ours: ours.to_owned(),
             theirs: theirs.to_owned(),
+            transitive: false,
         }
     }
 }

@@ -52,6 +52,33 @@ pub enum Class {
     Ordered,
     /// The plain value only. Operators do no harm: newer clients send them.
     Plain,
+    /// JSON text, which is compared by value: like text, and also order and `$matches`.
+    Json,
+}
+
+impl Class {
+    /// The operators that a filter accepts.
+    pub fn operators(self) -> impl Iterator<Item = &'static str> {
+        let specific: &[&str] = match self {
+            Class::Key | Class::Plain => &[],
+            Class::Text | Class::Choice => &["$like", "$ilike"],
+            Class::Ordered => &["$gt", "$gte", "$lt", "$lte"],
+            Class::Json => &[
+                "$like",
+                "$ilike",
+                "$matches",
+                "$notMatches",
+                "$gt",
+                "$gte",
+                "$lt",
+                "$lte",
+            ],
+        };
+        ["$eq", "$neq", "$exists", "$in", "$notIn"]
+            .iter()
+            .chain(specific)
+            .copied()
+    }
 }
 
 /// A field of an entity.

@@ -1,14 +1,22 @@
 //! Reads the filter of a search into a [`Condition`].
 
+mod empty;
+mod operators;
+mod values;
+
 use serde_json::{Map, Value as Json};
 
-use crate::field::{Class, Field, Kind};
-use crate::limits::{PATTERN_CHARACTERS_MAX, SHOWN_VALUE_CHARACTERS_MAX, TESTS_MAX};
+use crate::field::{Class, Field};
+use crate::json::HIDDEN_VALUE;
+use crate::limits::{SHOWN_VALUE_CHARACTERS_MAX, TESTS_MAX};
 use crate::request::RequestError;
-use crate::{Condition, Entity, Pattern, Relation, Test, Value, enums, instant};
+use crate::{Condition, Entity, Pattern, Relation, Test, Value};
+pub use empty::find_empty;
+use operators::{check_length, computed, tests};
+use values::{metadata, variables};
 
-/// Name of the list of alternatives in a filter. They cannot contain further ones.
-const ALTERNATIVES: &str = "$or";
+/// Lists of filters. The entries of a list can contain only the lists that follow it here.
+const CONNECTIVES: [&str; 2] = ["$and", "$or"];
 
 /// Reads a filter of `entity`. `path` is its place in the request, for errors.
 pub fn condition(
@@ -16,36 +24,61 @@ pub fn condition(
     filter: &Map<String, Json>,
     path: &str,
 ) -> Result<Condition, RequestError> {
-    let mut all = fields(entity, filter, path)?;
-    match filter.get(ALTERNATIVES) {
-        None | Some(Json::Null) => {}
-        Some(Json::Array(alternatives)) if alternatives.is_empty() => {}
-        Some(Json::Array(alternatives)) if may_have_or(entity) => {
-            let path = format!("{path}.$or");
-            let any = alternatives.iter().map(|alternative| match alternative {
-                Json::Object(fields_of_one) if !fields_of_one.contains_key(ALTERNATIVES) => {
-                    fields(entity, fields_of_one, &path).map(Condition::All)
-                }
-                _ => Err(RequestError::property(&path)),
-            });
-            all.push(Condition::Any(any.collect::<Result<_, _>>()?));
-        }
-        Some(_) => return Err(RequestError::property(&format!("{path}.$or"))),
-    }
-    let all = Condition::All(all);
-    match all.tests() {
-        0..=TESTS_MAX => Ok(all),
-        tests => Err(RequestError::Invalid(format!(
-            "Expected at most {TESTS_MAX} conditions in {path}, but it has {tests}. Lists of values belong into $in."
+    let all = nested(entity, filter, path, 0)?;
+    check_count(all.tests(), path)?;
+    Ok(all)
+}
+
+fn check_count(tests: usize, path: &str) -> Result<(), RequestError> {
+    match tests {
+        0..=TESTS_MAX => Ok(()),
+        _ => Err(RequestError::Invalid(format!(
+            "Expected at most {TESTS_MAX} conditions in {path}, but it has {tests} or more. Lists of values belong into $in."
         ))),
     }
 }
 
-fn may_have_or(entity: Entity) -> bool {
-    matches!(
-        entity,
-        Entity::ProcessInstance | Entity::ElementInstance | Entity::UserTask
-    )
+/// Collects the conditions of a list, and stops as soon as they are too many.
+fn collect(
+    conditions: impl Iterator<Item = Result<Condition, RequestError>>,
+    path: &str,
+) -> Result<Vec<Condition>, RequestError> {
+    let mut tests = 0;
+    let counted = conditions.map(|condition| {
+        tests += condition.as_ref().map_or(0, Condition::tests);
+        check_count(tests, path).and(condition)
+    });
+    counted.collect()
+}
+
+fn nested(
+    entity: Entity,
+    filter: &Map<String, Json>,
+    path: &str,
+    depth: usize,
+) -> Result<Condition, RequestError> {
+    let mut all = fields(entity, filter, path)?;
+    for (level, name) in CONNECTIVES.into_iter().enumerate() {
+        let inner = format!("{path}.{name}");
+        let entries = match filter.get(name) {
+            Some(_) if level < depth => return Err(RequestError::property(path)),
+            None | Some(Json::Null) => continue,
+            // The Java client sends an empty `$or` with every filter.
+            Some(Json::Array(entries)) if entries.is_empty() => continue,
+            Some(Json::Array(entries)) => entries,
+            Some(_) => return Err(RequestError::property(&inner)),
+        };
+        let entries = entries.iter().map(|entry| match entry {
+            Json::Object(entry) => nested(entity, entry, &inner, level + 1),
+            _ => Err(RequestError::property(&inner)),
+        });
+        let entries = collect(entries, &inner)?;
+        all.push(match name {
+            "$or" => Condition::Any(entries),
+            _ => Condition::All(entries),
+        });
+    }
+    Ok(Condition::All(all))
 }
 
 fn fields(
@@ -63,7 +96,7 @@ fn fields(
     }
     for (name, asked) in filter {
         let path = format!("{path}.{name}");
-        if name == ALTERNATIVES || asked.is_null() {
+        if CONNECTIVES.contains(&name.as_str()) || asked.is_null() {
             continue;
         }
         let schema = entity.schema();
@@ -74,7 +107,7 @@ fn fields(
             all.extend(tests(name, schema.field(column), class, asked, &path)?);
         } else if let Some(asked) = of_related(entity, name, asked, &path)? {
             all.extend(asked.none);
-            // An empty list asks for nothing, not for some related row.
+            // A field without operators does not require a related row.
             if asked.some.is_everything() {
                 continue;
             }
@@ -114,6 +147,34 @@ struct OfRelated {
     none: Vec<Condition>,
 }
 
+/// The entity and the field that a filter refers to, and the key that joins both entities.
+fn related_field(entity: Entity, name: &str) -> Option<(Entity, &str, &'static str)> {
+    let (other, field) = match (entity, name) {
+        (Entity::ProcessInstance, _) => match name {
+            "elementId" | "elementName" => (Entity::ElementInstance, name),
+            "elementInstanceState" => (Entity::ElementInstance, "state"),
+            "hasElementInstanceIncident" => (Entity::ElementInstance, "hasIncident"),
+            "errorMessage" => (Entity::Incident, "errorMessage"),
+            "incidentCause" => (Entity::Incident, "cause"),
+            "incidentCreationTime" => (Entity::Incident, "creationTime"),
+            "incidentErrorHashCode" => (Entity::Incident, "errorHashCode"),
+            "batchOperationId" | "batchOperationKey" => {
+                (Entity::BatchOperationItem, "batchOperationKey")
+            }
+            _ => return None,
+        },
+        (Entity::Incident | Entity::Job, "elementName") => {
+            return Some((Entity::ElementInstance, name, "elementInstanceKey"));
+        }
+        (
+            Entity::Incident | Entity::Job | Entity::UserTask,
+            "businessId" | "processDefinitionName",
+        ) => (Entity::ProcessInstance, name),
+        _ => return None,
+    };
+    Some((other, field, "processInstanceKey"))
+}
+
 /// Conditions on rows that belong to the ones that are searched for.
 fn of_related(
     entity: Entity,
@@ -121,22 +182,8 @@ fn of_related(
     asked: &Json,
     path: &str,
 ) -> Result<Option<OfRelated>, RequestError> {
-    if entity != Entity::ProcessInstance {
+    let Some((other, field, key)) = related_field(entity, name) else {
         return Ok(None);
-    }
-    let key = "processInstanceKey";
-    let (other, field) = match name {
-        "elementId" => (Entity::ElementInstance, "elementId"),
-        "elementInstanceState" => (Entity::ElementInstance, "state"),
-        "hasElementInstanceIncident" => (Entity::ElementInstance, "hasIncident"),
-        "errorMessage" => (Entity::Incident, "errorMessage"),
-        "incidentCause" => (Entity::Incident, "cause"),
-        "incidentCreationTime" => (Entity::Incident, "creationTime"),
-        "incidentErrorHashCode" => (Entity::Incident, "errorHashCode"),
-        "batchOperationId" | "batchOperationKey" => {
-            (Entity::BatchOperationItem, "batchOperationKey")
-        }
-        _ => return Ok(None),
     };
     let schema = other.schema();
     let column = schema.column(field);
@@ -200,7 +247,9 @@ fn special(
 ) -> Result<Condition, RequestError> {
     let instance = "processInstanceKey";
     match (entity, name) {
-        (Entity::ProcessInstance, "variables") => variables(asked, path, (instance, instance)),
+        (Entity::ProcessInstance | Entity::Incident, "variables") => {
+            variables(asked, path, (instance, instance))
+        }
         (Entity::UserTask, "processInstanceVariables") => {
             variables(asked, path, (instance, "scopeKey"))
         }
@@ -208,7 +257,19 @@ fn special(
             variables(asked, path, ("elementInstanceKey", "scopeKey"))
         }
         (Entity::ProcessInstance | Entity::UserTask, "tags") => tags(asked, path),
-        (Entity::Variable, "isTruncated") => {
+        (Entity::ClusterVariable, "metadata") => metadata(asked, path),
+        (Entity::Variable, "protectionMode") => {
+            // Rows of earlier versions have the placeholder without the flag.
+            let hidden = Condition::is("value", HIDDEN_VALUE).and(!Condition::is("isHidden", 0));
+            let field = Field::choice("protectionMode", &["REDACT"]).by(Class::Choice);
+            computed(hidden, (field, ["REDACT".into(), Value::Null]), asked, path)
+        }
+        (Entity::UserTask, "isSuspended") => {
+            let relation = Relation::new(Entity::ProcessInstance, instance, instance);
+            let suspended = Box::new(Condition::is("state", "SUSPENDED"));
+            is_so(Condition::Related(relation, suspended), asked, path)
+        }
+        (Entity::Variable | Entity::VariableValue | Entity::ClusterVariable, "isTruncated") => {
             let longer = "?".repeat(SHOWN_VALUE_CHARACTERS_MAX + 1) + "*";
             let longer = Test::Like(Pattern::new(&longer));
             is_so(Condition::Field("value".to_owned(), longer), asked, path)
@@ -220,18 +281,20 @@ fn special(
         }
         (Entity::UserTask, "candidateGroup") => member("candidateGroups", asked, path),
         (Entity::UserTask, "candidateUser") => member("candidateUsers", asked, path),
-        (Entity::GlobalTaskListener, "eventTypes") => event_types(asked, path),
+        (Entity::GlobalTaskListener, "eventTypes") => members(name, asked, path),
+        (Entity::AgentInstance, "elementInstanceKeys") => members(name, asked, path),
         _ => Err(RequestError::property(path)),
     }
 }
 
 /// The condition, or its opposite, as the flag says.
 fn is_so(condition: Condition, asked: &Json, path: &str) -> Result<Condition, RequestError> {
-    match asked.get("$eq").unwrap_or(asked) {
-        Json::Bool(true) => Ok(condition),
-        Json::Bool(false) => Ok(!condition),
-        _ => Err(RequestError::property(path)),
-    }
+    computed(
+        condition,
+        (Field::flag("flag"), [1.into(), 0.into()]),
+        asked,
+        path,
+    )
 }
 
 /// A list has a member for which the tests hold.
@@ -242,15 +305,16 @@ fn member(list: &str, asked: &Json, path: &str) -> Result<Condition, RequestErro
     ))
 }
 
-/// A listener runs for each of these events.
-fn event_types(asked: &Json, path: &str) -> Result<Condition, RequestError> {
-    let Json::Array(events) = asked else {
+/// Each of several filters holds for some member of a list of event types or keys.
+fn members(list: &str, asked: &Json, path: &str) -> Result<Condition, RequestError> {
+    let Json::Array(filters) = asked else {
         return Err(RequestError::property(path));
     };
-    let each = events.iter().map(|event| match event {
+    let each = filters.iter().map(|filter| match filter {
         // As all enumerated values, in any case.
-        Json::String(name) => member("eventTypes", &Json::String(name.to_lowercase()), path),
-        other => member("eventTypes", other, path),
+        Json::String(name) => member(list, &name.to_lowercase().into(), path),
+        Json::Number(key) => member(list, &key.to_string().into(), path),
+        other => member(list, other, path),
     });
     Ok(Condition::All(each.collect::<Result<_, _>>()?))
 }
@@ -282,144 +346,4 @@ fn tags(asked: &Json, path: &str) -> Result<Condition, RequestError> {
         _ => Err(RequestError::property(path)),
     });
     Ok(Condition::All(each.collect::<Result<_, _>>()?))
-}
-
-/// Each named variable has a value that passes. `on` are the fields that join rows and variables.
-fn variables(asked: &Json, path: &str, on: (&str, &str)) -> Result<Condition, RequestError> {
-    let Json::Array(variables) = asked else {
-        return Err(RequestError::property(path));
-    };
-    let each = variables.iter().map(|variable| {
-        let Some(Json::String(name)) = variable.get("name") else {
-            let detail = format!("No name provided for a variable in {path}.");
-            return Err(RequestError::Invalid(detail));
-        };
-        let Some(value) = variable.get("value").filter(|value| !value.is_null()) else {
-            let detail = format!("No value provided for the variable '{name}' in {path}.");
-            return Err(RequestError::Invalid(detail));
-        };
-        let relation = Relation::new(Entity::Variable, on.0, on.1);
-        let named = Condition::is("name", name.as_str());
-        let is_absent = |operator: Option<&Json>| operator == Some(&Json::Bool(false));
-        if is_absent(value.get("$exists")) {
-            return Ok(!Condition::Related(relation, Box::new(named)));
-        }
-        let path = format!("{path}.value");
-        let mut all = tests("value", &Field::text("value"), Class::Text, value, &path)?;
-        all.insert(0, named);
-        Ok(Condition::Related(relation, Box::new(Condition::All(all))))
-    });
-    Ok(Condition::All(each.collect::<Result<_, _>>()?))
-}
-
-/// The conditions on one field: its value, or several operators that all have to hold.
-fn tests(
-    name: &str,
-    field: &Field,
-    class: Class,
-    asked: &Json,
-    path: &str,
-) -> Result<Vec<Condition>, RequestError> {
-    let on = |test| Condition::Field(name.to_owned(), test);
-    let Json::Object(operators) = asked else {
-        return Ok(vec![on(Test::OneOf(vec![value(field, asked, path)?]))]);
-    };
-    let mut all = Vec::new();
-    for (operator, operand) in operators {
-        let path = format!("{path}.{operator}");
-        if operand.is_null() {
-            continue;
-        }
-        if !accepts(class, operator) {
-            return Err(RequestError::property(&path));
-        }
-        all.push(match operator.as_str() {
-            "$eq" => on(Test::OneOf(vec![value(field, operand, &path)?])),
-            "$neq" => !on(Test::OneOf(vec![value(field, operand, &path)?])),
-            "$exists" => match operand {
-                Json::Bool(true) => on(Test::Exists),
-                Json::Bool(false) => !on(Test::Exists),
-                _ => return Err(RequestError::property(&path)),
-            },
-            "$in" | "$notIn" => {
-                let Json::Array(values) = operand else {
-                    return Err(RequestError::property(&path));
-                };
-                // The Java client sends empty lists with every filter: they ask for nothing.
-                if values.is_empty() {
-                    continue;
-                }
-                let values = values.iter().map(|one| value(field, one, &path));
-                let one_of = on(Test::OneOf(values.collect::<Result<_, _>>()?));
-                if operator == "$in" { one_of } else { !one_of }
-            }
-            "$like" => like(name, field, operand, &path)?,
-            _ => on(order(field, operator, operand, &path)?),
-        });
-    }
-    Ok(all)
-}
-
-fn accepts(class: Class, operator: &str) -> bool {
-    match operator {
-        "$eq" | "$neq" | "$exists" | "$in" | "$notIn" => true,
-        "$like" => matches!(class, Class::Text | Class::Choice),
-        "$gt" | "$gte" | "$lt" | "$lte" => class == Class::Ordered,
-        _ => false,
-    }
-}
-
-fn check_length(pattern: &str, path: &str) -> Result<(), RequestError> {
-    match pattern.chars().nth(PATTERN_CHARACTERS_MAX) {
-        None => Ok(()),
-        Some(_) => Err(RequestError::Invalid(format!(
-            "Expected at most {PATTERN_CHARACTERS_MAX} characters in {path}, but it has {}",
-            pattern.chars().count()
-        ))),
-    }
-}
-
-fn like(name: &str, field: &Field, operand: &Json, path: &str) -> Result<Condition, RequestError> {
-    let Json::String(pattern) = operand else {
-        return Err(RequestError::property(path));
-    };
-    check_length(pattern, path)?;
-    let test = match field.kind {
-        Kind::Choice(names) => {
-            let pattern = Pattern::new(&pattern.to_uppercase());
-            let matching = names.iter().filter(|name| pattern.matches(name));
-            Test::OneOf(matching.map(|name| Value::from(*name)).collect())
-        }
-        _ => Test::Like(Pattern::new(pattern)),
-    };
-    Ok(Condition::Field(name.to_owned(), test))
-}
-
-fn order(field: &Field, operator: &str, operand: &Json, path: &str) -> Result<Test, RequestError> {
-    let limit = value(field, operand, path)?;
-    let limit = limit.number().ok_or_else(|| RequestError::property(path))?;
-    Ok(match operator {
-        "$gt" => Test::Between(Some(limit.saturating_add(1)), None),
-        "$gte" => Test::Between(Some(limit), None),
-        "$lt" => Test::Between(None, Some(limit.saturating_sub(1))),
-        _ => Test::Between(None, Some(limit)),
-    })
-}
-
-/// Reads a value of the field's type.
-fn value(field: &Field, json: &Json, path: &str) -> Result<Value, RequestError> {
-    let read = match (field.kind, json) {
-        (Kind::Key, Json::String(digits)) => digits.trim().parse().ok().map(Value::Number),
-        (Kind::Key | Kind::Number, Json::Number(number)) => number.as_i64().map(Value::Number),
-        (Kind::Flag, Json::Bool(flag)) => Some(Value::Number(i64::from(*flag))),
-        (Kind::Instant, Json::String(text)) => instant(text).map(Value::Number),
-        (Kind::Choice(names), Json::String(name)) => enums::index_of(names, name)
-            .and_then(|index| names.get(usize::try_from(index).ok()?))
-            .map(|name| Value::from(*name)),
-        (Kind::Text | Kind::Texts | Kind::Json, Json::String(text)) => {
-            Some(Value::from(text.as_str()))
-        }
-        _ => None,
-    };
-    read.ok_or_else(|| RequestError::property(path))
 }

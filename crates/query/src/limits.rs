@@ -24,3 +24,9 @@ pub const SHOWN_VALUE_CHARACTERS_MAX: usize = 8_191;
 
 /// Names that a summary lists of each field: more than anybody reads.
 pub const NAMES_MAX: usize = 100;
+
+/// Names in the path of a variable's field: the operands are copied for each of them.
+pub const PATH_SEGMENTS_MAX: usize = 16;
+
+/// Objects and lists that a path descends through: each level parses its content again.
+pub const PATH_DEPTH_MAX: usize = 128;

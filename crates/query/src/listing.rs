@@ -3,8 +3,9 @@
 
 use serde_json::{Map, Value as Json};
 
-use crate::request::{RequestError, object};
-use crate::{Found, Item, Order, Paging, Value, join_pages};
+use crate::body::object;
+use crate::page::put_page;
+use crate::{Condition, Entity, Item, Order, Paging, RequestError, Value, filter};
 
 /// A request for a page of a computed list.
 #[derive(Debug, Clone, PartialEq)]
@@ -38,6 +39,24 @@ impl ListRequest {
         Ok(read)
     }
 
+    /// The filter as a condition on `entity`, without the fields that the caller reads itself.
+    pub fn condition(&self, entity: Entity, except: &[&str]) -> Result<Condition, RequestError> {
+        let mut rest = self.filter.clone();
+        rest.retain(|name, _| !except.contains(&name.as_str()));
+        filter::condition(entity, &rest, "filter")
+    }
+
+    /// Whether a row passes a filter of plain strings on these fields.
+    pub fn matches(&self, row: &Json, fields: &[&str]) -> Result<bool, RequestError> {
+        let mut given = self.filter.iter().filter(|(_, asked)| !asked.is_null());
+        given.try_fold(true, |all, (name, asked)| {
+            match asked.is_string() && fields.contains(&name.as_str()) {
+                true => Ok(all && row[name] == *asked),
+                false => Err(RequestError::property(&format!("filter.{name}"))),
+            }
+        })
+    }
+
     /// The JSON of the page. Rows with equal sort values stay in the order in which they are given.
     pub fn page(&self, rows: Vec<Map<String, Json>>) -> Result<String, RequestError> {
         let total = rows.len() as u64;
@@ -53,8 +72,11 @@ impl ListRequest {
             }
         };
         let mut items: Vec<Item> = rows.into_iter().enumerate().map(item).collect();
+        items.sort_by(|a, b| order.compare(&a.place, &b.place));
+        let limit = order.limit as usize;
         match &order.paging {
-            Paging::From(_) => {}
+            Paging::First => {}
+            Paging::From(skip) => drop(items.drain(..total.min(*skip) as usize)),
             Paging::After(cursor) => {
                 let place = order.place(cursor)?;
                 items.retain(|item| order.compare(&item.place, &place).is_gt());
@@ -62,14 +84,11 @@ impl ListRequest {
             Paging::Before(cursor) => {
                 let place = order.place(cursor)?;
                 items.retain(|item| order.compare(&item.place, &place).is_lt());
+                items.drain(..items.len().saturating_sub(limit));
             }
         }
-        let found = Found {
-            items,
-            total,
-            ..Found::default()
-        };
-        Ok(join_pages(vec![found], &order.sort, order.page_info()))
+        items.truncate(limit);
+        Ok(put_page(&items, total, false, true))
     }
 }
 

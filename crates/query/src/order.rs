@@ -7,11 +7,13 @@ use serde_json::{Map, Value as Json};
 use crate::limits::{PAGE_ROWS, PAGE_ROWS_MAX, SKIPPED_ROWS_MAX};
 use crate::page::compare_places;
 use crate::request::RequestError;
-use crate::{PageInfo, Sort, Value, cursor};
+use crate::{Sort, Value, cursor};
 
 /// Which part of the result is wanted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Paging {
+    /// The first rows.
+    First,
     /// The first rows, after some that are skipped.
     From(u64),
     /// The rows behind the one with this cursor.
@@ -35,7 +37,7 @@ impl Default for Order {
     fn default() -> Order {
         Order {
             sort: Vec::new(),
-            paging: Paging::From(0),
+            paging: Paging::First,
             limit: PAGE_ROWS,
         }
     }
@@ -119,7 +121,7 @@ impl Order {
                 (skip, skip + self.limit)
             }
             Paging::From(_) => (0, 0),
-            Paging::After(_) | Paging::Before(_) => (0, self.limit),
+            Paging::First | Paging::After(_) | Paging::Before(_) => (0, self.limit),
         }
     }
 
@@ -133,19 +135,6 @@ impl Order {
                 )))
             }
             _ => Ok(()),
-        }
-    }
-
-    /// What to keep of the rows that are found.
-    pub fn page_info(&self) -> PageInfo {
-        PageInfo {
-            skip: match self.paging {
-                Paging::From(skipped) => skipped,
-                Paging::After(_) | Paging::Before(_) => 0,
-            },
-            limit: self.limit,
-            is_before: matches!(self.paging, Paging::Before(_)),
-            has_start: true,
         }
     }
 }
@@ -172,6 +161,10 @@ fn sorting(
     let field = known(name).map_err(|all| {
         RequestError::Invalid(format!("Unknown sortBy: {name}. Expected one of [{all}]"))
     })?;
+    let mut keys = json.as_object().into_iter().flat_map(Map::keys);
+    if let Some(key) = keys.find(|key| !["field", "order"].contains(&key.as_str())) {
+        return Err(RequestError::property(&format!("sort.{key}")));
+    }
     let descending = match json.get("order") {
         None | Some(Json::Null) => false,
         Some(Json::String(order)) if order.eq_ignore_ascii_case("asc") => false,

@@ -1,6 +1,8 @@
 //! Patterns of `$like`: `*` stands for any run of characters, `?` for exactly one, and a backslash
 //! takes the meaning from either.
 
+use std::borrow::Cow;
+
 use serde::{Deserialize, Serialize};
 
 /// A pattern for whole texts.
@@ -19,6 +21,15 @@ enum Part {
     Any,
     /// Any number of characters.
     Run,
+}
+
+impl Part {
+    const fn character(self) -> Option<char> {
+        match self {
+            Part::One(character) => Some(character),
+            Part::Any | Part::Run => None,
+        }
+    }
 }
 
 impl From<String> for Pattern {
@@ -60,28 +71,56 @@ impl Pattern {
 
     /// The pattern for texts that contain `phrase`.
     pub fn containing(phrase: &str) -> Pattern {
-        let mut source = String::from("*");
-        for character in phrase.chars() {
-            if matches!(character, '*' | '?' | '\\') {
-                source.push('\\');
-            }
-            source.push(character);
+        Pattern::new(&format!("*{}*", escape(phrase)))
+    }
+
+    /// The pattern that matches only `text`.
+    pub fn literal(text: &str) -> Pattern {
+        Pattern::new(&escape(text))
+    }
+
+    /// The texts before, between and after the wildcards; some may be empty.
+    pub fn literals(&self) -> Vec<String> {
+        let runs = self.parts.split(|part| part.character().is_none());
+        runs.map(|run| run.iter().copied().filter_map(Part::character).collect())
+            .collect()
+    }
+
+    /// The pattern with the same wildcards and converted literals.
+    pub(crate) fn map_literals(&self, convert: impl Fn(&str) -> Cow<'_, str>) -> Pattern {
+        let mut wildcards = self.parts.iter().filter_map(|part| match part {
+            Part::One(_) => None,
+            Part::Any => Some('?'),
+            Part::Run => Some('*'),
+        });
+        let mut source = String::new();
+        for literal in self.literals() {
+            source.push_str(&escape(&convert(&literal)));
+            source.extend(wildcards.next());
         }
-        source.push('*');
         Pattern::new(&source)
     }
 
     /// The text with which every match begins.
     pub fn prefix(&self) -> String {
-        let ones = self.parts.iter().map_while(|part| match part {
-            Part::One(character) => Some(*character),
-            Part::Any | Part::Run => None,
-        });
-        ones.collect()
+        self.parts
+            .iter()
+            .copied()
+            .map_while(Part::character)
+            .collect()
     }
 
     /// Whether the whole text matches. The steps are at most the product of both lengths.
     pub fn matches(&self, text: &str) -> bool {
+        self.matches_by(text, |a, b| a == b)
+    }
+
+    /// Whether the whole text matches, ignoring case.
+    pub fn matches_ignoring_case(&self, text: &str) -> bool {
+        self.matches_by(text, |a, b| a == b || fold_case(a) == fold_case(b))
+    }
+
+    fn matches_by(&self, text: &str, are_equal: impl Fn(char, char) -> bool) -> bool {
         let mut rest = text.chars();
         let mut at = 0;
         // Where to go on if the text does not match: behind the last run, one character later.
@@ -90,6 +129,7 @@ impl Pattern {
             let before = rest.clone();
             let character = rest.next();
             let matched = match (self.parts.get(at), character) {
+                (Some(Part::Run), _) if at + 1 == self.parts.len() => return true,
                 (Some(Part::Run), _) => {
                     at += 1;
                     retry = Some((at, before.clone()));
@@ -97,7 +137,7 @@ impl Pattern {
                     continue;
                 }
                 (None, None) => return true,
-                (Some(Part::One(wanted)), Some(found)) => *wanted == found,
+                (Some(Part::One(wanted)), Some(found)) => are_equal(*wanted, found),
                 (Some(Part::Any), Some(_)) => true,
                 (Some(_), None) => return false,
                 (None, Some(_)) => false,
@@ -114,6 +154,24 @@ impl Pattern {
             }
             at = *behind;
             rest = from.clone();
+        }
+    }
+}
+
+fn escape(text: &str) -> String {
+    text.replace('\\', r"\\")
+        .replace('*', r"\*")
+        .replace('?', r"\?")
+}
+
+/// Simple case folding. No other character folds to an ASCII one, which the index relies on.
+pub(crate) fn fold_case(character: char) -> char {
+    match character {
+        _ if character.is_ascii() => character.to_ascii_lowercase(),
+        'ς' => 'σ',
+        _ => {
+            let lower = character.to_lowercase().next();
+            lower.filter(|lower| !lower.is_ascii()).unwrap_or(character)
         }
     }
 }

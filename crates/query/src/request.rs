@@ -3,9 +3,11 @@
 use serde_json::{Map, Value as Json};
 use thiserror::Error;
 
-use crate::filter::{alias, condition};
+use crate::body::object;
+use crate::filter::{alias, condition, find_empty};
 use crate::order::{Order, Paging, undecodable};
-use crate::{Condition, Entity, PageInfo, Search, Sort, Value};
+use crate::page::put_page;
+use crate::{Condition, Entity, Found, Search, Sort, Value};
 
 /// Why a search cannot be understood.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -36,7 +38,7 @@ pub struct SearchRequest {
     pub condition: Condition,
     /// The order and the page.
     pub order: Order,
-    /// Whether only the latest versions are asked for, which page in one direction only.
+    /// Whether only the latest versions are asked for. As in Zeebe, they have no start cursor.
     pub is_latest: bool,
 }
 
@@ -44,6 +46,23 @@ impl SearchRequest {
     /// Reads the body of a search. An empty body asks for everything.
     pub fn read(entity: Entity, body: &[u8]) -> Result<SearchRequest, RequestError> {
         SearchRequest::of(entity, &object(body)?)
+    }
+
+    /// Reads the filter of a batch operation. Unlike a search, it refuses empty conditions.
+    pub fn for_batch(entity: Entity, filter: &str) -> Result<SearchRequest, RequestError> {
+        let filter = Json::Object(object(filter.as_bytes())?);
+        let body = Map::from_iter([("filter".to_owned(), filter)]);
+        let request = SearchRequest::of(entity, &body)?;
+        if request.condition.is_everything() {
+            let detail = "At least one filter criterion is required.";
+            return Err(RequestError::Invalid(detail.to_owned()));
+        }
+        match find_empty(&body["filter"], "filter") {
+            None => Ok(request),
+            Some(path) => Err(RequestError::Invalid(format!(
+                "The condition {path} is empty, so nothing was changed. Give it a value, or remove it if it should not restrict the batch operation."
+            ))),
+        }
     }
 
     /// Reads a search from a JSON object.
@@ -74,8 +93,8 @@ impl SearchRequest {
         Ok(read)
     }
 
-    /// The latest versions page forwards only, and sort by two fields only.
-    fn check_latest(&mut self) -> Result<(), RequestError> {
+    /// The latest versions sort by two fields only.
+    fn check_latest(&self) -> Result<(), RequestError> {
         const SORTED_BY: [&str; 3] = ["processDefinitionId", "decisionDefinitionId", "tenantId"];
         let mut sort = self.order.sort.iter();
         if let Some(other) = sort.find(|sort| !SORTED_BY.contains(&sort.field.as_str())) {
@@ -84,9 +103,6 @@ impl SearchRequest {
                 SORTED_BY[0], other.field
             )));
         }
-        if !matches!(self.order.paging, Paging::After(_)) {
-            self.order.paging = Paging::From(0);
-        }
         Ok(())
     }
 
@@ -94,7 +110,7 @@ impl SearchRequest {
     pub fn search(&self) -> Result<Search, RequestError> {
         let (mut after, mut before) = (None, None);
         match &self.order.paging {
-            Paging::From(_) => {}
+            Paging::First | Paging::From(_) => {}
             Paging::After(cursor) => after = Some(self.place(cursor)?),
             Paging::Before(cursor) => before = Some(self.place(cursor)?),
         }
@@ -132,24 +148,9 @@ impl SearchRequest {
         }
     }
 
-    /// What to keep of the rows that the partitions return.
-    pub fn page_info(&self) -> PageInfo {
-        PageInfo {
-            has_start: !self.is_latest,
-            ..self.order.page_info()
-        }
-    }
-}
-
-/// Reads a body that is a JSON object, or empty.
-pub(crate) fn object(body: &[u8]) -> Result<Map<String, Json>, RequestError> {
-    if body.iter().all(u8::is_ascii_whitespace) {
-        return Ok(Map::new());
-    }
-    match serde_json::from_slice(body) {
-        Ok(Json::Object(request)) => Ok(request),
-        Ok(_) => Err(RequestError::Json("it must be an object".to_owned())),
-        Err(error) => Err(RequestError::Json(error.to_string())),
+    /// The JSON of the response with this page.
+    pub fn response(&self, page: &Found) -> String {
+        put_page(&page.items, page.total, page.is_more, !self.is_latest)
     }
 }
 

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod filters;
+
 use crate::model;
 use crate::support;
 
@@ -68,7 +70,7 @@ async fn a_search_that_asks_for_nothing_finds_all() {
     let page: Json = serde_json::from_str(&body).unwrap();
     assert_eq!(page["page"]["totalItems"], 5);
     assert_eq!(page["page"]["hasMoreTotalItems"], false);
-    let nothing = json!({"$in": [], "$notIn": []});
+    let nothing = json!({"$exists": true, "$in": [], "$notIn": []});
     for body in [
         json!({}),
         json!({"sort": [], "filter": {}, "page": {}}),
@@ -592,6 +594,9 @@ async fn incidents() -> Rest {
             ("errorType", text("JOB_NO_RETRIES")),
             ("errorMessage", text(message)),
             ("cause", text(cause)),
+            ("errorHashCode", Value::from(counter as i64)),
+            ("processLabel", text("Order")),
+            ("elementLabel", text("Pay")),
             ("state", text(state)),
             ("elementId", text(&format!("e{counter}"))),
             ("processDefinitionId", text("order")),
@@ -631,6 +636,14 @@ async fn incidents_are_counted_by_their_cause() {
             "lastCreationTime": "2025-01-01T00:00:00.005Z",
             "processDefinitionIds": ["order"],
             "elementIds": ["e1", "e4", "e5"],
+            "processNames": ["Order"],
+            "elementNames": ["Pay"],
+            "variantCount": 3,
+            "variants": [
+                {"message": "order 1 is closed", "incidentCount": 1},
+                {"message": "order 4 is closed", "incidentCount": 1},
+                {"message": "order 5 is closed", "incidentCount": 1},
+            ],
             "example": null,
         })
     );

@@ -168,6 +168,8 @@ async fn what_is_not_indexed_yet_is_absent_and_no_error() {
     for (method, path) in described(&rest).await {
         let subject = path.split('/').nth(1).unwrap();
         let is_question = match &*method {
+            // The engine answers this one.
+            "GET" if path.ends_with("/waiting-joins") => false,
             "GET" => path.contains('{'),
             _ => path.ends_with("/search"),
         };

@@ -22,6 +22,7 @@ pub(super) fn event(
         return fold.rows.delete(Entity::ClusterVariable, key);
     }
     let shown = fold.known.hidden.shown(&value.name, &value.value);
+    let is_hidden = i64::from(fold.known.hidden.hides(&value.name));
     let scope = match value.tenant_id.is_empty() {
         true => GLOBAL,
         false => TENANT,
@@ -34,7 +35,8 @@ pub(super) fn event(
     row.set(Column::Scope, scope)
         .set(Column::Kind, kind)
         .set_text(Column::Name, &value.name)
-        .set_text(Column::Value, shown)
+        .set(Column::IsHidden, is_hidden)
+        .set_text(Column::Value, &shown)
         .set_text(Column::Metadata, &value.metadata);
     set_or_clear(&mut row, Column::TenantId, &value.tenant_id);
     Ok(())

@@ -1,11 +1,14 @@
 //! Variables whose values the index never contains.
 
+use std::borrow::Cow;
+
 use skep_query::Pattern;
+use skep_query::json::{HIDDEN_VALUE, compact_json};
 
 /// Stands for a text that is not shown.
 pub(super) const HIDDEN_TEXT: &str = "***";
 /// Stands for a value that is not shown, as JSON text.
-pub(super) const HIDDEN: &str = "\"***\"";
+pub(super) const HIDDEN: &str = HIDDEN_VALUE;
 
 /// Patterns of names.
 #[derive(Debug)]
@@ -42,8 +45,8 @@ impl Hidden {
     }
 
     /// The value as it is shown.
-    pub fn shown<'v>(&self, name: &str, value: &'v str) -> &'v str {
-        if self.hides(name) { HIDDEN } else { value }
+    pub fn shown<'v>(&self, name: &str, value: &'v str) -> Cow<'v, str> {
+        compact_json(if self.hides(name) { HIDDEN } else { value })
     }
 }
 

@@ -3,6 +3,7 @@
 use skep_protocol::{VariableIntent as Intent, values};
 use skep_query::{Entity, VariableColumn as Column, VariableValueColumn as Former};
 
+use super::hidden::HIDDEN;
 use super::{Fold, Result, TENANT};
 
 /// Folds an event of a variable.
@@ -18,6 +19,7 @@ fn created(fold: &mut Fold, value: &values::Variable) -> Result<()> {
     let root = fold.instance(value.process_instance_key)?.root;
     let (key, time) = (fold.key(), fold.time());
     let shown = fold.known.hidden.shown(&value.name, &value.value);
+    let is_hidden = i64::from(fold.known.hidden.hides(&value.name));
     fold.rows
         .insert(Entity::Variable, key)
         .set(Column::ScopeKey, value.scope_key)
@@ -25,7 +27,8 @@ fn created(fold: &mut Fold, value: &values::Variable) -> Result<()> {
         .set(Column::RootProcessInstanceKey, root)
         .set(Column::SetAt, time)
         .set_text(Column::Name, &value.name)
-        .set_text(Column::Value, shown)
+        .set(Column::IsHidden, is_hidden)
+        .set_text(Column::Value, &shown)
         .set_text(Column::DefinitionId, &value.bpmn_process_id)
         .set_text(Column::TenantId, TENANT);
     Ok(())
@@ -34,12 +37,19 @@ fn created(fold: &mut Fold, value: &values::Variable) -> Result<()> {
 fn updated(fold: &mut Fold, value: &values::Variable) -> Result<()> {
     let (key, time) = (fold.key(), fold.time());
     let shown = fold.known.hidden.shown(&value.name, &value.value);
+    let is_hidden = i64::from(fold.known.hidden.hides(&value.name));
     let Some(mut row) = fold.rows.get(Entity::Variable, key)? else {
         return created(fold, value);
     };
     let before = row.text(Column::Value).unwrap_or_default();
+    // Rows of earlier versions have no flag.
+    let was_hidden = row
+        .number(Column::IsHidden)
+        .unwrap_or_else(|| i64::from(before == HIDDEN));
     let set_at = row.number(Column::SetAt).unwrap_or(time);
-    row.set(Column::SetAt, time).set_text(Column::Value, shown);
+    row.set(Column::SetAt, time)
+        .set(Column::IsHidden, is_hidden)
+        .set_text(Column::Value, &shown);
     let Some(former) = fold.row_key() else {
         return Ok(());
     };
@@ -50,6 +60,7 @@ fn updated(fold: &mut Fold, value: &values::Variable) -> Result<()> {
         .set(Former::ProcessInstanceKey, value.process_instance_key)
         .set(Former::SetAt, set_at)
         .set(Former::ReplacedAt, time)
+        .set(Former::IsHidden, was_hidden)
         .set_text(Former::Name, &value.name)
         .set_text(Former::Value, &before);
     Ok(())

@@ -52,7 +52,7 @@ impl ColumnWriter {
             texts: TextBlock::default(),
             count: 0,
             places: (is_key && field.filter.is_some()).then(Places::default),
-            grams: (field.filter == Some(Class::Text)).then(Grams::default),
+            grams: matches!(field.filter, Some(Class::Text | Class::Json)).then(Grams::default),
         }
     }
 

@@ -1,6 +1,8 @@
 //! Reads the dictionaries of columns: all texts of a column in a part, sorted by their bytes and
 //! numbered from 0.
 
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 use skep_query::{Column, Entity};
@@ -116,6 +118,32 @@ impl Part {
             }
         }
         Ok((before, false))
+    }
+
+    /// The block in which `text` is or would be; `None` if it is before all texts. Blocks are read
+    /// only where the directory cannot tell them apart, and are kept in `read` for further calls.
+    pub fn text_block_for(
+        &self,
+        (entity, column): (Entity, Column),
+        text: &str,
+        read: &mut BTreeMap<usize, Arc<TextBlock>>,
+    ) -> Result<Option<usize>, IndexError> {
+        let (mut low, mut high) = self.text_blocks_around(entity, column, text);
+        while low + 1 < high {
+            // Nearby texts are often in a block that is known, and otherwise close to one.
+            let known = read.range(low + 1..high).next().map(|(block, _)| *block);
+            let middle = known.unwrap_or_else(|| low.midpoint(high));
+            let texts = match read.entry(middle) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => new.insert(self.texts(entity, column, middle)?.1),
+            };
+            match texts.find(text) {
+                (0, false) => high = middle,
+                (index, _) if index < texts.len() => return Ok(Some(middle)),
+                _ => low = middle,
+            }
+        }
+        Ok((low < high).then_some(low))
     }
 
     /// The blocks between which `text` would be: from the last one that begins before it for sure,

@@ -7,6 +7,7 @@
 
 use std::sync::Arc;
 
+use skep_query::limits::PATTERN_CHARACTERS_MAX;
 use skep_query::{Column, Entity};
 
 use super::layout::{Block, ColumnLayout};
@@ -117,12 +118,26 @@ fn bit_of(gram: &[u8]) -> usize {
     (hash >> (64 - BITS.ilog2())) as usize
 }
 
-/// The bits that a text has which contains all of these.
-fn bits_of(contained: &[String]) -> Vec<usize> {
+/// The bits of a gram, which is in lower case if `ignores_case`, in each letter case.
+fn variants(gram: &[u8], ignores_case: bool) -> Vec<usize> {
+    let mut all = vec![gram.to_vec()];
+    for at in (0..gram.len()).filter(|at| ignores_case && gram[*at].is_ascii_lowercase()) {
+        let lower = all.len();
+        all.extend_from_within(..);
+        all[lower..]
+            .iter_mut()
+            .for_each(|gram| gram[at].make_ascii_uppercase());
+    }
+    all.iter().map(|gram| bit_of(gram)).collect()
+}
+
+/// A text that contains all of these has a bit of each returned list.
+fn bits_of(contained: &[String], ignores_case: bool) -> Vec<Vec<usize>> {
     let runs = contained.iter().map(String::as_bytes);
-    let mut bits: Vec<usize> = runs
+    let mut bits: Vec<Vec<usize>> = runs
         .flat_map(|run| run.windows(if run.len() < 4 { 2 } else { 4 }))
-        .map(bit_of)
+        .take(PATTERN_CHARACTERS_MAX)
+        .map(|gram| variants(gram, ignores_case))
         .collect();
     bits.sort_unstable();
     bits.dedup();
@@ -139,8 +154,9 @@ impl Part {
         entity: Entity,
         column: Column,
         contained: &[String],
+        ignores_case: bool,
     ) -> Result<Option<Vec<usize>>, IndexError> {
-        let bits = bits_of(contained);
+        let bits = bits_of(contained, ignores_case);
         let of_column = self.column(entity, column);
         let grams = of_column.map_or(&[][..], |column| &column.grams);
         if bits.is_empty() || grams.is_empty() {
@@ -156,13 +172,19 @@ impl Part {
             }
             let width = length.div_ceil(8);
             let mut may_have = vec![u8::MAX; width];
-            for bit in &bits {
-                let Some(block) = grams.get(bit / BLOCK_BITS) else {
-                    return Ok(None);
-                };
-                let bytes = self.bytes_of(block, BLOCK_BITS * width)?;
-                let of_bit = bit % BLOCK_BITS * width;
-                for (byte, have) in may_have.iter_mut().zip(&bytes[of_bit..]) {
+            for variants in &bits {
+                let mut has_any = vec![0; width];
+                for bit in variants {
+                    let Some(block) = grams.get(bit / BLOCK_BITS) else {
+                        return Ok(None);
+                    };
+                    let bytes = self.bytes_of(block, BLOCK_BITS * width)?;
+                    let of_bit = bit % BLOCK_BITS * width;
+                    for (byte, have) in has_any.iter_mut().zip(&bytes[of_bit..]) {
+                        *byte |= have;
+                    }
+                }
+                for (byte, have) in may_have.iter_mut().zip(has_any) {
                     *byte &= have;
                 }
                 if may_have.iter().all(|byte| *byte == 0) {

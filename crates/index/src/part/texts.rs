@@ -44,6 +44,14 @@ impl TextBlock {
         })
     }
 
+    /// The same texts with ASCII letters in lower case. They are no longer sorted.
+    pub fn to_ascii_lowercase(&self) -> TextBlock {
+        TextBlock {
+            bytes: self.bytes.to_ascii_lowercase(),
+            ends: self.ends.clone(),
+        }
+    }
+
     /// The text that was added last.
     pub fn last(&self) -> Option<&str> {
         self.len().checked_sub(1).map(|last| self.get(last))

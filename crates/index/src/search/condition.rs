@@ -2,7 +2,10 @@
 
 use std::rc::Rc;
 
-use skep_query::{Column, Condition, Entity, Field, Kind, Relation, Schema, Test, Value, enums};
+use skep_query::json::JsonTest;
+use skep_query::{
+    Class, Column, Condition, Entity, Field, Kind, Pattern, Relation, Schema, Test, Value, enums,
+};
 
 use super::ranges::Ranges;
 use super::text_test::TextTest;
@@ -23,6 +26,8 @@ pub enum Node {
     Number(Column, Rc<Ranges>),
     /// The same, when it is known that only rows in these blocks of a part pass.
     InBlocks(Column, Rc<Ranges>, Rc<Vec<usize>>),
+    /// The decimal digits of the number match.
+    Digits(Column, Rc<Pattern>),
     /// The text passes.
     Text(Column, Rc<TextTest>),
     /// A row of this relation has the number of this column.
@@ -80,6 +85,7 @@ pub fn resolve(
                 entity: other,
                 ours,
                 theirs,
+                ..
             } = relation;
             let other = entity(other)?;
             let (ours, theirs) = (column(of.schema(), ours)?, column(other.schema(), theirs)?);
@@ -161,7 +167,8 @@ impl Node {
         match self {
             Node::Constant(_) | Node::InBlocks(..) => 0,
             Node::Number(..) => 1,
-            Node::Text(..) => 2,
+            Node::Text(_, test) if matches!(**test, TextTest::Json(_)) => 10,
+            Node::Text(..) | Node::Digits(..) => 2,
             Node::All(nodes) | Node::Any(nodes) => nodes.iter().map(Node::cost).sum(),
             Node::Not(node) => node.cost(),
             Node::Related(..) => 1_000,
@@ -180,8 +187,14 @@ fn field(column: Column, field: &Field, test: &Test) -> Result<Node, IndexError>
             Ranges::of(numbers.collect())
         }
         Test::Between(from, to) if field.kind.is_number() => Ranges::between(*from, *to),
+        Test::Like(pattern) if field.kind == Kind::Key => {
+            return Ok(Node::Digits(column, Rc::new(pattern.clone())));
+        }
         test => {
-            let text_test = TextTest::new(test).filter(|_| !field.kind.is_number());
+            let text_test = match field.filter {
+                Some(Class::Json) => JsonTest::of(test).map(TextTest::Json),
+                _ => TextTest::new(test).filter(|_| !field.kind.is_number()),
+            };
             let text_test = text_test.ok_or_else(|| {
                 let name = field.name;
                 IndexError::Refused(format!("The field '{name}' cannot be tested like this."))

@@ -91,14 +91,20 @@ impl<'a> Scan<'a> {
         node: &Node,
         effort: Effort,
     ) -> Result<Node, IndexError> {
-        let each = |nodes: &[Node]| {
-            let nodes = nodes.iter();
-            let nodes = nodes.map(|node| self.try_in_part(entity, part, node, effort));
-            nodes.collect::<Result<Vec<_>, _>>()
+        // A constant that decides the result spares the dictionary scans after it.
+        let each = |nodes: &[Node], decisive: bool| {
+            let mut translated = Vec::new();
+            for node in nodes {
+                translated.push(self.try_in_part(entity, part, node, effort)?);
+                if matches!(translated.last(), Some(Node::Constant(value)) if *value == decisive) {
+                    break;
+                }
+            }
+            Ok::<_, IndexError>(translated)
         };
         Ok(match node {
-            Node::All(nodes) => all(each(nodes)?),
-            Node::Any(nodes) => any(each(nodes)?),
+            Node::All(nodes) => all(each(nodes, false)?),
+            Node::Any(nodes) => any(each(nodes, true)?),
             Node::Not(node) => not(self.try_in_part(entity, part, node, effort)?),
             Node::Text(column, test) => {
                 let part = &self.snapshot.parts[part].part;
@@ -145,7 +151,7 @@ impl<'a> Scan<'a> {
             Node::Number(column, ranges) | Node::InBlocks(column, ranges, _) => {
                 ranges.share(&summary(*column))
             }
-            Node::Text(..) => Share::Some,
+            Node::Text(..) | Node::Digits(..) => Share::Some,
             Node::Related(column, relation) => {
                 let Some(keys) = &*self.relations[*relation].all.borrow() else {
                     return Share::Some;
@@ -200,7 +206,12 @@ impl<'a> Scan<'a> {
                     None => rows.keep_with(&values, |value| ranges.has(value)),
                 }
             }
+            Node::Digits(column, pattern) => {
+                let passes = |value: i64| value != NULL && pattern.matches(&value.to_string());
+                rows.keep_with(&source.values(*column)?, passes);
+            }
             Node::Text(column, test) => {
+                self.check()?;
                 let Source::Memory(_, texts) = source else {
                     unreachable!("a condition is translated for each part");
                 };

@@ -2,8 +2,10 @@
 
 use std::ops::Range;
 
+use skep_query::json::{Check, JsonTest, Selector};
 use skep_query::{Column, Entity, Pattern, Test, Value};
 
+use super::candidates::Candidates;
 use super::ranges::Ranges;
 use crate::IndexError;
 use crate::part::{Part, TextBlock};
@@ -44,6 +46,10 @@ pub enum TextTest {
     },
     /// It is a JSON list, and a member passes.
     Member(Box<TextTest>),
+    /// It matches, ignoring case.
+    ILike(Pattern),
+    /// It is JSON that passes.
+    Json(JsonTest),
 }
 
 impl TextTest {
@@ -64,6 +70,8 @@ impl TextTest {
                 shortest: shortest(pattern),
             },
             Test::Member(test) => TextTest::Member(Box::new(TextTest::new(test)?)),
+            Test::ILike(pattern) => TextTest::ILike(pattern.clone()),
+            Test::Json(test) => TextTest::Json(test.clone()),
             Test::Exists | Test::Between(..) => return None,
         })
     }
@@ -75,6 +83,8 @@ impl TextTest {
                 .binary_search_by(|known| known.as_str().cmp(text))
                 .is_ok(),
             TextTest::Like { pattern, .. } => pattern.matches(text),
+            TextTest::ILike(pattern) => pattern.matches_ignoring_case(text),
+            TextTest::Json(test) => test.passes(text),
             TextTest::Member(test) => {
                 let members: Vec<String> = serde_json::from_str(text).unwrap_or_default();
                 members.iter().any(|member| test.passes(member))
@@ -117,6 +127,13 @@ impl TextTest {
         let mut blocks = 0..part.text_blocks(entity, column);
         let mut ranges = Ranges::default();
         match self {
+            TextTest::ILike(pattern) => {
+                let candidates = [Candidates::like_ignoring_case(pattern)];
+                return self.among(candidates, part, (entity, column), effort, check);
+            }
+            TextTest::Json(test) => {
+                return self.json_in_part(test, part, (entity, column), effort, check);
+            }
             TextTest::OneOf(texts) if texts.len() <= 4 * blocks.len() => {
                 for text in texts {
                     if let (number, true) = part.find_text(entity, column, text)? {
@@ -159,6 +176,64 @@ impl TextTest {
         Ok(Some(ranges))
     }
 
+    fn json_in_part(
+        &self,
+        test: &JsonTest,
+        part: &Part,
+        field: (Entity, Column),
+        effort: Effort,
+        check: impl Fn() -> Result<(), IndexError>,
+    ) -> Result<Option<Ranges>, IndexError> {
+        // Values are looked up one by one, unless a single scan is cheaper.
+        if let (Selector::Root, Check::OneOf(values)) = (&test.selector, &test.check)
+            && values.len() <= 4 * part.text_blocks(field.0, field.1)
+            && let containers @ 0..=1 = values
+                .iter()
+                .filter(|value| value.starts_with(['{', '[']))
+                .count()
+        {
+            let effort = if containers == 0 {
+                Effort::Full
+            } else {
+                effort
+            };
+            let each = values.iter().map(|value| Candidates::equal_to(value));
+            return self.among(each, part, field, effort, check);
+        }
+        self.among([Candidates::of(test)], part, field, effort, check)
+    }
+
+    /// Like [`TextTest::in_part`], testing only candidates.
+    fn among(
+        &self,
+        each: impl IntoIterator<Item = Candidates>,
+        part: &Part,
+        (entity, column): (Entity, Column),
+        effort: Effort,
+        check: impl Fn() -> Result<(), IndexError>,
+    ) -> Result<Option<Ranges>, IndexError> {
+        let few = FEW_BLOCKS.max(part.text_blocks(entity, column) / FEW_SHARE);
+        let mut passed = Vec::new();
+        for candidates in each {
+            check()?;
+            let blocks = candidates.blocks(part, (entity, column), FEW_BLOCKS)?;
+            if effort == Effort::Little && blocks.len() > few {
+                return Ok(None);
+            }
+            for (block, spans) in &blocks {
+                check()?;
+                let (first, texts) = match blocks.len() <= CACHED_BLOCKS {
+                    true => part.texts(entity, column, *block)?,
+                    false => part.read_texts(entity, column, *block)?,
+                };
+                let found = candidates.in_block(&texts, spans).into_iter();
+                let found = found.filter(|text| self.passes(texts.get(*text)));
+                passed.extend(found.map(|text| first + text as i64));
+            }
+        }
+        Ok(Some(Ranges::of(passed)))
+    }
+
     /// Those of some blocks in which a text may pass.
     fn blocks(
         &self,
@@ -176,7 +251,7 @@ impl TextTest {
         };
         let known = match blocks.len() <= FEW_BLOCKS {
             true => None,
-            false => part.text_blocks_with(entity, column, contained)?,
+            false => part.text_blocks_with(entity, column, contained, false)?,
         };
         let mut found = known.unwrap_or_else(|| blocks.clone().collect());
         found.retain(|block| {
@@ -187,7 +262,7 @@ impl TextTest {
 }
 
 /// The first text behind all that begin with a prefix.
-fn behind(prefix: &str) -> Option<String> {
+pub fn behind(prefix: &str) -> Option<String> {
     let mut behind = prefix.to_owned();
     while let Some(last) = behind.pop() {
         if let Some(next) = (last..=char::MAX).nth(1) {
@@ -225,7 +300,7 @@ fn contained(pattern: &Pattern) -> Vec<String> {
 }
 
 /// Characters that every match has at least.
-fn shortest(pattern: &Pattern) -> usize {
+pub fn shortest(pattern: &Pattern) -> usize {
     let source = String::from(pattern.clone());
     let ones = source.chars().filter(|one| !matches!(one, '*' | '\\'));
     ones.count()

@@ -32,7 +32,7 @@ fn with_instances(instances: i64) -> (tempfile::TempDir, Storage) {
             rows.insert(Entity::Variable, n * 10 + 1)
                 .set(VariableColumn::ProcessInstanceKey, n * 10)
                 .set_text(VariableColumn::Name, "order")
-                .set_text(VariableColumn::Value, &format!("order-{n}"));
+                .set_text(VariableColumn::Value, &format!("\"order-{n}\""));
             for (element, name) in [(2, "begin"), (3, "pay"), (4, "ship")] {
                 rows.insert(Entity::ElementInstance, n * 10 + element)
                     .set(ElementInstanceColumn::ProcessInstanceKey, n * 10)
@@ -82,14 +82,14 @@ fn searches() -> Vec<(Search, u64)> {
         (newest(Condition::is("processDefinitionId", "a")), 60),
         (newest(Condition::is("hasIncident", 1)), 90),
         (newest(ended), 60),
-        (newest(related("order-123")), 60),
+        (newest(related("\"order-123\"")), 110),
         (search(Entity::Variable, of_instance()), 15),
         (
-            search(Entity::Variable, Condition::is("value", "order-123")),
-            50,
+            search(Entity::Variable, Condition::is("value", "\"order-123\"")),
+            100,
         ),
         (like("*der-1234*"), 900),
-        (like("order-1234*"), 120),
+        (like("\"order-1234*"), 120),
         (like("*er*"), 400),
         (
             by(
@@ -105,15 +105,16 @@ fn searches() -> Vec<(Search, u64)> {
 fn searches_read_few_of_many_blocks() {
     let (_small_directory, small) = with_instances(2_000);
     let (_large_directory, large) = with_instances(20_000);
+    let mut costly = Vec::new();
     for (search, most) in searches() {
         let search = Search { limit: 5, ..search };
         let few = blocks(&small, search.clone());
         let many = blocks(&large, search.clone());
-        assert!(
-            many <= most && many <= 2 * few + 20,
-            "{few} and {many} blocks: {search:?}"
-        );
+        if many > most || many > 2 * few + 20 {
+            costly.push(format!("{few} and {many} blocks: {search:?}"));
+        }
     }
+    assert!(costly.is_empty(), "{costly:#?}");
 }
 
 #[test]

@@ -373,6 +373,10 @@ fn passes(value: &Value, test: &Test) -> bool {
             from.is_none_or(|from| from <= *number) && to.is_none_or(|to| *number <= to)
         }
         (Value::Text(text), Test::Like(pattern)) => pattern.matches(text),
+        (Value::Number(key), Test::Like(pattern)) => pattern.matches(&key.to_string()),
+        (Value::Text(text), Test::ILike(pattern)) => {
+            Pattern::new(&String::from(pattern.clone()).to_lowercase()).matches(text)
+        }
         (Value::Text(text), Test::Member(test)) => {
             let members: Vec<String> = serde_json::from_str(text).unwrap_or_default();
             members
@@ -424,7 +428,12 @@ fn field(entity: Entity, choices: &mut Choices<'_>) -> Condition {
     ];
     let test = match (choices.of(4), field.kind) {
         (0, _) => Test::Exists,
-        (1, Kind::Text) => Test::Like(Pattern::new(patterns[choices.of(patterns.len())])),
+        (2, Kind::Text) => Test::ILike(Pattern::new(
+            &patterns[choices.of(patterns.len())].to_uppercase(),
+        )),
+        (1, Kind::Text | Kind::Key) => {
+            Test::Like(Pattern::new(patterns[choices.of(patterns.len())]))
+        }
         (1 | 2, Kind::Texts) => {
             Test::Member(Box::new(Test::OneOf(vec![Value::Text(choices.text())])))
         }

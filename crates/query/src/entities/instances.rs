@@ -1,7 +1,7 @@
 //! Process instances, their elements and variables.
 
 use super::entity;
-use crate::Class::{Choice, Key, Ordered, Plain, Text};
+use crate::Class::{Choice, Json, Key, Ordered, Plain, Text};
 use crate::enums::{ELEMENT_INSTANCE_STATE, ELEMENT_TYPE, PROCESS_INSTANCE_STATE};
 use crate::field::Field;
 
@@ -26,6 +26,7 @@ entity! {
         Tags = Field::texts("tags"),
         BusinessId = Field::text("businessId").or_null().by(Text).sorted(),
         OpenIncidents = Field::number("openIncidents").or_null().hidden(),
+        RetryItem = Field::number("retryItem").or_null().hidden(),
     }
 }
 
@@ -48,6 +49,7 @@ entity! {
         TenantId = Field::text("tenantId").by(Text).sorted(),
         ScopeKey = Field::key("elementInstanceScopeKey").or_null().by(Key).hidden(),
         OpenIncidents = Field::number("openIncidents").or_null().hidden(),
+        RetryItem = Field::number("retryItem").or_null().hidden(),
     }
 }
 
@@ -70,13 +72,14 @@ entity! {
     VariableColumn, VARIABLE = Variable "variables" {
         Key = Field::key("variableKey").by(Key).sorted(),
         Name = Field::text("name").by(Text).sorted(),
-        Value = Field::text("value").by(Text).sorted(),
+        Value = Field::text("value").by(Json).sorted(),
         ScopeKey = Field::key("scopeKey").by(Key).sorted(),
         ProcessInstanceKey = Field::key("processInstanceKey").by(Key).sorted(),
         RootProcessInstanceKey = Field::key("rootProcessInstanceKey").or_null().by(Key),
         DefinitionId = Field::text("processDefinitionId").by(Text).hidden(),
         TenantId = Field::text("tenantId").by(Text).sorted(),
         SetAt = Field::instant("setAt").or_null(),
+        IsHidden = Field::flag("isHidden").or_null(),
     }
 }
 
@@ -86,10 +89,11 @@ entity! {
         Row = Field::key("row").hidden(),
         VariableKey = Field::key("variableKey").by(Key).sorted(),
         Name = Field::text("name").by(Text).sorted(),
-        Value = Field::text("value").by(Text),
+        Value = Field::text("value").by(Json),
         ScopeKey = Field::key("scopeKey").by(Key),
         ProcessInstanceKey = Field::key("processInstanceKey").by(Key),
         SetAt = Field::instant("setAt").by(Ordered).sorted(),
         ReplacedAt = Field::instant("replacedAt").by(Ordered).sorted(),
+        IsHidden = Field::flag("isHidden").or_null(),
     }
 }

@@ -23,7 +23,7 @@ fn no_body_and_empty_parts_ask_for_everything() {
         r#"{"filter":{},"page":{}}"#,
         r#"{"filter":null,"sort":null,"page":null}"#,
         r#"{"filter":{"$or":[],"tags":[],"variables":[]}}"#,
-        r#"{"filter":{"state":{"$in":[],"$notIn":[]},"processInstanceKey":{}}}"#,
+        r#"{"filter":{"state":{"$notIn":[]},"processInstanceKey":{}}}"#,
     ] {
         let request = read(body).unwrap();
         assert!(request.condition.is_everything(), "{body}");
@@ -91,16 +91,29 @@ fn fields_of_elements_speak_of_one_element() {
 }
 
 #[test]
-fn variables_are_compared_by_their_json() {
-    let condition = filtered(r#"{"variables":[{"name":"x","value":"\"a\""}]}"#).unwrap();
-    let key = "processInstanceKey";
-    let relation = Relation::new(Entity::Variable, key, key);
-    let both = vec![Condition::is("name", "x"), Condition::is("value", "\"a\"")];
-    let one = Condition::Related(relation.clone(), Box::new(Condition::All(both)));
-    assert_eq!(condition, Condition::All(vec![Condition::All(vec![one])]));
-    let absent = filtered(r#"{"variables":[{"name":"x","value":{"$exists":false}}]}"#).unwrap();
-    let named = Condition::Related(relation, Box::new(Condition::is("name", "x")));
-    assert_eq!(absent, Condition::All(vec![Condition::All(vec![!named])]));
+fn only_new_operators_need_new_brokers() {
+    let is_extended = |entry: &str| {
+        filtered(&format!(r#"{{"variables":[{entry}]}}"#))
+            .unwrap()
+            .has_extended_tests()
+    };
+    for value in [
+        r#""1""#,
+        r#"{"$neq":"1","$like":"a*"}"#,
+        r#"{"$exists":false}"#,
+    ] {
+        assert!(
+            !is_extended(&format!(r#"{{"name":"x","value":{value}}}"#)),
+            "{value}"
+        );
+    }
+    for value in [r#"{"$gt":1}"#, r#"{"$ilike":"a"}"#, r#"{"$matches":"a"}"#] {
+        assert!(
+            is_extended(&format!(r#"{{"name":"x","value":{value}}}"#)),
+            "{value}"
+        );
+    }
+    assert!(is_extended(r#"{"path":"x","value":"1"}"#));
 }
 
 #[test]
@@ -168,18 +181,14 @@ fn pages_have_limits_and_one_place() {
 fn rows_to_skip_are_fetched_and_left_out() {
     let request = read(r#"{"page":{"from":5,"limit":2}}"#).unwrap();
     assert_eq!(request.search().unwrap().limit, 7);
-    assert_eq!(
-        (request.page_info().skip, request.page_info().limit),
-        (5, 2)
-    );
+    assert_eq!(request.search().unwrap().skip, 5);
 }
 
 #[test]
-fn latest_versions_page_forwards() {
+fn latest_versions_page_by_offset() {
     let read = |body: &str| SearchRequest::read(Entity::ProcessDefinition, body.as_bytes());
     let request = read(r#"{"filter":{"isLatestVersion":true},"page":{"from":3}}"#).unwrap();
-    assert_eq!(request.order.paging, Paging::From(0));
-    assert!(!request.page_info().has_start);
+    assert_eq!(request.order.paging, Paging::From(3));
     let other = read(r#"{"filter":{"isLatestVersion":true},"sort":[{"field":"version"}]}"#);
     assert!(other.is_err());
 }

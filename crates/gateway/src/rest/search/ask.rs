@@ -1,5 +1,7 @@
 //! Asks the indexes of several partitions at once.
 
+mod paging;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,14 +11,13 @@ use futures::future::try_join_all;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Key, PartitionId};
 use skep_query::{
-    Answer, Condition, Count, Entity, Found, Group, Item, PageInfo, Question, Search,
-    SearchRequest, Sort, Summarize, Summary, Test, Value, compare_places,
+    Answer, Condition, Count, Entity, Found, Group, Item, Question, Search, Summarize, Summary,
+    Test, Value,
 };
 use tokio::time::timeout;
 
-use super::row::Row;
+use super::row::{Row, Truncation, present};
 use crate::brokers::Brokers;
-use crate::limits::PAGE_BYTES_MAX;
 use crate::queries::Queries;
 use crate::rest::problem::Problem;
 
@@ -77,14 +78,18 @@ impl Indexes {
         Ok(all.into_iter().find(of_key))
     }
 
-    async fn ask(&self, partition: PartitionId, question: &Question) -> Result<Answer, Problem> {
+    /// Asks one partition, within the time limit.
+    pub async fn ask(
+        &self,
+        partition: PartitionId,
+        question: &Question,
+    ) -> Result<Answer, Problem> {
         let time_limit = self.time_limit;
         match timeout(time_limit, self.queries.ask(partition, question)).await {
             Ok(answer) => Ok(answer?),
             Err(_) => {
                 let detail = format!("Partition {partition} did not answer the search in time");
-                let status = StatusCode::GATEWAY_TIMEOUT;
-                Err(Problem::new(status, "DEADLINE_EXCEEDED", detail))
+                Err(timed_out(detail))
             }
         }
     }
@@ -94,82 +99,6 @@ impl Indexes {
             Answer::Found(found) => Ok(found),
             _ => Err(other_answer()),
         }
-    }
-
-    /// The rows that a request asks for, and what to keep of them when they are joined.
-    pub async fn requested(
-        &self,
-        request: &SearchRequest,
-    ) -> Result<(Vec<Found>, PageInfo), Problem> {
-        let mut search = request.search()?;
-        let mut info = request.page_info();
-        let partitions = self.partitions_of(request.entity, &search.condition)?;
-        // A row that is among the first of its partition may be behind those of others.
-        if search.skip > 0 && partitions.len() > 1 {
-            let skipped = Search {
-                limit: search.skip,
-                ..search.clone()
-            };
-            let skipped = self.find(&partitions, &skipped).await?;
-            match nth_place(&skipped, info.skip, &search.sort) {
-                Some(last) => search.after = Some(last),
-                None => return Ok((skipped, info)),
-            }
-            search.limit -= search.skip;
-            (search.skip, info.skip) = (0, 0);
-        }
-        let found = self.find(&partitions, &search).await?;
-        // An index that has ended counting may have any number of further rows.
-        let total: u64 = match found.iter().any(|one| one.is_more) {
-            true => u64::MAX,
-            false => found.iter().map(|one| one.total).sum(),
-        };
-        request.order.check_skipped(total)?;
-        Ok((found, info))
-    }
-
-    /// The rows that each partition finds.
-    async fn find(
-        &self,
-        partitions: &[PartitionId],
-        search: &Search,
-    ) -> Result<Vec<Found>, Problem> {
-        let bytes_max = PAGE_BYTES_MAX / partitions.len().max(1);
-        let all = partitions.iter();
-        try_join_all(all.map(|partition| self.find_whole(*partition, search, bytes_max))).await
-    }
-
-    /// Asks a partition again for the rows that did not fit into its answer.
-    async fn find_whole(
-        &self,
-        partition: PartitionId,
-        search: &Search,
-        bytes_max: usize,
-    ) -> Result<Found, Problem> {
-        let mut found = self.search(partition, search.clone()).await?;
-        while found.is_cut && size(&found.items) < bytes_max {
-            let is_before = search.before.is_some();
-            let last = match is_before {
-                true => found.items.first(),
-                false => found.items.last(),
-            };
-            let place = last.map(|item| item.place.clone());
-            let have = found.items.len() as u64;
-            let rest = Search {
-                limit: search.limit.saturating_sub(have),
-                skip: search.skip.saturating_sub(have),
-                before: place.clone().filter(|_| is_before),
-                after: place.filter(|_| !is_before),
-                ..search.clone()
-            };
-            let more = self.search(partition, rest).await?;
-            found.is_cut = more.is_cut && !more.items.is_empty();
-            match is_before {
-                true => drop(found.items.splice(..0, more.items)),
-                false => found.items.extend(more.items),
-            }
-        }
-        Ok(found)
     }
 
     /// The first row that matches, with further fields.
@@ -186,7 +115,11 @@ impl Indexes {
             ..everything(entity, condition)
         };
         let mut found = self.search(partition, search).await?;
-        Ok(found.items.pop().map(|item| item.json))
+        let mut row = found.items.pop().map(|item| item.json);
+        if let (Some(row), Entity::Variable | Entity::ClusterVariable) = (&mut row, entity) {
+            present(entity, row, Truncation::Unmarked);
+        }
+        Ok(row)
     }
 
     /// Some rows that match, from all partitions in turn.
@@ -201,7 +134,10 @@ impl Indexes {
             limit: limit as u64,
             ..everything(entity, condition)
         };
-        let found = self.find(&partitions, &search).await?;
+        let each = partitions
+            .chunks(1)
+            .map(|one| self.merge(one, &search, |_| {}));
+        let found = try_join_all(each).await?;
         let of_each = found.iter().map(|one| &one.items[..]);
         let of_each: Vec<&[Item]> = of_each.collect();
         let in_turn =
@@ -355,20 +291,12 @@ fn narrow(condition: &Condition, partitions: &mut Vec<PartitionId>) {
     }
 }
 
-/// The place of the `count`th row of all.
-fn nth_place(found: &[Found], count: u64, sort: &[Sort]) -> Option<Vec<Value>> {
-    let items = found.iter().flat_map(|one| &one.items);
-    let mut places: Vec<&Vec<Value>> = items.map(|item| &item.place).collect();
-    places.sort_by(|a, b| compare_places(a, b, sort));
-    let last = usize::try_from(count).ok()?.checked_sub(1)?;
-    places.get(last).map(|place| (*place).clone())
+fn timed_out(detail: String) -> Problem {
+    Problem::new(StatusCode::GATEWAY_TIMEOUT, "DEADLINE_EXCEEDED", detail)
 }
 
-fn size(items: &[Item]) -> usize {
-    items.iter().map(|item| item.json.len()).sum()
-}
-
-fn other_answer() -> Problem {
+/// The problem that an answer does not fit its question.
+pub fn other_answer() -> Problem {
     unavailable("An index has answered another question")
 }
 

@@ -1,7 +1,7 @@
 //! Describes entities and searches for the API's description, from the tables of their fields.
 
 use serde_json::{Map, Value, json};
-use skep_query::{Class, Entity, Field, Kind};
+use skep_query::{Entity, Field, Kind};
 
 use crate::rest::shape::Schemas;
 
@@ -82,11 +82,7 @@ pub fn page(schemas: &mut Schemas, of: Entity) -> Value {
 pub fn request(schemas: &mut Schemas, of: Entity) -> Value {
     let fields = of.schema().fields.iter();
     let filters = fields.clone().filter_map(|field| {
-        let operators = match field.filter? {
-            Class::Text | Class::Choice => "$eq, $neq, $exists, $in, $notIn, $like",
-            Class::Key | Class::Plain => "$eq, $neq, $exists, $in, $notIn",
-            Class::Ordered => "$eq, $neq, $exists, $in, $notIn, $gt, $gte, $lt, $lte",
-        };
+        let operators = Vec::from_iter(field.filter?.operators()).join(", ");
         let about = format!("A value, or an object with {operators}");
         Some((field.name.to_owned(), json!({ "description": about })))
     });

@@ -1,10 +1,12 @@
 //! Searches and single entities that are answered just as the indexes have them.
 
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
-use skep_query::{Condition, Entity, SearchRequest, join_pages};
+use skep_query::{Condition, Entity, SearchRequest, Test, Value};
 
-use super::ask::not_found;
+use super::ask::{counted, not_found};
+use super::row::Row;
 use super::{Answered, Call, Reply};
+use crate::rest::problem::Problem;
 
 /// A page of the entities that match the request and `condition`.
 pub async fn page(call: &Call, entity: Entity, condition: Condition) -> Answered {
@@ -14,15 +16,46 @@ pub async fn page(call: &Call, entity: Entity, condition: Condition) -> Answered
         request.condition = request.condition.and(!Condition::is("isDeleted", 1));
     }
     request.condition = request.condition.and(condition);
-    let (found, info) = call.indexes.requested(&request).await?;
-    let page = join_pages(found, &request.order.sort, info);
-    Ok(Reply::Json(page))
+    let mut page = call.indexes.page(&request, |_| {}).await?;
+    if entity == Entity::UserTask {
+        mark_suspended(
+            call,
+            page.items.iter_mut().map(|item| &mut item.json).collect(),
+        )
+        .await?;
+    }
+    Ok(Reply::Json(request.response(&page)))
 }
 
 async fn one(call: &Call, entity: Entity) -> Answered {
     let key = call.key()?;
     let row = call.indexes.row(entity, key, &[]).await?;
-    row.map(Reply::Json).ok_or_else(|| not_found(entity, key))
+    let mut row = row.ok_or_else(|| not_found(entity, key))?;
+    if entity == Entity::UserTask {
+        mark_suspended(call, vec![&mut row]).await?;
+    }
+    Ok(Reply::Json(row))
+}
+
+/// Adds `isSuspended` to user tasks. Only the row of the process instance has that state.
+async fn mark_suspended(call: &Call, tasks: Vec<&mut String>) -> Result<(), Problem> {
+    let (entity, key) = (Entity::ProcessInstance, "processInstanceKey");
+    let instance = |task: &&mut String| Row::read(task).key(key).map_or(Value::Null, Value::Number);
+    let instances: Vec<Value> = tasks.iter().map(instance).collect();
+    let condition = Condition::Field(key.to_owned(), Test::OneOf(instances.clone()));
+    let suspended = counted(
+        entity,
+        condition.and(Condition::is("state", "SUSPENDED")),
+        &[key],
+    );
+    let suspended = call.indexes.count(entity, suspended).await?;
+    for (task, instance) in tasks.into_iter().zip(instances) {
+        let found = suspended.binary_search_by(|group| group.values[0].cmp(&instance));
+        // The row is an object with members.
+        task.pop();
+        task.push_str(&format!(",\"isSuspended\":{}}}", found.is_ok()));
+    }
+    Ok(())
 }
 
 macro_rules! searches {
@@ -70,8 +103,6 @@ searches! {
     search_decision_instances = DecisionInstance;
     /// Searches for deployed files that are neither processes, decisions nor forms.
     search_resources = Resource;
-    /// Searches for batch operations.
-    search_batch_operations = BatchOperation;
     /// Searches for items of batch operations.
     search_batch_operation_items = BatchOperationItem;
     /// Searches for commands of persons and programs.
@@ -105,8 +136,6 @@ singles! {
     get_form = Form;
     /// Gets a deployed file that is neither a process, nor decisions, nor a form.
     get_resource = Resource;
-    /// Gets a batch operation.
-    get_batch_operation = BatchOperation;
     /// Gets a line of the audit log.
     get_audit_log = AuditLog;
     /// Gets an agent definition.

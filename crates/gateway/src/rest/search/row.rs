@@ -1,6 +1,9 @@
-//! A row of an index, for handlers that need some of its values.
+//! A row of an index, for handlers that read or complete its values.
 
-use serde_json::{Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
+use skep_query::Entity;
+use skep_query::json::{HIDDEN_VALUE, compact_json};
+use skep_query::limits::SHOWN_VALUE_CHARACTERS_MAX;
 
 /// A row as the JSON object that clients get.
 #[derive(Debug, Clone, Default)]
@@ -21,4 +24,40 @@ impl Row {
     pub fn text(&self, field: &str) -> Option<&str> {
         self.0.get(field)?.as_str()
     }
+}
+
+/// How a response treats the long value of a variable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Truncation {
+    /// It is truncated.
+    On,
+    /// It is complete.
+    Off,
+    /// It is complete, and the item has no `isTruncated`.
+    Unmarked,
+}
+
+/// Turns the row of a variable into an item of a response.
+pub fn present(entity: Entity, json: &mut String, truncation: Truncation) {
+    let row = Row::read(json);
+    // Rows of earlier versions have the client's escapes, and the placeholder without the flag.
+    let value = compact_json(row.text("value").unwrap_or_default());
+    let is_hidden = value == HIDDEN_VALUE && row.0.get("isHidden") != Some(&Json::Bool(false));
+    let end = value.char_indices().nth(SHOWN_VALUE_CHARACTERS_MAX);
+    let end = end
+        .filter(|_| truncation == Truncation::On)
+        .map(|(end, _)| end);
+    let value = Json::from(&value[..end.unwrap_or(value.len())]);
+    let mut item = Json::Object(row.0);
+    item["value"] = value;
+    item["isHidden"] = is_hidden.into();
+    if truncation != Truncation::Unmarked {
+        item["isTruncated"] = end.is_some().into();
+    }
+    if entity == Entity::Variable {
+        item["metadata"] = is_hidden
+            .then(|| json!({"protectionModes": ["REDACT"]}))
+            .into();
+    }
+    *json = item.to_string();
 }

@@ -2,14 +2,11 @@
 
 use std::collections::HashMap;
 
-use serde_json::{Value as Json, json};
-use skep_query::limits::SHOWN_VALUE_CHARACTERS_MAX;
-use skep_query::{
-    Condition, Entity, Found, ListRequest, Relation, SearchRequest, Test, Value, join_pages,
-};
+use serde_json::Value as Json;
+use skep_query::{Condition, Entity, ListRequest, Relation, SearchRequest, Test, Value};
 
 use super::ask::counted;
-use super::row::Row;
+use super::row::{Row, Truncation, present};
 use super::{Answered, Call, Reply};
 use crate::limits::SCOPES_MAX;
 use crate::rest::problem::Problem;
@@ -31,13 +28,22 @@ pub async fn search_variable_values(call: Call) -> Answered {
 
 /// Searches for the variables that a user task can see: those of its own scope and of all above.
 pub async fn search_user_task_variables(call: Call) -> Answered {
-    let scopes = scopes_of_task(&call).await?;
+    let scopes = scopes_of_task(&call, Entity::UserTask).await?;
     variables(&call, Entity::Variable, in_scopes(&scopes)).await
 }
 
 /// Searches for the variables that a user task sees: of each name the innermost.
 pub async fn search_effective_user_task_variables(call: Call) -> Answered {
-    let scopes = scopes_of_task(&call).await?;
+    effective_variables(call, Entity::UserTask).await
+}
+
+/// The same for any element instance, such as that of a job-based user task.
+pub async fn search_effective_element_variables(call: Call) -> Answered {
+    effective_variables(call, Entity::ElementInstance).await
+}
+
+async fn effective_variables(call: Call, entity: Entity) -> Answered {
+    let scopes = scopes_of_task(&call, entity).await?;
     let by = ["name", "scopeKey", "variableKey"];
     let all = counted(Entity::Variable, in_scopes(&scopes), &by);
     let mut innermost: HashMap<String, (usize, Value)> = HashMap::new();
@@ -61,8 +67,7 @@ pub async fn search_effective_user_task_variables(call: Call) -> Answered {
 /// Searches for the names of the variables that a process definition's instances have.
 pub async fn search_variable_names(call: Call) -> Answered {
     let request = ListRequest::read(&call.body, &["name"])?;
-    let filter = json!({ "filter": request.filter }).to_string();
-    let asked = SearchRequest::read(Entity::Variable, filter.as_bytes())?.condition;
+    let asked = request.condition(Entity::Variable, &[])?;
     let instance = "processInstanceKey";
     let relation = Relation::new(Entity::ProcessInstance, instance, instance);
     let of_definition = Condition::is("processDefinitionKey", call.key()?);
@@ -84,9 +89,9 @@ pub async fn search_variable_names(call: Call) -> Answered {
 /// A page of the variables, or of their earlier values, that match the request and `condition`, with
 /// long values cut unless the request wants them whole.
 async fn variables(call: &Call, entity: Entity, condition: Condition) -> Answered {
-    let is_whole = match call.parameter("truncateValues").as_deref() {
-        None | Some("true") => false,
-        Some("false") => true,
+    let truncation = match call.parameter("truncateValues").as_deref() {
+        None | Some("true") => Truncation::On,
+        Some("false") => Truncation::Off,
         Some(other) => {
             let detail =
                 format!("The value for truncateValues is '{other}' but must be true or false.");
@@ -95,32 +100,10 @@ async fn variables(call: &Call, entity: Entity, condition: Condition) -> Answere
     };
     let mut request = SearchRequest::read(entity, &call.body)?;
     request.condition = request.condition.and(condition);
-    let (mut found, info) = call.indexes.requested(&request).await?;
-    let items = found.iter_mut().flat_map(|one: &mut Found| &mut one.items);
-    // Skipped rows are empty.
-    for item in items.filter(|item| !item.json.is_empty()) {
-        show(&mut item.json, is_whole);
-    }
-    let page = join_pages(found, &request.order.sort, info);
-    Ok(Reply::Json(page))
-}
-
-/// Adds to a variable whether its value is cut, and cuts it if it is long.
-fn show(json: &mut String, is_whole: bool) {
-    if !is_whole && json.len() > SHOWN_VALUE_CHARACTERS_MAX {
-        let Row(mut variable) = Row::read(json);
-        if let Some(Json::String(value)) = variable.get_mut("value")
-            && let Some((end, _)) = value.char_indices().nth(SHOWN_VALUE_CHARACTERS_MAX)
-        {
-            value.truncate(end);
-            variable.insert("isTruncated".to_owned(), Json::Bool(true));
-            *json = Json::Object(variable).to_string();
-            return;
-        }
-    }
-    // The row is an object with members.
-    json.pop();
-    json.push_str(",\"isTruncated\":false}");
+    let page = call
+        .indexes
+        .page(&request, |row| present(entity, row, truncation));
+    Ok(Reply::Json(request.response(&page.await?)))
 }
 
 fn in_scopes(scopes: &[i64]) -> Condition {
@@ -129,11 +112,8 @@ fn in_scopes(scopes: &[i64]) -> Condition {
 }
 
 /// The scopes whose variables a user task can see, the innermost first.
-async fn scopes_of_task(call: &Call) -> Result<Vec<i64>, Problem> {
-    let task = call
-        .indexes
-        .known(Entity::UserTask, call.key()?, &[])
-        .await?;
+async fn scopes_of_task(call: &Call, entity: Entity) -> Result<Vec<i64>, Problem> {
+    let task = call.indexes.known(entity, call.key()?, &[]).await?;
     let instance = task.key("processInstanceKey");
     let mut next = task.key("elementInstanceKey");
     let mut scopes = Vec::new();
@@ -151,27 +131,4 @@ async fn scopes_of_task(call: &Call) -> Result<Vec<i64>, Problem> {
     }
     scopes.extend(instance);
     Ok(scopes)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn long_values_are_cut_unless_wanted_whole() {
-        let long = "ü".repeat(SHOWN_VALUE_CHARACTERS_MAX + 1);
-        let variable = json!({"name": "a", "value": long}).to_string();
-        let shown = |is_whole| {
-            let mut json = variable.clone();
-            show(&mut json, is_whole);
-            let Row(shown) = Row::read(&json);
-            let value = shown["value"].as_str().unwrap().chars().count();
-            (value, shown["isTruncated"].clone())
-        };
-        assert_eq!(shown(false), (SHOWN_VALUE_CHARACTERS_MAX, Json::Bool(true)));
-        assert_eq!(shown(true).1, Json::Bool(false));
-        let mut short = r#"{"value":"{}"}"#.to_owned();
-        show(&mut short, false);
-        assert_eq!(short, r#"{"value":"{}","isTruncated":false}"#);
-    }
 }
