@@ -101,8 +101,8 @@ fn goes_on(state: &Json) -> bool {
 /// Leaves out fields that the state does not have, or has only of the last event.
 fn without_history(entity: Entity, mut row: Json) -> Json {
     let unknown: &[&str] = match entity {
-        Entity::ProcessInstance => &["startDate", "suspendedDate"],
-        Entity::ElementInstance => &["startDate"],
+        Entity::ProcessInstance => &["startDate", "suspendedDate", "retryItem"],
+        Entity::ElementInstance => &["startDate", "retryItem"],
         Entity::Variable => &["setAt"],
         Entity::Incident => &["creationTime"],
         Entity::MessageSubscription => &["messageSubscriptionState", "lastUpdatedDate"],

@@ -1,22 +1,26 @@
 //! Lets ended instances go, with all their rows.
 //!
+//! **Invariant**: a root instance and all that it called expire together, by the end of the root.
+//!
 //! Their rows die, and merges leave them out. Only rows in parts are looked at: those in memory are
 //! in a part soon.
 
+use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use skep_query::{Column, Condition, Entity, Relation, Test};
+use skep_query::{Column, Condition, Entity, Relation, Test, Value};
 
 use crate::dead::Mask;
 use crate::limits::{EXPIRED, UPKEEP_TIMEOUT};
 use crate::memory::NULL;
-use crate::search::{Scan, Selection, Share, Source};
+use crate::search::{Scan, Selection, Share, Source, numbers};
 use crate::snapshot::{LivePart, Snapshot};
 use crate::storage::Shared;
 use crate::{IndexError, Retention, RetentionRule};
 
 /// The column that says to which process instance a row belongs.
 const INSTANCE: &str = "processInstanceKey";
+const ROOT: &str = "rootProcessInstanceKey";
 
 /// What does not go with its process instance, with the column that says since when it has ended.
 /// Of decisions, only those outside of a process are meant.
@@ -67,7 +71,7 @@ pub fn expire(shared: &Shared, now: i64) -> Result<bool, IndexError> {
         shared,
         &snapshot,
         Entity::ProcessInstance,
-        &expired,
+        &with_called(expired),
         |source, _, rows| {
             let keys = source.values(Column::KEY)?;
             instances.extend(rows.rows().map(|row| keys.get(row)));
@@ -108,10 +112,47 @@ fn before(field: &str, end: i64) -> Condition {
     Condition::Field(field.to_owned(), Test::Between(None, Some(end)))
 }
 
-/// Instances that may go by their age: the first rule that matches says after which time.
+fn exists(field: &str) -> Condition {
+    Condition::Field(field.to_owned(), Test::Exists)
+}
+
+fn is_called() -> Condition {
+    exists("parentProcessInstanceKey")
+}
+
+fn related(entity: Entity, ours: &str, theirs: &str, condition: Condition) -> Condition {
+    Condition::Related(Relation::new(entity, ours, theirs), Box::new(condition))
+}
+
+/// The roots that have expired, with all that they called. An instance whose root was deleted from
+/// the history expires on its own.
+fn with_called(expired: Condition) -> Condition {
+    let root = |condition| related(Entity::ProcessInstance, ROOT, INSTANCE, condition);
+    let has_root = is_called().and(root(Condition::everything()));
+    Condition::Any(vec![
+        is_called()
+            .and(exists("endDate"))
+            .and(root(expired.clone())),
+        expired.and(!has_root),
+    ])
+}
+
+/// Roots that are old enough. A rule that names a called process can keep them longer.
 fn ended_instances(retention: &Retention, now: i64) -> Condition {
     let default = before("endDate", since(now, retention.age));
-    retention.rules.iter().rev().fold(default, |others, rule| {
+    let expired = by_first_rule(&retention.rules, now, default);
+    let mut named = retention.rules.clone();
+    named.retain(|rule| rule.process_id.is_some());
+    if named.is_empty() {
+        return expired;
+    }
+    let kept = is_called().and(!by_first_rule(&named, now, Condition::everything()));
+    expired.and(!related(Entity::ProcessInstance, INSTANCE, ROOT, kept))
+}
+
+/// Instances that are old enough for the first rule that matches them.
+fn by_first_rule(rules: &[RetentionRule], now: i64, default: Condition) -> Condition {
+    rules.iter().rev().fold(default, |others, rule| {
         let is_meant = is_meant(rule);
         let is_ended = before("endDate", since(now, rule.age));
         Condition::Any(vec![
@@ -127,9 +168,12 @@ fn is_meant(rule: &RetentionRule) -> Condition {
         condition = condition.and(Condition::is("processDefinitionId", id.as_str()));
     }
     if rule.only_without_incident {
-        let incidents = Relation::new(Entity::Incident, INSTANCE, INSTANCE);
-        let any = Box::new(Condition::everything());
-        condition = condition.and(!Condition::Related(incidents, any));
+        condition = condition.and(!related(
+            Entity::Incident,
+            ROOT,
+            ROOT,
+            Condition::everything(),
+        ));
     }
     condition
 }
@@ -143,7 +187,7 @@ fn end_of_surplus(snapshot: &Snapshot, bytes_max: u64) -> Result<Option<i64>, In
     if bytes <= room {
         return Ok(None);
     }
-    let mut ends = ends_of(snapshot, Entity::ProcessInstance, "endDate")?;
+    let mut ends = ends_of_roots(snapshot)?;
     let theirs = of_instances().map(|(entity, _)| live_rows(snapshot, entity));
     // An instance takes all its rows with it.
     let rows = theirs.sum::<u64>() / live_rows(snapshot, Entity::ProcessInstance).max(1);
@@ -173,6 +217,23 @@ fn live_rows(snapshot: &Snapshot, entity: Entity) -> u64 {
         (0..blocks).map(move |block| live.live_rows(entity, block))
     });
     blocks.sum()
+}
+
+/// [`ends_of`] for process instances, each with the end of its root.
+fn ends_of_roots(snapshot: &Snapshot) -> Result<Vec<(i64, u64)>, IndexError> {
+    let entity = Entity::ProcessInstance;
+    // Both samples have the same rows.
+    let mut ends = ends_of(snapshot, entity, "endDate")?;
+    let roots = ends_of(snapshot, entity, ROOT)?;
+    let keys = roots.iter().map(|(root, _)| Value::Number(*root)).collect();
+    let sampled = Condition::Field(INSTANCE.to_owned(), Test::OneOf(keys));
+    let until = Instant::now() + UPKEEP_TIMEOUT;
+    let found = numbers(snapshot, entity, &sampled, [INSTANCE, "endDate"], until)?;
+    let found: HashMap<i64, i64> = found.into_iter().map(Into::into).collect();
+    for ((end, _), (root, _)) in ends.iter_mut().zip(roots) {
+        *end = found.get(&root).copied().unwrap_or(*end);
+    }
+    Ok(ends)
 }
 
 /// When some of the rows have ended, each with 1: enough of them to know how their ends are spread.

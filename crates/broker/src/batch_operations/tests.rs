@@ -171,12 +171,12 @@ fn only_items_that_an_operation_fits_are_asked_for() {
         (
             BatchOperationType::SuspendProcessInstance,
             "process-instances",
-            &["order", "\"ACTIVE\"", "parentProcessInstanceKey"],
+            &["order", "\"ACTIVE\""],
         ),
         (
             BatchOperationType::ResumeProcessInstance,
             "process-instances",
-            &["order", "\"SUSPENDED\"", "parentProcessInstanceKey"],
+            &["order", "\"SUSPENDED\""],
         ),
         (
             BatchOperationType::MigrateProcessInstance,

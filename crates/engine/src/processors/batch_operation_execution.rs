@@ -1,6 +1,8 @@
 //! BATCH_OPERATION_EXECUTION: executes an item of a batch operation as the command that a client
 //! would send for it.
 
+use std::collections::BTreeSet;
+
 use skep_protocol::values::{self, BatchItemResult, BatchOperationCreation, BatchOperationType};
 use skep_protocol::{
     Command, HistoryDeletionIntent, IncidentIntent, JobIntent, Key, ProcessInstanceIntent,
@@ -8,7 +10,7 @@ use skep_protocol::{
     Rejection,
 };
 
-use crate::behaviours::batch_operations as behaviour;
+use crate::behaviours::{batch_operations as behaviour, instance_tree};
 use crate::instances::ElementInstance;
 use crate::limits;
 use crate::processing::{Processing, Result};
@@ -17,6 +19,7 @@ use crate::processors::{
     process_instance_modification,
 };
 use crate::tables::batch_operations::{self, Phase};
+use crate::tables::element_instances::ElementState;
 use crate::tables::{incidents, jobs};
 
 /// Evaluates a BATCH_OPERATION_EXECUTION command.
@@ -100,7 +103,10 @@ pub(crate) fn command_for(
             Command::new(item, ProcessInstanceMigrationIntent::Migrate, value)
         }
         BatchOperationType::ModifyProcessInstance => {
-            let value = modification(p, item, &creation.move_instructions)?;
+            if let Err(rejection) = check_tokens(p, item, &creation.move_instructions)? {
+                return Ok(Err(rejection));
+            }
+            let value = modification(item, &creation.move_instructions);
             Command::new(item, ProcessInstanceModificationIntent::Modify, value)
         }
         kind @ (BatchOperationType::DeleteProcessInstance
@@ -170,30 +176,53 @@ fn renew_retries(p: &mut Processing, incident: Key) -> Result<Executed> {
     evaluate(p, &Command::new(job, JobIntent::UpdateRetries, value))
 }
 
-/// The instructions for one process instance. Moves from elements that its version of the process
-/// does not have are left out.
-fn modification(
+/// An item that moves no token must not count as completed. Unknown instances and elements are left
+/// to the command, which names them in its rejection.
+fn check_tokens(
     p: &mut Processing,
     key: Key,
     moves: &[values::MappingInstruction],
-) -> Result<values::ProcessInstanceModification> {
+) -> Result<Executed> {
     let Some(root) = p.instance(key)?.filter(ElementInstance::is_process) else {
-        return Ok(values::ProcessInstanceModification::default());
+        return Ok(Ok(()));
     };
-    let is_there = |one: &&values::MappingInstruction| {
-        let source = root.process.element_by_id(&one.source_element_id);
-        source.is_some()
+    let sources = moves
+        .iter()
+        .map(|one| root.process.element_by_id(&one.source_element_id));
+    let sources: Option<BTreeSet<_>> = sources.map(|source| Some(source?.index)).collect();
+    let Some(sources) = sources else {
+        return Ok(Ok(()));
     };
-    let moves = moves.iter().filter(is_there);
-    let moves = moves.map(|one| values::MoveInstruction {
+    let is_moved = |one: &ElementInstance| {
+        one.state != ElementState::Terminating && sources.contains(&one.element)
+    };
+    if instance_tree::all(p, &root)?.iter().skip(1).any(is_moved) {
+        return Ok(Ok(()));
+    }
+    let ids: Vec<&str> = sources
+        .iter()
+        .map(|index| &*root.process.element(*index).id)
+        .collect();
+    Ok(Err(Rejection::invalid_state(format!(
+        "Expected to move tokens of process instance '{key}', but no source element is active: '{}'",
+        ids.join("', '")
+    ))))
+}
+
+/// The instructions for one process instance.
+fn modification(
+    key: Key,
+    moves: &[values::MappingInstruction],
+) -> values::ProcessInstanceModification {
+    let moves = moves.iter().map(|one| values::MoveInstruction {
         source_element_id: one.source_element_id.clone(),
         target_element_id: one.target_element_id.clone(),
         infer_ancestor_scope_from_source_hierarchy: true,
         ..Default::default()
     });
-    Ok(values::ProcessInstanceModification {
+    values::ProcessInstanceModification {
         process_instance_key: key.0,
         move_instructions: moves.collect(),
         ..Default::default()
-    })
+    }
 }

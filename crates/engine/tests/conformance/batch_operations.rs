@@ -194,7 +194,7 @@ fn tokens_move_and_a_move_that_fails_changes_nothing() {
     let without_key = harness.create("p", "{}");
     let with_key = harness.create("p", r#"{"key":"k"}"#);
     let modification = values::BatchOperationCreation {
-        move_instructions: vec![moved("a", "b"), moved("nothing", "active")],
+        move_instructions: vec![moved("a", "b")],
         ..creation(BatchOperationType::ModifyProcessInstance)
     };
     run(&mut harness, modification, &[without_key, with_key]);
@@ -406,4 +406,35 @@ fn jobs_are_changed_all_alike() {
     assert_eq!(ended.collect::<Vec<_>>(), expected);
     let (job, value) = harness.activate("a", 1).remove(0);
     assert_eq!((job, value.retries, value.priority), (jobs[1], 7, 5));
+}
+
+#[test]
+fn a_move_that_is_misspelt_or_moves_nothing_fails() {
+    for (moves, reason) in [
+        (
+            vec![moved("tsak", "after")],
+            "source element that could not be found",
+        ),
+        (
+            vec![moved("a", "after"), moved("tsak", "a")],
+            "source element that could not be found",
+        ),
+        (vec![moved("a", "tsak")], "could not be found: 'tsak'"),
+        (
+            vec![moved("after", "a")],
+            "no source element is active: 'after'",
+        ),
+    ] {
+        let mut harness = Harness::with(&task("a"));
+        let instance = harness.create("p", "{}");
+        let modification = values::BatchOperationCreation {
+            move_instructions: moves,
+            ..creation(BatchOperationType::ModifyProcessInstance)
+        };
+        run(&mut harness, modification, &[instance]);
+        assert_eq!(progress(&harness, Progress::PartitionCompleted), (1, 0, 1));
+        let message = &results(&harness)[0].2;
+        assert!(message.contains(reason), "{message}");
+        assert_eq!(harness.active(), ["p", "a"]);
+    }
 }

@@ -1,33 +1,40 @@
-//! The items of a batch operation: what its filter finds and it can be executed on.
+//! The items of a batch operation.
+//!
+//! **Invariant**: a running instance that the filter finds is left out only if it needs no command.
+//! If its command is refused, it is a failed item with the reason.
 
 use skep_protocol::values::BatchOperationType;
 use skep_query::{Condition, Entity, Relation, Test, Value};
+
+const INSTANCE: &str = "processInstanceKey";
+const PARENT: &str = "parentProcessInstanceKey";
 
 /// The items of a batch operation of this type among the rows that its filter finds; `None` if the
 /// type is not known here.
 pub fn items_of(kind: BatchOperationType, filter: Condition) -> Option<(Entity, Condition)> {
     let instances = Entity::ProcessInstance;
+    let running = in_state(&["ACTIVE", "SUSPENDED"]);
     Some(match kind {
         BatchOperationType::CancelProcessInstance => {
-            let running = in_state(&["ACTIVE", "SUSPENDED"]);
-            (instances, running.and(is_root()).and(filter))
+            let selected = running.and(filter);
+            let root = Relation::new(instances, "rootProcessInstanceKey", INSTANCE);
+            let ends_with_root = Condition::Field(PARENT.to_owned(), Test::Exists)
+                .and(Condition::Related(root, Box::new(selected.clone())));
+            (instances, selected.and(!ends_with_root))
         }
-        // Those that others have called go on without them.
         BatchOperationType::SuspendProcessInstance => {
-            let running = in_state(&["ACTIVE"]);
-            (instances, running.and(is_root()).and(filter))
-        }
-        BatchOperationType::ResumeProcessInstance => {
-            let suspended = in_state(&["SUSPENDED"]);
-            (instances, suspended.and(is_root()).and(filter))
-        }
-        BatchOperationType::MigrateProcessInstance | BatchOperationType::ModifyProcessInstance => {
             (instances, in_state(&["ACTIVE"]).and(filter))
         }
+        BatchOperationType::ResumeProcessInstance => {
+            (instances, in_state(&["SUSPENDED"]).and(filter))
+        }
+        BatchOperationType::MigrateProcessInstance | BatchOperationType::ModifyProcessInstance => {
+            (instances, running.and(filter))
+        }
         BatchOperationType::ResolveIncident => {
-            let key = "processInstanceKey";
-            let running = in_state(&["ACTIVE"]).and(filter);
-            let theirs = Condition::Related(Relation::new(instances, key, key), Box::new(running));
+            let stuck = with_called(Condition::is("hasIncident", 1).and(filter));
+            let owner = Relation::new(instances, INSTANCE, INSTANCE);
+            let theirs = Condition::Related(owner, Box::new(stuck));
             (Entity::Incident, in_state(&["ACTIVE"]).and(theirs))
         }
         BatchOperationType::DeleteProcessInstance => {
@@ -43,9 +50,14 @@ pub fn items_of(kind: BatchOperationType, filter: Condition) -> Option<(Entity, 
     })
 }
 
-fn is_root() -> Condition {
-    let parent = "parentProcessInstanceKey".to_owned();
-    !Condition::Field(parent, Test::Exists)
+/// The matching process instances and all that they called, at any depth.
+fn with_called(callers: Condition) -> Condition {
+    let ancestor = Relation {
+        transitive: true,
+        ..Relation::new(Entity::ProcessInstance, PARENT, INSTANCE)
+    };
+    let called = Condition::Related(ancestor, Box::new(callers.clone()));
+    Condition::Any(vec![callers, called])
 }
 
 fn in_state(states: &[&str]) -> Condition {

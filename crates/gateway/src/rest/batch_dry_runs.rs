@@ -88,8 +88,8 @@ pub async fn preview(
     terms: Terms,
 ) -> Result<BatchPreview, Problem> {
     let unknown = || Problem::invalid_argument("This batch operation has no dry run");
-    let (entity, items) = items_of(kind, filter.clone()).ok_or_else(unknown)?;
-    let processes = processes_of(asked, kind, filter).await?;
+    let (entity, items) = items_of(kind, filter).ok_or_else(unknown)?;
+    let processes = processes_of(asked, entity, items.clone()).await?;
     let items_total_count = match entity {
         Entity::ProcessInstance => processes.iter().map(|one| one.process_instance_count).sum(),
         _ => count(asked, entity, items.clone(), &[])
@@ -149,25 +149,18 @@ async fn count(
 /// The process instances concerned, by version of their process.
 async fn processes_of(
     asked: &Asked,
-    kind: BatchOperationType,
-    filter: Condition,
+    entity: Entity,
+    items: Condition,
 ) -> Result<Vec<FoundProcess>, Problem> {
     const FIELDS: [&str; 3] = [
         "processDefinitionKey",
         "processDefinitionId",
         "processDefinitionVersion",
     ];
-    let condition = match kind {
-        // Those that called one with an incident have none of their own to resolve.
-        BatchOperationType::ResolveIncident => {
-            let key = "processInstanceKey";
-            let incident = Relation::new(Entity::Incident, key, key);
-            let is_open = Box::new(Condition::is("state", "ACTIVE"));
-            Condition::is("state", "ACTIVE")
-                .and(Condition::Related(incident, is_open))
-                .and(filter)
-        }
-        _ => items_of(kind, filter).map_or_else(Condition::everything, |(_, condition)| condition),
+    let key = "processInstanceKey";
+    let condition = match entity {
+        Entity::ProcessInstance => items,
+        _ => Condition::Related(Relation::new(entity, key, key), Box::new(items)),
     };
     let groups = count(asked, Entity::ProcessInstance, condition, &FIELDS).await?;
     let number = |group: &Group, field: usize| group.values.get(field).and_then(Value::number);

@@ -1,10 +1,10 @@
 //! Batch operations: one command for everything that a filter finds. And the deletion of history.
 
 use serde_json::{Value, json};
-use skep_protocol::BatchOperationLifecycleManagementIntent;
 use skep_protocol::values::{
     BatchOperationCreation, BatchOperationType, HistoryDeletion, MappingInstruction,
 };
+use skep_protocol::{BatchOperationLifecycleManagementIntent, FeatureLevel};
 use skep_query::{Condition, Entity, Search, SearchRequest};
 
 use super::asked::Asked;
@@ -14,7 +14,11 @@ use super::instances::{Mapping, Reference};
 use super::jobs::{JobChanges, changed};
 use super::problem::Problem;
 use super::shape::{Document, Key, answers, requests};
-use crate::commands::batches;
+use crate::commands::{batches, feature_gate};
+use crate::failure::Failure;
+
+/// A longer filter is not kept for display: the engine reads the operation again for each item.
+const STORED_FILTER_BYTES_MAX: usize = 16 << 10;
 
 requests! {
     /// Which items to change.
@@ -68,7 +72,7 @@ async fn create(
     rest: BatchOperationCreation,
 ) -> Created {
     let terms = asked.referred(reference)?;
-    let search = search_of(entity, filter)?;
+    let search = search_of(asked, entity, filter)?;
     if is_wanted(&asked.query, &[DRY_RUN])? {
         let preview = batch_dry_runs::preview(asked, search.condition, kind, rest, terms).await?;
         return Ok(Begun::Tried(preview));
@@ -79,8 +83,7 @@ async fn create(
     });
     let creation = BatchOperationCreation {
         batch_operation_type: kind as i32,
-        // A search has a JSON form.
-        entity_filter: serde_json::to_string(&search).unwrap_or_default(),
+        entity_filter: stored_filter(&search, filter),
         actor_type,
         actor_id,
         ..rest
@@ -92,15 +95,23 @@ async fn create(
     }))
 }
 
+/// The search, with the filter as the client wrote it, which the index shows.
+fn stored_filter(search: &Search, filter: &Document) -> String {
+    let (mut stored, filter) = (json!(search), filter.text());
+    if filter.len() <= STORED_FILTER_BYTES_MAX {
+        stored["filter"] = serde_json::from_str::<Value>(&filter).unwrap_or_default();
+    }
+    stored.to_string()
+}
+
 /// The search for the items. Nobody changes everything by mistake: a filter has to say something.
-fn search_of(entity: Entity, filter: &Document) -> Result<Search, Problem> {
-    let filter: Value = serde_json::from_str(&filter.text()).unwrap_or_default();
-    let request = json!({"filter": filter});
-    let search = SearchRequest::read(entity, request.to_string().as_bytes())?.search()?;
-    if search.condition.is_everything() {
-        return Err(Problem::invalid_argument(
-            "At least one filter criterion is required.",
-        ));
+fn search_of(asked: &Asked, entity: Entity, filter: &Document) -> Result<Search, Problem> {
+    let search = SearchRequest::for_batch(entity, &filter.text())?.search()?;
+    // Leaders of an earlier release cannot read such a filter, so only some partitions would act.
+    if search.condition.has_extended_tests() {
+        let level = asked.gateway.brokers.feature_level();
+        let feature = || "A batch operation with this filter".to_owned();
+        feature_gate::require(level, FeatureLevel::TIMELINES, feature).map_err(Failure::from)?;
     }
     Ok(search)
 }
@@ -185,7 +196,7 @@ pub async fn update_jobs(asked: Asked, sent: BatchJobUpdate) -> Created {
     create(&asked, items, sent.operation_reference, kind, rest).await
 }
 
-/// Resolves all incidents of one process instance.
+/// Resolves all incidents of one process instance and of those that it called.
 pub async fn resolve_incidents_of(asked: Asked, sent: Reference) -> Created {
     let key = asked.key()?;
     asked

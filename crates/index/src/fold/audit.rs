@@ -12,14 +12,16 @@ use skep_protocol::{
     ProcessInstanceMigrationIntent, ProcessInstanceModificationIntent, Record, RecordType,
     RecordValue, RejectionType, ResourceDeletionIntent, UserTaskIntent, VariableDocumentIntent,
 };
-use skep_query::{AuditLogColumn as Column, Entity, IncidentColumn, enums};
+use skep_query::{AuditLogColumn as Column, BatchOperationColumn, Entity, IncidentColumn, enums};
 
 use super::choices::choice;
 use super::{Fold, Result, TENANT, row_key, set_or_clear};
 use crate::Row;
+use crate::limits::ITEM_RECORDS;
 
 const FAIL: i64 = choice(enums::AUDIT_RESULT, "FAIL");
 const SUCCESS: i64 = choice(enums::AUDIT_RESULT, "SUCCESS");
+const USER: i64 = choice(enums::AUDIT_ENTITY_TYPE, "USER");
 const UNKNOWN_ACTOR: i64 = choice(enums::ACTOR_TYPE, "UNKNOWN");
 
 /// What a command does, and to what.
@@ -140,6 +142,8 @@ struct About<'a> {
     job: Option<i64>,
     deployment: Option<i64>,
     resource: Option<i64>,
+    form: Option<i64>,
+    batch_type: Option<i64>,
     description: &'a str,
 }
 
@@ -224,11 +228,15 @@ fn add(fold: &mut Fold, line: i64, operation: Operation, result: i64) -> Result<
         (Column::JobKey, about.job),
         (Column::DeploymentKey, about.deployment),
         (Column::ResourceKey, about.resource),
+        (Column::FormKey, about.form),
     ];
     for (column, key) in keys {
         if let Some(key) = key.filter(|key| *key > 0) {
             row.set(column, key);
         }
+    }
+    if let Some(kind) = about.batch_type {
+        row.set(Column::BatchOperationType, kind);
     }
     if let Some(definition) = definition {
         set_or_clear(&mut row, Column::DefinitionId, &definition.id);
@@ -237,7 +245,7 @@ fn add(fold: &mut Fold, line: i64, operation: Operation, result: i64) -> Result<
         set_actor(&mut row, actor.kind.name(), &actor.id);
     }
     set_or_clear(&mut row, Column::EntityDescription, about.description);
-    set_special(&mut row, about.key, &record.value);
+    set_special(&mut row, about.key, record);
     Ok(())
 }
 
@@ -271,10 +279,14 @@ fn set_actor(row: &mut Row<'_>, kind: &str, id: &str) {
 }
 
 /// Sets what only some kinds of entities have.
-fn set_special(row: &mut Row<'_>, key: i64, value: &RecordValue) {
-    match value {
-        RecordValue::UserTask(_) => {
+fn set_special(row: &mut Row<'_>, key: i64, record: &Record) {
+    match &record.value {
+        RecordValue::UserTask(task) => {
             row.set(Column::UserTaskKey, key);
+            if record.intent == UserTaskIntent::Assigned.into() && !task.assignee.is_empty() {
+                row.set(Column::RelatedEntityType, USER)
+                    .set_text(Column::RelatedEntityKey, &task.assignee);
+            }
         }
         RecordValue::BatchOperationLifecycleManagement(_) => {
             row.set(Column::BatchOperationKey, key);
@@ -331,20 +343,25 @@ fn about<'r>(fold: &mut Fold<'_, 'r>, record: &'r Record) -> Result<About<'r>> {
             about.job = Some(key);
         }
         RecordValue::UserTask(value) => {
+            about.form = Some(value.form_key);
             about.process_instance = Some(value.process_instance_key);
             about.element_instance = Some(value.element_instance_key);
         }
         RecordValue::Deployment(value) => {
             about.deployment = Some(key);
+            about.form = value.forms.first().map(|form| form.form_key);
             let first = value.resources.first();
             about.description = first.map_or("", |resource| &resource.resource_name);
         }
         RecordValue::ResourceDeletion(value) => {
             about.key = value.resource_key;
             about.resource = Some(value.resource_key);
+            about.form = fold.rows.get(Entity::Form, about.key)?.map(|_| about.key);
         }
+        RecordValue::BatchOperationCreation(_) => about.batch_type = batch_type(fold, key)?,
         RecordValue::BatchOperationLifecycleManagement(value) => {
             about.key = value.batch_operation_key;
+            about.batch_type = batch_type(fold, about.key)?;
         }
         RecordValue::HistoryDeletion(value) => {
             about.key = value.resource_key;
@@ -353,4 +370,32 @@ fn about<'r>(fold: &mut Fold<'_, 'r>, record: &'r Record) -> Result<About<'r>> {
         _ => {}
     }
     Ok(about)
+}
+
+fn batch_type(fold: &mut Fold, operation: i64) -> Result<Option<i64>> {
+    let row = fold.rows.get(Entity::BatchOperation, operation)?;
+    Ok(row.and_then(|row| row.number(BatchOperationColumn::Type)))
+}
+
+/// Names the batch operation in the entry of an item's command. That entry was written between the
+/// command to execute the item and the current record, which ends it.
+pub(super) fn attribute_to_batch(fold: &mut Fold, item: i64, kind: i64) -> Result<()> {
+    let first = row_key(
+        fold.exported.partition,
+        fold.exported.record.source_position,
+    );
+    let (Some(first), Some(end), operation) = (first, fold.row_key(), fold.key()) else {
+        return Ok(());
+    };
+    for line in (first..end).rev().take(ITEM_RECORDS) {
+        if let Some(mut row) = fold.rows.get(Entity::AuditLog, line)? {
+            // A rejected command may have no entry.
+            if row.number(Column::EntityKey) == Some(item) {
+                row.set(Column::BatchOperationKey, operation)
+                    .set(Column::BatchOperationType, kind);
+            }
+            break;
+        }
+    }
+    Ok(())
 }

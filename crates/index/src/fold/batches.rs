@@ -5,17 +5,23 @@
 
 use serde_json::{Value, json};
 use skep_protocol::values::{
-    BatchOperationChunk, BatchOperationCreation, BatchOperationError, BatchOperationExecution,
-    BatchOperationLifecycleManagement, BatchOperationPartitionLifecycle,
+    BatchItemResult, BatchOperationChunk, BatchOperationCreation, BatchOperationError,
+    BatchOperationExecution, BatchOperationLifecycleManagement, BatchOperationPartitionLifecycle,
+    BatchOperationType, MappingInstruction,
 };
 use skep_protocol::{
     BatchOperationLifecycleManagementIntent as Lifecycle,
     BatchOperationPartitionLifecycleIntent as Progress,
 };
-use skep_query::{BatchOperationColumn as Column, BatchOperationItemColumn as Item, Entity, enums};
+use skep_query::{
+    BatchOperationColumn as Column, BatchOperationItemColumn as Item, ElementInstanceColumn,
+    Entity, IncidentColumn, ProcessInstanceColumn, enums,
+};
 
 use super::choices::choice;
-use super::{Fold, Result, set_or_clear};
+use super::hidden::{HIDDEN, Hidden};
+use super::{Fold, Result, audit, set_or_clear};
+use crate::limits::SHOWN_REQUEST_BYTES;
 
 const fn state(name: &str) -> i64 {
     choice(enums::BATCH_OPERATION_STATE, name)
@@ -23,6 +29,8 @@ const fn state(name: &str) -> i64 {
 
 const CREATED: i64 = state("CREATED");
 const ACTIVE: i64 = state("ACTIVE");
+const RETRY: i64 = choice(enums::BATCH_OPERATION_TYPE, "RESOLVE_INCIDENT");
+const ITEM_COMPLETED: i64 = choice(enums::BATCH_OPERATION_ITEM_STATE, "COMPLETED");
 const ITEM_ACTIVE: i64 = choice(enums::BATCH_OPERATION_ITEM_STATE, "ACTIVE");
 
 /// Folds the creation of an operation.
@@ -46,7 +54,45 @@ pub(super) fn created(fold: &mut Fold, value: &BatchOperationCreation) -> Result
         row.set(Column::ActorType, actor);
     }
     set_or_clear(&mut row, Column::ActorId, &value.actor_id);
+    let search: Value = serde_json::from_str(&value.entity_filter).unwrap_or_default();
+    let mut filter = search["filter"].clone();
+    hide_values(&mut filter, &fold.known.hidden);
+    for (column, json) in [(Column::Filter, filter), (Column::Plan, plan(value))] {
+        let text = json.to_string();
+        if json.is_object() && text.len() <= SHOWN_REQUEST_BYTES {
+            row.set_text(column, &text);
+        }
+    }
     Ok(())
+}
+
+/// Removes the values that a filter compares with hidden variables.
+fn hide_values(filter: &mut Value, hidden: &Hidden) {
+    let name = filter["name"].as_str().or(filter["path"].as_str());
+    if name.is_some_and(|name| hidden.hides_any_in(name)) {
+        filter["value"] = HIDDEN.into();
+    }
+    match filter {
+        Value::Array(all) => all.iter_mut().for_each(|one| hide_values(one, hidden)),
+        Value::Object(all) => all.values_mut().for_each(|one| hide_values(one, hidden)),
+        _ => {}
+    }
+}
+
+/// The instructions of a migration or modification, as in the request.
+fn plan(value: &BatchOperationCreation) -> Value {
+    let pair = |one: &MappingInstruction| json!({"sourceElementId": one.source_element_id, "targetElementId": one.target_element_id});
+    let pairs = |all: &[MappingInstruction]| all.iter().map(pair).collect::<Value>();
+    match value.batch_operation_type() {
+        BatchOperationType::MigrateProcessInstance => json!({
+            "targetProcessDefinitionKey": value.target_process_definition_key.to_string(),
+            "mappingInstructions": pairs(&value.mapping_instructions),
+        }),
+        BatchOperationType::ModifyProcessInstance => {
+            json!({"moveInstructions": pairs(&value.move_instructions)})
+        }
+        _ => Value::Null,
+    }
 }
 
 /// The index of a name that the protocol has, too.
@@ -123,10 +169,20 @@ pub(super) fn found(fold: &mut Fold, value: &BatchOperationChunk) -> Result<()> 
     let kind = index_of(enums::BATCH_OPERATION_TYPE, kind);
     for item in &value.items {
         let key = item_key(operation, item.item_key);
+        // The next incident can come before the event that ends the item.
+        if kind == RETRY {
+            watch_retry(fold, item.item_key, key)?;
+        }
+        let instance = fold
+            .rows
+            .get(Entity::ProcessInstance, item.process_instance_key)?;
+        let process = instance.and_then(|row| row.text(ProcessInstanceColumn::DefinitionId));
         let mut row = fold.rows.insert(Entity::BatchOperationItem, key);
+        set_or_clear(&mut row, Item::DefinitionId, &process.unwrap_or_default());
         row.set(Item::OperationKey, operation)
             .set(Item::OperationType, kind)
             .set(Item::ItemKey, item.item_key)
+            .set(Item::FailedAgain, 0)
             .set(Item::State, ITEM_ACTIVE);
         if item.process_instance_key > 0 {
             row.set(Item::ProcessInstanceKey, item.process_instance_key);
@@ -144,12 +200,67 @@ pub(super) fn executed(fold: &mut Fold, value: &BatchOperationExecution) -> Resu
     let state = index_of(enums::BATCH_OPERATION_ITEM_STATE, value.result().name());
     for item in &value.item_keys {
         let key = item_key(value.batch_operation_key, *item);
-        if let Some(mut row) = fold.rows.get(Entity::BatchOperationItem, key)? {
-            row.set(Item::State, state).set(Item::ProcessedDate, time);
-            set_or_clear(&mut row, Item::ErrorMessage, &value.error_message);
+        let Some(mut row) = fold.rows.get(Entity::BatchOperationItem, key)? else {
+            continue;
+        };
+        row.set(Item::State, state).set(Item::ProcessedDate, time);
+        set_or_clear(&mut row, Item::ErrorMessage, &value.error_message);
+        let kind = row.number(Item::OperationType).unwrap_or_default();
+        if state != ITEM_COMPLETED {
+            row.set(Item::FailedAgain, 0);
+        } else if kind == RETRY {
+            // Another operation may have found the incident in the meantime.
+            watch_retry(fold, *item, key)?;
+        }
+        if value.result() != BatchItemResult::Canceled {
+            audit::attribute_to_batch(fold, *item, kind)?;
         }
     }
     Ok(())
+}
+
+/// Links the element instance of an incident to the row of the item that retries it.
+fn watch_retry(fold: &mut Fold, incident: i64, item: i64) -> Result<()> {
+    let incident = fold.rows.get(Entity::Incident, incident)?;
+    match incident.and_then(|row| row.number(IncidentColumn::ElementInstanceKey)) {
+        Some(element) => replace_retry(fold, element, Some(item)).map(drop),
+        None => Ok(()),
+    }
+}
+
+/// Marks the item that last retried an element instance as having failed again.
+pub(super) fn incident_raised(fold: &mut Fold, element: i64) -> Result<()> {
+    if let Some(item) = replace_retry(fold, element, None)?
+        && let Some(mut row) = fold.rows.get(Entity::BatchOperationItem, item)?
+        && matches!(row.number(Item::State), Some(ITEM_ACTIVE | ITEM_COMPLETED))
+    {
+        row.set(Item::FailedAgain, 1);
+    }
+    Ok(())
+}
+
+fn replace_retry(fold: &mut Fold, element: i64, item: Option<i64>) -> Result<Option<i64>> {
+    let places: [(Entity, skep_query::Column); 2] = [
+        (
+            Entity::ElementInstance,
+            ElementInstanceColumn::RetryItem.into(),
+        ),
+        (
+            Entity::ProcessInstance,
+            ProcessInstanceColumn::RetryItem.into(),
+        ),
+    ];
+    for (entity, column) in places {
+        if let Some(mut row) = fold.rows.get(entity, element)? {
+            let previous = row.number(column);
+            match item {
+                Some(item) => row.set(column, item),
+                None => row.clear(column),
+            };
+            return Ok(previous);
+        }
+    }
+    Ok(None)
 }
 
 /// The key of an item's row. An instance can be an item of many operations, so the key mixes both;

@@ -10,8 +10,9 @@ use skep_query::{
 };
 
 use super::choices::{choice, incident_type};
+use super::definitions::{Definition, Definitions};
 use super::versions::hash_code;
-use super::{Fold, Result, TENANT, jobs};
+use super::{Fold, Result, TENANT, batches, jobs};
 use crate::memory::NULL;
 use crate::{Row, Rows};
 
@@ -39,6 +40,7 @@ pub(super) fn event(fold: &mut Fold, intent: Intent, value: &values::Incident) -
 
 fn created(fold: &mut Fold, value: &values::Incident) -> Result<()> {
     let root = fold.instance(value.process_instance_key)?.root;
+    let definition = fold.definition(value.process_definition_key)?;
     let (key, time) = (fold.key(), fold.time());
     let mut row = fold.rows.insert(Entity::Incident, key);
     row.set(Column::DefinitionKey, value.process_definition_key)
@@ -57,6 +59,7 @@ fn created(fold: &mut Fold, value: &values::Incident) -> Result<()> {
         .set_text(Column::ElementId, &value.element_id)
         .set_text(Column::TenantId, TENANT);
     set_cause(&mut row, &value.error_message);
+    set_labels(&mut row, &definition, &value.element_id);
     if value.job_key > 0 {
         row.set(Column::JobKey, value.job_key);
     }
@@ -64,6 +67,7 @@ fn created(fold: &mut Fold, value: &values::Incident) -> Result<()> {
     if let Some(mut row) = fold.rows.get(Entity::ElementInstance, element)? {
         row.set(Element::IncidentKey, key);
     }
+    batches::incident_raised(fold, element)?;
     count(fold, element, value.process_instance_key, 1)?;
     match value.job_key > 0 {
         true => jobs::waits_for_operator(fold, value.job_key),
@@ -78,17 +82,35 @@ fn set_cause(row: &mut Row<'_>, message: &str) {
     row.set_text(Column::Cause, &number);
 }
 
-/// Keys of the incidents that were written before causes had numbers.
-pub fn without_cause(rows: &Rows) -> Result<Vec<i64>> {
-    rows.keys_with(Entity::Incident, Column::Cause, NULL)
+/// Sets the names under which statistics show an incident's process and element.
+fn set_labels(row: &mut Row<'_>, definition: &Definition, element_id: &str) {
+    let process = definition.model.name.as_ref().unwrap_or(&definition.id);
+    row.set_text(Column::ProcessLabel, process)
+        .set_text(Column::ElementLabel, definition.name_of(element_id));
 }
 
-/// Gives these incidents the numbers of their causes.
+/// Keys of the incidents that an earlier release wrote: their cause is missing, or follows other
+/// rules.
+pub fn without_cause(rows: &Rows) -> Result<Vec<i64>> {
+    rows.keys_with(Entity::Incident, Column::ElementLabel, NULL)
+}
+
+/// Upgrades these incidents and their jobs.
 pub fn add_causes(rows: &mut Rows, incidents: &[i64]) -> Result<()> {
+    let mut definitions = Definitions::default();
     for key in incidents {
-        if let Some(mut row) = rows.get(Entity::Incident, *key)? {
-            let message = row.text(Column::ErrorMessage).unwrap_or_default();
-            set_cause(&mut row, &message);
+        let row = rows.get(Entity::Incident, *key)?;
+        let definition = row.and_then(|row| row.number(Column::DefinitionKey));
+        let definition = definitions.get(rows, definition.unwrap_or_default())?;
+        let Some(mut row) = rows.get(Entity::Incident, *key)? else {
+            continue;
+        };
+        let [message, element_id] = [Column::ErrorMessage, Column::ElementId]
+            .map(|column| row.text(column).unwrap_or_default());
+        set_cause(&mut row, &message);
+        set_labels(&mut row, &definition, &element_id);
+        if let (Some(ACTIVE), Some(job)) = (row.number(Column::State), row.number(Column::JobKey)) {
+            jobs::restore_failed(rows, job)?;
         }
     }
     Ok(())
@@ -171,7 +193,9 @@ fn set_number(row: &mut Row<'_>, column: impl Into<skep_query::Column>, open: i6
 
 fn migrated(fold: &mut Fold, value: &values::Incident) -> Result<()> {
     let key = fold.key();
+    let definition = fold.definition(value.process_definition_key)?;
     if let Some(mut row) = fold.rows.get(Entity::Incident, key)? {
+        set_labels(&mut row, &definition, &value.element_id);
         row.set(Column::DefinitionKey, value.process_definition_key)
             .set_text(Column::DefinitionId, &value.bpmn_process_id)
             .set_text(Column::ElementId, &value.element_id);

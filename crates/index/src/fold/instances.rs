@@ -206,7 +206,8 @@ fn ended(fold: &mut Fold, of_element: i64, of_process: i64) -> Result<()> {
             .set(Element::EndDate, time);
     } else if let Some(mut row) = fold.rows.get(Entity::ProcessInstance, key)? {
         row.set(Process::State, of_process)
-            .set(Process::EndDate, time);
+            .set(Process::EndDate, time)
+            .clear(Process::SuspendedDate);
     }
     Ok(())
 }

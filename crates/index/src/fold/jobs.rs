@@ -1,7 +1,8 @@
 //! Jobs, their activation, and their failed attempts.
 //!
 //! The state of a job is named after its last event. Its activation is none: it shows in the
-//! deadline and the worker.
+//! deadline and the worker. A failed job stays failed through a migration or an update of its
+//! priority or timeout, so that it is still found.
 
 use skep_protocol::{JobIntent as Intent, Need, values};
 use skep_query::{Entity, JobAttemptColumn as Attempt, JobColumn as Column, enums};
@@ -9,6 +10,7 @@ use skep_query::{Entity, JobAttemptColumn as Attempt, JobColumn as Column, enums
 use super::choices::{choice, job_kind, listener_event};
 use super::waits::{self, Kind, Wait};
 use super::{Fold, Result, TENANT, set_or_clear};
+use crate::{Row, Rows};
 
 const fn state(name: &str) -> i64 {
     choice(enums::JOB_STATE, name)
@@ -34,12 +36,9 @@ pub(super) const fn needs(intent: Intent) -> Need {
         | Intent::RetriesUpdated
         | Intent::TimeoutUpdated
         | Intent::PriorityUpdated
+        | Intent::Completed
         | Intent::Migrated => Need::All,
-        Intent::Completed
-        | Intent::Canceled
-        | Intent::TimedOut
-        | Intent::Yielded
-        | Intent::Suspended => Need::Header,
+        Intent::Canceled | Intent::TimedOut | Intent::Yielded | Intent::Suspended => Need::Header,
         _ => Need::Nothing,
     }
 }
@@ -48,7 +47,7 @@ pub(super) const fn needs(intent: Intent) -> Need {
 pub(super) fn event(fold: &mut Fold, intent: Intent, value: &values::Job) -> Result<()> {
     match intent {
         Intent::Created => created(fold, value),
-        Intent::Completed => ended(fold, COMPLETED),
+        Intent::Completed => completed(fold, value),
         Intent::Canceled => ended(fold, CANCELED),
         Intent::Failed => failed(fold, value),
         Intent::ErrorThrown => error_thrown(fold, value),
@@ -99,6 +98,7 @@ fn wait(fold: &mut Fold, value: &values::Job) -> Result<()> {
         element_instance: value.element_instance_key,
         process_instance: value.process_instance_key,
         element_id: Some(&value.element_id),
+        event_id: None,
     };
     let names = (
         enums::JOB_KIND[job_kind(value.kind()) as usize],
@@ -128,6 +128,38 @@ pub(super) fn activated(fold: &mut Fold, value: &values::JobBatch) -> Result<()>
     Ok(())
 }
 
+fn completed(fold: &mut Fold, value: &values::Job) -> Result<()> {
+    let key = fold.key();
+    if value.kind() == values::JobKind::TaskListener
+        && let Some(mut row) = fold.rows.get(Entity::Job, key)?
+    {
+        let denial = value.result.as_deref().filter(|result| result.denied);
+        row.set(Column::IsDenied, i64::from(denial.is_some()));
+        let reason = denial.map_or("", |denial| &denial.denied_reason);
+        set_or_clear(&mut row, Column::DeniedReason, reason);
+    }
+    ended(fold, COMPLETED)
+}
+
+/// The state after an event that does not repair a failure.
+fn unless_failed(row: &Row<'_>, state: i64) -> i64 {
+    match row.number(Column::State) {
+        Some(failed @ (FAILED | ERROR_THROWN)) => failed,
+        _ => state,
+    }
+}
+
+/// Restores the state of a job without retries, which earlier releases replaced at any update.
+pub(super) fn restore_failed(rows: &mut Rows, key: i64) -> Result<()> {
+    if let Some(mut row) = rows.get(Entity::Job, key)?
+        && matches!(row.number(Column::State), Some(MIGRATED | PRIORITY_UPDATED))
+        && row.number(Column::Retries) <= Some(0)
+    {
+        row.set(Column::State, FAILED);
+    }
+    Ok(())
+}
+
 fn ended(fold: &mut Fold, state: i64) -> Result<()> {
     let (key, time) = (fold.key(), fold.time());
     if let Some(mut row) = fold.rows.get(Entity::Job, key)? {
@@ -149,6 +181,7 @@ fn failed(fold: &mut Fold, value: &values::Job) -> Result<()> {
                 i64::from(value.retries > 0),
             )
             .set(Column::LastUpdateTime, time)
+            .clear(Column::ErrorCode)
             .clear(Column::Deadline);
         set_or_clear(&mut row, Column::ErrorMessage, &value.error_message);
     }
@@ -191,6 +224,7 @@ pub(super) fn waits_for_operator(fold: &mut Fold, key: i64) -> Result<()> {
         element_instance: number(Column::ElementInstanceKey),
         process_instance: number(Column::ProcessInstanceKey),
         element_id: Some(&element_id),
+        event_id: None,
     };
     let kind = name(enums::JOB_KIND, Column::Kind);
     let event = name(enums::JOB_LISTENER_EVENT_TYPE, Column::ListenerEventType);
@@ -235,7 +269,7 @@ fn retries_updated(fold: &mut Fold, value: &values::Job) -> Result<()> {
 fn timeout_updated(fold: &mut Fold, value: &values::Job) -> Result<()> {
     let (key, time) = (fold.key(), fold.time());
     if let Some(mut row) = fold.rows.get(Entity::Job, key)? {
-        row.set(Column::State, TIMEOUT_UPDATED)
+        row.set(Column::State, unless_failed(&row, TIMEOUT_UPDATED))
             .set(Column::Deadline, value.deadline)
             .set(Column::LastUpdateTime, time);
     }
@@ -245,7 +279,7 @@ fn timeout_updated(fold: &mut Fold, value: &values::Job) -> Result<()> {
 fn priority_updated(fold: &mut Fold, value: &values::Job) -> Result<()> {
     let (key, time) = (fold.key(), fold.time());
     if let Some(mut row) = fold.rows.get(Entity::Job, key)? {
-        row.set(Column::State, PRIORITY_UPDATED)
+        row.set(Column::State, unless_failed(&row, PRIORITY_UPDATED))
             .set(Column::Priority, i64::from(value.priority))
             .set(Column::LastUpdateTime, time);
     }
@@ -255,7 +289,7 @@ fn priority_updated(fold: &mut Fold, value: &values::Job) -> Result<()> {
 fn migrated(fold: &mut Fold, value: &values::Job) -> Result<()> {
     let (key, time) = (fold.key(), fold.time());
     if let Some(mut row) = fold.rows.get(Entity::Job, key)? {
-        row.set(Column::State, MIGRATED)
+        row.set(Column::State, unless_failed(&row, MIGRATED))
             .set(Column::DefinitionKey, value.process_definition_key)
             .set(Column::LastUpdateTime, time)
             .set_text(Column::DefinitionId, &value.bpmn_process_id)

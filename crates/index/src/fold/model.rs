@@ -3,9 +3,21 @@
 
 use roxmltree::Node;
 use rustc_hash::FxHashMap;
+use serde_json::{Map, Value};
 
 /// Namespace of Zeebe's extensions.
 const ZEEBE: &str = "http://camunda.org/schema/zeebe/1.0";
+
+/// Prefix of the extension properties that describe an element as a tool.
+const TOOL_PREFIX: &str = "io.camunda.tool:";
+
+/// The extension properties of an element that its message subscriptions show. Others may hold
+/// credentials.
+#[derive(Debug, Default, Clone)]
+pub(super) struct Properties {
+    pub tool: Map<String, Value>,
+    pub inbound_type: String,
+}
 
 /// What is shown of a process model.
 #[derive(Debug, Default)]
@@ -19,6 +31,8 @@ pub(super) struct Model {
     /// By element id: the expression of a correlation key, or the variable that gets the result of a
     /// decision.
     pub variables: FxHashMap<Box<str>, Box<str>>,
+    /// Extension properties by element id.
+    pub properties: FxHashMap<Box<str>, Properties>,
     /// Ids of the elements that are AI agents, with their type in the API.
     pub agents: Vec<(Box<str>, &'static str)>,
 }
@@ -43,12 +57,33 @@ impl Model {
                 model.elements.insert(id.into(), name.into());
             }
             model.agents.extend(agent_of(node));
+            if let Some((id, name, value)) = property_of(node) {
+                let properties = model.properties.entry(id.into()).or_default();
+                if name.starts_with(TOOL_PREFIX) {
+                    properties.tool.insert(name.to_owned(), value.into());
+                } else if name == "inbound.type" {
+                    value.clone_into(&mut properties.inbound_type);
+                }
+            }
             if let Some((id, variable)) = variable_of(node) {
                 model.variables.insert(id.into(), variable.into());
             }
         }
         model
     }
+}
+
+/// The element id, name and value of an extension property.
+fn property_of<'a>(node: Node<'a, '_>) -> Option<(&'a str, &'a str, &'a str)> {
+    if !node.has_tag_name((ZEEBE, "property")) {
+        return None;
+    }
+    let element = node.parent()?.parent()?.parent()?;
+    Some((
+        element.attribute("id")?,
+        name(node)?,
+        node.attribute("value")?,
+    ))
 }
 
 fn agent_of(node: Node<'_, '_>) -> Option<(Box<str>, &'static str)> {

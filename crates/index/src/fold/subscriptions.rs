@@ -119,12 +119,12 @@ fn set_message(
             .set_text(Column::TenantId, TENANT);
         set_or_clear(&mut row, Column::CorrelationKey, &value.correlation_key);
     }
-    set_definition(fold, instance.definition)?;
+    set_definition(fold, instance.definition, &value.element_id)?;
     set_state(fold, state)
 }
 
 /// Sets what a subscription has from its process definition.
-fn set_definition(fold: &mut Fold, definition: Option<i64>) -> Result<()> {
+fn set_definition(fold: &mut Fold, definition: Option<i64>, element: &str) -> Result<()> {
     let Some(definition_key) = definition else {
         return Ok(());
     };
@@ -136,6 +136,21 @@ fn set_definition(fold: &mut Fold, definition: Option<i64>) -> Result<()> {
             .set_text(Column::DefinitionId, &definition.id);
         let name = definition.model.name.as_deref().unwrap_or_default();
         set_or_clear(&mut row, Column::DefinitionName, name);
+        let properties = definition
+            .model
+            .properties
+            .get(element)
+            .cloned()
+            .unwrap_or_default();
+        let tool = serde_json::Value::Object(properties.tool);
+        let tool_name = tool["io.camunda.tool:name"].as_str().unwrap_or_default();
+        set_or_clear(&mut row, Column::ToolName, tool_name);
+        set_or_clear(
+            &mut row,
+            Column::InboundConnectorType,
+            &properties.inbound_type,
+        );
+        row.set_text(Column::ToolProperties, &tool.to_string());
     }
     Ok(())
 }
@@ -146,6 +161,7 @@ fn wait_for_message(fold: &mut Fold, value: &values::ProcessMessageSubscription)
         element_instance: value.element_instance_key,
         process_instance: value.process_instance_key,
         element_id: None,
+        event_id: Some(&value.element_id),
     };
     waits::set(fold, wait, Kind::MESSAGE, |details| {
         details
@@ -232,7 +248,11 @@ pub(super) fn message_start(
                 .set_text(Column::ElementId, &value.start_event_id)
                 .set_text(Column::MessageName, &value.message_name)
                 .set_text(Column::TenantId, TENANT);
-            set_definition(fold, Some(value.process_definition_key))?;
+            set_definition(
+                fold,
+                Some(value.process_definition_key),
+                &value.start_event_id,
+            )?;
             set_state(fold, CREATED)
         }
         Intent::Correlated => {
@@ -275,6 +295,7 @@ pub(super) fn timer(fold: &mut Fold, intent: TimerIntent, value: &values::Timer)
                 element_instance: value.element_instance_key,
                 process_instance: value.process_instance_key,
                 element_id: None,
+                event_id: Some(&value.target_element_id),
             };
             waits::set(fold, wait, Kind::TIMER, |details| {
                 details
@@ -307,6 +328,7 @@ pub(super) fn signal(
         element_instance,
         process_instance,
         element_id: None,
+        event_id: Some(&value.catch_event_id),
     };
     waits::set(fold, wait, Kind::SIGNAL, |details| {
         details.text("signalName", &value.signal_name);
@@ -328,6 +350,7 @@ pub(super) fn condition(
                 element_instance: value.element_instance_key,
                 process_instance: value.process_instance_key,
                 element_id: None,
+                event_id: Some(&value.catch_event_id),
             };
             waits::set(fold, wait, Kind::CONDITION, |details| {
                 details

@@ -134,6 +134,7 @@ fn wait(fold: &mut Fold, value: &values::UserTask) -> Result<()> {
         element_instance: value.element_instance_key,
         process_instance: value.process_instance_key,
         element_id: Some(&value.element_id),
+        event_id: None,
     };
     let due = instant(&value.due_date).map(skep_query::shown_instant);
     waits::set(fold, wait, Kind::USER_TASK, |details| {

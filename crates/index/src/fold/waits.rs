@@ -36,6 +36,8 @@ pub(super) struct Wait<'a> {
     pub process_instance: i64,
     /// Id of the waiting element, if the record has it.
     pub element_id: Option<&'a str>,
+    /// Id of the catch, boundary or start event that is waited for.
+    pub event_id: Option<&'a str>,
 }
 
 /// Sets what an element instance waits for.
@@ -64,6 +66,10 @@ pub(super) fn set(
     let mut object = Object::begin(text);
     object.text("waitStateType", kind.0);
     details(&mut object);
+    if let Some(id) = wait.event_id {
+        let name = definition.model.elements.get(id).map_or("", |name| name);
+        object.text("eventId", id).text_or_null("eventName", name);
+    }
     object.end();
     let mut row = get_or_insert(fold.rows, Entity::WaitState, wait.key)?;
     row.set(Column::RootProcessInstanceKey, instance.root)

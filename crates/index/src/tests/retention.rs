@@ -18,6 +18,7 @@ fn run(storage: &mut Storage, instances: i64) {
     storage.change(|rows| {
         for n in 0..instances {
             let mut row = rows.insert(Entity::ProcessInstance, n * 10);
+            row.set(ProcessInstanceColumn::RootProcessInstanceKey, n * 10);
             row.set_text(
                 ProcessInstanceColumn::DefinitionId,
                 ["a", "b"][n as usize % 2],
@@ -31,6 +32,7 @@ fn run(storage: &mut Storage, instances: i64) {
             }
             if n == 7 {
                 rows.insert(Entity::Incident, n * 10 + 3)
+                    .set(IncidentColumn::RootProcessInstanceKey, n * 10)
                     .set(IncidentColumn::ProcessInstanceKey, n * 10);
             }
         }
@@ -146,4 +148,71 @@ fn a_deleted_instance_goes_from_memory_and_files() {
     });
     assert_eq!(left(&storage, Entity::ProcessInstance), [20]);
     assert_eq!(left(&storage, Entity::ElementInstance), [21, 22]);
+}
+
+/// Makes instances of [`run`] called ones: each pair has an instance and its root.
+fn call(storage: &mut Storage, calls: impl IntoIterator<Item = (i64, i64)>) {
+    storage.change(|rows| {
+        for (n, root) in calls {
+            let mut row = rows.get(Entity::ProcessInstance, n * 10).unwrap().unwrap();
+            row.set(ProcessInstanceColumn::ParentProcessInstanceKey, root * 10)
+                .set(ProcessInstanceColumn::RootProcessInstanceKey, root * 10);
+            if let Some(mut row) = rows.get(Entity::Incident, n * 10 + 3).unwrap() {
+                row.set(IncidentColumn::RootProcessInstanceKey, root * 10);
+            }
+        }
+    });
+    storage.flush().unwrap();
+}
+
+/// Those of ten instances that are left at an hour, with a default age of ten hours.
+fn left_at(hour: i64, rule: Option<(&str, u64)>, calls: &[(i64, i64)]) -> Vec<i64> {
+    let mut settings = Settings::default();
+    settings.retention.age = Duration::from_hours(10);
+    settings
+        .retention
+        .rules
+        .extend(rule.map(|(process, hours)| RetentionRule {
+            process_id: Some(process.to_owned()),
+            only_without_incident: true,
+            age: Duration::from_hours(hours),
+        }));
+    let (_directory, mut storage) = new(settings);
+    run(&mut storage, 10);
+    call(&mut storage, calls.iter().copied());
+    while expire(&storage.shared, hour * HOUR).unwrap() {}
+    let left = left(&storage, Entity::ProcessInstance);
+    left.iter().map(|key| key / 10).collect()
+}
+
+#[test]
+fn called_instances_expire_with_their_root() {
+    // Root 0 runs, root 9 ends last, and root 99 was deleted.
+    let calls = [(1, 0), (2, 9), (3, 99)];
+    assert_eq!(left_at(18, None, &calls), [0, 1, 2, 5, 9]);
+    assert_eq!(left_at(19, None, &calls), [0, 1, 5]);
+}
+
+#[test]
+fn retention_rules_apply_to_whole_call_trees() {
+    // Root 4 takes 3 with it; root 8 stays for the incident of 7; 2 stays with root 9.
+    let calls = [(3, 4), (7, 8), (2, 9)];
+    assert_eq!(left_at(10, Some(("a", 1)), &calls), [0, 1, 2, 5, 7, 8, 9]);
+    // The longer rule of the called instance 2 keeps its root.
+    assert_eq!(left_at(50, Some(("a", 100)), &calls), [0, 2, 3, 4, 5, 6, 9]);
+}
+
+#[test]
+fn the_size_limit_spares_calls_of_running_instances() {
+    let mut settings = Settings::default();
+    settings.retention.age = Duration::from_hours(1_000_000);
+    settings.retention.bytes = 90_000;
+    let (_directory, mut storage) = new(settings);
+    run(&mut storage, 6_000);
+    call(&mut storage, (1..5_900).map(|n| (n, 0)));
+    while expire(&storage.shared, 0).unwrap() {}
+    let mut has = |n: i64| {
+        storage.change(|rows| rows.get(Entity::ProcessInstance, n * 10).unwrap().is_some())
+    };
+    assert_eq!([1, 5_899, 5_901].map(&mut has), [true, true, false]);
 }

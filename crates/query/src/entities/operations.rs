@@ -1,7 +1,7 @@
 //! What persons and programs have done to many instances at once, and to single ones.
 
 use super::entity;
-use crate::Class::{Choice, Key, Ordered, Text};
+use crate::Class::{Choice, Key, Ordered, Plain, Text};
 use crate::enums::{
     ACTOR_TYPE, AUDIT_CATEGORY, AUDIT_ENTITY_TYPE, AUDIT_OPERATION_TYPE, AUDIT_RESULT,
     BATCH_OPERATION_ITEM_STATE, BATCH_OPERATION_STATE, BATCH_OPERATION_TYPE,
@@ -9,7 +9,7 @@ use crate::enums::{
 use crate::field::Field;
 
 entity! {
-    /// Fields of a batch operation.
+    /// Fields of a batch operation. The gateway derives the last two from its items.
     BatchOperationColumn, BATCH_OPERATION = BatchOperation "batch-operations" {
         Key = Field::key("batchOperationKey").by(Key).sorted(),
         State = Field::choice("state", BATCH_OPERATION_STATE).by(Choice).sorted(),
@@ -22,6 +22,10 @@ entity! {
         Failed = Field::number("operationsFailedCount"),
         Completed = Field::number("operationsCompletedCount"),
         Errors = Field::texts("errors"),
+        Filter = Field::json("filter").or_null(),
+        Plan = Field::json("plan").or_null(),
+        FailedAgain = Field::number("operationsFailedAgainCount").or_null(),
+        DefinitionIds = Field::texts("processDefinitionIds"),
     }
 }
 
@@ -37,6 +41,8 @@ entity! {
         State = Field::choice("state", BATCH_OPERATION_ITEM_STATE).by(Choice).sorted(),
         ProcessedDate = Field::instant("processedDate").or_null().by(Ordered).sorted(),
         ErrorMessage = Field::text("errorMessage").or_null(),
+        DefinitionId = Field::text("processDefinitionId").or_null().by(Text),
+        FailedAgain = Field::flag("failedAgain").by(Plain),
     }
 }
 
@@ -71,7 +77,7 @@ entity! {
         DeploymentKey = Field::key("deploymentKey").or_null().by(Key),
         FormKey = Field::key("formKey").or_null().by(Key),
         ResourceKey = Field::key("resourceKey").or_null().by(Key),
-        RelatedEntityKey = Field::key("relatedEntityKey").or_null().by(Key),
+        RelatedEntityKey = Field::text("relatedEntityKey").or_null().by(Key),
         RelatedEntityType = Field::choice("relatedEntityType", AUDIT_ENTITY_TYPE).or_null().by(Choice),
         EntityDescription = Field::text("entityDescription").or_null().by(Text),
         InboundChannelType = Field::text("inboundChannelType").or_null().by(Text).sorted(),

@@ -20,6 +20,8 @@ entity! {
         ErrorMessage = Field::text("errorMessage").by(Text).sorted(),
         ErrorHashCode = Field::number("errorHashCode").by(Ordered).hidden(),
         Cause = Field::text("cause").by(Text).sorted(),
+        ProcessLabel = Field::text("processLabel").hidden(),
+        ElementLabel = Field::text("elementLabel").hidden(),
         ElementId = Field::text("elementId").by(Text).sorted(),
         ElementInstanceKey = Field::key("elementInstanceKey").by(Key).sorted(),
         CreationTime = Field::instant("creationTime").by(Ordered).sorted(),

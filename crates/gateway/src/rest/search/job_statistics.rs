@@ -1,12 +1,14 @@
 //! Statistics of jobs in a span of time.
+//!
+//! Failures are counted from attempts, since the row of a job shows only its last event.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures::future::try_join_all;
 use jiff::SignedDuration;
 use serde_json::{Map, Value as Json, json};
 use skep_query::{
-    Condition, Entity, ListRequest, SearchRequest, Test, Value, instant, shown_instant,
+    Condition, Entity, Group, ListRequest, Relation, SearchRequest, Test, Value, instant,
+    shown_instant,
 };
 
 use super::ask::Indexes;
@@ -47,13 +49,14 @@ fn put(row: &mut Map<String, Json>, metrics: &Metrics) {
 }
 
 impl Jobs {
-    fn of_filter(filter: &Map<String, Json>) -> Result<Jobs, Problem> {
-        let text = |name: &str| filter.get(name).and_then(Json::as_str);
+    /// Reads a filter, apart from the fields in `own`, which the caller reads.
+    fn of_request(request: &ListRequest, own: &[&str]) -> Result<Jobs, Problem> {
+        let text = |name: &str| request.filter.get(name).and_then(Json::as_str);
         let mut jobs = Jobs::between(text("from"), text("to"))?;
-        if let Some(job_type) = filter.get("jobType") {
-            let filter = json!({"filter": {"type": job_type}}).to_string();
-            jobs.of_type = SearchRequest::read(Entity::Job, filter.as_bytes())?.condition;
-        }
+        let own = [&["from", "to", "jobType"], own].concat();
+        let of_type = json!({"filter": {"type": request.filter.get("jobType")}}).to_string();
+        let of_type = SearchRequest::read(Entity::Job, of_type.as_bytes())?.condition;
+        jobs.of_type = of_type.and(request.condition(Entity::Job, &own)?);
         Ok(jobs)
     }
 
@@ -75,33 +78,60 @@ impl Jobs {
         })
     }
 
-    /// Counts the jobs that were created, completed and failed in this time, by the values of some
-    /// fields.
+    fn in_time(&self, field: &str) -> Condition {
+        let between = Test::Between(Some(self.from), Some(self.to.saturating_sub(1)));
+        Condition::Field(field.to_owned(), between)
+    }
+
+    /// The attempts at these jobs that failed or threw an error in this time.
+    fn failures(&self) -> Condition {
+        let failed = self
+            .in_time("endTime")
+            .and(!Condition::is("state", "TIMED_OUT"));
+        match self.of_type.is_everything() {
+            true => failed,
+            false => failed.and(same_job(Entity::Job, self.of_type.clone())),
+        }
+    }
+
+    /// Counts failures. An attempt does not have its job's type, so each type is counted on its own.
+    async fn count_failures(&self, indexes: &Indexes, by: &[&str]) -> Result<Vec<Group>, Problem> {
+        let attempts = Entity::JobAttempt;
+        let ["type", rest @ ..] = by else {
+            return count_with_last(indexes, attempts, self.failures(), by, "endTime").await;
+        };
+        let types = counted(Entity::Job, same_job(attempts, self.failures()), &["type"]);
+        let mut all = Vec::new();
+        for Group { values, .. } in indexes.count(Entity::Job, types).await? {
+            let of_type = same_job(Entity::Job, Condition::is("type", values[0].clone()));
+            let failures = self.failures().and(of_type);
+            for mut group in count_with_last(indexes, attempts, failures, rest, "endTime").await? {
+                group.values.insert(0, values[0].clone());
+                all.push(group);
+            }
+        }
+        Ok(all)
+    }
+
+    /// Counts creations, completions and failures in this time, by the values of some fields.
     async fn count(
         &self,
         indexes: &Indexes,
         by: &[&str],
     ) -> Result<BTreeMap<Vec<Value>, Metrics>, Problem> {
-        let between = Test::Between(Some(self.from), Some(self.to.saturating_sub(1)));
-        let in_time = |field: &str| Condition::Field(field.to_owned(), between.clone());
-        let state = |names: &[&str]| {
-            let names = names.iter().map(|name| Value::from(*name)).collect();
-            Condition::Field("state".to_owned(), Test::OneOf(names))
+        let jobs = |time, condition: Condition| {
+            let condition = condition.and(self.in_time(time)).and(self.of_type.clone());
+            count_with_last(indexes, Entity::Job, condition, by, time)
         };
-        let completed = in_time("endTime").and(state(&["COMPLETED"]));
-        let failed = in_time("lastUpdateTime").and(state(&["FAILED", "ERROR_THROWN"]));
-        let questions = [
-            ("creationTime", in_time("creationTime")),
-            ("endTime", completed),
-            ("lastUpdateTime", failed),
-        ];
-        let all = questions.into_iter().map(|(highest, condition)| {
-            let mut count = counted(Entity::Job, condition.and(self.of_type.clone()), by);
-            count.highest = Some(highest.to_owned());
-            indexes.count(Entity::Job, count)
-        });
+        let all: [Vec<Group>; 3] = futures::future::try_join3(
+            jobs("creationTime", Condition::everything()),
+            jobs("endTime", Condition::is("state", "COMPLETED")),
+            self.count_failures(indexes, by),
+        )
+        .await?
+        .into();
         let mut metrics: BTreeMap<Vec<Value>, Metrics> = BTreeMap::new();
-        for (place, groups) in try_join_all(all).await?.into_iter().enumerate() {
+        for (place, groups) in all.into_iter().enumerate() {
             for group in groups {
                 let metric = &mut metrics.entry(group.values).or_default()[place];
                 metric.count = group.count;
@@ -110,6 +140,25 @@ impl Jobs {
         }
         Ok(metrics)
     }
+}
+
+fn same_job(entity: Entity, condition: Condition) -> Condition {
+    Condition::Related(
+        Relation::new(entity, "jobKey", "jobKey"),
+        Box::new(condition),
+    )
+}
+
+async fn count_with_last(
+    indexes: &Indexes,
+    entity: Entity,
+    condition: Condition,
+    by: &[&str],
+    time: &str,
+) -> Result<Vec<Group>, Problem> {
+    let mut count = counted(entity, condition, by);
+    count.highest = Some(time.to_owned());
+    indexes.count(entity, count).await
 }
 
 /// Counts all jobs in a span of time.
@@ -130,7 +179,7 @@ pub async fn get_job_statistics(call: Call) -> Answered {
 /// Counts jobs by type.
 pub async fn get_job_statistics_by_type(call: Call) -> Answered {
     let request = ListRequest::read(&call.body, &[])?;
-    let jobs = Jobs::of_filter(&request.filter)?;
+    let jobs = Jobs::of_request(&request, &[])?;
     let counted = jobs.count(&call.indexes, &["type", "worker"]).await?;
     let mut types: BTreeMap<Value, (Metrics, u64)> = BTreeMap::new();
     for (mut values, metrics) in counted {
@@ -155,7 +204,7 @@ pub async fn get_job_statistics_by_type(call: Call) -> Answered {
 /// Counts the jobs of a type by worker.
 pub async fn get_job_statistics_by_worker(call: Call) -> Answered {
     let request = ListRequest::read(&call.body, &[])?;
-    let jobs = Jobs::of_filter(&request.filter)?;
+    let jobs = Jobs::of_request(&request, &[])?;
     let counted = jobs.count(&call.indexes, &["worker"]).await?;
     let rows = counted
         .into_iter()
@@ -176,7 +225,7 @@ fn is_given(worker: &Value) -> bool {
 /// Counts the jobs of a type in spans of equal length.
 pub async fn get_job_time_series(call: Call) -> Answered {
     let request = ListRequest::read(&call.body, &[])?;
-    let jobs = Jobs::of_filter(&request.filter)?;
+    let jobs = Jobs::of_request(&request, &["resolution"])?;
     let resolution = request.filter.get("resolution").and_then(Json::as_str);
     let step = resolution.and_then(|text| text.parse::<SignedDuration>().ok());
     let step = step.and_then(|step| i64::try_from(step.as_millis()).ok());
@@ -211,22 +260,12 @@ pub async fn get_job_time_series(call: Call) -> Answered {
 /// Counts the errors of a type's jobs.
 pub async fn get_job_errors(call: Call) -> Answered {
     let request = ListRequest::read(&call.body, &[])?;
-    let jobs = Jobs::of_filter(&request.filter)?;
-    let mut further = request.filter.clone();
-    further.retain(|name, _| name == "errorCode" || name == "errorMessage");
-    let filter = json!({ "filter": further }).to_string();
-    let asked = SearchRequest::read(Entity::Job, filter.as_bytes())?.condition;
-    let between = Test::Between(Some(jobs.from), Some(jobs.to.saturating_sub(1)));
-    let condition = Condition::All(vec![
-        jobs.of_type,
-        asked,
-        Condition::Field("lastUpdateTime".to_owned(), between),
-        Condition::Field("errorMessage".to_owned(), Test::Exists),
-    ]);
-    let by = ["errorCode", "errorMessage", "worker"];
-    let groups = call
-        .indexes
-        .count(Entity::Job, counted(Entity::Job, condition, &by));
+    let (entity, by) = (Entity::JobAttempt, ["errorCode", "errorMessage", "worker"]);
+    let jobs = Jobs::of_request(&request, &by)?;
+    let mut others: Vec<&str> = request.filter.keys().map(String::as_str).collect();
+    others.retain(|name| !by.contains(name));
+    let condition = jobs.failures().and(request.condition(entity, &others)?);
+    let groups = call.indexes.count(entity, counted(entity, condition, &by));
     let mut errors: BTreeMap<Vec<Value>, BTreeSet<Value>> = BTreeMap::new();
     for mut group in groups.await? {
         let worker = group.values.pop();
@@ -234,7 +273,9 @@ pub async fn get_job_errors(call: Call) -> Answered {
         workers.extend(worker.filter(is_given));
     }
     let rows = errors.into_iter().map(|(values, workers)| {
-        let row = json!({"errorCode": values[0].text(), "errorMessage": values[1].text(), "workers": workers.len()});
+        // Clients require both texts.
+        let text = |index: usize| values[index].text().unwrap_or_default();
+        let row = json!({"errorCode": text(0), "errorMessage": text(1), "workers": workers.len()});
         row.as_object().cloned().unwrap_or_default()
     });
     Ok(Reply::Json(request.page(rows.collect())?))

@@ -1,10 +1,12 @@
 //! Statistics of elements, process instances, subscriptions and incidents: numbers of rows, which
 //! the indexes count.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json, json};
-use skep_query::{Condition, Entity, Group, ListRequest, Relation, SearchRequest, Value};
+use skep_query::{
+    Condition, Entity, Group, ListRequest, Relation, SearchRequest, Summarize, Summary, Value,
+};
 
 use super::ask::Indexes;
 use super::ask::counted;
@@ -15,6 +17,15 @@ type Rows = Vec<Map<String, Json>>;
 
 const WITH_INCIDENT: &str = "activeInstancesWithIncidentCount";
 const WITHOUT_INCIDENT: &str = "activeInstancesWithoutIncidentCount";
+const WITH_OWN_INCIDENT: &str = "activeInstancesWithOwnIncidentCount";
+const SUSPENDED: &str = "suspendedInstancesCount";
+const COUNTS: [&str; 4] = [
+    WITHOUT_INCIDENT,
+    WITH_INCIDENT,
+    WITH_OWN_INCIDENT,
+    SUSPENDED,
+];
+const INSTANCE: &str = "processInstanceKey";
 const WITH_ERROR: &str = "activeInstancesWithErrorCount";
 
 fn object(json: Json) -> Map<String, Json> {
@@ -48,6 +59,10 @@ pub async fn get_element_statistics(call: Call) -> Answered {
 /// process instances.
 pub async fn get_definition_element_statistics(call: Call) -> Answered {
     let request = SearchRequest::read(Entity::ProcessInstance, &call.body)?;
+    if request.order != skep_query::Order::default() {
+        let detail = "Element statistics have no pages and no order. Remove page and sort.";
+        return Err(Problem::invalid_argument(detail));
+    }
     let mut condition = Condition::is("processDefinitionKey", call.key()?);
     if !request.condition.is_everything() {
         let instance = "processInstanceKey";
@@ -95,11 +110,11 @@ pub async fn get_wait_state_statistics(call: Call) -> Answered {
     Ok(Reply::Json(json!({ "items": items }).to_string()))
 }
 
-/// Numbers of running instances of each process definition: without an incident, and with one.
+/// The [`COUNTS`] of each process definition that has running instances.
 async fn running(
     indexes: &Indexes,
     condition: Condition,
-) -> Result<BTreeMap<Vec<Value>, [u64; 2]>, Problem> {
+) -> Result<BTreeMap<Vec<Value>, [u64; 4]>, Problem> {
     let entity = Entity::ProcessInstance;
     let by = [
         "processDefinitionId",
@@ -107,51 +122,62 @@ async fn running(
         "processDefinitionVersion",
         "processDefinitionKey",
         "processDefinitionName",
-        "hasIncident",
     ];
-    let condition = condition.and(Condition::is("state", "ACTIVE"));
-    let mut all: BTreeMap<Vec<Value>, [u64; 2]> = BTreeMap::new();
-    for mut group in indexes
-        .count(entity, counted(entity, condition, &by))
-        .await?
-    {
-        let has_incident = group.values.pop() == Some(Value::Number(1));
-        all.entry(group.values).or_default()[usize::from(has_incident)] += group.count;
+    let active = || Condition::is("state", "ACTIVE");
+    let stuck = || Condition::is("hasIncident", 1);
+    let own = Relation::new(Entity::Incident, INSTANCE, INSTANCE);
+    let kinds = [
+        active().and(Condition::is("hasIncident", 0)),
+        active().and(stuck()),
+        active()
+            .and(stuck())
+            .and(Condition::Related(own, Box::new(active()))),
+        Condition::is("state", "SUSPENDED"),
+    ];
+    let mut all: BTreeMap<Vec<Value>, [u64; 4]> = BTreeMap::new();
+    for (place, kind) in kinds.into_iter().enumerate() {
+        let count = counted(entity, kind.and(condition.clone()), &by);
+        for group in indexes.count(entity, count).await? {
+            all.entry(group.values).or_default()[place] = group.count;
+        }
+    }
+    // Incidents may have been raised between two counts.
+    for [_, with_incident, with_own, _] in all.values_mut() {
+        *with_own = (*with_own).min(*with_incident);
     }
     Ok(all)
 }
 
 /// Counts the running instances of each process, over its versions.
 pub async fn get_process_statistics(call: Call) -> Answered {
-    let sortable = ["processDefinitionId", WITH_INCIDENT, WITHOUT_INCIDENT];
+    let sortable = [&["processDefinitionId"][..], &COUNTS].concat();
     let request = ListRequest::read(&call.body, &sortable)?;
+    let condition = request.condition(Entity::ProcessInstance, &[])?;
     let mut rows: Rows = Vec::new();
     // The versions of a process follow one another.
-    for (values, [without, with]) in running(&call.indexes, Condition::everything()).await? {
-        let (id, tenant, name) = (text(&values[0]), text(&values[1]), text(&values[4]));
-        match rows.last_mut() {
-            Some(row) if row["processDefinitionId"] == id && row["tenantId"] == tenant => {
-                add(row, WITHOUT_INCIDENT, without);
-                add(row, WITH_INCIDENT, with);
-                row["latestProcessDefinitionName"] = name;
-                row["hasMultipleVersions"] = true.into();
-            }
-            _ => rows.push(object(json!({
-                "processDefinitionId": id,
-                "tenantId": tenant,
-                "latestProcessDefinitionName": name,
-                "hasMultipleVersions": false,
-                WITHOUT_INCIDENT: without,
-                WITH_INCIDENT: with,
-            }))),
-        }
+    for (values, counts) in running(&call.indexes, condition).await? {
+        let (id, tenant) = (text(&values[0]), text(&values[1]));
+        let earlier =
+            rows.pop_if(|row| row["processDefinitionId"] == id && row["tenantId"] == tenant);
+        let latest = object(json!({
+            "processDefinitionId": id,
+            "tenantId": tenant,
+            "latestProcessDefinitionName": text(&values[4]),
+            "hasMultipleVersions": earlier.is_some(),
+        }));
+        let mut row = earlier.unwrap_or_default();
+        row.extend(latest);
+        rows.push(add_counts(row, counts));
     }
     Ok(Reply::Json(request.page(rows)?))
 }
 
-fn add(row: &mut Map<String, Json>, field: &str, more: u64) {
-    let sum = row[field].as_u64().unwrap_or(0) + more;
-    row[field] = sum.into();
+fn add_counts(mut row: Map<String, Json>, counts: [u64; 4]) -> Map<String, Json> {
+    for (field, count) in COUNTS.into_iter().zip(counts) {
+        let sum = row.get(field).and_then(Json::as_u64).unwrap_or(0) + count;
+        row.insert(field.to_owned(), sum.into());
+    }
+    row
 }
 
 /// Counts the running instances of each version of a process.
@@ -161,61 +187,46 @@ pub async fn get_version_statistics(call: Call) -> Answered {
         "processDefinitionKey",
         "processDefinitionName",
         "processDefinitionVersion",
-        WITH_INCIDENT,
-        WITHOUT_INCIDENT,
     ];
-    let request = ListRequest::read(&call.body, &sortable)?;
-    let Some(id) = request
-        .filter
-        .get("processDefinitionId")
-        .and_then(Json::as_str)
-    else {
+    let request = ListRequest::read(&call.body, &[sortable, COUNTS].concat())?;
+    let condition = request.condition(Entity::ProcessInstance, &[])?;
+    if !condition.names("processDefinitionId") {
         return Err(Problem::invalid_argument(
             "No processDefinitionId provided.",
         ));
-    };
-    let mut condition = Condition::is("processDefinitionId", id);
-    if let Some(tenant) = request.filter.get("tenantId").and_then(Json::as_str) {
-        condition = condition.and(Condition::is("tenantId", tenant));
     }
     let running = running(&call.indexes, condition).await?;
-    let row = |(values, [without, with]): (Vec<Value>, [u64; 2])| {
-        object(json!({
+    let row = |(values, counts): (Vec<Value>, [u64; 4])| {
+        let row = json!({
             "processDefinitionId": text(&values[0]),
             "processDefinitionKey": key(&values[3]),
             "processDefinitionName": text(&values[4]),
             "processDefinitionVersion": number(&values[2]),
             "tenantId": text(&values[1]),
-            WITHOUT_INCIDENT: without,
-            WITH_INCIDENT: with,
-        }))
+        });
+        add_counts(object(row), counts)
     };
     Ok(Reply::Json(
         request.page(running.into_iter().map(row).collect())?,
     ))
 }
 
-/// Number of distinct values of the last field in groups with the same values before it.
-fn distinct(groups: Vec<Group>) -> BTreeMap<Vec<Value>, u64> {
-    let mut all: BTreeMap<Vec<Value>, BTreeSet<Value>> = BTreeMap::new();
-    for mut group in groups {
-        if let Some(last) = group.values.pop() {
-            all.entry(group.values).or_default().insert(last);
-        }
-    }
-    let counts = all.into_iter();
-    counts
-        .map(|(values, distinct)| (values, distinct.len() as u64))
-        .collect()
+/// The state of a subscription names its last event, and does not say whether it is open: a
+/// non-interrupting one stays open after a correlation.
+fn is_open_subscription() -> Condition {
+    let wait = Relation::new(Entity::WaitState, "messageSubscriptionKey", "row");
+    let is_awaited = Box::new(Condition::is("waitStateType", "MESSAGE"));
+    (!Condition::is("messageSubscriptionState", "DELETED")).and(Condition::Any(vec![
+        Condition::is("messageSubscriptionType", "START_EVENT"),
+        Condition::Related(wait, is_awaited),
+    ]))
 }
 
 /// Counts the open subscriptions for messages of each process definition.
 pub async fn get_message_subscription_statistics(call: Call) -> Answered {
     let entity = Entity::MessageSubscription;
     let request = ListRequest::read(&call.body, &[])?;
-    let filter = json!({ "filter": request.filter }).to_string();
-    let condition = SearchRequest::read(entity, filter.as_bytes())?.condition;
-    let condition = condition.and(Condition::is("messageSubscriptionState", "CREATED"));
+    let condition = request.condition(entity, &[])?.and(is_open_subscription());
     let instance = "processInstanceKey";
     let relation = Relation::new(entity, instance, instance);
     let waiting = Condition::Related(relation, Box::new(condition.clone()));
@@ -245,22 +256,23 @@ pub async fn get_message_subscription_statistics(call: Call) -> Answered {
 pub async fn get_error_statistics(call: Call) -> Answered {
     let request = ListRequest::read(&call.body, &["errorMessage", WITH_ERROR])?;
     let entity = Entity::Incident;
-    let by = ["errorHashCode", "errorMessage", "processInstanceKey"];
-    let open = |by| counted(entity, Condition::is("state", "ACTIVE"), by);
-    let errors = match call.indexes.count(entity, open(&by)).await {
-        Ok(groups) => distinct(groups),
-        // There are more stuck instances than an index groups by: incidents are counted instead.
-        Err(_) => {
-            let groups = call.indexes.count(entity, open(&by[..2])).await?;
-            let groups = groups.into_iter().map(|group| (group.values, group.count));
-            groups.collect()
-        }
+    let open = Summarize {
+        entity: entity.schema().name.to_owned(),
+        condition: request
+            .condition(entity, &[])?
+            .and(Condition::is("state", "ACTIVE")),
+        by: vec!["errorHashCode".to_owned(), "errorMessage".to_owned()],
+        time: "creationTime".to_owned(),
+        distinct: INSTANCE.to_owned(),
+        names: Vec::new(),
     };
-    let row = |(values, count): (Vec<Value>, u64)| {
+    let errors = call.indexes.summarize(entity, open).await?;
+    let row = |error: Summary| {
         object(json!({
-            "errorHashCode": number(&values[0]),
-            "errorMessage": text(&values[1]),
-            WITH_ERROR: count,
+            "errorHashCode": number(&error.values[0]),
+            "errorMessage": text(&error.values[1]),
+            // With more instances than an index tells apart, incidents are counted instead.
+            WITH_ERROR: error.distinct.unwrap_or(error.count),
         }))
     };
     let rows = errors.into_iter().map(row).collect();
@@ -271,11 +283,12 @@ pub async fn get_error_statistics(call: Call) -> Answered {
 pub async fn get_error_statistics_by_definition(call: Call) -> Answered {
     let sortable = [WITH_ERROR, "processDefinitionKey", "tenantId"];
     let request = ListRequest::read(&call.body, &sortable)?;
-    let Some(hash) = request.filter.get("errorHashCode").and_then(Json::as_i64) else {
+    let condition = request.condition(Entity::Incident, &[])?;
+    if !condition.names("errorHashCode") {
         return Err(Problem::invalid_argument("No errorHashCode provided."));
-    };
+    }
     let (entity, instance) = (Entity::ProcessInstance, "processInstanceKey");
-    let open = Condition::is("state", "ACTIVE").and(Condition::is("errorHashCode", hash));
+    let open = Condition::is("state", "ACTIVE").and(condition);
     let relation = Relation::new(Entity::Incident, instance, instance);
     let stuck = Condition::Related(relation, Box::new(open));
     let by = [

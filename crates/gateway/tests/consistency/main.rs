@@ -1,0 +1,31 @@
+//! Searches, statistics and batch operations of the REST API, over a real engine and a real index.
+
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+#[allow(dead_code, reason = "the engine's tests use the rest")]
+#[path = "../../../engine/tests/conformance/random/blocks.rs"]
+mod blocks;
+#[allow(dead_code, reason = "the engine's tests use the rest")]
+#[path = "../../../engine/tests/conformance/random/cluster_variables.rs"]
+mod cluster_variables;
+#[allow(dead_code, reason = "the engine's tests use the rest")]
+#[path = "../../../engine/tests/conformance/harness.rs"]
+mod harness;
+#[allow(dead_code, reason = "the engine's tests use the rest")]
+#[path = "../../../engine/tests/conformance/helpers.rs"]
+mod helpers;
+#[allow(dead_code, reason = "the engine's tests use the rest")]
+#[path = "../../../engine/tests/conformance/random/steps.rs"]
+mod steps;
+#[allow(dead_code, reason = "the engine's tests use the rest")]
+#[path = "../../../engine/tests/conformance/random/workers.rs"]
+mod workers;
+#[allow(dead_code, reason = "the API's tests use the rest")]
+#[path = "../api/model/rest.rs"]
+mod rest;
+
+mod operations;
+mod oracle;
+mod random;
+mod searches;
+mod world;
