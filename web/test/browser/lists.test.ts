@@ -167,7 +167,12 @@ test("processes, tasks and evaluated decisions become files, too", async () => {
   const variables = { amount: 20 };
   await api("POST", "/decision-definitions/evaluation", { decisionDefinitionId: id, variables });
   for (const [path, shown, titles, row] of [
-    ["/processes", `${id}${id}110`, /^Process,Id,Version,Running,Stuck$/m, `${id},${id},1,1,0`],
+    [
+      "/processes",
+      `${id}${id}110`,
+      /^Process,Process ID,Version,Running,With incident,Suspended$/m,
+      `${id},${id},1,1,0,0`,
+    ],
     [`/tasks?process=${id}`, id, /^Task,State,Process,Assignee,/m, `ask-${run},created,${id},,50,`],
     [`/decisions/${id}`, "nobody", /^When .*,Decision,Version,Result,/m, `,${id},1,nobody,`],
   ] as const) {

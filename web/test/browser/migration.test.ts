@@ -6,7 +6,7 @@ import type { Page } from "playwright-core";
 import type { Preview } from "../../src/api/preview.ts";
 import { action } from "./batch.ts";
 import { isAccessible, picture, withPage } from "./page.ts";
-import { api, deploy, process, start } from "./world.ts";
+import { api, deploy, process, start, takeJobs } from "./world.ts";
 
 const timer =
   "<bpmn:timerEventDefinition><bpmn:timeDuration>PT6H</bpmn:timeDuration></bpmn:timerEventDefinition>";
@@ -86,4 +86,31 @@ test("migrating instances of two versions keeps their due dates", async () => {
     await page.getByText("All 2").waitFor();
   });
   assert.deepEqual(await Promise.all(instances.map(dueDates)), before);
+});
+
+test("a completed activity can be compensated after a migration", async () => {
+  const id = `undo-${Date.now()}`;
+  const compensation = `
+    <bpmn:endEvent id="end"><bpmn:compensateEventDefinition/></bpmn:endEvent>
+    <bpmn:boundaryEvent id="undo" attachedToRef="${id}-book"><bpmn:compensateEventDefinition/></bpmn:boundaryEvent>
+    <bpmn:serviceTask id="refund" isForCompensation="true"><bpmn:extensionElements><zeebe:taskDefinition type="${id}-refund"/></bpmn:extensionElements></bpmn:serviceTask>
+    <bpmn:association id="link" sourceRef="undo" targetRef="refund"/>`;
+  const model = process(id, [`${id}-book`, `${id}-check`])
+    .replace('<bpmn:endEvent id="end"/>', "")
+    .replace("</bpmn:process>", `${compensation}$&`);
+  const complete = async (task: string) => {
+    const [job] = await takeJobs(`${id}-${task}`);
+    await api("POST", `/jobs/${job?.jobKey}/completion`, {});
+  };
+  await deploy({ "undo.bpmn": model });
+  await start(id);
+  await complete("book");
+  await deploy({ "undo.bpmn": model.replace(`name="${id}"`, 'name="Booking"') });
+  await withPage(`/instances?process=${id}`, async (page) => {
+    await action(page, "Migrate…");
+    await page.getByRole("button", { name: "Migrate 1 instance" }).click();
+    await page.getByRole("row", { name: "1 migrated" }).waitFor();
+  });
+  await complete("check");
+  assert.equal((await takeJobs(`${id}-refund`)).length, 1);
 });

@@ -35,7 +35,7 @@ test("by keyboard, a variable shows its earlier values", async () => {
   await withPage(`/instances/${instance}`, async (page) => {
     await tabTo(page, page.getByRole("button", { name: "amount", exact: true }));
     await page.keyboard.press("Enter");
-    await page.getByRole("row", { name: /before 250/ }).waitFor();
+    await page.getByRole("row", { name: /Previous 250/ }).waitFor();
   });
 });
 
@@ -50,6 +50,15 @@ test("by keyboard, an instance goes on in the next version", async () => {
     await tabTo(page, page.getByRole("dialog").getByRole("button", { name: "Migrate" }));
     await page.keyboard.press("Enter");
     await page.getByRole("link", { name: `${id} version 2` }).waitFor();
+  });
+});
+
+test("the only token is preselected for a move", async () => {
+  const id = await ownProcess();
+  await withPage(`/instances/${await start(id)}`, async (page) => {
+    await page.getByRole("button", { name: "Move token" }).click();
+    await page.getByRole("combobox", { name: "To" }).selectOption("end");
+    await page.getByText(`Cancels: ${id}-work`).waitFor();
   });
 });
 

@@ -104,7 +104,7 @@ function Processes({ items, total: all }: Overview) {
                 </a>
               </td>
               <td class={stuck > 0 ? "number stuck" : "number"} data-label="With incident">
-                {show(id, "state=stuck", stuck)}
+                {show(id, "state=incident", stuck)}
                 {callers > 0 && <small>{number(callers)} in called instances</small>}
               </td>
               <td class="number" data-label="Running">

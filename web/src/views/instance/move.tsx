@@ -63,7 +63,7 @@ export function Move({ instance, model, counts, picked, close }: Properties) {
   const nameOf = (id: string) => model.find((element) => element.id === id)?.name ?? id;
   return (
     <form class="panel move" onSubmit={submit} aria-labelledby="move">
-      <h2 id="move">Move a token</h2>
+      <h2 id="move">Move token</h2>
       <p class="muted">
         Select the {source ? "target" : "source"} element on the diagram or below.
       </p>

@@ -171,7 +171,8 @@ export function chosen(query: URLSearchParams, words: readonly Word[]): string[]
   const isStuck = has("state", "stuck", "incident") || has("cause") || has("error");
   const variables = words
     .filter((word) => word.name === "variable")
-    .map((word) => `=${word.value.split("=")[0]}`);
+    .map((word) => `=${word.value.split(/!=|[.<>=]/)[0]}`)
+    .filter((name) => name !== "=*");
   return [
     "state",
     "process",

@@ -72,7 +72,11 @@ const Instances: View = ({ place }) => {
       </Title>
       <section class="panel">
         <header>
-          <Filter meanings={instanceWords} known={known} example="order, stuck or orderId=4711" />
+          <Filter
+            meanings={instanceWords}
+            known={known}
+            example="order, incident or orderId=4711"
+          />
         </header>
         <header class="tools">
           <Scope

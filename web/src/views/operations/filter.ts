@@ -9,6 +9,8 @@ const labels = new Map([
   ["elementId", "element"],
   ["incidentCause", "cause"],
   ["$ilike", "like"],
+  ["$matches", "="],
+  ["$notMatches", "≠"],
   ["$eq", "="],
   ["$neq", "≠"],
   ["$gt", ">"],

@@ -180,7 +180,7 @@ function Row({ group, operation }: { group: Group; operation: Operation }) {
   const { kind, say } = results[group.result];
   const where = { operation: operation.batchOperationKey };
   const link =
-    group.result === "failed again" ? address(["instances"], { ...where, state: "stuck" }) : "";
+    group.result === "failed again" ? address(["instances"], { ...where, state: "incident" }) : "";
   return (
     <tr>
       <td class="number count">{number(group.count)}</td>
