@@ -8,6 +8,7 @@ import "bpmn-js/dist/assets/bpmn-js.css";
 import "./diagram.css";
 import { layoutProcess } from "bpmn-auto-layout";
 import NavigatedViewer from "bpmn-js/lib/NavigatedViewer";
+import { Camera, type Canvas, type Shape } from "./diagram/camera.ts";
 import { type ModelElement, readModel, withFlows } from "./diagram/model.ts";
 import { type Kind, shapes } from "./ui/shapes.ts";
 
@@ -25,6 +26,10 @@ export interface Badge {
 export interface Mark {
   element: string;
   badges: Badge[];
+  /** Instances of a subprocess with an incident inside. Shown only if it is collapsed. */
+  innerIncidents?: number;
+  /** Its colour in a heat map, from 0 to 1, and the value behind that. */
+  heat?: { share: number; label: string };
 }
 
 /** A diagram on the page. */
@@ -40,30 +45,9 @@ export interface Diagram {
 }
 
 /** The parts of bpmn-js that are used here. */
-interface Shape {
-  id: string;
-  type: string;
-  parent?: Shape;
-  labelTarget?: Shape;
-  children?: Shape[];
-  collapsed?: boolean;
-  waypoints?: unknown[];
-  isFrame?: boolean;
-}
-interface Canvas {
-  zoom: (scale?: number | "fit-viewport", centre?: "auto" | { x: number; y: number }) => number;
-  resized: () => void;
-  addMarker: (element: string, marker: string) => void;
-  removeMarker: (element: string, marker: string) => void;
-  getRootElement: () => Shape;
-  findRoot: (element: Shape) => Shape | undefined;
-  setRootElement: (root: Shape) => void;
-  scroll: (delta: { dx: number; dy: number }) => void;
-  getAbsoluteBBox: (element: Shape) => { x: number; y: number; width: number; height: number };
-  getSize: () => { width: number; height: number };
-}
 interface Registry {
   get: (id: string) => Shape | undefined;
+  getGraphics: (id: string) => SVGElement;
 }
 interface Overlays {
   add: (element: string, type: string, overlay: object) => string;
@@ -74,30 +58,31 @@ interface Selection {
   get: () => Shape[];
 }
 
-/** A diagram smaller than this cannot be read: a part of it is shown instead. */
-const SMALLEST = 0.65;
-
 /**
  * Draws a process into `container`: the named one, or the first of the file. `onSelect` is told of
- * the element that the reader chooses.
+ * the element that the reader chooses. An overview does not follow tokens into collapsed
+ * subprocesses.
  */
 export async function draw(
   container: HTMLElement,
   xml: string,
   process: string | undefined,
   onSelect: (element: string | undefined) => void,
+  isOverview: boolean,
 ): Promise<Diagram> {
   const { elements, diagram } = await readModel(xml, process);
   const viewer = new NavigatedViewer({
     container,
     // Numbers stay legible when the diagram is small.
-    overlays: { defaults: { scale: { min: 0.75, max: 1.25 } } },
+    overlays: { defaults: { scale: { min: 0.85, max: 1.1 } } },
     bpmnRenderer: {
       defaultFillColor: "var(--diagram-fill)",
       defaultStrokeColor: "var(--diagram-line)",
       defaultLabelColor: "var(--diagram-text)",
     },
   } as object);
+  viewer.on("shape.add", removeColours);
+  viewer.on("connection.add", removeColours);
   try {
     if (diagram) await viewer.importXML(xml, diagram);
     else await viewer.importXML(await layoutProcess(await withFlows(xml, process)));
@@ -120,21 +105,26 @@ export async function draw(
     onSelect(selected);
   });
 
-  // Whether only a part of the diagram can be seen, and nobody has chosen which yet.
-  let isPart = false;
-  const centre = (shape: Shape | undefined) => {
-    if (!shape) return;
-    const { x, y, width, height } = canvas.getAbsoluteBBox(shape);
-    const size = canvas.getSize();
-    canvas.scroll({ dx: size.width / 2 - x - width / 2, dy: size.height / 2 - y - height / 2 });
+  const camera = new Camera(canvas, container, isOverview);
+  viewer.on("canvas.viewbox.changing", () => camera.moved());
+  // A low priority, so that this runs after bpmn-js has positioned the new plane.
+  viewer.on("root.set", 1, () => camera.planeChanged());
+  /** The shape of an element, or of the innermost scope around it that is drawn. */
+  const shapeFor = (id: string | undefined): Shape | undefined => {
+    if (id === undefined) return undefined;
+    const shape = registry.get(id);
+    const isDrawn = shape?.parent && !shape.hidden && (!isOverview || camera.isOnPlane(shape));
+    return isDrawn ? shape : shapeFor(names.get(id)?.parent);
   };
 
   let marked: [string, string][] = [];
   let shown = "";
+  // When the XML changes, the page may still send its new marks to the closed diagram.
+  let isClosed = false;
   const mark = (marks: Mark[], taken: string[]) => {
     // Drawing anew would take a badge from under the pointer.
     const next = JSON.stringify([marks, taken]);
-    if (next === shown) return;
+    if (isClosed || next === shown) return;
     shown = next;
     overlays.remove({ type: "badges" });
     for (const [element, marker] of marked) canvas.removeMarker(element, marker);
@@ -145,70 +135,93 @@ export async function draw(
       marked.push([element, marker]);
     };
     for (const flow of taken) add(flow, "is-taken");
-    for (const { element, badges } of marks) {
-      const shape = registry.get(element);
-      if (!shape || badges.length === 0) continue;
-      const loudest = badges[0]?.kind;
-      if (loudest && loudest !== "done" && loudest !== "ended") add(element, `is-${loudest}`);
-      const html = row(badges, () => onSelect(element));
-      overlays.add(element, "badges", { position: { top: -11, right: 4 }, html });
+    for (const one of marks) {
+      const { element, heat, innerIncidents: count } = one;
+      const isExpanded = registry.get(element)?.children?.some((child) => !child.hidden);
+      const badges = [...one.badges];
+      if (count && !isExpanded)
+        badges.unshift({ kind: "stuck", count, text: `${count} with an incident inside` });
+      if (!registry.get(element) || (badges.length === 0 && !heat)) continue;
+      if (badges[0]) add(element, `is-${badges[0].kind}`);
+      if (isExpanded) add(element, "is-container");
+      if (heat?.share) {
+        add(element, "is-heated");
+        registry.getGraphics(element).style.setProperty("--share", heat.share.toFixed(3));
+      }
+      const html = row({ ...one, badges }, () => onSelect(element));
+      const right = heat ? (registry.get(element)?.width ?? 0) / 2 : 0;
+      overlays.add(element, "badges", { position: { top: 0, right }, html });
     }
-    const open = (kind: Kind) => marks.find((one) => one.badges[0]?.kind === kind);
-    const worst = open("stuck") ?? open("running") ?? open("waiting");
-    if (isPart && worst) {
-      isPart = false;
-      centre(registry.get(worst.element));
-    }
+    if (selected === undefined) camera.follow(shapeFor(focusOf(marks, names)));
   };
 
   const select = (element: string | undefined) => {
+    if (isClosed) return;
     const shape = element === undefined ? undefined : registry.get(element);
-    const root = shape && canvas.findRoot(shape);
-    // Going into a collapsed sub-process ends the selection, so this comes first.
-    if (root && root !== canvas.getRootElement()) canvas.setRootElement(root);
+    // Entering a collapsed subprocess clears the selection, so this comes first.
+    if (shape?.parent && element !== selected) camera.reveal(shape);
     if (selection.get()[0] !== shape) selection.select(shape ?? null);
-    if (!shape || element === selected) return;
-    selected = element;
-    isPart = false;
-    const { x, y, width, height } = canvas.getAbsoluteBBox(shape);
-    const size = canvas.getSize();
-    const isSeen = x >= 0 && y >= 0 && x + width <= size.width && y + height <= size.height;
-    if (!isSeen) centre(shape);
+    selected = shape?.id;
   };
 
-  const zoom = (direction: -1 | 0 | 1) => {
-    if (direction === 0) {
-      const scale = canvas.zoom("fit-viewport", "auto");
-      // Leaves a margin.
-      if (scale < 1) canvas.zoom(scale * 0.92, "auto");
-    } else canvas.zoom(Math.min(4, Math.max(0.1, canvas.zoom() * 1.3 ** direction)));
-  };
-  zoom(0);
-  if (canvas.zoom() < SMALLEST) {
-    isPart = true;
-    canvas.zoom(SMALLEST, "auto");
-    const first = elements.find((element) => element.type === "StartEvent");
-    centre(registry.get(first?.id ?? ""));
-  }
-  const leave = listen(container, zoom, canvas);
+  const isStart = ({ type, parent = "" }: ModelElement) =>
+    type === "StartEvent" && !names.get(parent)?.parent;
+  camera.follow(shapeFor(elements.find(isStart)?.id));
+  const leave = listen(container, camera);
   return {
     elements,
     mark,
     select,
-    zoom,
+    zoom: (direction) => camera.zoom(direction),
     close: () => {
+      isClosed = true;
       leave();
       viewer.destroy();
     },
   };
 }
 
+/** Colours from the model would override those of states, heat maps and the dark theme. */
+function removeColours(event: unknown): void {
+  interface Drawing {
+    set: (attribute: string, value: undefined) => void;
+    label?: Drawing;
+  }
+  const { di } = (event as { element: { di?: Drawing } }).element;
+  for (const attribute of [
+    "bioc:fill",
+    "bioc:stroke",
+    "color:background-color",
+    "color:border-color",
+  ]) {
+    di?.set(attribute, undefined);
+  }
+  di?.label?.set("color:color", undefined);
+}
+
+/** The element to keep in view: the innermost one in the most urgent state, or the hottest. */
+function focusOf(marks: Mark[], model: Map<string, ModelElement>): string | undefined {
+  for (const kind of ["stuck", "running", "waiting", "ended", "done"]) {
+    const ids = marks.filter((one) => one.badges[0]?.kind === kind).map((one) => one.element);
+    const scopes = new Set(ids.map((id) => model.get(id)?.parent));
+    const innermost = ids.find((id) => model.has(id) && !scopes.has(id));
+    if (innermost) return innermost;
+  }
+  return marks.find((one) => one.heat?.share === 1)?.element;
+}
+
 /** Badges beside each other. They are for the eye: the list beside the diagram says the same. */
-function row(badges: Badge[], choose: () => void): HTMLElement {
+function row({ badges, heat }: Mark, choose: () => void): HTMLElement {
   const all = document.createElement("div");
   all.className = "badges";
   all.setAttribute("aria-hidden", "true");
   all.addEventListener("click", choose);
+  if (heat) {
+    const label = document.createElement("span");
+    label.className = "state heat-label";
+    label.textContent = heat.label;
+    all.append(label);
+  }
   for (const { kind, count, text } of badges) {
     const badge = document.createElement("span");
     badge.className = "state";
@@ -226,29 +239,42 @@ function row(badges: Badge[], choose: () => void): HTMLElement {
 }
 
 /** Keys, the wheel and a new size. The wheel scrolls the page until the reader is in the diagram. */
-function listen(
-  container: HTMLElement,
-  zoom: (direction: -1 | 0 | 1) => void,
-  canvas: Canvas,
-): () => void {
+function listen(container: HTMLElement, camera: Camera): () => void {
   const directions: Record<string, -1 | 0 | 1> = { "+": 1, "=": 1, "-": -1, "0": 0 };
   const press = (event: KeyboardEvent) => {
     const direction = directions[event.key];
     if (direction === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
     event.preventDefault();
-    zoom(direction);
+    camera.zoom(direction);
   };
   const wheel = (event: WheelEvent) => {
     const isMeant = event.ctrlKey || event.metaKey || container.contains(document.activeElement);
     if (!isMeant) event.stopPropagation();
   };
-  const resized = new ResizeObserver(() => canvas.resized());
+  // The camera may change the frame's height, which is not allowed during the observer's callback.
+  let pending = 0;
+  const resized = new ResizeObserver(() => {
+    cancelAnimationFrame(pending);
+    pending = requestAnimationFrame(() => camera.resized());
+  });
+  // bpmn-js pans with a mouse only.
+  let finger: PointerEvent | undefined;
+  const touch = (event: PointerEvent) => {
+    if (event.pointerType !== "touch" || !event.isPrimary) return;
+    if (finger && event.type === "pointermove")
+      camera.pan(event.clientX - finger.clientX, event.clientY - finger.clientY);
+    finger = event;
+  };
+  const listening = new AbortController();
+  const options = { signal: listening.signal };
   resized.observe(container);
-  container.addEventListener("keydown", press);
-  container.addEventListener("wheel", wheel, { capture: true });
+  container.addEventListener("keydown", press, options);
+  container.addEventListener("wheel", wheel, { ...options, capture: true });
+  container.addEventListener("pointerdown", touch, options);
+  container.addEventListener("pointermove", touch, options);
   return () => {
     resized.disconnect();
-    container.removeEventListener("keydown", press);
-    container.removeEventListener("wheel", wheel, { capture: true });
+    cancelAnimationFrame(pending);
+    listening.abort();
   };
 }

@@ -1,12 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  type Element,
-  type Incident,
-  type Job,
-  type Wait,
-  withoutBodies,
-} from "../src/views/instance/data.ts";
+import { withoutBodies } from "../src/views/instance/counts.ts";
+import type { Element, Incident, Job, Wait } from "../src/views/instance/data.ts";
 import { marksOf } from "../src/views/instance/marks.ts";
 import { instruction } from "../src/views/instance/move.tsx";
 import { isFinal, outcomeOf } from "../src/views/instance/outcome.ts";
@@ -46,16 +41,16 @@ test("each kind of waiting is said in words", () => {
   const details = { waitStateType: "JOB", jobKey: "7", jobType: "payment" };
   assert.equal(
     said(details, job()),
-    "waits for a worker of job type payment, no worker has taken it for 5 min, 2 retries left",
+    "waits for a worker of job type payment, not activated for 5 min, 2 retries left",
   );
   assert.equal(said(details), "waits for a worker of job type payment");
   const taken = job({ worker: "w1", deadline: ago(-60), retries: 1 });
   assert.equal(said(details, taken), `worker w1 has job payment until ${ago(-60)}, 1 retry left`);
   const failed = job({ errorMessage: "no\nstack", lastUpdateTime: ago(1) });
-  assert.match(said(details, failed), /payment, 2 retries left; failed before: no$/);
+  assert.match(said(details, failed), /payment, 2 retries left; last error: no$/);
   assert.equal(
     said({ waitStateType: "MESSAGE", messageName: "paid", correlationKey: "17" }),
-    "waits for message paid with key 17",
+    "waits for message paid with correlation key 17",
   );
   assert.equal(
     said({ waitStateType: "TIMER", dueDate: now + 125_000 }),
@@ -70,6 +65,40 @@ test("a job whose worker has run out of time is nobody's", () => {
   assert.match(said(details, late), /^waits for a worker .* for 2 min,/);
 });
 
+test("attached events are not described as waits", () => {
+  const model = [
+    {
+      id: "stop",
+      name: "Stop",
+      type: "BoundaryEvent",
+      parent: "p",
+      isMulti: false,
+      content: "",
+      isInterrupting: true,
+    },
+  ];
+  const at = (elementType: string, details: Wait["details"]) =>
+    plain(
+      awaited(
+        { elementInstanceKey: "1", elementId: "a", elementType, details },
+        undefined,
+        undefined,
+        now,
+        model,
+      ),
+    );
+  const message = { waitStateType: "MESSAGE", messageName: "m" };
+  assert.equal(at("RECEIVE_TASK", { ...message, eventId: "a" }), "waits for message m");
+  assert.equal(
+    at("RECEIVE_TASK", { ...message, eventId: "stop" }),
+    "can be interrupted by message m (Stop)",
+  );
+  assert.equal(at("PROCESS", message), "also listens for message m");
+  const timer = { waitStateType: "TIMER", dueDate: now + 60_000 };
+  assert.equal(at("RECEIVE_TASK", timer), `time limit at ${ago(-60)}, in 1 min`);
+  assert.match(at("EVENT_BASED_GATEWAY", { ...timer, eventId: "later" }), /^waits until/);
+});
+
 test("a user task says who may take it", () => {
   const wait = { elementInstanceKey: "1", elementId: "a", details: { waitStateType: "USER_TASK" } };
   const task = {
@@ -79,10 +108,7 @@ test("a user task says who may take it", () => {
     candidateUsers: ["ada"],
   };
   const open = { ...task, assignee: null, candidateGroups: ["sales"] };
-  assert.equal(
-    plain(awaited(wait, undefined, open, now)),
-    "waits for somebody of ada, sales to take the task",
-  );
+  assert.equal(plain(awaited(wait, undefined, open, now)), "unassigned, candidates: ada, sales");
   const taken = { ...open, assignee: "bob" };
   assert.equal(plain(awaited(wait, undefined, taken, now)), "waits for bob to complete the task");
 });
@@ -116,7 +142,7 @@ test("the outcome of a retry is what has happened since", () => {
   ];
   assert.deepEqual(
     kinds.map(({ kind }) => kind),
-    ["open", "failed again", "went on", "went on", "waits", "works", "failed again"],
+    ["open", "failed again", "continued", "continued", "waits", "works", "failed again"],
   );
   assert.equal(kinds[1]?.text, "failed again: card is empty");
   assert.deepEqual(kinds.map(isFinal), [false, true, true, true, false, false, true]);
@@ -201,7 +227,7 @@ test("an incident is marked where it is, not around it", () => {
     model,
   );
   const kinds = marks.map((mark) => mark.badges.map(({ kind, count }) => `${kind} ${count}`));
-  assert.deepEqual(kinds, [[], ["stuck 1", "running 2"], ["waiting 1"]]);
+  assert.deepEqual(kinds, [[], ["stuck 1", "running 2"], ["running 1"]]);
 });
 
 test("a value is known by whoever acted at its moment", () => {
@@ -223,16 +249,16 @@ test("an unknown actor is not taken for an anonymous one", () => {
   const actor = (actorType: string, actorId: string | null = null) =>
     actorOf({ actorType, actorId });
   assert.equal(actor("USER", "ada"), "ada");
-  assert.equal(actor("CLIENT"), "a program");
-  assert.equal(actor("ANONYMOUS"), "nobody was signed in");
-  assert.equal(actor("UNKNOWN"), "not recorded");
+  assert.equal(actor("CLIENT"), "API client");
+  assert.equal(actor("ANONYMOUS"), "Anonymous");
+  assert.equal(actor("UNKNOWN"), "Not recorded");
 });
 
 test("JSON is checked while it is typed, with a way out", () => {
   assert.deepEqual(check(' {"a": [1, true]} '), { value: { a: [1, true] } });
   assert.deepEqual(check("null"), { value: null });
   assert.match(check("honey").problem ?? "", /quotation marks: "honey"/);
-  assert.match(check('{"a": ').problem ?? "", /no JSON yet/);
+  assert.match(check('{"a": ').problem ?? "", /Invalid JSON/);
   assert.match(check(" ").problem ?? "", /Type a value/);
 });
 

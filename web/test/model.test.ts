@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readModel, withFlows } from "../src/diagram/model.ts";
-import { propose } from "../src/views/instance/mapping.ts";
 
 const file = (content: string) =>
   `<bpmn:definitions xmlns:bpmn="http://www.omg.org/spec/BPMN/20100524/MODEL" id="d" targetNamespace="t"><bpmn:process id="p" name="Order">${content}</bpmn:process></bpmn:definitions>`;
@@ -30,38 +29,6 @@ test("a model gets the flows that its elements do not name", async () => {
   assert.match(xml, /<bpmn:startEvent id="s">\s*<bpmn:outgoing>f<\/bpmn:outgoing>/);
   assert.match(xml, /<bpmn:incoming>f<\/bpmn:incoming>/);
   assert.equal(await withFlows(xml), xml);
-});
-
-test("counterparts are proposed by id, then by name, once each", async () => {
-  const task = (id: string, name: string, kind = "serviceTask") =>
-    `<bpmn:${kind} id="${id}" name="${name}"/>`;
-  const { elements: from } = await readModel(
-    file(
-      task("pay", "Pay") +
-        task("old", "Ship it") +
-        task("ask", "Ask", "userTask") +
-        task("gone", "Gone"),
-    ),
-  );
-  const { elements: to } = await readModel(
-    file(
-      task("new", "Ship it") +
-        task("pay", "Collect") +
-        task("who", "Who", "userTask") +
-        task("x", "X") +
-        task("y", "Y"),
-    ),
-  );
-  const tasks = from.filter((element) => element.parent);
-  assert.deepEqual(
-    propose(tasks, to).map(({ source, target, reason }) => [source.id, target, reason]),
-    [
-      ["pay", "pay", "same id"],
-      ["old", "new", "same name"],
-      ["ask", "who", "only one of its type"],
-      ["gone", undefined, undefined],
-    ],
-  );
 });
 
 test("of several processes in a file, one is read with its diagram", async () => {

@@ -7,7 +7,12 @@ import { fileURLToPath } from "node:url";
 export const web = join(dirname(fileURLToPath(import.meta.url)), "..");
 
 /** Parts with libraries of their own, which come when a view shows them. */
-const parts = { diagram: "diagram.ts", form: "form.ts", decision: "decision.ts" };
+const parts = {
+  chart: "chart.ts",
+  diagram: "diagram.ts",
+  form: "form.ts",
+  decision: "decision.ts",
+};
 
 const common = (outdir) => ({
   absWorkingDir: web,

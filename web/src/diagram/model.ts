@@ -12,6 +12,10 @@ export interface ModelElement {
   parent: string | undefined;
   /** Whether it runs once for each item of a list. */
   isMulti: boolean;
+  /** The variable that holds the current item of a multi-instance activity. */
+  inputElement?: string | undefined;
+  /** Whether a boundary event, or the start event of an event subprocess, cancels its scope. */
+  isInterrupting?: boolean | undefined;
   /** All that its XML says about it, without what it contains: equal for equal elements. */
   content: string;
 }
@@ -28,6 +32,9 @@ interface Parsed {
   incoming?: Parsed[];
   outgoing?: Parsed[];
   loopCharacteristics?: Parsed;
+  extensionElements?: { values?: { inputElement?: string }[] };
+  cancelActivity?: boolean;
+  isInterrupting?: boolean;
   diagrams?: Parsed[];
   rootElements?: Parsed[];
   plane?: { planeElement?: { bpmnElement?: Parsed }[] };
@@ -59,6 +66,10 @@ export async function readModel(xml: string, process?: string): Promise<Model> {
         type: element.$type.replace(/^\w+:/, ""),
         parent,
         isMulti: element.loopCharacteristics?.$type === "bpmn:MultiInstanceLoopCharacteristics",
+        inputElement: element.loopCharacteristics?.extensionElements?.values?.find(
+          (one) => one.inputElement,
+        )?.inputElement,
+        isInterrupting: element.cancelActivity ?? element.isInterrupting,
         content: contentOf(element),
       });
     }

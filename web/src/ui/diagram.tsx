@@ -1,5 +1,6 @@
 // A diagram as a part of the page.
 
+import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Diagram as Drawn, Mark, ModelElement } from "../diagram.ts";
 import { loadPart } from "./part.ts";
@@ -14,7 +15,7 @@ export function Diagram(props: {
   /** The process to show, if the file can have several. */
   process?: string;
   marks: Mark[];
-  /** Sequence flows that were taken. */
+  /** The sequence flows and elements on the path taken. */
   taken?: string[];
   selected?: string | undefined;
   onSelect?: (element: string | undefined) => void;
@@ -22,6 +23,10 @@ export function Diagram(props: {
   onModel?: (elements: ModelElement[]) => void;
   /** What is drawn, for those who do not see it, and where else they find it. */
   label: string;
+  /** Prefers showing the whole model to following a token. */
+  isOverview?: boolean;
+  /** Shown in the toolbar. */
+  children?: ComponentChildren;
 }) {
   const place = useRef<HTMLDivElement>(null);
   const latest = useRef(props);
@@ -36,8 +41,12 @@ export function Diagram(props: {
     const show = async () => {
       const { draw } = await diagrams();
       if (isOver || !place.current) return;
-      open = await draw(place.current, props.xml, props.process, (id) =>
-        latest.current.onSelect?.(id),
+      open = await draw(
+        place.current,
+        props.xml,
+        props.process,
+        (id) => latest.current.onSelect?.(id),
+        props.isOverview ?? false,
       );
       if (isOver) {
         open.close();
@@ -61,34 +70,58 @@ export function Diagram(props: {
     svg?.setAttribute("role", "img");
     svg?.setAttribute("aria-label", props.label);
   }, [drawn, props.label]);
+  const frame = useRef<HTMLDivElement>(null);
+  const [isFull, setFull] = useFullScreen(frame);
   return (
-    <div class="drawing">
-      <div class="diagram" ref={place} />
-      {drawn && (
-        <div class="zoom" role="group" aria-label="Size of the diagram">
+    <div class="drawing" ref={frame} data-full={isFull || undefined}>
+      <div class="diagram-tools">
+        {props.children}
+        <div class="zoom" role="group" aria-label="Zoom">
           <button
             type="button"
-            aria-label="Larger"
-            title="Larger ( + )"
-            onClick={() => drawn.zoom(1)}
-          >
-            +
-          </button>
-          <button
-            type="button"
-            aria-label="Smaller"
-            title="Smaller ( - )"
-            onClick={() => drawn.zoom(-1)}
+            aria-label="Zoom out"
+            title="Zoom out (-)"
+            onClick={() => drawn?.zoom(-1)}
           >
             −
           </button>
-          <button type="button" title="Show the whole diagram ( 0 )" onClick={() => drawn.zoom(0)}>
+          <button
+            type="button"
+            aria-label="Zoom in"
+            title="Zoom in (+)"
+            onClick={() => drawn?.zoom(1)}
+          >
+            +
+          </button>
+          <button type="button" title="Show the whole diagram (0)" onClick={() => drawn?.zoom(0)}>
             Fit
           </button>
+          <button type="button" onClick={() => setFull(!isFull)}>
+            {isFull ? "Exit full screen" : "Full screen"}
+          </button>
         </div>
-      )}
-      {!drawn && !error && <p class="drawing-soon muted">Drawing the process…</p>}
+      </div>
+      <div class="diagram" ref={place} />
+      {!drawn && !error && <p class="drawing-soon muted">Loading the diagram…</p>}
       <Failure error={error} />
     </div>
   );
+}
+
+/** Whether an element covers the window. The Fullscreen API is not used, since iPhones lack it. */
+function useFullScreen(frame: { current: HTMLElement | null }) {
+  const [isFull, setFull] = useState(false);
+  useEffect(() => {
+    const listening = new AbortController();
+    const options = { signal: listening.signal };
+    addEventListener("keydown", (event) => event.key === "Escape" && setFull(false), options);
+    // The keyboard focus must not disappear behind the diagram.
+    const leave = (event: FocusEvent) => {
+      const target = event.target as Node;
+      if (!frame.current?.contains(target) && !target.contains(frame.current)) setFull(false);
+    };
+    document.addEventListener("focusin", leave, options);
+    return () => listening.abort();
+  }, []);
+  return [isFull, setFull] as const;
 }

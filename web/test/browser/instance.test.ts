@@ -29,10 +29,10 @@ test("an instance shows what it waits for and what it has done", async () => {
       `/instances/${instance}`,
       async (page) => {
         await drawn(page);
-        const elements = page.getByRole("region", { name: "Elements" });
+        const elements = page.getByRole("region", { name: "Instance history" });
         await elements.getByText(/waits for a worker of job type told-pay/).waitFor();
         await page.getByRole("button", { name: "amount", exact: true }).click();
-        await page.getByText("before", { exact: true }).waitFor();
+        await page.getByText("Previous", { exact: true }).waitFor();
         await page.getByRole("cell", { name: "250" }).waitFor();
         await picture(page, `instance-${colours}`);
         await page.getByRole("button", { name: "Jobs" }).click();
@@ -75,8 +75,8 @@ test("an instance with 20,000 elements opens like a small one", async () => {
     await page.getByText("7,000").first().waitFor({ timeout: 60_000 });
     const rows = page.locator(".elements .row");
     assert.ok((await rows.count()) < 100, "only the newest elements are drawn");
-    await page.getByRole("button", { name: "Show earlier ones (6,950)" }).click();
-    await page.getByRole("button", { name: "Show earlier ones (6,850)" }).waitFor();
+    await page.getByRole("button", { name: "Show earlier elements (6,950)" }).click();
+    await page.getByRole("button", { name: "Show earlier elements (6,850)" }).waitFor();
     await page.locator("button.pick", { hasText: "6851" }).waitFor();
   });
 });
@@ -96,7 +96,7 @@ test("a retry says what has come of it", async () => {
     await page.keyboard.press("Enter");
     const [job] = await takeJobs("stuck-pay");
     await api("POST", `/jobs/${job?.jobKey}/completion`, {});
-    await page.getByText("went on").waitFor();
+    await page.getByText("continued").waitFor();
   });
 });
 
@@ -109,14 +109,14 @@ test("the engine says whether a retry would help now", async () => {
   const instance = await start("lacking");
   await withPage(`/instances/${instance}`, async (page) => {
     await page.getByText("A retry would still fail now.").waitFor();
-    await page.getByRole("button", { name: "Set another variable" }).click();
+    await page.getByRole("button", { name: "Add variable" }).click();
     await page.getByLabel("Name").fill("item");
     await page.getByLabel("Value, as JSON").fill("5");
-    await page.getByRole("button", { name: "Set", exact: true }).click();
+    await page.getByRole("button", { name: "Save", exact: true }).click();
     await page.getByText("A retry would succeed now.").waitFor();
     await picture(page, "instance-mended");
     await page.getByRole("button", { name: "Retry" }).click();
-    await page.getByText("went on").waitFor();
+    await page.getByText("continued").waitFor();
   });
 });
 
@@ -125,15 +125,14 @@ test("a token is moved on the diagram, or by keyboard", async () => {
   const instance = await start("moved");
   await withPage(`/instances/${instance}`, async (page) => {
     await drawn(page);
-    await page.getByRole("button", { name: "Move a token" }).click();
-    await shape(page, "moved-a").click();
+    await page.getByRole("button", { name: "Move token" }).click();
     await shape(page, "moved-b").click();
     await page.getByText("Then waits for job moved-b").waitFor();
     await picture(page, "move");
     await page.getByRole("button", { name: "Move", exact: true }).click();
     await page.getByText(/waits for a worker of job type moved-b/).waitFor();
     assert.deepEqual(await placesOf(instance), ["moved-b"]);
-    await page.getByRole("button", { name: "Move a token" }).press("Enter");
+    await page.getByRole("button", { name: "Move token" }).press("Enter");
     await page.getByRole("combobox", { name: "From" }).selectOption("moved-b");
     await page.getByRole("combobox", { name: "To" }).selectOption("moved-c");
     await page.getByRole("button", { name: "Move", exact: true }).press("Enter");
@@ -146,13 +145,13 @@ test("a variable is changed, and wrong JSON is named", async () => {
   await deploy({ "varied.bpmn": process("varied", ["varied-a"]) });
   const instance = await start("varied", { name: "Ada" });
   await withPage(`/instances/${instance}`, async (page) => {
-    await page.getByRole("button", { name: "Change name" }).press("Enter");
+    await page.getByRole("button", { name: "Edit name" }).press("Enter");
     const value = page.getByLabel("Value, as JSON");
     await value.fill("Bob");
-    await page.getByText('Text stands in quotation marks: "Bob"').waitFor();
-    assert.ok(await page.getByRole("button", { name: "Set", exact: true }).isDisabled());
+    await page.getByText('A string needs quotation marks: "Bob"').waitFor();
+    assert.ok(await page.getByRole("button", { name: "Save", exact: true }).isDisabled());
     await value.fill('"<b>Bob</b>"');
-    await page.getByRole("button", { name: "Set", exact: true }).press("Enter");
+    await page.getByRole("button", { name: "Save", exact: true }).press("Enter");
     await page.getByText('"<b>Bob</b>"').waitFor();
   });
 });
@@ -166,7 +165,7 @@ test("all earlier values of a variable can be read, and each to its end", async 
   await withPage(`/instances/${instance}`, async (page) => {
     await page.getByRole("button", { name: "note", exact: true }).click();
     await page.getByRole("button", { name: "Show earlier values (1)" }).click();
-    await page.getByRole("button", { name: "Show all of it" }).click();
+    await page.getByRole("button", { name: "Show full value" }).click();
     await page.getByText("the end").waitFor();
     await picture(page, "earlier");
   });
@@ -180,7 +179,7 @@ test("an instance goes on in the next version", async () => {
     await drawn(page);
     await page.getByRole("button", { name: "Migrate" }).click();
     await page.getByText("same id").waitFor();
-    await page.getByText(/Goes on in the other version: /).waitFor();
+    await page.getByText(/Migrates: /).waitFor();
     await picture(page, "migrate");
     await page.getByRole("dialog").getByRole("button", { name: "Migrate" }).click();
     await shape(page, "grown-b").waitFor();
@@ -191,9 +190,27 @@ test("an instance is cancelled after a look at what ends", async () => {
   await deploy({ "ended.bpmn": process("ended", ["ended-a"]) });
   const instance = await start("ended");
   await withPage(`/instances/${instance}`, async (page) => {
-    await page.getByRole("button", { name: "Cancel it" }).press("Enter");
+    await page.getByRole("button", { name: "Cancel instance" }).press("Enter");
     await page.getByText("No longer waits for job ended-a").waitFor();
-    await page.getByRole("button", { name: "Cancel the instance" }).press("Enter");
+    await page.getByRole("dialog").getByRole("button", { name: "Cancel instance" }).press("Enter");
     await page.getByRole("heading", { name: /Cancelled/ }).waitFor();
   });
+});
+
+test("the placeholder of a hidden variable cannot be saved", async () => {
+  await deploy({ "masked.bpmn": process("masked", ["masked-a"]) });
+  const instance = await start("masked", { hiddenIban: "DE02" });
+  await withPage(`/instances/${instance}`, async (page) => {
+    await page.getByRole("cell", { name: "Hidden", exact: true }).waitFor();
+    await page.getByRole("button", { name: "Edit hiddenIban" }).click();
+    await page.getByText("The current value is hidden").waitFor();
+    const value = page.locator("dialog textarea:enabled");
+    const save = page.getByRole("button", { name: "Save" });
+    assert.equal(await value.inputValue(), "");
+    assert.ok(await save.isDisabled());
+    await value.fill('"DE03"');
+    await save.click();
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+  });
+  assert.match(JSON.stringify(await takeJobs("masked-a")), /"hiddenIban":"DE03"/);
 });

@@ -12,7 +12,7 @@ test("a long number keeps its digits when somebody edits beside it", async () =>
   });
   const { processInstanceKey } = (await started.json()) as { processInstanceKey: string };
   await withPage(`/instances/${processInstanceKey}`, async (page) => {
-    await page.getByRole("button", { name: "Change order" }).click();
+    await page.getByRole("button", { name: "Edit order" }).click();
     const value = page.getByLabel("Value, as JSON");
     // The list has only the beginning of long values, so the dialog reads the whole one.
     await page.waitForFunction(
@@ -21,7 +21,7 @@ test("a long number keeps its digits when somebody edits beside it", async () =>
     const text = await value.inputValue();
     assert.match(text, /12345678901234567890/);
     await value.fill(text.replace("wax", "honey"));
-    await page.getByRole("button", { name: "Set", exact: true }).click();
+    await page.getByRole("button", { name: "Save", exact: true }).click();
     await page.locator("td.value", { hasText: "honey" }).waitFor();
     const filter = { processInstanceKey, name: "order" };
     const found = await api<{ items: { value: string }[] }>("POST", "/variables/search", {
@@ -31,17 +31,20 @@ test("a long number keeps its digits when somebody edits beside it", async () =>
   });
 });
 
-test("the last minute goes on when nothing more is started", async () => {
+test("the activity chart advances when nothing more is started", async () => {
   await deploy({ "minute.bpmn": process("minute", ["minute-a"]) });
   await start("minute");
   const now = Date.now();
-  await withPage("/", async (page) => {
-    const started = page.getByRole("region", { name: "Last minute" }).locator("dd").first();
+  await withPage("/?period=30min", async (page) => {
+    await page.clock.install();
+    await page.reload();
+    const started = page.getByRole("region", { name: "Activity" }).locator("dd").first();
     await started.filter({ hasText: /^[1-9]/ }).waitFor();
     // Twice: the first time could still be a load for the start of the instance.
-    await page.clock.setFixedTime(now + 120_000);
+    await page.clock.fastForward(3_600_000);
     await started.filter({ hasText: /^0$/ }).waitFor();
-    await page.clock.setFixedTime(now + 1000);
+    await page.clock.setSystemTime(now);
+    await page.clock.fastForward(31_000);
     await started.filter({ hasText: /^[1-9]/ }).waitFor();
   });
 });

@@ -2,7 +2,7 @@
 
 import { test } from "node:test";
 import { picture, withPage } from "./page.ts";
-import { api, deploy, process, start, takeJobs } from "./world.ts";
+import { api, deploy, failJobs, process, start, takeJobs } from "./world.ts";
 
 test("a process is started with its form", async () => {
   const id = `ordered-${Date.now()}`;
@@ -38,8 +38,8 @@ test("a job shows each failed attempt with its error", async () => {
   }
   await withPage(`/instances/${instance}?show=jobs`, async (page) => {
     await page.getByRole("row", { name: /No retries left/ }).waitFor();
-    await page.getByRole("row", { name: /Failed.*at test.*the line is busy/ }).waitFor();
-    await page.getByRole("row", { name: /Failed.*at test.*nobody is at home/ }).waitFor();
+    await page.getByRole("row", { name: /Failed.*on worker test.*the line is busy/ }).waitFor();
+    await page.getByRole("row", { name: /Failed.*on worker test.*nobody is at home/ }).waitFor();
     await picture(page, "attempts");
   });
 });
@@ -49,7 +49,7 @@ test("called and calling instances lead to each other", async () => {
   const calling = `calling-${called}`;
   const call = `<bpmn:callActivity id="call"><bpmn:extensionElements><zeebe:calledElement processId="${called}"/></bpmn:extensionElements></bpmn:callActivity>`;
   await deploy({
-    "called.bpmn": process(called, ["inside"]),
+    "called.bpmn": process(called, ["inside"]).replace('name="inside"', 'name="Pay out"'),
     "calling.bpmn": process(calling, ["call"]).replace(
       /<bpmn:serviceTask.*?<\/bpmn:serviceTask>/,
       call,
@@ -57,12 +57,14 @@ test("called and calling instances lead to each other", async () => {
   });
   const instance = await start(calling);
   await withPage(`/instances/${instance}`, async (page) => {
-    const elements = page.getByRole("region", { name: "Elements" });
+    const elements = page.getByRole("region", { name: "Instance history" });
     await elements.getByRole("link", { name: called }).click();
     await elements.getByText(/waits for a worker of job type inside/).waitFor();
-    const trail = page.getByRole("navigation", { name: "Where this belongs" });
+    const trail = page.getByRole("navigation", { name: "Breadcrumb" });
     await trail.getByRole("link", { name: calling, exact: true }).click();
     await page.waitForURL(`**/instances/${instance}`);
     await elements.getByRole("link", { name: called }).waitFor();
+    await failJobs("inside", "the bank is closed");
+    await page.getByRole("link", { name: `Pay out in ${called}` }).waitFor();
   });
 });

@@ -32,8 +32,11 @@ export interface Element {
 export interface Wait {
   elementInstanceKey: string;
   elementId: string;
+  elementType?: string;
   details: {
     waitStateType: string;
+    /** The event that is triggered. Rows written by earlier versions lack it. */
+    eventId?: string;
     jobKey?: string;
     jobType?: string;
     messageName?: string;
@@ -90,6 +93,8 @@ export interface Variable {
   value: string;
   scopeKey: string;
   isTruncated?: boolean;
+  /** Whether `value` is only a placeholder. */
+  isHidden?: boolean;
   setAt?: string | null;
 }
 
@@ -100,6 +105,8 @@ export interface Counts {
   completed: number;
   canceled: number;
   incidents: number;
+  /** Tokens of suspended process instances, where these are counted separately. */
+  suspended?: number;
 }
 
 /** All items of some elements, by the key of the element instance. */
@@ -136,71 +143,6 @@ export function xmlOf(definition: string): Promise<string> {
   const oldest = models.keys().next().value;
   if (models.size > 20 && oldest) models.delete(oldest);
   return xml;
-}
-
-/**
- * Numbers of the elements' instances. The API counts the body of a multi-instance activity beside
- * its instances; `multiple` names these activities, so that bodies can be left out.
- */
-export async function countsOf(
-  of: { processInstanceKey: string } | { processDefinitionKey: string },
-  multiple: string[],
-  signal: AbortSignal,
-): Promise<Counts[]> {
-  const counted =
-    "processInstanceKey" in of
-      ? call<{ items: Counts[] }>(
-          "GET",
-          `/process-instances/${of.processInstanceKey}/statistics/element-instances`,
-          { signal },
-        )
-      : call<{ items: Counts[] }>(
-          "POST",
-          `/process-definitions/${of.processDefinitionKey}/statistics/element-instances`,
-          { body: { filter: { state: "ACTIVE" } }, signal },
-        );
-  const bodies = multiple.slice(0, 20).map(async (elementId) => {
-    const body = (condition: Record<string, unknown>) =>
-      search<Element>(
-        "/element-instances",
-        {
-          filter: { ...of, elementId, type: "MULTI_INSTANCE_BODY", ...condition },
-          page: { limit: 0 },
-        },
-        signal,
-      ).then((page) => page.page.totalItems);
-    const [active, incidents, completed, canceled] = await Promise.all([
-      body({ state: "ACTIVE", hasIncident: false }),
-      body({ state: "ACTIVE", hasIncident: true }),
-      body({ state: "COMPLETED" }),
-      body({ state: "TERMINATED" }),
-    ]);
-    return { elementId, active, incidents, completed, canceled };
-  });
-  const [{ items }, ...others] = await Promise.all([counted, ...bodies]);
-  const byId = new Map(others.map((other) => [other.elementId, other]));
-  return items.map((item) => {
-    const body = byId.get(item.elementId);
-    return body ? withoutBodies(item, body) : item;
-  });
-}
-
-/**
- * The numbers of a multi-instance activity without its bodies. Where nothing is inside of a body, the
- * body itself is what runs or is stuck.
- */
-export function withoutBodies(all: Counts, bodies: Counts): Counts {
-  const inner = (field: "active" | "completed" | "canceled" | "incidents") =>
-    Math.max(0, all[field] - bodies[field]);
-  const [active, incidents] = [inner("active"), inner("incidents")];
-  const isEmpty = active + incidents === 0;
-  return {
-    elementId: all.elementId,
-    active: isEmpty ? bodies.active : active,
-    incidents: isEmpty ? bodies.incidents : incidents,
-    completed: inner("completed"),
-    canceled: inner("canceled"),
-  };
 }
 
 /** The sequence flows that an instance has taken. */

@@ -17,7 +17,7 @@ const views = [
   ["variables", "Variables"],
   ["jobs", "Jobs"],
   ["decisions", "Decisions"],
-  ["commands", "Commands"],
+  ["commands", "Operations log"],
 ] as const;
 
 /** What all of these views get: the instance, and the element instance that is selected. */
@@ -37,7 +37,7 @@ export function Details(props: { instance: Instance; place: Place; model: ModelE
   return (
     <section class="panel details" aria-label="Data">
       <header>
-        <div class="choice" role="group" aria-label="What to show">
+        <div class="choice" role="group" aria-label="Details">
           {views.map(([name, title]) => (
             <button
               key={name}
@@ -57,7 +57,7 @@ export function Details(props: { instance: Instance; place: Place; model: ModelE
               class="plain"
               onClick={() => refine({ element: undefined, at: undefined })}
             >
-              Show all
+              Clear selection
             </button>
           </span>
         )}
@@ -100,8 +100,8 @@ function Decisions({ instance, at }: Scoped) {
   if (!data) return <Failure error={error} />;
   if (data.items.length === 0) return <Empty title="No decision was evaluated." />;
   return (
-    <table>
-      <Head of={["Decision", "Result", "When"]} />
+    <table class="cards">
+      <Head of={["Decision", "Result", "Evaluated"]} />
       <tbody>
         {data.items.map((one) => (
           <tr key={one.decisionEvaluationInstanceKey}>
@@ -157,11 +157,11 @@ function Commands({ instance }: Scoped) {
     [instance.processInstanceKey],
   );
   if (!data) return <Failure error={error} />;
-  if (data.items.length === 0) return <Empty title="Nobody has given it a command." />;
+  if (data.items.length === 0) return <Empty title="No operations are recorded." />;
   const words = (text: string) => text.toLowerCase().replaceAll("_", " ");
   return (
-    <table>
-      <Head of={["Command", "Who", "When"]} />
+    <table class="cards">
+      <Head of={["Operation", "Actor", "Time"]} />
       <tbody>
         {data.items.map((one) => (
           <tr key={one.auditLogKey}>
@@ -169,7 +169,7 @@ function Commands({ instance }: Scoped) {
               {one.operationType.slice(0, 1) + words(one.operationType).slice(1)}{" "}
               {words(one.entityType)}
               {one.entityDescription && <span class="muted"> {one.entityDescription}</span>}
-              {one.result === "FAIL" && <State kind="stuck">refused</State>}
+              {one.result === "FAIL" && <State kind="stuck">Rejected</State>}
             </td>
             <td>{actorOf(one)}</td>
             <td>

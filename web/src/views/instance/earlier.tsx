@@ -18,6 +18,7 @@ interface Value {
   setAt: string;
   replacedAt: string;
   isTruncated?: boolean;
+  isHidden?: boolean;
 }
 
 interface Properties {
@@ -57,10 +58,10 @@ export function Earlier({ variable, by, after }: Properties) {
   );
   return (
     <>
-      {totalItems === 0 && <Note of="It had no other value before." />}
+      {totalItems === 0 && <Note of="No earlier values." />}
       {data.items.map((value) => (
         <tr key={value.setAt + value.replacedAt} class="attempt">
-          <td>before</td>
+          <td>Previous</td>
           <td class="value">
             <Shown value={value} />
           </td>
@@ -92,6 +93,7 @@ function Shown({ value }: { value: Value }) {
     [value.variableKey, value.setAt, value.replacedAt, isWhole],
     { live: false },
   );
+  if (value.isHidden) return <em class="muted">Hidden</em>;
   if (whole.data !== undefined) return <LongText text={indented(whole.data)} />;
   if (!value.isTruncated) return <code>{value.value}</code>;
   return (
@@ -99,7 +101,7 @@ function Shown({ value }: { value: Value }) {
       <code class="short">{value.value}</code>
       <Failure error={whole.error} />
       <button type="button" class="plain" disabled={isWhole} onClick={() => setWhole(true)}>
-        Show all of it
+        Show full value
       </button>
     </>
   );

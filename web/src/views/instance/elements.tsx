@@ -1,14 +1,15 @@
-// The list beside the diagram: every element with its time, and what it waits for. It says all that
+// The instance history: every element with its time, and what it waits for. It says all that
 // the diagram shows, so nobody needs the diagram.
 
 import { useRef, useState } from "preact/hooks";
+import type { ModelElement } from "../../diagram.ts";
 import { useLoaded } from "../../live.ts";
 import { address, type Place } from "../../router.ts";
 import { Empty, Failure } from "../../ui/parts.tsx";
 import type { Kind } from "../../ui/shapes.ts";
 import { InstanceState, Shape } from "../../ui/state.tsx";
 import { duration, exact, Time } from "../../ui/time.tsx";
-import type { Instance } from "./data.ts";
+import { byElement, type Instance, type Wait } from "./data.ts";
 import { awaited, firstLine, nameOf, type Part, shapeOf, typeInWords } from "./phrases.ts";
 import { useNow } from "./took.tsx";
 import {
@@ -27,6 +28,7 @@ type Select = (element: string | undefined, at?: string) => void;
 
 /** All that rows have in common. */
 interface Shared {
+  model: ModelElement[];
   instance: Instance;
   selected: { element: string | null; at: string | null };
   now: number;
@@ -37,13 +39,18 @@ interface Shared {
 
 const shows: [Show, string][] = [
   ["all", "All"],
-  ["open", "Open"],
-  ["stuck", "Stuck"],
+  ["open", "Active"],
+  ["stuck", "Incidents"],
 ];
-const nothing = { all: "Nothing has begun.", open: "Nothing is open.", stuck: "Nothing is stuck." };
+const nothing = { all: "No elements yet.", open: "No active elements.", stuck: "No incidents." };
 
-export function Elements(props: { instance: Instance; place: Place; select: Select }) {
-  const { instance, place, select } = props;
+export function Elements(props: {
+  instance: Instance;
+  model: ModelElement[];
+  place: Place;
+  select: Select;
+}) {
+  const { instance, model, place, select } = props;
   const key = instance.processInstanceKey;
   const [choice, setChoice] = useState<Choice>({ toggled: {}, wanted: {}, show: "all" });
   const { data, error } = useLoaded(
@@ -61,6 +68,7 @@ export function Elements(props: { instance: Instance; place: Place; select: Sele
   const root = data ?? last.current;
   const now = useNow();
   const shared: Shared = {
+    model,
     instance,
     selected: { element: place.query.get("element"), at: place.query.get("at") },
     now,
@@ -77,8 +85,8 @@ export function Elements(props: { instance: Instance; place: Place; select: Sele
   return (
     <section class="panel elements" aria-labelledby="elements">
       <header>
-        <h2 id="elements">Elements</h2>
-        <div class="choice" role="group" aria-label="Which elements">
+        <h2 id="elements">Instance history</h2>
+        <div class="choice" role="group" aria-label="Filter">
           {shows.map(([show, title]) => (
             <button
               key={show}
@@ -93,10 +101,32 @@ export function Elements(props: { instance: Instance; place: Place; select: Sele
       </header>
       <Failure error={error} />
       {root && root.rows.length === 0 && <Empty title={nothing[choice.show]} />}
+      {root && root.rows.length > 0 && <Axis length={lengthOf(instance, now)} />}
       <div role="group" aria-labelledby="elements" onKeyDown={walk}>
         {root && <Rows scope={root} {...shared} />}
       </div>
+      {!instance.endDate && choice.show !== "stuck" && <ProcessEvents {...shared} />}
     </section>
+  );
+}
+
+/** The event subprocesses of the process itself, which has no row. */
+function ProcessEvents({ instance, model, now }: Shared) {
+  const key = instance.processInstanceKey;
+  const { data } = useLoaded(
+    (signal) => byElement<Wait>("/element-instances/wait-states", [key], {}, signal),
+    [key],
+    { pause: 1000 },
+  );
+  return (
+    <>
+      {data?.get(key)?.map((wait, index) => (
+        <p key={index} class="why">
+          <strong>Process:</strong>{" "}
+          <Phrase parts={awaited(wait, undefined, undefined, now, model)} />
+        </p>
+      ))}
+    </>
   );
 }
 
@@ -123,7 +153,7 @@ function Rows({ scope, ...shared }: { scope: Scope } & Shared) {
       {scope.older > 0 && (
         <li class="older">
           <button type="button" class="plain" onClick={() => shared.more(scope)}>
-            Show earlier ones ({scope.older.toLocaleString()})
+            Show earlier elements ({scope.older.toLocaleString()})
           </button>
         </li>
       )}
@@ -135,18 +165,17 @@ function Rows({ scope, ...shared }: { scope: Scope } & Shared) {
 }
 
 /** How a row is: its shape and the word for it. */
-function kindOf(row: Row): [Kind, string] {
+function kindOf(row: Row, instance: Instance): [Kind, string] {
   if (row.state === "COMPLETED") return ["done", "completed"];
-  if (row.state === "TERMINATED") return ["ended", "ended before completion"];
+  if (row.state === "TERMINATED") return ["ended", "cancelled"];
   if (row.hasIncident || row.incidents.length > 0) return ["stuck", "has an incident"];
-  const types = row.waits.map((wait) => wait.wait.details.waitStateType);
-  if (types.length > 0 && !types.includes("JOB")) return ["waiting", "waits"];
+  if (instance.state === "SUSPENDED") return ["waiting", "suspended"];
   return ["running", "running"];
 }
 
 function Item({ row, ...shared }: { row: Row } & Shared) {
   const { selected, select, toggle, now } = shared;
-  const [kind, word] = kindOf(row);
+  const [kind, word] = kindOf(row, shared.instance);
   const isSelected = selected.at
     ? selected.at === row.elementInstanceKey
     : selected.element === row.elementId;
@@ -159,7 +188,7 @@ function Item({ row, ...shared }: { row: Row } & Shared) {
             type="button"
             class="toggle"
             aria-expanded={!!row.inner}
-            aria-label={`What is in ${name}`}
+            aria-label={`Contents of ${name}`}
             onClick={() => toggle(row)}
           >
             {row.inner ? "▾" : "▸"}
@@ -171,7 +200,7 @@ function Item({ row, ...shared }: { row: Row } & Shared) {
           type="button"
           class="pick"
           aria-pressed={isSelected}
-          title={`${row.elementId}, ${typeInWords(row.type)}`}
+          title={`${name} (${typeInWords(row.type)} ${row.elementId})`}
           onClick={() =>
             isSelected ? select(undefined) : select(shapeOf(row), row.elementInstanceKey)
           }
@@ -181,8 +210,8 @@ function Item({ row, ...shared }: { row: Row } & Shared) {
           </span>
           <span class="hidden">{word}: </span>
           <span class="name">{name}</span>
-          {row.counter && <small>{row.counter}</small>}
-          {row.type === "MULTI_INSTANCE_BODY" && <small>for each of a list</small>}
+          {row.counter && <small>item {row.counter}</small>}
+          {row.type === "MULTI_INSTANCE_BODY" && <small>multi-instance</small>}
         </button>
         <Span row={row} kind={kind} instance={shared.instance} now={now} />
       </div>
@@ -193,7 +222,7 @@ function Item({ row, ...shared }: { row: Row } & Shared) {
       ))}
       {row.waits.map(({ wait, job, task }, index) => (
         <p key={index} class="why">
-          <Phrase parts={awaited(wait, job, task, now)} />
+          <Phrase parts={awaited(wait, job, task, now, shared.model)} />
         </p>
       ))}
       {row.called.map((called) => (
@@ -213,6 +242,12 @@ function Item({ row, ...shared }: { row: Row } & Shared) {
 export function Phrase({ parts }: { parts: Part[] }) {
   const shown = parts.map((part, index) => {
     if (typeof part === "string") return part;
+    if ("href" in part)
+      return (
+        <a key={index} href={part.href}>
+          {part.text}
+        </a>
+      );
     return "name" in part ? (
       <code key={index}>{part.name}</code>
     ) : (
@@ -222,11 +257,32 @@ export function Phrase({ parts }: { parts: Part[] }) {
   return <>{shown}</>;
 }
 
+function lengthOf({ startDate, endDate }: Instance, now: number): number {
+  return Math.max(1, (endDate ? Date.parse(endDate) : now) - Date.parse(startDate));
+}
+
+/** The time since the start of the instance, above the bars. */
+function Axis({ length }: { length: number }) {
+  return (
+    <div class="time-axis" aria-hidden="true">
+      Element
+      <span class="span">
+        <span class="time-ticks">
+          <span>0</span>
+          <span>{duration(length / 2)}</span>
+          <span>{duration(length)}</span>
+        </span>
+        <span>Duration</span>
+      </span>
+    </div>
+  );
+}
+
 /** When an element ran, as a bar within the time of the instance, and how long. */
 function Span(props: { row: Row; kind: Kind; instance: Instance; now: number }) {
   const { row, kind, instance, now } = props;
   const begin = Date.parse(instance.startDate);
-  const whole = Math.max(1, (instance.endDate ? Date.parse(instance.endDate) : now) - begin);
+  const whole = lengthOf(instance, now);
   const start = Date.parse(row.startDate);
   const end = row.endDate ? Date.parse(row.endDate) : Math.max(now, start);
   const share = (ms: number) => `${Math.min(100, Math.max(0, (100 * ms) / whole)).toFixed(2)}%`;

@@ -1,6 +1,6 @@
-// One instance: where it is, what it waits for, what has gone wrong, and how to mend it.
+// One instance: where it is, what it waits for, what has gone wrong, and how to fix it.
 
-import { useMemo, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { call } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import type { ModelElement } from "../../diagram.ts";
@@ -10,9 +10,11 @@ import { Diagram } from "../../ui/diagram.tsx";
 import { Copy, Failure, Title } from "../../ui/parts.tsx";
 import { InstanceState } from "../../ui/state.tsx";
 import { Time } from "../../ui/time.tsx";
-import { countsOf, type Instance as Data, incidentsOf, takenBy, xmlOf } from "./data.ts";
+import { countsOf } from "./counts.ts";
+import { type Instance as Data, incidentsOf, takenBy, xmlOf } from "./data.ts";
 import { Details } from "./details.tsx";
 import { Elements } from "./elements.tsx";
+import { useJoins, WaitingJoins, withJoins } from "./joins.tsx";
 import { marksOf } from "./marks.ts";
 import { Move } from "./move.tsx";
 import { Cancel, Migrate, Resume, Suspend } from "./repair.tsx";
@@ -54,20 +56,25 @@ function Shown({ instance, place }: { instance: Data; place: Place }) {
     [instance.processDefinitionKey],
     { live: false },
   );
-  const multiple = model.filter((element) => element.isMulti).map((element) => element.id);
+  const hasBodies = model.some((element) => element.isMulti);
   const overview = useLoaded(
     async (signal) => {
       const [counts, taken, incidents] = await Promise.all([
-        countsOf({ processInstanceKey: key }, multiple, signal),
+        countsOf(key, hasBodies, signal),
         takenBy(key, signal),
         incidentsOf(key, signal),
       ]);
-      return { counts, taken, incidents };
+      const passed = counts.filter((one) => one.completed > 0).map((one) => one.elementId);
+      return { counts, taken: [...taken, ...passed], incidents };
     },
-    [key, multiple],
+    [key, hasBodies],
   );
   const counts = overview.data?.counts;
-  const marks = useMemo(() => marksOf(counts ?? [], model), [counts, model]);
+  const joins = useJoins(instance, model);
+  const tokens = withJoins(counts ?? [], joins).map((one) =>
+    instance.state === "SUSPENDED" ? { ...one, active: 0, suspended: one.active } : one,
+  );
+  const marks = marksOf(tokens, model);
   const selected = place.query.get("element") ?? undefined;
   const select = (element: string | undefined, at?: string) => refine({ element, at });
   const [picked, setPicked] = useState<string>();
@@ -75,31 +82,44 @@ function Shown({ instance, place }: { instance: Data; place: Place }) {
   return (
     <>
       <Head instance={instance} open={setOpen} />
-      <Troubles instance={key} incidents={overview.data?.incidents} model={model} select={select} />
-      <div class="instance">
-        <section class="panel" aria-label="Diagram">
-          {xml.data && (
-            <Diagram
-              xml={xml.data}
-              process={instance.processDefinitionId}
-              marks={marks}
-              taken={overview.data?.taken ?? []}
-              selected={selected}
-              onSelect={(element) => {
-                setPicked(element);
-                select(element);
-              }}
-              onModel={setModel}
-              label="Diagram of the process. The list of elements says the same."
-            />
-          )}
-          <Failure error={xml.error ?? overview.error} />
-        </section>
-        <div class="side-list">
+      <section class="panel" aria-label="Diagram">
+        {xml.data && (
+          <Diagram
+            xml={xml.data}
+            process={instance.processDefinitionId}
+            marks={marks}
+            taken={overview.data?.taken ?? []}
+            selected={selected}
+            onSelect={(element) => {
+              setPicked(element);
+              select(element);
+            }}
+            onModel={setModel}
+            label="Process diagram. The instance history has the same information."
+          >
+            <About instance={instance} />
+          </Diagram>
+        )}
+        {xml.error && (
+          <div class="inside">
+            <About instance={instance} />
+          </div>
+        )}
+        <Failure error={xml.error ?? overview.error} />
+      </section>
+      <div class="panes">
+        <div class="pane">
           {open === "move" && counts && (
             <Move instance={key} model={model} counts={counts} picked={picked} close={close} />
           )}
-          <Elements instance={instance} place={place} select={select} />
+          <Troubles
+            instance={key}
+            incidents={overview.data?.incidents}
+            model={model}
+            select={select}
+          />
+          <WaitingJoins instance={instance} joins={joins} counts={counts} select={select} />
+          <Elements model={model} instance={instance} place={place} select={select} />
         </div>
         <Details instance={instance} place={place} model={model} />
       </div>
@@ -107,9 +127,7 @@ function Shown({ instance, place }: { instance: Data; place: Place }) {
       {open === "restore" && <Restore instance={key} model={model} close={close} />}
       {open === "suspend" && <Suspend instance={instance} close={close} />}
       {open === "resume" && <Resume instance={instance} close={close} />}
-      {open === "migrate" && (
-        <Migrate instance={instance} model={model} counts={counts ?? []} close={close} />
-      )}
+      {open === "migrate" && <Migrate instance={instance} counts={counts ?? []} close={close} />}
     </>
   );
 }
@@ -161,7 +179,7 @@ function Head({ instance, open }: { instance: Data; open: (what: Open) => void }
       ) : (
         <>
           <button type="button" onClick={() => open("move")}>
-            Move a token
+            Move token
           </button>
           <button type="button" onClick={() => open("migrate")}>
             Migrate
@@ -172,7 +190,7 @@ function Head({ instance, open }: { instance: Data; open: (what: Open) => void }
         </>
       )}
       <button type="button" class="danger" onClick={() => open("cancel")}>
-        Cancel it
+        Cancel instance
       </button>
     </>
   );
@@ -185,22 +203,27 @@ function Head({ instance, open }: { instance: Data; open: (what: Open) => void }
       >
         {instance.processDefinitionName || id} <InstanceState {...instance} />
       </Title>
-      <p class="about">
-        <span>
-          <span class="key">{instance.processInstanceKey}</span>{" "}
-          <Copy text={instance.processInstanceKey} />
-        </span>
-        {instance.businessId && <span>Business id {instance.businessId}</span>}
-        <span>
-          Started <Time at={instance.startDate} />
-        </span>
-        <span>
-          {isRunning ? "Runs for " : "Took "}
-          <Took from={instance.startDate} to={instance.endDate} />
-        </span>
-        {instance.tags.length > 0 && <span>Tags: {instance.tags.join(", ")}</span>}
-      </p>
     </div>
+  );
+}
+
+function About({ instance }: { instance: Data }) {
+  return (
+    <p class="about">
+      <span>
+        <span class="key">{instance.processInstanceKey}</span>{" "}
+        <Copy text={instance.processInstanceKey} />
+      </span>
+      {instance.businessId && <span>Business ID {instance.businessId}</span>}
+      <span>
+        Started <Time at={instance.startDate} />
+      </span>
+      <span>
+        {instance.endDate || instance.state === "SUSPENDED" ? "Duration " : "Running for "}
+        <Took from={instance.startDate} to={instance.endDate} />
+      </span>
+      {instance.tags.length > 0 && <span>Tags: {instance.tags.join(", ")}</span>}
+    </p>
   );
 }
 

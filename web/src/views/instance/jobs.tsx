@@ -10,6 +10,7 @@ import { State } from "../../ui/state.tsx";
 import { Time } from "../../ui/time.tsx";
 import type { Job } from "./data.ts";
 import type { Scoped } from "./details.tsx";
+import { USER_TASK_JOB } from "./phrases.ts";
 import { Took } from "./took.tsx";
 
 const PAGE = 50;
@@ -29,9 +30,9 @@ export function stateOf(job: Job, now: number): [Kind, string] {
   if (job.state === "COMPLETED") return ["done", "Completed"];
   if (job.state === "CANCELED") return ["ended", "Cancelled"];
   if (job.state === "ERROR_THROWN") return ["ended", `Error ${job.errorCode ?? ""}`.trim()];
-  if (job.deadline && Date.parse(job.deadline) > now) return ["running", "With a worker"];
+  if (job.deadline && Date.parse(job.deadline) > now) return ["running", "Activated"];
   if (job.retries <= 0) return ["stuck", "No retries left"];
-  return ["waiting", "Waits for a worker"];
+  return ["running", job.type === USER_TASK_JOB ? "Awaiting user" : "Awaiting worker"];
 }
 
 export function Jobs({ instance, at, nameOf }: Scoped) {
@@ -50,11 +51,13 @@ export function Jobs({ instance, at, nameOf }: Scoped) {
   );
   if (!data) return <Failure error={error} />;
   const { jobs, attempts } = data;
-  if (jobs.items.length === 0) return <Empty title="There were no jobs." />;
+  if (jobs.items.length === 0) return <Empty title="No jobs." />;
   return (
     <>
-      <table>
-        <Head of={["Element", "Job type", "State", "Worker", { name: "Took", kind: "number" }]} />
+      <table class="cards">
+        <Head
+          of={["Element", "Job type", "State", "Worker", { name: "Duration", kind: "number" }]}
+        />
         {jobs.items.map((job) => (
           <tbody key={job.jobKey}>
             <Line job={job} nameOf={nameOf} />
@@ -69,7 +72,7 @@ export function Jobs({ instance, at, nameOf }: Scoped) {
       {jobs.page.totalItems > jobs.items.length && (
         <p class="more">
           <button type="button" onClick={() => setLimit(limit + 2 * PAGE)}>
-            Show earlier ones
+            Show earlier jobs
           </button>
         </p>
       )}
@@ -95,14 +98,14 @@ function Line({ job, nameOf }: { job: Job; nameOf: Scoped["nameOf"] }) {
   return (
     <tr>
       <td>{nameOf(job.elementId ?? "")}</td>
-      <td>
+      <td data-label="Job type">
         <code>{job.type}</code>
       </td>
-      <td>
+      <td data-label="State">
         <State kind={kind}>{word}</State>
       </td>
-      <td>{job.worker || <span class="muted">–</span>}</td>
-      <td class="number">
+      <td data-label="Worker">{job.worker || <span class="muted">–</span>}</td>
+      <td class="number" data-label="Duration">
         {job.creationTime ? <Took from={job.creationTime} to={job.endTime} /> : "–"}
       </td>
     </tr>
@@ -111,7 +114,7 @@ function Line({ job, nameOf }: { job: Job; nameOf: Scoped["nameOf"] }) {
 
 function Failed({ attempt }: { attempt: Attempt }) {
   const what = {
-    TIMED_OUT: "Ran out of time",
+    TIMED_OUT: "Timed out",
     ERROR_THROWN: `Threw ${attempt.errorCode ?? "an error"}`,
   };
   return (
@@ -119,7 +122,7 @@ function Failed({ attempt }: { attempt: Attempt }) {
       <td colSpan={5}>
         <strong>{what[attempt.state as keyof typeof what] ?? "Failed"}</strong>{" "}
         <Time at={attempt.endTime} />
-        {attempt.worker && ` at ${attempt.worker}`}
+        {attempt.worker && ` on worker ${attempt.worker}`}
         {attempt.errorMessage && <span class="message">{attempt.errorMessage}</span>}
       </td>
     </tr>

@@ -5,7 +5,7 @@ import { firstLine } from "./phrases.ts";
 
 /** Where a retried element is now. */
 export interface Outcome {
-  kind: "open" | "went on" | "failed again" | "waits" | "works";
+  kind: "open" | "continued" | "failed again" | "waits" | "works";
   text: string;
 }
 
@@ -22,9 +22,9 @@ export function outcomeOf(before: string, incidents: Incident[], job: Job | unde
   const again = incidents[0];
   if (again)
     return { kind: "failed again", text: `failed again: ${firstLine(again.errorMessage)}` };
-  if (!job || ended.has(job.state)) return { kind: "went on", text: "went on" };
+  if (!job || ended.has(job.state)) return { kind: "continued", text: "continued" };
   if (job.deadline) {
-    return { kind: "works", text: `is with worker ${job.worker || "without a name"}` };
+    return { kind: "works", text: `was activated by ${job.worker || "a worker"}` };
   }
   if (job.state === "FAILED") {
     return { kind: "failed again", text: `failed again: ${firstLine(job.errorMessage ?? "")}` };
@@ -34,5 +34,5 @@ export function outcomeOf(before: string, incidents: Incident[], job: Job | unde
 
 /** Whether nothing will change any more. */
 export function isFinal({ kind }: Outcome): boolean {
-  return kind === "went on" || kind === "failed again";
+  return kind === "continued" || kind === "failed again";
 }

@@ -13,8 +13,8 @@ export interface Command {
 /** Who gave a command, as people say it. The index knows this of batch operations alone. */
 export function actorOf(command: { actorId: string | null; actorType: string }): string {
   if (command.actorId) return command.actorId;
-  if (command.actorType === "CLIENT") return "a program";
-  return command.actorType === "ANONYMOUS" ? "nobody was signed in" : "not recorded";
+  if (command.actorType === "CLIENT") return "API client";
+  return command.actorType === "ANONYMOUS" ? "Anonymous" : "Not recorded";
 }
 
 /** Who set a value at this moment, if there is only one who can have. */
@@ -32,7 +32,7 @@ export function setterOf(
   if (command) {
     const isStart = command.entityType === "PROCESS_INSTANCE" && command.operationType === "CREATE";
     const who = command.actorId ? ` by ${command.actorId}` : "";
-    return isStart ? `at the start${who}` : `by hand${who}`;
+    return isStart ? `at the start${who}` : `manually${who}`;
   }
   const job = done[0];
   return (

@@ -5,12 +5,12 @@ import { duration } from "../../ui/time.tsx";
 
 /** The present moment, renewed every few seconds. */
 export function useNow(): number {
-  const [now, setNow] = useState(Date.now);
+  const [, setNow] = useState(Date.now);
   useEffect(() => {
     const timer = setInterval(() => setNow(Date.now()), 5000);
     return () => clearInterval(timer);
   }, []);
-  return now;
+  return Date.now();
 }
 
 /** The duration from one moment to another, or until now. */

@@ -12,6 +12,7 @@ import {
   type Variable,
   type Wait,
 } from "./data.ts";
+import { isAttached } from "./phrases.ts";
 
 /** An element instance with what is known about it. */
 export interface Row extends Element {
@@ -163,6 +164,7 @@ export async function explain(rows: Row[], signal: AbortSignal): Promise<void> {
     row.waits = (waits.get(key) ?? [])
       // A job with an incident waits for a person.
       .filter((wait) => row.incidents.length === 0 || wait.details.waitStateType !== "JOB")
+      .sort((one, other) => Number(isAttached(one)) - Number(isAttached(other)))
       .map((wait) => ({
         wait,
         job: jobs.get(key)?.find((job) => job.jobKey === wait.details.jobKey),

@@ -9,7 +9,8 @@ import { address, go } from "../../router.ts";
 import { counted, Failure } from "../../ui/parts.tsx";
 import { Shape } from "../../ui/state.tsx";
 import { Ago } from "../../ui/time.tsx";
-import type { Incident, Job } from "./data.ts";
+import type { Element, Incident, Instance, Job } from "./data.ts";
+import { itemsOf } from "./items.ts";
 import { isFinal, outcomeOf } from "./outcome.ts";
 import { adviceFor, firstLine } from "./phrases.ts";
 
@@ -28,6 +29,11 @@ export function Troubles({ instance, incidents, model, select }: Properties) {
   const [retried, setRetried] = useState<Incident[]>([]);
   const open = (incidents?.items ?? []).filter(
     (one) => !retried.some((other) => other.incidentKey === one.incidentKey),
+  );
+  const items = useLoaded(
+    (signal) => itemsOf(instance, open, model, signal),
+    [open.map((one) => one.incidentKey), model.length],
+    { live: false },
   );
   if (open.length === 0 && retried.length === 0) return null;
   const nameOf = (incident: Incident) =>
@@ -51,11 +57,13 @@ export function Troubles({ instance, incidents, model, select }: Properties) {
             close={() => setRetried((before) => before.filter((one) => one !== incident))}
           />
         ))}
-        {open.map((incident) => (
+        {open.map((incident, index) => (
           <Trouble
             key={incident.incidentKey}
             incident={incident}
             name={nameOf(incident)}
+            item={items.data?.get(incident.incidentKey)}
+            hasAdvice={open.findIndex((one) => one.errorType === incident.errorType) === index}
             select={incident.processInstanceKey === instance ? select : undefined}
             began={() => began(incident)}
           />
@@ -111,6 +119,9 @@ const hasJob = (incident: Incident) =>
 function Trouble(props: {
   incident: Incident;
   name: string;
+  item: string | undefined;
+  /** Advice is given once for each type of error. */
+  hasAdvice: boolean;
   /** Selects the element; what a called instance has is to be seen there. */
   select: Properties["select"] | undefined;
   began: () => void;
@@ -158,21 +169,22 @@ function Trouble(props: {
                 at: incident.elementInstanceKey,
               })}
             >
-              {incident.elementId} in {incident.processDefinitionId}
+              <CalledElement incident={incident} />
             </a>
           )}{" "}
-          is stuck
+          has an incident
           <small>
             <Ago at={incident.creationTime} />
           </small>
         </h2>
+        {props.item && <code class="muted">{props.item}</code>}
         <p class="message">{isWhole ? incident.errorMessage : short}</p>
         {short !== incident.errorMessage.trim() && (
           <button type="button" class="plain" onClick={() => setWhole(!isWhole)}>
-            {isWhole ? "Show less" : "Show the whole message"}
+            {isWhole ? "Show less" : "Show full message"}
           </button>
         )}
-        <p class="muted">{adviceFor(incident)}</p>
+        {props.hasAdvice && <p class="muted">{adviceFor(incident)}</p>}
         {!hasJob(incident) && <Expected incident={incident} />}
         <Failure error={error} />
       </div>
@@ -196,6 +208,25 @@ function Trouble(props: {
         )}
       </form>
     </li>
+  );
+}
+
+/** The names of an element and its process, which are not in the caller's model. */
+function CalledElement({ incident }: { incident: Incident }) {
+  const { data } = useLoaded(
+    (signal) =>
+      Promise.all([
+        call<Element>("GET", `/element-instances/${incident.elementInstanceKey}`, { signal }),
+        call<Instance>("GET", `/process-instances/${incident.processInstanceKey}`, { signal }),
+      ]),
+    [incident.incidentKey],
+    { live: false },
+  );
+  return (
+    <>
+      {data?.[0].elementName || incident.elementId} in{" "}
+      {data?.[1].processDefinitionName || incident.processDefinitionId}
+    </>
   );
 }
 
@@ -244,7 +275,7 @@ function Retried(props: { incident: Incident; name: string; close: () => void })
     }, 1000);
     return () => clearTimeout(timer);
   }, [looks, isDone]);
-  const kind = { "went on": "done", "failed again": "stuck" } as const;
+  const kind = { continued: "done", "failed again": "stuck" } as const;
   const shown = data ? (kind[data.kind as keyof typeof kind] ?? "running") : "running";
   return (
     <li class="retried">

@@ -10,10 +10,10 @@ export function check(text: string): { value?: unknown; problem?: string } {
     return { value: read(trimmed) };
   } catch (error) {
     if (/^[\p{L}\d][^{}[\]"\n]*$/u.test(trimmed)) {
-      return { problem: `Text stands in quotation marks: ${JSON.stringify(trimmed)}` };
+      return { problem: `A string needs quotation marks: ${JSON.stringify(trimmed)}` };
     }
     const reason = error instanceof Error ? error.message : String(error);
-    return { problem: `This is no JSON yet: ${reason}` };
+    return { problem: `Invalid JSON: ${reason}` };
   }
 }
 

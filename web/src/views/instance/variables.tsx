@@ -46,7 +46,7 @@ export function Variables({ instance, at, nameOf }: Scoped) {
   const add = isRunning && (
     <p class="more">
       <button type="button" onClick={() => setEdited({ scopeKey: scope })}>
-        Set another variable
+        Add variable
       </button>
     </p>
   );
@@ -54,11 +54,13 @@ export function Variables({ instance, at, nameOf }: Scoped) {
     <>
       <Failure error={error} />
       {data?.variables.items.length === 0 && (
-        <Empty title={at ? "It has no variables of its own." : "There are no variables."} />
+        <Empty
+          title={at ? "This element has no local variables." : "This instance has no variables."}
+        />
       )}
       {data && data.variables.items.length > 0 && (
-        <table class="variables">
-          <Head of={["Name", "Value", "Set", { name: "Change", kind: "hidden" }]} />
+        <table class="variables cards">
+          <Head of={["Name", "Value", "Updated", { name: "Actions", kind: "hidden" }]} />
           {data.variables.items.map((variable) => (
             <Line
               key={variable.variableKey}
@@ -127,7 +129,7 @@ function Line({ variable, witnesses, nameOf, edit }: LineProperties) {
             type="button"
             class="plain"
             aria-expanded={isOpen}
-            title="Earlier values"
+            title="Show full value and history"
             onClick={() => setOpen(!isOpen)}
           >
             {variable.name}
@@ -142,13 +144,8 @@ function Line({ variable, witnesses, nameOf, edit }: LineProperties) {
         </td>
         <td class="number">
           {edit && (
-            <button
-              type="button"
-              class="plain"
-              onClick={edit}
-              aria-label={`Change ${variable.name}`}
-            >
-              Change
+            <button type="button" class="plain" onClick={edit} aria-label={`Edit ${variable.name}`}>
+              Edit
             </button>
           )}
         </td>
@@ -170,6 +167,7 @@ function Value({ variable, isOpen }: { variable: Variable; isOpen: boolean }) {
     [variable.variableKey, variable.value, variable.setAt, isOpen],
     { live: false },
   );
+  if (variable.isHidden) return <em class="muted">Hidden</em>;
   if (!isOpen) return <code class="short">{variable.value.slice(0, 300)}</code>;
   return <LongText text={indented(whole.data ?? variable.value)} />;
 }
@@ -178,7 +176,8 @@ function Value({ variable, isOpen }: { variable: Variable; isOpen: boolean }) {
 function Edit({ variable, close }: { variable: Partial<Variable>; close: () => void }) {
   const whole = useLoaded(
     async (signal) => {
-      if (!variable.variableKey) return "";
+      // The placeholder of a hidden value must never be saved as the value.
+      if (!variable.variableKey || variable.isHidden) return "";
       const path = `/variables/${variable.variableKey}`;
       return indented((await call<Variable>("GET", path, { signal })).value);
     },
@@ -191,19 +190,22 @@ function Edit({ variable, close }: { variable: Partial<Variable>; close: () => v
   const checked = check(text);
   const path = `/element-instances/${variable.scopeKey}/variables`;
   const body = { variables: { [name]: checked.value }, local: true };
-  const isReady = name !== "" && checked.problem === undefined;
+  const isReady = name !== "" && typed !== undefined && checked.problem === undefined;
   const submit = async () => {
     await call("PUT", path, { body });
   };
   return (
     <Dialog
-      title={variable.name ? `Change ${variable.name}` : "Set a variable"}
-      action="Set"
+      title={variable.name ? `Edit ${variable.name}` : "Add variable"}
+      action="Save"
       isReady={isReady}
       submit={submit}
       close={close}
     >
       <Failure error={whole.error} />
+      {variable.isHidden && (
+        <p class="notice">The current value is hidden. Saving replaces all of it.</p>
+      )}
       {!variable.name && (
         <label class="field">
           Name
@@ -221,7 +223,7 @@ function Edit({ variable, close }: { variable: Partial<Variable>; close: () => v
         />
         {text && checked.problem && <small class="wrong">{checked.problem}</small>}
       </label>
-      {isReady && typed !== undefined && <Preview method="PUT" path={path} body={body} />}
+      {isReady && <Preview method="PUT" path={path} body={body} />}
     </Dialog>
   );
 }

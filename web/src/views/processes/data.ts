@@ -16,6 +16,7 @@ export interface Running {
   processDefinitionKey: string;
   activeInstancesWithIncidentCount: number;
   activeInstancesWithoutIncidentCount: number;
+  suspendedInstancesCount: number;
 }
 
 export function nameOf(definition: Definition): string {

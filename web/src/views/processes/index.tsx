@@ -1,6 +1,5 @@
 // Processes: what is deployed, with how much of it runs and is stuck.
 
-import type { ComponentChildren } from "preact";
 import { call, type Page, type Search, search } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
@@ -8,8 +7,8 @@ import { address } from "../../router.ts";
 import type { Field } from "../../table.ts";
 import { Export } from "../../ui/export.tsx";
 import { type Column, List } from "../../ui/list.tsx";
-import { Empty, number, Title } from "../../ui/parts.tsx";
-import { State } from "../../ui/state.tsx";
+import { Empty, Failure, Title } from "../../ui/parts.tsx";
+import { Count, openStates } from "./count.tsx";
 import { type Definition, nameOf, type Running } from "./data.ts";
 import { Process } from "./process.tsx";
 
@@ -32,11 +31,6 @@ function All() {
     const { items } = await call<Page<Running>>("POST", path, { body, signal });
     return new Map(items.map((item) => [item.processDefinitionId, item]));
   }, []);
-  const countsOf = ({ processDefinitionId: id }: Definition) => {
-    const counts = running.data?.get(id);
-    const stuck = counts?.activeInstancesWithIncidentCount ?? 0;
-    return { stuck, fine: counts?.activeInstancesWithoutIncidentCount ?? 0 };
-  };
   const columns: (Column<Definition> & Field<Definition>)[] = [
     {
       title: "Process",
@@ -44,7 +38,7 @@ function All() {
       value: nameOf,
     },
     {
-      title: "Id",
+      title: "Process ID",
       cell: (item) => <code>{item.processDefinitionId}</code>,
       value: (item) => item.processDefinitionId,
     },
@@ -55,31 +49,16 @@ function All() {
       cell: (item) => item.version,
       value: (item) => item.version,
     },
-    {
-      title: "Running",
-      width: "120px",
-      isNumber: true,
-      cell: (item) => (
-        <Link of={item.processDefinitionId} state="running">
-          {number(countsOf(item).fine)}
-        </Link>
-      ),
-      value: (item) => countsOf(item).fine,
-    },
-    {
-      title: "Stuck",
-      width: "120px",
-      isNumber: true,
-      cell: (item) =>
-        countsOf(item).stuck > 0 ? (
-          <Link of={item.processDefinitionId} state="stuck">
-            <State kind="stuck">{number(countsOf(item).stuck)}</State>
-          </Link>
+    ...openStates.map(({ title, state, count }) => {
+      const value = (item: Definition) => count(running.data?.get(item.processDefinitionId));
+      const cell = (item: Definition) =>
+        running.data ? (
+          <Count value={value(item)} scope={{ process: item.processDefinitionId }} state={state} />
         ) : (
-          <span class="muted">0</span>
-        ),
-      value: (item) => countsOf(item).stuck,
-    },
+          "–"
+        );
+      return { title, width: "120px", isNumber: true, cell, value };
+    }),
   ];
   return (
     <>
@@ -103,6 +82,7 @@ function All() {
       >
         Processes
       </Title>
+      <Failure error={running.error} />
       <section class="panel">
         <List<Definition>
           name="Processes"
@@ -120,12 +100,6 @@ function All() {
         />
       </section>
     </>
-  );
-}
-
-function Link(props: { of: string; state: string; children: ComponentChildren }) {
-  return (
-    <a href={address(["instances"], { process: props.of, state: props.state })}>{props.children}</a>
   );
 }
 

@@ -1,20 +1,20 @@
 // One process: a version of it with what happens on its elements, over all running instances.
 
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { call, type Page, search } from "../../api/client.ts";
 import type { ModelElement } from "../../diagram.ts";
 import { useLoaded } from "../../live.ts";
 import { address, refine } from "../../router.ts";
-import { Diagram, diagrams } from "../../ui/diagram.tsx";
+import { diagrams } from "../../ui/diagram.tsx";
 import { Head } from "../../ui/head.tsx";
-import { Copy, Empty, Failure, LongText, number, Title } from "../../ui/parts.tsx";
-import { Shape, State } from "../../ui/state.tsx";
+import { Copy, Empty, Failure, LongText, Title } from "../../ui/parts.tsx";
 import { Start } from "../deploy/start.tsx";
-import { type Counts, countsOf, xmlOf } from "../instance/data.ts";
-import { marksOf } from "../instance/marks.ts";
-import { typeInWords } from "../instance/phrases.ts";
+import { xmlOf } from "../instance/data.ts";
+import { Count, openHeadings, openStates } from "./count.tsx";
 import { type Definition, nameOf, type Running } from "./data.ts";
 import { type Differences, differences } from "./differences.ts";
+import { Figures } from "./figures.tsx";
+import { Overview } from "./overview.tsx";
 
 export function Process({ id, query }: { id: string; query: URLSearchParams }) {
   const { data, error } = useLoaded(
@@ -25,7 +25,7 @@ export function Process({ id, query }: { id: string; query: URLSearchParams }) {
       const statistics = "/process-definitions/statistics/process-instances-by-version";
       const [versions, running] = await Promise.all([
         search<Definition>("/process-definitions", found, signal),
-        call<Page<Running>>("POST", statistics, { body: { filter }, signal }),
+        call<Page<Running>>("POST", statistics, { body: { filter, page: found.page }, signal }),
       ]);
       return { versions: versions.items, running: running.items };
     },
@@ -72,18 +72,8 @@ function Version({ definition, versions, running, query }: Properties) {
   const { processDefinitionId: id, processDefinitionKey: key, version } = definition;
   const [model, setModel] = useState<ModelElement[]>([]);
   const [isStarting, setStarting] = useState(false);
-  const selected = query.get("element") ?? undefined;
+  const scope = { process: id, version: String(version) };
   const xml = useLoaded(() => xmlOf(key), [key], { live: false });
-  const multiple = model.filter((element) => element.isMulti).map((element) => element.id);
-  const counts = useLoaded(
-    async (signal) => {
-      const all = await countsOf({ processDefinitionKey: key }, multiple, signal);
-      // What has ended in running instances says nothing about where they are.
-      return all.map((one) => ({ ...one, completed: 0, canceled: 0 }));
-    },
-    [key, multiple],
-  );
-  const marks = useMemo(() => marksOf(counts.data ?? [], model), [counts.data, model]);
   const actions = (
     <>
       <label class="inline">
@@ -98,7 +88,7 @@ function Version({ definition, versions, running, query }: Properties) {
             <option key={one.processDefinitionKey} value={one.version}>
               Version {one.version}
               {one.versionTag ? ` (${one.versionTag})` : ""}
-              {one === versions[0] ? ", the latest" : ""}
+              {one === versions[0] ? " (latest)" : ""}
             </option>
           ))}
         </select>
@@ -126,34 +116,25 @@ function Version({ definition, versions, running, query }: Properties) {
           </div>
         </section>
       )}
-      <div class="instance">
-        <section class="panel" aria-label="Diagram">
-          {xml.data && (
-            <Diagram
-              xml={xml.data}
-              process={id}
-              marks={marks}
-              selected={selected}
-              onSelect={(element) => refine({ element })}
-              onModel={setModel}
-              label="Diagram of the process. The list beside it has the same numbers."
-            />
-          )}
-          <Failure error={xml.error ?? counts.error} />
-        </section>
-        <div class="side-list">
-          {" "}
-          <Elements
-            id={id}
-            version={version}
-            counts={counts.data ?? []}
-            model={model}
-            selected={selected}
-          />
-        </div>
-        <div class="rest">
-          {" "}
-          <Versions versions={versions} running={running} shown={version} />
+      <Figures
+        definition={key}
+        scope={scope}
+        running={running.find((one) => one.processDefinitionKey === key)}
+      />
+      <Failure error={xml.error} />
+      {xml.data && (
+        <Overview
+          definition={definition}
+          scope={scope}
+          xml={xml.data}
+          model={model}
+          onModel={setModel}
+          query={query}
+        />
+      )}
+      <div class="panes">
+        <Versions versions={versions} running={running} shown={version} />
+        <div class="pane">
           {versions.length > 1 && (
             <Compared definition={definition} versions={versions} model={model} query={query} />
           )}
@@ -172,75 +153,6 @@ function Version({ definition, versions, running, query }: Properties) {
   );
 }
 
-interface ElementsProperties {
-  id: string;
-  version: number;
-  counts: Counts[];
-  model: ModelElement[];
-  selected: string | undefined;
-}
-
-/** The numbers of the diagram, each with a link to its instances. */
-function Elements({ id, version, counts, model, selected }: ElementsProperties) {
-  const byId = new Map(model.map((element) => [element.id, element]));
-  const open = counts
-    .filter((one) => one.active + one.incidents > 0)
-    .sort((one, other) => other.incidents - one.incidents || other.active - one.active);
-  const link = (element: string, state: string) =>
-    address(["instances"], { process: id, version: String(version), element, state });
-  const known = selected ? byId.get(selected) : undefined;
-  const isQuiet = known && !open.some((one) => one.elementId === selected);
-  return (
-    <section class="panel" aria-labelledby="where">
-      <header>
-        <h2 id="where">Where its instances are</h2>
-      </header>
-      {isQuiet && (
-        <p class="inside muted">
-          {known.name} ({typeInWords(known.type.replace(/(?<=.)([A-Z])/g, " $1"))}): no instance is
-          here.
-        </p>
-      )}
-      {open.length === 0 && !isQuiet && <Empty title="No instance of this version is running." />}
-      {open.length > 0 && (
-        <table class="where">
-          <Head
-            of={["Element", { name: "Running", kind: "number" }, { name: "Stuck", kind: "number" }]}
-          />
-          <tbody>
-            {open.map(({ elementId, active, incidents }) => (
-              <tr key={elementId} data-selected={elementId === selected || undefined}>
-                <td>
-                  <button
-                    type="button"
-                    class="plain"
-                    aria-pressed={elementId === selected}
-                    onClick={() =>
-                      refine({ element: elementId === selected ? undefined : elementId })
-                    }
-                  >
-                    {byId.get(elementId)?.name ?? elementId}
-                  </button>
-                </td>
-                <td class="number">
-                  {active > 0 && <a href={link(elementId, "active")}>{number(active)}</a>}
-                </td>
-                <td class="number">
-                  {incidents > 0 && (
-                    <a href={link(elementId, "stuck")}>
-                      <State kind="stuck">{number(incidents)}</State>
-                    </a>
-                  )}
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      )}
-    </section>
-  );
-}
-
 function Versions(props: { versions: Definition[]; running: Running[]; shown: number }) {
   const { versions, running, shown } = props;
   const byKey = new Map(running.map((one) => [one.processDefinitionKey, one]));
@@ -249,24 +161,12 @@ function Versions(props: { versions: Definition[]; running: Running[]; shown: nu
       <header>
         <h2 id="versions">Versions</h2>
       </header>
-      <table>
-        <Head
-          of={[
-            "Version",
-            "File",
-            { name: "Running", kind: "number" },
-            { name: "Stuck", kind: "number" },
-          ]}
-        />
+      <table class="counts cards">
+        <Head of={["Version", ...openHeadings]} />
         <tbody>
           {versions.slice(0, 50).map((one) => {
             const counts = byKey.get(one.processDefinitionKey);
-            const link = (state: string) =>
-              address(["instances"], {
-                process: one.processDefinitionId,
-                version: String(one.version),
-                state,
-              });
+            const scope = { process: one.processDefinitionId, version: String(one.version) };
             return (
               <tr key={one.processDefinitionKey} data-selected={one.version === shown || undefined}>
                 <td>
@@ -275,21 +175,17 @@ function Versions(props: { versions: Definition[]; running: Running[]; shown: nu
                       version: String(one.version),
                     })}
                   >
-                    {one.version}
+                    Version {one.version}
                   </a>{" "}
-                  <span class="muted">{one.versionTag}</span>
+                  <small class="muted">
+                    {one.versionTag} {one.resourceName}
+                  </small>
                 </td>
-                <td>{one.resourceName}</td>
-                <td class="number">
-                  <a href={link("running")}>
-                    {number(counts?.activeInstancesWithoutIncidentCount ?? 0)}
-                  </a>
-                </td>
-                <td class="number">
-                  <a href={link("stuck")}>
-                    {number(counts?.activeInstancesWithIncidentCount ?? 0)}
-                  </a>
-                </td>
+                {openStates.map(({ title, state, count }) => (
+                  <td key={state} class="number" data-label={title}>
+                    <Count value={count(counts)} scope={scope} state={state} />
+                  </td>
+                ))}
               </tr>
             );
           })}
@@ -327,12 +223,12 @@ function Compared(props: {
   if (!other) return null;
   const groups = found
     ? ([
-        ["running", "New", found.added],
-        ["waiting", "Changed", found.changed],
-        ["ended", "Gone", found.removed],
+        ["Added", found.added],
+        ["Changed", found.changed],
+        ["Removed", found.removed],
       ] as const)
     : [];
-  const isSame = found && groups.every(([, , elements]) => elements.length === 0);
+  const isSame = found && groups.every(([, elements]) => elements.length === 0);
   return (
     <section class="panel" aria-labelledby="differences">
       <header>
@@ -351,22 +247,20 @@ function Compared(props: {
           </select>
         </label>
       </header>
-      {isSame && <p class="inside muted">Their elements are the same.</p>}
+      {isSame && <p class="inside muted">No elements differ.</p>}
       <dl class="facts">
         {groups.map(
-          ([kind, title, elements]) =>
+          ([title, elements]) =>
             elements.length > 0 && (
-              <div key={title} class="difference" data-kind={kind}>
-                <dt>
-                  <Shape kind={kind} /> {title}
-                </dt>
+              <div key={title} class="difference">
+                <dt>{title}</dt>
                 <dd>
                   {elements.slice(0, 100).map((element) => (
                     <button
                       key={element.id}
                       type="button"
                       class="plain"
-                      disabled={title === "Gone"}
+                      disabled={title === "Removed"}
                       onClick={() => refine({ element: element.id })}
                     >
                       {element.name}
