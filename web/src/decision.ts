@@ -18,11 +18,19 @@ export interface ShownDecision {
   close: () => void;
 }
 
+const DMN_13 = "https://www.omg.org/spec/DMN/20191111/";
+
 interface DecisionView {
   id: string;
   type: string;
   element: { id?: string };
 }
+
+/** dmn-js reads only DMN 1.3. Tables and expressions of other versions differ only in namespace. */
+const asDmn13 = (xml: string) =>
+  xml
+    .replace(/https?:\/\/www\.omg\.org\/spec\/DMN\/\d+\/(dmn\w*\.xsd|MODEL\/)/g, `${DMN_13}MODEL/`)
+    .replace(/https?:\/\/www\.omg\.org\/spec\/DMN\/\d+\/DMNDI\//g, `${DMN_13}DMNDI/`);
 
 /** Shows the table or expression of a decision. */
 export async function showDecision(
@@ -31,21 +39,37 @@ export async function showDecision(
   decision: string,
 ): Promise<ShownDecision> {
   const viewer = new Viewer({ container });
-  await viewer.importXML(xml, { open: false });
+  await viewer.importXML(asDmn13(xml), { open: false });
   const views: DecisionView[] = viewer.getViews();
-  const view = views.find((one) => one.element.id === decision && one.type !== "drd") ?? views[0];
-  if (view) await viewer.open(view);
-  // The library gives the numbers of the rules no heading.
-  const heading = document.createElement("span");
-  heading.className = "hidden";
-  heading.textContent = "Rule";
-  container.querySelector("th.index-column")?.append(heading);
+  const view =
+    views.find((one) => one.element.id === decision && one.type !== "drd") ??
+    views.find((one) => one.type === "drd");
+  if (!view) {
+    viewer.destroy();
+    throw new Error("Only decision tables and literal expressions can be displayed.");
+  }
+  let marked = new Set<string>();
+  const mark = () => {
+    const isOwn = viewer.getActiveView()?.element.id === decision;
+    for (const cell of container.querySelectorAll<HTMLElement>("[data-row-id]")) {
+      cell.classList.toggle("matched-rule", isOwn && marked.has(cell.dataset.rowId ?? ""));
+    }
+  };
+  viewer.on("views.changed", () => {
+    if (viewer.getActiveView()?.type === "drd")
+      viewer.getActiveViewer().get("canvas").zoom("fit-viewport", "auto");
+    // The library gives the numbers of the rules no heading.
+    const heading = document.createElement("span");
+    heading.className = "hidden";
+    heading.textContent = "Rule";
+    container.querySelector("th.index-column:empty")?.append(heading);
+    mark();
+  });
+  await viewer.open(view);
   return {
     markRules: (ids) => {
-      const marked = new Set(ids);
-      for (const cell of container.querySelectorAll<HTMLElement>("[data-row-id]")) {
-        cell.classList.toggle("matched-rule", marked.has(cell.dataset.rowId ?? ""));
-      }
+      marked = new Set(ids);
+      mark();
     },
     close: () => viewer.destroy(),
   };
