@@ -35,20 +35,6 @@ export function plain(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, plain(member)]));
 }
 
-/** Gives values that nobody has changed since `plain` their digits back. */
-export function restored(
-  values: Record<string, unknown>,
-  before: Record<string, unknown>,
-): Record<string, unknown> {
-  const isSame = (one: unknown, other: unknown) =>
-    one === other || JSON.stringify(one) === JSON.stringify(other);
-  const all = Object.entries(values).map(([name, value]) => {
-    const isKept = Object.hasOwn(before, name) && isSame(value, plain(before[name]));
-    return [name, isKept ? before[name] : value];
-  });
-  return Object.fromEntries(all);
-}
-
 /** A text without its quotes, as a spreadsheet shows it; other JSON as it is. */
 export function textOf(json: string | undefined): string | undefined {
   if (!json?.startsWith('"')) return json;

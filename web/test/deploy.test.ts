@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readModel } from "../src/diagram/model.ts";
+import { formInput } from "../src/form/sources.ts";
 import { firstValues } from "../src/views/deploy/earlier.ts";
 import { problemsIn } from "../src/views/deploy/problems.ts";
 import { differences } from "../src/views/processes/differences.ts";
@@ -39,10 +40,12 @@ test("an earlier instance gives the values of its start", () => {
     { name: "a", value: "2", setAt: "2026-12-22T12:00:05.000Z" },
     { name: "later", value: "3", setAt: "2026-12-22T12:00:05.000Z" },
   ];
-  const found = firstValues(start, values);
+  const found = formInput(firstValues(start, values)).data;
   assert.equal(JSON.stringify(found), '{"a":1,"__proto__":{"x":1}}');
   assert.equal(Object.getPrototypeOf(found), Object.prototype);
-  assert.deepEqual(firstValues(start, [{ name: "old", value: '"x"' }]), { old: "x" });
+  assert.deepEqual(formInput(firstValues(start, [{ name: "old", value: '"x"' }])).data, {
+    old: "x",
+  });
 });
 
 test("versions differ in elements, not in where they are drawn", async () => {

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { jsonTexts } from "../src/conditions.ts";
-import { plain, read, restored, write } from "../src/json.ts";
+import { formVariables } from "../src/form/values.ts";
+import { plain, read, write } from "../src/json.ts";
 
 test("numbers keep all their digits", () => {
   for (const text of [
@@ -25,7 +26,8 @@ test("a form gets long numbers as text, and leaves them alone", () => {
   const before = read('{"id":12345678901234567890,"price":1.10,"name":"a"}') as object;
   const shown = plain(before) as Record<string, unknown>;
   assert.deepEqual(shown, { id: "12345678901234567890", price: 1.1, name: "a" });
-  const after = restored({ ...shown, name: "b" }, before as Record<string, unknown>);
+  const current = { ...shown, name: "b" };
+  const after = formVariables({ ...before }, [], { initial: shown, current, submitted: current });
   assert.equal(write(after), '{"id":12345678901234567890,"price":1.10,"name":"b"}');
 });
 

@@ -2,73 +2,108 @@
 
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { ShownForm } from "../form.ts";
-import { plain, read, restored } from "../json.ts";
+import { formVariables, type Variables } from "../form/values.ts";
+import type { FormDraft, ShownForm } from "../form.ts";
+import { plain, read } from "../json.ts";
 import { loadPart } from "./part.ts";
 import { Failure } from "./parts.tsx";
 
-/** What a form gives when it is asked: its values, or `undefined` while some are wrong. */
-export type Values = () => Record<string, unknown> | undefined;
+/** Reads the input: its variables and chosen files, or `undefined` while it is invalid. */
+export type Values = () => Promise<
+  { variables: Variables; files?: Map<string, File[]> } | undefined
+>;
 
-/** Shows a form of form-js. `values` is set to what reads it, `submit` called when it submits itself. */
+/** Shows a form of form-js. `values` is set to its reader; its own buttons call `submit`. */
 export function Form(props: {
   schema: unknown;
-  data: Record<string, unknown>;
+  data: Variables;
+  hidden?: readonly string[];
+  isReadOnly?: boolean;
+  draft?: FormDraft | undefined;
   values: RefObject<Values>;
   submit: () => void;
+  onEdit?: (draft: FormDraft | undefined) => void;
+  onReady?: () => void;
 }) {
   const box = useRef<HTMLDivElement>(null);
-  const latest = useRef(props.submit);
-  latest.current = props.submit;
+  const latest = useRef(props);
+  latest.current = props;
   const [error, setError] = useState<Error>();
+  const [shown, setShown] = useState<ShownForm>();
   useEffect(() => {
-    let shown: ShownForm | undefined;
+    const { schema, data, hidden = [], isReadOnly = false, draft, values } = props;
+    let form: ShownForm | undefined;
     let isOver = false;
+    values.current = async () => undefined;
     const show = async () => {
       const part = await loadPart<typeof import("../form.ts")>("form");
       if (isOver || !box.current) return;
-      const data = plain(props.data) as Record<string, unknown>;
-      const form = await part.showForm(box.current, props.schema, data, () => latest.current());
-      shown = form;
-      if (isOver) form.close();
-      props.values.current = () => {
-        const values = form.submit();
-        return values && restored(values, props.data);
+      form = await part.showForm(box.current, {
+        schema,
+        data: plain(data) as Variables,
+        hidden,
+        isReadOnly,
+        draft,
+        exactNumber: read,
+        onEdit: (edited) => latest.current.onEdit?.(edited),
+        onSubmit: () => latest.current.submit(),
+      });
+      if (isOver) return form.close();
+      values.current = async () => {
+        const state = await form?.submit();
+        return state && { variables: formVariables(data, hidden, state), files: state.files };
       };
+      setShown(form);
     };
-    show().catch((failure: unknown) => setError(failure as Error));
+    show().catch((cause: Error) =>
+      setError(new Error(`The form cannot be displayed: ${cause.message}`)),
+    );
     return () => {
       isOver = true;
-      shown?.close();
+      form?.close();
     };
   }, [props.schema]);
+  useEffect(() => {
+    if (shown) props.onReady?.();
+  }, [shown]);
   return (
     <>
       <Failure error={error} />
+      {shown && shown.uncomputed.length > 0 && !props.isReadOnly && (
+        <p class="notice">
+          These fields depend on hidden variables and will not be set: {shown.uncomputed.join(", ")}
+        </p>
+      )}
       <div ref={box} />
     </>
   );
 }
 
-/** A field for variables as JSON, which says what is wrong while somebody types. */
+/** A field for variables as JSON, which is validated while the user types. */
 export function JsonField(props: {
   label: string;
   hint?: string;
-  initial?: string;
+  initial?: string | undefined;
   values: RefObject<Values>;
+  onEdit?: (text: string) => void;
 }) {
   const [text, setText] = useState(props.initial ?? "{}");
   const { value, problem } = parse(text);
-  props.values.current = () => value;
+  props.values.current = async () => value && { variables: value };
   return (
     <label class="field">
       {props.label}
       {props.hint && <small>{props.hint}</small>}
       <textarea
         value={text}
+        rows={Math.min(16, text.split("\n").length + 1)}
         spellcheck={false}
+        autocapitalize="off"
         aria-invalid={!!problem}
-        onInput={(event) => setText(event.currentTarget.value)}
+        onInput={({ currentTarget }) => {
+          setText(currentTarget.value);
+          props.onEdit?.(currentTarget.value);
+        }}
       />
       {problem && <small class="wrong">{problem}</small>}
     </label>
@@ -81,7 +116,7 @@ export function parse(text: string): { value?: Record<string, unknown>; problem?
     const value: unknown = read(text.trim() || "{}");
     const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
     if (isObject) return { value: value as Record<string, unknown> };
-    return { problem: 'Variables are an object, such as {"item": "honey"}' };
+    return { problem: 'Variables must be a JSON object, such as {"item": "honey"}' };
   } catch (error) {
     return { problem: error instanceof Error ? error.message : String(error) };
   }

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { picture, withPage } from "./page.ts";
-import { deploy, process, start } from "./world.ts";
+import type { Page } from "playwright-core";
+import { fitsScreen, picture, withPage } from "./page.ts";
+import { api, deploy, process, start } from "./world.ts";
 
 const file = (name: string, text: string) => ({
   name,
@@ -48,9 +49,46 @@ test("a process shows where its instances are", async () => {
   await withPage("/processes/spread?version=1", async (page) => {
     await page.locator('.is-running[data-element-id="spread-a"]').waitFor();
     await picture(page, "process");
-    await page.getByRole("region", { name: "Where its instances are" }).getByText("2").click();
+    await page
+      .getByRole("region", { name: "Active elements" })
+      .getByRole("link", { name: "2", exact: true })
+      .click();
     await page.getByRole("heading", { name: /nstances/ }).waitFor();
     const { searchParams } = new URL(page.url());
     assert.equal(searchParams.get("element"), "spread-a");
   });
+});
+
+test("all problems are shown at once, and a file keeps its encoding", async () => {
+  const good = process("encoded", ["encoded-a"])
+    .replace("UTF-8", "ISO-8859-1")
+    .replace('name="encoded"', 'name="Prüfung"');
+  const timer =
+    "<bpmn:timerEventDefinition><bpmn:timeDuration>soon</bpmn:timeDuration></bpmn:timerEventDefinition>";
+  const bad = good
+    .replace('type="encoded-a"', 'type=""')
+    .replace(
+      '<bpmn:endEvent id="end"/>',
+      `<bpmn:intermediateCatchEvent id="end">${timer}</bpmn:intermediateCatchEvent>`,
+    );
+  const use = async (page: Page) => {
+    for (const [text, result] of [
+      [bad, "there are 2 problems"],
+      [good, "Variables, as JSON"],
+    ] as const) {
+      const buffer = Buffer.from(text, "latin1");
+      await page.locator("input[type=file]").setInputFiles({ ...file("encoded.bpmn", ""), buffer });
+      await page.getByRole("button", { name: "Deploy 1 file" }).click();
+      await page.getByText(result).waitFor();
+      await fitsScreen(page);
+    }
+  };
+  await withPage("/deploy", use, { width: 390 });
+  const filter = { processDefinitionId: "encoded" };
+  const { items } = await api<{ items: { name: string }[] }>(
+    "POST",
+    "/process-definitions/search",
+    { filter },
+  );
+  assert.equal(items[0]?.name, "Prüfung");
 });

@@ -1,67 +1,286 @@
 import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
 import { test } from "node:test";
-import { picture, withPage } from "./page.ts";
+import type { Page } from "playwright-core";
+import { read, write } from "../../src/json.ts";
+import { address, fitsScreen, isAccessible, type Options, picture, withPage } from "./page.ts";
+import {
+  button,
+  complete,
+  deployTask,
+  field,
+  hasFocus,
+  newId,
+  rows,
+  schema,
+  taskOf,
+  variablesOf,
+} from "./user-tasks.ts";
 import { api, deploy, form, process, start } from "./world.ts";
 
-/** A new task with a form, and its process instance. */
-async function newTask(): Promise<{ instance: string; task: string }> {
-  const id = `checked-${Date.now()}`;
-  const model = process(id, ["check"], "user").replace(
-    "<zeebe:userTask/>",
-    `<zeebe:userTask/><zeebe:formDefinition formId="${id}"/>`,
-  );
-  await deploy({ "check.form": form(id), "checked.bpmn": model });
-  const instance = await start(id, { item: "honey", price: 12 });
-  const [task] = (
-    await api<{ items: { userTaskKey: string }[] }>("POST", "/user-tasks/search", {
-      filter: { processInstanceKey: instance },
-    })
-  ).items;
-  assert.ok(task);
-  return { instance, task: task.userTaskKey };
+/** Opens a new task that has a form of these components. */
+async function withForm(
+  components: object[],
+  variables: unknown,
+  use: (page: Page, instance: string) => Promise<void>,
+  options: Options = {},
+): Promise<void> {
+  const id = await deployTask(components);
+  const started = await fetch(`${address}/v2/process-instances`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: write({ processDefinitionId: id, variables }),
+  });
+  const { processInstanceKey: instance } = await started.json();
+  const { userTaskKey } = await taskOf(instance);
+  await withPage(`/tasks/${userTaskKey}?process=${id}`, (page) => use(page, instance), options);
 }
 
-async function variablesOf(instance: string): Promise<Record<string, string>> {
-  const found = await api<{ items: { name: string; value: string }[] }>(
-    "POST",
-    "/variables/search",
-    {
-      filter: { processInstanceKey: instance },
-    },
-  );
-  return Object.fromEntries(found.items.map(({ name, value }) => [name, value]));
-}
+const order = JSON.parse(form("order")).components;
+const dateAndTime = {
+  subtype: "datetime",
+  dateLabel: "Day",
+  timeLabel: "Time",
+  timeSerializingFormat: "utc_offset",
+  timeInterval: 15,
+  use24h: true,
+};
+const required = { validate: { required: true } };
+const file = (name: string) => ({
+  name,
+  mimeType: "application/pdf",
+  buffer: Buffer.from(`content of ${name}`),
+});
 
 test("a form shows the variables, checks its fields and completes the task", async () => {
-  const { instance, task } = await newTask();
-  await withPage(`/tasks/${task}`, async (page) => {
+  await withForm(order, { item: "honey", price: 12 }, async (page, instance) => {
     const item = page.getByLabel(/^Item/);
-    await item.waitFor();
     assert.equal(await item.inputValue(), "honey");
     await picture(page, "form");
     await item.fill("");
-    await page.getByRole("button", { name: "Complete the task" }).click();
+    await button(page, "Complete task").click();
     await page.getByText("Field is required.").waitFor();
+    await hasFocus(item);
     await item.fill("mead");
-    await item.press("Tab");
     await page.getByText("Field is required.").waitFor({ state: "detached" });
-    await page.getByLabel("Approved").click();
-    await page.getByRole("checkbox", { checked: true }).waitFor();
-    await page.getByRole("button", { name: "Complete the task" }).click();
-    await page.getByText("Choose a task").waitFor();
+    await page.getByLabel("Approved").check();
+    await complete(page);
+    assert.deepEqual(await variablesOf(instance), {
+      item: '"mead"',
+      price: "12",
+      approved: "true",
+    });
   });
-  assert.deepEqual(await variablesOf(instance), { item: '"mead"', price: "12", approved: "true" });
 });
 
 test("what was typed right before the completion is in it", async () => {
-  const { instance, task } = await newTask();
-  await withPage(`/tasks/${task}`, async (page) => {
+  await withForm(order, { item: "honey" }, async (page, instance) => {
     await page.getByLabel(/^Item/).evaluate((item: HTMLInputElement) => {
       item.value = "mead";
       item.dispatchEvent(new Event("input", { bubbles: true }));
-      document.querySelector<HTMLButtonElement>(".finish button")?.click();
+      document.querySelector<HTMLButtonElement>(".task-actions button")?.click();
     });
-    await page.getByText("Choose a task").waitFor();
+    await page.getByText("Select a task").waitFor();
+    assert.equal((await variablesOf(instance)).item, '"mead"');
   });
-  assert.equal((await variablesOf(instance)).item, '"mead"');
+});
+
+test("a typed date is submitted, but not without its time", async () => {
+  const components = [
+    field("datetime", "at", dateAndTime),
+    field("expression", "copy", { expression: "=at", computeOn: "change" }),
+  ];
+  await withForm(components, {}, async (page, instance) => {
+    await page.locator(".flatpickr-input").fill("02/03/2031");
+    await page.keyboard.press("Control+Enter");
+    await page.getByText("Date and time must both be entered.").waitFor();
+    await hasFocus(page.locator(".flatpickr-input"));
+    await page.getByLabel("Time").fill("10:30");
+    await page.keyboard.press("Control+Enter");
+    await page.getByText("Select a task").waitFor();
+    const at = '"2031-03-02T10:30+01:00"';
+    assert.deepEqual(await variablesOf(instance), { at, copy: at });
+  });
+});
+
+test("a hidden variable is only sent if it was replaced", async () => {
+  const components = [
+    field("textfield", "hiddenIban", { ...required, defaultValue: "none" }),
+    field("number", "hiddenSalary"),
+    field("checkbox", "hiddenFlag"),
+    field("textfield", "hiddenBank.code"),
+    field("textfield", "hiddenPin"),
+    field("expression", "bonus", { expression: "=hiddenSalary / 10", computeOn: "change" }),
+  ];
+  const variables = {
+    hiddenIban: "DE02",
+    hiddenSalary: 5,
+    hiddenFlag: true,
+    hiddenBank: { code: "1" },
+    hiddenPin: "1",
+  };
+  await withForm(components, variables, async (page) => {
+    await page.getByText("will not be set: bonus").waitFor();
+    assert.equal(await page.getByText("Hidden value.").count(), 5);
+    assert.ok(await page.getByLabel("hiddenBank.code").isDisabled());
+    await page.getByLabel("hiddenPin").fill("new pin");
+    assert.doesNotMatch(await page.evaluate(() => JSON.stringify(sessionStorage)), /new pin/);
+    assert.equal(await complete(page), '{"variables":{"hiddenPin":"new pin"}}');
+  });
+});
+
+test("untouched values keep their type, digits and members", async () => {
+  const components = [
+    field("number", "serial"),
+    field("number", "typed"),
+    field("textfield", "zip"),
+    field("textarea", "essay"),
+    field("select", "colour", { valuesExpression: '=["red"]' }),
+    field("datetime", "at", dateAndTime),
+    field("filepicker", "scans"),
+    field("textfield", "customer.city"),
+    field("expression", "twice", { expression: "=count(lines) * 2", computeOn: "change" }),
+    {
+      type: "dynamiclist",
+      path: "lines",
+      isRepeating: true,
+      allowAddRemove: true,
+      components: [field("number", "units")],
+    },
+  ];
+  const big = "1234567890123456789";
+  const variables =
+    read(`{"serial":${big},"zip":10115,"essay":"${"a".repeat(20_000)}","colour":"teal",
+    "at":"2030-01-02T03:04:05.678Z","scans":[{"documentId":"d"}],"customer":{"id":${big},"city":"Ulm"},
+    "lines":[{"id":1,"units":1},{"id":${big},"units":2}]}`);
+  await withForm(components, variables, async (page) => {
+    assert.equal(await page.getByLabel("serial").inputValue(), big);
+    assert.equal((await page.getByLabel("essay").inputValue()).length, 20_000);
+    await page.getByLabel("typed").fill(big);
+    await page.getByLabel("Time").press("Tab");
+    await page.getByLabel("customer.city").fill("Bonn");
+    await page.getByLabel("units").last().fill("1");
+    await page.locator(".fjs-repeat-row-remove").first().press("Enter");
+    assert.deepEqual(
+      read((await complete(page)) ?? ""),
+      read(
+        `{"variables":{"customer":{"id":${big},"city":"Bonn"},"lines":[{"id":${big},"units":1}],"typed":${big},"twice":2}}`,
+      ),
+    );
+  });
+});
+
+test("variables that changed while the form was open are not overwritten", async () => {
+  const components = ["customer.city", "note", "late"].map((key) => field("textfield", key));
+  await withForm(components, { customer: { city: "Ulm", level: 1 } }, async (page, instance) => {
+    await page.getByLabel("customer.city").fill("Bonn");
+    await page.getByLabel("note").fill("kept");
+    const variables = { customer: { city: "Ulm", level: 2 }, late: "set by a worker" };
+    await api("PUT", `/element-instances/${instance}/variables`, { variables });
+    await button(page, "Complete task").click();
+    await page.getByText("changed while it was open").waitFor();
+    await page.getByText("enter your changes to them again: customer").waitFor();
+    await page.getByLabel("customer.city").fill("Bonn");
+    assert.equal(
+      await complete(page),
+      '{"variables":{"customer":{"city":"Bonn","level":2},"note":"kept"}}',
+    );
+  });
+});
+
+test("files are uploaded, and a failed upload leaves the task open", async () => {
+  const components = [
+    field("filepicker", "claim.scans", { multiple: true }),
+    field("number", "total"),
+  ];
+  const use = async (page: Page, instance: string) => {
+    await page.locator("input[type=file]").setInputFiles([file('ä "1".pdf'), file("b.pdf")]);
+    await button(page, "Back to list").click();
+    await rows(page).click();
+    await page.getByText("2 files selected").waitFor();
+    await page.route("**/v2/documents", (route) => route.abort(), { times: 1 });
+    await button(page, "Complete task").click();
+    await page.getByText("could not be uploaded").waitFor();
+    await picture(page, "form-upload");
+    await fitsScreen(page);
+    await isAccessible(page);
+    assert.equal((await taskOf(instance)).state, "CREATED");
+    await complete(page);
+
+    const { scans } = JSON.parse((await variablesOf(instance)).claim ?? "");
+    assert.equal(scans[0].metadata.fileName, 'ä "1".pdf');
+    assert.equal(scans[0].metadata.contentType, "application/pdf");
+    const id = await deployTask([{ type: "documentPreview", dataSource: "=scans" }]);
+    await page.goto(`/tasks/${(await taskOf(await start(id, { scans }))).userTaskKey}`);
+    for (const link of [
+      button(page, "Download b.pdf"),
+      page.getByRole("link", { name: "b.pdf" }),
+    ]) {
+      const [download] = await Promise.all([page.waitForEvent("download"), link.click()]);
+      assert.equal(await readFile(await download.path(), "utf8"), "content of b.pdf");
+    }
+  };
+  await withForm(components, {}, use, { width: 390, colours: "dark" });
+});
+
+test("variables in templates stay text", async () => {
+  const name = "<img src=x onerror=alert(1)> [link](/x) *a* `b` | www.example.test &amp;";
+  const templates = [
+    "**{{name}}**",
+    "`{{name}}`",
+    "=name",
+    '="**" + name + "**"',
+    "{{#loop names}}{{this}}{{/loop}}",
+  ];
+  const components = [
+    ...templates.map((text) => ({ type: "text", text })),
+    { type: "html", content: "<p>{{name}}</p>" },
+    { type: "text", text: "[Order]({{url}})" },
+    field("textfield", "note", { label: "{{name}}" }),
+  ];
+  const url = `${address}/orders?a=1&b=(2)`;
+  await withForm(components, { name, names: [name], url }, async (page) => {
+    const shown = page.locator(".fjs-form-field-text, .fjs-form-field-html");
+    await page.getByLabel(name).waitFor();
+    const texts = (await shown.allTextContents()).map((text) => text.trim());
+    assert.deepEqual(texts, [...Array(6).fill(name), "Order"]);
+    assert.equal(await shown.locator("img, em").count(), 0);
+    assert.equal(await shown.locator("strong").count(), 2);
+    assert.equal(await shown.locator("a").getAttribute("href"), url);
+  });
+});
+
+test("a start form uploads files, and copies no hidden variable", async () => {
+  const id = newId();
+  const model = process(id, [`${id}-work`]).replace(
+    '<bpmn:startEvent id="start"/>',
+    `<bpmn:startEvent id="start"><bpmn:extensionElements><zeebe:formDefinition formId="${id}"/></bpmn:extensionElements></bpmn:startEvent>`,
+  );
+  const components = [
+    field("textfield", "hiddenIban"),
+    field("textfield", "city"),
+    field("filepicker", "scans"),
+  ];
+  await deploy({ "start.form": schema(id, components), "start.bpmn": model });
+  const earlier = await start(id, { hiddenIban: "DE02", city: "Ulm" });
+  await withPage(`/processes/${id}`, async (page) => {
+    await button(page, "Start an instance").click();
+    await page.getByLabel("Copy variables from").selectOption(earlier);
+    await page.getByText("Hidden variables are not copied: hiddenIban").waitFor();
+    await button(page, "Use JSON").click();
+    assert.deepEqual(JSON.parse(await page.getByLabel("Variables, as JSON").inputValue()), {
+      city: "Ulm",
+    });
+    await button(page, "Use the form").click();
+    await page.locator("input[type=file]").setInputFiles(file("a.pdf"));
+    await page.getByLabel("Business ID (optional)").fill(id);
+    const request = page.waitForRequest("**/v2/process-instances");
+    await page.locator(".finish .primary").click();
+    const { variables, businessId } = (await request).postDataJSON();
+    assert.deepEqual(
+      [variables.hiddenIban, variables.city, variables.scans[0].metadata.fileName, businessId],
+      ["", "Ulm", "a.pdf", id],
+    );
+    await page.getByRole("heading", { name: /Running/, level: 1 }).waitFor();
+  });
 });

@@ -49,7 +49,7 @@ export async function withPage(
     colorScheme: options.colours ?? "light",
     // While a dialog appears, its colours are not yet those that people read.
     reducedMotion: "reduce",
-    viewport: { width: options.width ?? 1440, height: 900 },
+    viewport: { width: options.width ?? 1440, height: options.width === 390 ? 844 : 900 },
     locale: "en-GB",
     timezoneId: "Europe/Berlin",
   });
@@ -117,6 +117,12 @@ export async function tabTo(page: Page, target: Locator): Promise<void> {
     await page.keyboard.press("Tab");
   }
   assert.fail(`the keyboard does not get to ${target}`);
+}
+
+/** Fails if the page scrolls sideways. */
+export async function fitsScreen(page: Page): Promise<void> {
+  const excess = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+  assert.ok(excess <= 0, `${page.url()} is ${excess} px too wide`);
 }
 
 /** Takes a picture of the page, if pictures are wanted. */

@@ -1,47 +1,280 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { picture, withPage } from "./page.ts";
-import { api, deploy, process, start } from "./world.ts";
+import type { Page } from "playwright-core";
+import { exported, fitsScreen, isAccessible, picture, tabTo, withPage } from "./page.ts";
+import {
+  button,
+  complete,
+  deployTask,
+  field,
+  hasFocus,
+  newId,
+  rows,
+  schema,
+  taskOf,
+  variablesOf,
+} from "./user-tasks.ts";
+import { api, deploy, process, start, takeJobs } from "./world.ts";
 
-/** Starts a process with a task for a person; its id is new, so that the test can run again. */
-async function approval(): Promise<{ id: string; instance: string }> {
-  const id = `approval-${Date.now()}`;
+const note = [field("textfield", "note")];
+const NATIVE = "<zeebe:userTask/>";
+const SCHEDULED =
+  '<zeebe:assignmentDefinition candidateGroups="=[group]"/><zeebe:taskSchedule dueDate="=due"/>';
+const BOBS = '<zeebe:assignmentDefinition assignee="bob"/>';
+
+async function signIn(page: Page, name: string): Promise<void> {
+  await page.getByLabel("Username").fill(name);
+  await page.keyboard.press("Tab");
+}
+
+/** Waits until the rows are those of these business ids. */
+const lists = (page: Page, ...ids: string[]) =>
+  page.waitForFunction(
+    (expected) =>
+      document
+        .querySelector(".inbox")
+        ?.textContent?.match(/LN-\d+/g)
+        ?.join() === expected,
+    ids.join(),
+  );
+
+test("a task is claimed, unassigned and completed by keyboard", async () => {
+  const id = newId();
   await deploy({ "approval.bpmn": process(id, ["approve"], "user") });
-  return { id, instance: await start(id, { amount: 250 }) };
-}
-
-async function isApproved(instance: string): Promise<void> {
-  const ended = await api<{ state: string }>("GET", `/process-instances/${instance}`);
-  assert.equal(ended.state, "COMPLETED");
-}
-
-test("a task is taken and completed by keyboard", async () => {
-  const { id, instance } = await approval();
-  await withPage("/tasks", async (page) => {
-    await page.getByLabel("You are").fill("ada");
-    await page.keyboard.press("Tab");
-    await page.getByRole("link", { name: id }).focus();
+  const instance = await start(id, { amount: 250 });
+  await withPage(`/tasks?process=${id}`, async (page) => {
+    await signIn(page, "ada");
+    await tabTo(page, rows(page));
     await page.keyboard.press("Enter");
     await page.getByText('"amount": 250').waitFor();
-    await picture(page, "task");
-    await page.getByLabel(/Variables to set/).focus();
+    await hasFocus(page.getByLabel(/Variables to set/));
     await page.keyboard.press("Control+A");
     await page.keyboard.type('{"approved": true}');
-    await page.keyboard.press("Control+Enter");
-    await page.getByText("Choose a task").waitFor();
+    await page.keyboard.press("Shift+Tab");
+    await page.keyboard.press("Enter");
+    await page.getByText("Assigned to me").nth(1).waitFor();
+    await button(page, "Unassign").press("Enter");
+    await button(page, "Claim").press("Control+Enter");
+    await page.getByText("Select a task").waitFor();
   });
-  await isApproved(instance);
+  const { state, assignee } = await taskOf(instance);
+  assert.deepEqual([state, assignee], ["COMPLETED", "ada"]);
+  assert.equal((await variablesOf(instance)).approved, "true");
 });
 
-test("a task is taken and completed by mouse", async () => {
-  const { id, instance } = await approval();
-  await withPage("/tasks", async (page) => {
-    await page.getByLabel("You are").fill("ada");
-    await page.getByRole("link", { name: id }).click();
-    await page.getByRole("button", { name: "Take it" }).click();
-    await page.getByText("ada has this task.").waitFor();
-    await page.getByRole("button", { name: "Complete the task" }).click();
-    await page.getByText("Choose a task").waitFor();
+test("the keyboard leads from task to task, and drafts are kept", async () => {
+  const id = await deployTask(note);
+  const instances = await Promise.all(Array.from({ length: 60 }, () => start(id)));
+  await withPage(`/tasks?process=${id}`, async (page) => {
+    const input = page.getByLabel("note");
+    const opens = async (key: string) => {
+      const before = page.url();
+      await page.keyboard.press(key);
+      await page.waitForURL((url) => url.href !== before);
+      await hasFocus(input);
+    };
+    await page.getByRole("heading", { name: "60 tasks" }).waitFor();
+    await signIn(page, "ann");
+    await tabTo(page, rows(page).first());
+    await page.keyboard.press("End");
+    await rows(page).nth(59).waitFor();
+    await page.keyboard.press("ArrowDown");
+    await opens("Enter");
+    const first = page.url();
+    await page.keyboard.type("half done");
+    await rows(page).nth(50).getByText("Draft").waitFor();
+    await opens("Alt+ArrowDown");
+    assert.equal(await input.inputValue(), "");
+    const second = page.url();
+    await page.keyboard.type("kept");
+    await opens("Alt+ArrowUp");
+    await opens("Control+Enter");
+    assert.equal(page.url(), second);
+    await page.getByRole("heading", { name: "59 tasks" }).waitFor();
+    await page.keyboard.press("Escape");
+    await hasFocus(rows(page).nth(50));
+
+    await page.goto(second);
+    assert.equal(await input.inputValue(), "kept");
+    await button(page, "Discard draft").click();
+    await hasFocus(input);
+    assert.equal(await input.inputValue(), "");
+    await page.goto(first);
+    await page.locator(".assignee", { hasText: "Completed by ann" }).locator("time").waitFor();
+    assert.equal(await input.inputValue(), "half done");
+    assert.ok(!(await input.isEditable()));
   });
-  await isApproved(instance);
+  // Other tests expect their tasks among the first rows.
+  const filter = { processInstanceKey: { $in: instances } };
+  await api("POST", "/process-instances/cancellation", { filter });
+});
+
+test("filters, order and export cover both kinds of tasks", async () => {
+  const id = await deployTask(note, NATIVE + SCHEDULED);
+  await start(id, { group: "credit", due: null }, "LN-1");
+  await start(id, { group: "legal", due: "2099-01-02T00:00:00Z" }, "LN-2");
+  await deployTask(note, SCHEDULED, id);
+  await start(id, { group: "credit", due: "2099-01-03T00:00:00+01:00[Europe/Berlin]" }, "LN-3");
+  await start(id, { group: "legal", due: "2001-01-01T00:00:00Z" }, "LN-24");
+  await withPage("/tasks", async (page) => {
+    await page.getByLabel("Process", { exact: true }).selectOption(id);
+    await page.getByLabel("Sort by").selectOption("Due date");
+    await lists(page, "LN-24", "LN-2", "LN-3", "LN-1");
+    await rows(page).first().getByText("Overdue").waitFor();
+    await page.getByLabel("Candidate group").fill("credit");
+    await lists(page, "LN-3", "LN-1");
+    assert.deepEqual((await exported(page, /CSV/)).match(/LN-\d+/g), ["LN-3", "LN-1"]);
+    await page.getByLabel("Candidate group").fill("");
+    await page.getByLabel("Name, business ID or assignee").fill("ln-2");
+    await lists(page, "LN-24", "LN-2");
+  });
+});
+
+test("another user's task is read-only until it is taken over", async () => {
+  const id = await deployTask([...note, { type: "button", label: "Send" }], NATIVE + BOBS);
+  const instance = await start(id);
+  await withPage(`/tasks?process=${id}`, async (page) => {
+    await signIn(page, "ann");
+    await rows(page).click();
+    assert.ok(!(await page.getByLabel("note").isEditable()));
+    await button(page, "Send").click();
+    await page.keyboard.press("Control+Enter");
+    await button(page, "Take over").click();
+    await page.getByRole("dialog").getByRole("button", { name: "Take over" }).click();
+    await page.getByLabel("note").fill("too early");
+    await page.locator(".top input").press("Control+Enter");
+    await page.getByLabel("note").fill("final");
+    await button(page, "Send").click();
+    await page.getByText("Select a task").waitFor();
+  });
+  assert.equal((await taskOf(instance)).assignee, "ann");
+  assert.equal((await variablesOf(instance)).note, '"final"');
+});
+
+test("a task that was reassigned unnoticed is not completed", async () => {
+  const instance = await start(await deployTask(note, NATIVE + BOBS));
+  const { userTaskKey } = await taskOf(instance);
+  await withPage("/tasks", async (page) => {
+    await signIn(page, "bob");
+    await page.route("**/v2/changes", (route) => route.abort());
+    await page.goto(`/tasks/${userTaskKey}`);
+    await page.getByLabel("note").waitFor();
+    await api("POST", `/user-tasks/${userTaskKey}/assignment`, { assignee: "eve" });
+    await button(page, "Complete task").click();
+    await page.getByText("it is now assigned to eve").waitFor();
+  });
+  assert.equal((await taskOf(instance)).state, "CREATED");
+});
+
+test("a task that waits for a listener says so and is read-only", async () => {
+  const id = newId();
+  const events = ["creating", "assigning", "updating", "completing", "canceling"];
+  const listeners = events.map(
+    (event) => `<zeebe:taskListener eventType="${event}" type="${id}"/>`,
+  );
+  await deployTask(
+    note,
+    `${NATIVE}<zeebe:taskListeners>${listeners.join("")}</zeebe:taskListeners>`,
+    id,
+  );
+  const instance = await start(id);
+  await withPage(`/tasks?process=${id}`, async (page) => {
+    const release = async (event: string, body = {}) => {
+      await page.getByText(`waiting for its ${event} listener`).waitFor();
+      await rows(page).getByText("Waiting for listener").waitFor();
+      assert.equal(
+        await page.getByRole("button", { name: /^(Complete task|Claim|Unassign)$/ }).count(),
+        0,
+      );
+      await api("POST", `/jobs/${(await takeJobs(id))[0]?.jobKey}/completion`, body);
+    };
+    await signIn(page, "ann");
+    await rows(page).click();
+    await release("creating");
+    await page.getByLabel("note").fill("kept");
+    await button(page, "Claim").click();
+    await release("assigning");
+    const path = `/user-tasks/${(await taskOf(instance)).userTaskKey}`;
+    await Promise.all([api("PATCH", path, { changeset: { priority: 60 } }), release("updating")]);
+    await page.locator(".fjs-input:not([readonly])").press("Control+Enter");
+    await release("completing", {
+      result: { type: "userTask", denied: true, deniedReason: "Too short" },
+    });
+    await page.getByRole("alert").getByText("Too short").waitFor();
+    await button(page, "Complete task").waitFor();
+    assert.equal(await page.getByLabel("note").inputValue(), "kept");
+    await Promise.all([
+      api("POST", `/process-instances/${instance}/cancellation`, {}),
+      release("canceling"),
+    ]);
+    await page.locator(".assignee", { hasText: "Cancelled" }).waitFor();
+  });
+});
+
+test("a task of a suspended instance waits until it is resumed", async () => {
+  const id = await deployTask(note);
+  const instance = await start(id);
+  await api("POST", `/process-instances/${instance}/suspension`, {});
+  const { userTaskKey } = await taskOf(instance);
+  await assert.rejects(api("POST", `/user-tasks/${userTaskKey}/completion`, {}), /suspended/);
+  await withPage(`/tasks?process=${id}`, async (page) => {
+    await rows(page).getByText("Suspended").click();
+    assert.ok(!(await page.getByLabel("note").isEditable()));
+    await api("POST", `/process-instances/${instance}/resumption`, {});
+    await page.getByLabel("note").fill("resumed");
+    await complete(page);
+  });
+});
+
+test("job-based tasks are completed with embedded and deployed forms", async () => {
+  const id = newId();
+  const local = '<zeebe:ioMapping><zeebe:input source="=2 + 3" target="level"/></zeebe:ioMapping>';
+  const components = [{ type: "text", text: "Level {{level}} in {{city}}" }, ...note];
+  const embedded = process(id, ["Review"], "user")
+    .replace(NATIVE, `<zeebe:formDefinition formKey="camunda-forms:bpmn:inline"/>${local}`)
+    .replace(
+      "<bpmn:startEvent",
+      `<bpmn:extensionElements><zeebe:userTaskForm id="inline">${schema(id, components)}</zeebe:userTaskForm></bpmn:extensionElements>$&`,
+    );
+  await deploy({ "embedded.bpmn": embedded });
+  const first = await start(id, { level: 1, city: "Ulm" }, "LN-1");
+  await deployTask(components, BOBS, id);
+  await withPage(`/tasks?process=${id}`, async (page) => {
+    await rows(page).click();
+    await page.getByText("Level 5 in Ulm").waitFor();
+    await page.getByLabel("note").fill("done");
+    await complete(page);
+    assert.equal((await variablesOf(first)).note, '"done"');
+    await start(id, { level: 1, city: "Bonn" }, "LN-2");
+    await lists(page, "LN-2");
+    await rows(page).click();
+    await page.getByText("Level 1 in Bonn").waitFor();
+    await button(page, "Take over").click();
+    await page.getByRole("dialog").getByRole("button", { name: "Take over" }).click();
+    await page.getByLabel("note").fill("also done");
+    await complete(page);
+    await button(page, "Completed").click();
+    await lists(page, "LN-2", "LN-1");
+  });
+});
+
+test("on a phone, the task takes the place of the list", async () => {
+  const id = await deployTask(note);
+  await start(id, {}, "L".repeat(100));
+  const use = async (page: Page) => {
+    await rows(page).waitFor();
+    await fitsScreen(page);
+    await isAccessible(page);
+    await rows(page).click();
+    await page.getByLabel("note").waitFor();
+    assert.ok(await rows(page).isHidden());
+    const box = await page.getByLabel("note").boundingBox();
+    assert.ok(box && box.y < 700);
+    await picture(page, "task-phone");
+    await fitsScreen(page);
+    await isAccessible(page);
+    await complete(page);
+    await page.getByText("No tasks match the filters").waitFor();
+  };
+  await withPage(`/tasks?process=${id}`, use, { width: 390, colours: "dark" });
 });

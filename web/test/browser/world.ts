@@ -25,8 +25,12 @@ export async function deploy(files: Record<string, string>): Promise<void> {
 }
 
 /** Starts an instance and gives its key. */
-export async function start(process: string, variables: object = {}): Promise<string> {
-  const body = { processDefinitionId: process, variables };
+export async function start(
+  process: string,
+  variables: object = {},
+  businessId?: string,
+): Promise<string> {
+  const body = { processDefinitionId: process, variables, businessId };
   const started = await api<{ processInstanceKey: string }>("POST", "/process-instances", body);
   return started.processInstanceKey;
 }

@@ -9,6 +9,7 @@ use crate::common::{Place, repository, text_of};
 fn console_works_in_a_browser() {
     let mut place = Place::new(2);
     place.serve_rest();
+    place.set("ZEEBE_BROKER_INDEX_HIDDENVARIABLES", "hidden*");
     let address = place.variable("CAMUNDA_REST_ADDRESS").to_owned();
     let broker = place.start();
     let output = place

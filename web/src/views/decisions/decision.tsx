@@ -1,7 +1,8 @@
 // One decision: its table, what it decided, and what it would decide.
 
-import { useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { call, callForText, search } from "../../api/client.ts";
+import { write } from "../../json.ts";
 import { useLoaded } from "../../live.ts";
 import { address, refine } from "../../router.ts";
 import { JsonField, type Values } from "../../ui/form.tsx";
@@ -9,6 +10,7 @@ import { Empty, Failure, Title } from "../../ui/parts.tsx";
 import { Time } from "../../ui/time.tsx";
 import type { Definition, Evaluated, Evaluation, Explanation } from "./data.ts";
 import { EvaluatedList } from "./index.tsx";
+import { exampleInputs } from "./inputs.ts";
 import { Table } from "./table.tsx";
 
 export function Decision({ id, query }: { id: string; query: URLSearchParams }) {
@@ -33,10 +35,19 @@ export function Decision({ id, query }: { id: string; query: URLSearchParams }) 
   const [tried, setTried] = useState<Explanation>();
   const all = versions.data?.items ?? [];
   const asked = evaluated.data?.decisionDefinitionKey ?? query.get("version");
-  const shown = all.find((one) => one.decisionDefinitionKey === asked) ?? all[0];
-  if (versions.error) return <Failure error={versions.error} />;
+  const shown =
+    all.find((one) => one.decisionDefinitionKey === asked || String(one.version) === asked) ??
+    all[0];
+  const key = shown?.decisionDefinitionKey;
+  const xml = useLoaded(
+    async (signal) => key && callForText(`/decision-definitions/${key}/xml`, signal),
+    [key],
+    { live: false },
+  );
+  useEffect(() => setTried(undefined), [key, evaluatedKey]);
+  if (versions.error && !versions.data) return <Failure error={versions.error} />;
   if (!versions.data) return null;
-  if (!shown) return <Empty title={`No decision has the id ${id}.`} />;
+  if (!shown) return <Empty title={`No decision has the ID ${id}.`} />;
   const explanation = evaluated.data ?? tried;
   return (
     <>
@@ -47,25 +58,32 @@ export function Decision({ id, query }: { id: string; query: URLSearchParams }) 
       >
         {shown.name || id}
       </Title>
-      <section class="panel" aria-label="The decision">
-        <Modelled
-          definition={shown}
-          matched={explanation?.matchedRules.map((rule) => rule.ruleId) ?? []}
-        />
+      <section class="panel" aria-label="Decision">
+        <Failure error={xml.error} />
+        {xml.data && (
+          <Table
+            xml={xml.data}
+            decision={id}
+            matched={explanation?.matchedRules.map((rule) => rule.ruleId) ?? []}
+          />
+        )}
       </section>
       <div class="columns">
         <section class="panel" aria-labelledby="why">
           <header>
-            <h2 id="why">{evaluated.data ? "Why it decided so" : "Try it"}</h2>
+            <h2 id="why">{evaluated.data ? "Inputs and result" : "Test decision"}</h2>
             {evaluated.data && <Time at={evaluated.data.evaluationDate} />}
-            {evaluated.data && <a href={address(["decisions", id])}>Try other inputs</a>}
+            {evaluated.data && <a href={address(["decisions", id])}>Test with other inputs</a>}
           </header>
           <div class="inside">
             <Failure error={evaluated.error} />
+            {evaluated.data?.evaluationFailure && (
+              <Failure error={new Error(evaluated.data.evaluationFailure)} />
+            )}
             {evaluated.data ? (
               <Explained {...evaluated.data} />
             ) : (
-              <Try definition={shown} tried={setTried} />
+              xml.data && <Try key={key} definition={shown} xml={xml.data} tried={setTried} />
             )}
           </div>
         </section>
@@ -92,19 +110,6 @@ function Versions({ all, shown }: { all: Definition[]; shown: Definition }) {
   );
 }
 
-function Modelled({ definition, matched }: { definition: Definition; matched: string[] }) {
-  const path = `/decision-definitions/${definition.decisionDefinitionKey}/xml`;
-  const { data: xml, error } = useLoaded((signal) => callForText(path, signal), [path], {
-    live: false,
-  });
-  return (
-    <>
-      <Failure error={error} />
-      {xml && <Table xml={xml} decision={definition.decisionDefinitionId} matched={matched} />}
-    </>
-  );
-}
-
 function Explained({ result, evaluatedInputs, matchedRules }: Explanation & { result: string }) {
   return (
     <dl class="facts">
@@ -116,7 +121,7 @@ function Explained({ result, evaluatedInputs, matchedRules }: Explanation & { re
           </dd>
         </>
       ))}
-      <dt>Rules that matched</dt>
+      <dt>Matched rules</dt>
       <dd>{matchedRules.map((rule) => rule.ruleIndex).join(", ") || "none"}</dd>
       <dt>Result</dt>
       <dd>
@@ -126,27 +131,38 @@ function Explained({ result, evaluatedInputs, matchedRules }: Explanation & { re
   );
 }
 
-/** Evaluates the decision with inputs that the reader gives. It changes nothing but the history. */
-function Try({ definition, tried }: { definition: Definition; tried: (why: Explanation) => void }) {
-  const values = useRef<Values>(() => undefined);
+/** Evaluates the decision in a dry run, which is not recorded. */
+function Try(props: { definition: Definition; xml: string; tried: (why?: Explanation) => void }) {
+  const { definition, xml, tried } = props;
+  const inputs = useMemo(
+    () => write(exampleInputs(xml, definition.decisionDefinitionId), 2),
+    [xml],
+  );
+  const values = useRef<Values>(async () => undefined);
   const [answer, setAnswer] = useState<Evaluation>();
   const [error, setError] = useState<Error>();
   const evaluate = async (event: Event) => {
     event.preventDefault();
-    const variables = values.current?.();
+    const variables = (await values.current?.())?.variables;
     if (!variables) return;
     setError(undefined);
     try {
       const body = { decisionDefinitionKey: definition.decisionDefinitionKey, variables };
-      const evaluation = await call<Evaluation>("POST", "/decision-definitions/evaluation", {
-        body,
-      });
+      const evaluation = await call<Evaluation>(
+        "POST",
+        "/decision-definitions/evaluation?dryRun=true",
+        {
+          body,
+        },
+      );
       setAnswer(evaluation);
       const own = evaluation.evaluatedDecisions.find(
         (one) => one.decisionDefinitionId === definition.decisionDefinitionId,
       );
-      if (own) tried(own);
+      tried(own);
     } catch (failure) {
+      setAnswer(undefined);
+      tried(undefined);
       setError(failure as Error);
     }
   };
@@ -155,7 +171,12 @@ function Try({ definition, tried }: { definition: Definition; tried: (why: Expla
   );
   return (
     <form class="work" onSubmit={evaluate}>
-      <JsonField label="Inputs" hint='Variables as JSON, such as {"amount": 250}' values={values} />
+      <JsonField
+        label="Inputs"
+        hint="Variables as JSON. The evaluation is not recorded."
+        initial={inputs}
+        values={values}
+      />
       <p>
         <button type="submit" class="primary">
           Evaluate

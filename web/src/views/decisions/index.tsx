@@ -37,8 +37,8 @@ const Decisions: View = ({ place }) => {
                 </a>
               ),
             },
-            { title: "Id", cell: (item) => <code>{item.decisionDefinitionId}</code> },
-            { title: "In", cell: (item) => item.decisionRequirementsName },
+            { title: "ID", cell: (item) => <code>{item.decisionDefinitionId}</code> },
+            { title: "DRD", isMinor: true, cell: (item) => item.decisionRequirementsName },
             { title: "Version", width: "90px", isNumber: true, cell: (item) => item.version },
           ]}
           empty={
@@ -65,7 +65,7 @@ export function EvaluatedList({
   return (
     <section class="panel" aria-labelledby="decided">
       <header>
-        <h2 id="decided">Decided last</h2>
+        <h2 id="decided">Recent evaluations</h2>
         <div class="actions">
           <Export<Evaluated>
             name="decisions"
@@ -82,8 +82,8 @@ export function EvaluatedList({
         itemKey={(item) => item.decisionEvaluationInstanceKey}
         columns={[
           {
-            title: "When",
-            width: "190px",
+            title: "Evaluated",
+            width: "140px",
             cell: (item) => (
               <a
                 href={address(["decisions", item.decisionDefinitionId], {
@@ -114,11 +114,11 @@ export function EvaluatedList({
                   {item.processInstanceKey}
                 </a>
               ) : (
-                <span class="muted">asked directly</span>
+                <span class="muted">Standalone</span>
               ),
           },
         ]}
-        empty={<Empty title="Nothing has been decided yet." />}
+        empty={<Empty title="No evaluations yet" />}
       />
     </section>
   );

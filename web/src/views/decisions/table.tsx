@@ -29,7 +29,8 @@ export function Table(props: { xml: string; decision: string; matched: readonly 
   return (
     <>
       <Failure error={error} />
-      <div class="decision-table" ref={box} />
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the arrow keys scroll a wide table. */}
+      <div class="decision-table" role="group" aria-label="Decision logic" tabIndex={0} ref={box} />
     </>
   );
 }

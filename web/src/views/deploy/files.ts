@@ -6,6 +6,8 @@ import { go } from "../../router.ts";
 export interface Chosen {
   name: string;
   text: string;
+  /** The bytes are deployed, since the text is a guess unless the file is UTF-8. */
+  bytes: ArrayBuffer;
 }
 
 /** Larger files are no models, and would fill the page's memory. */
@@ -28,13 +30,20 @@ export async function choose(files: Iterable<File>): Promise<void> {
   const all = [...files];
   const large = all.find((file) => file.size > BYTES_MAX);
   // Nothing is left out in silence: what is deployed would lack a part.
-  if (large)
-    return alert(`${large.name} has more than 16 MB, so it is no model. Nothing was added.`);
-  const read = await Promise.all(
-    all.map(async (file) => ({ name: file.name, text: await file.text() })),
-  );
+  if (large) return alert(`${large.name} exceeds the limit of 16 MB. No file was added.`);
+  const read = await Promise.all(all.map(readFile));
   const names = new Set(read.map((file) => file.name));
   setChosen([...chosen.filter((file) => !names.has(file.name)), ...read]);
+}
+
+async function readFile(file: File): Promise<Chosen> {
+  const bytes = await file.arrayBuffer();
+  const start = new TextDecoder("latin1").decode(bytes.slice(0, 100));
+  const marked = { ÿþ: "utf-16le", þÿ: "utf-16be" }[start.slice(0, 2)];
+  const declared = /^<\?xml[^>]*encoding=["'](iso-8859-(?:[1-9]|15)|windows-125[0-8])["']/i.exec(
+    start,
+  )?.[1];
+  return { name: file.name, text: new TextDecoder(marked ?? declared).decode(bytes), bytes };
 }
 
 export function setChosen(files: Chosen[]): void {

@@ -45,7 +45,7 @@ const Deploy: View = () => {
     setError(undefined);
     setProblems([]);
     const body = new FormData();
-    for (const { name, text } of files) body.append("resources", new Blob([text]), name);
+    for (const { name, bytes } of files) body.append("resources", new Blob([bytes]), name);
     try {
       const answer = await call<Deployment>("POST", "/deployments", { body });
       setChosen([]);
@@ -96,7 +96,7 @@ function Choose({ isFirst }: { isFirst: boolean }) {
   return (
     <label class="drop">
       <strong>{isFirst ? "Drop files here" : "Drop more files here"}</strong>
-      <span class="muted">or choose them: processes, decisions and forms, several at once</span>
+      <span class="muted">or choose BPMN, DMN and form files</span>
       <input
         type="file"
         multiple
@@ -126,7 +126,7 @@ function Resource({ file, problems }: { file: Chosen; problems: Problem[] }) {
   const [selected, setSelected] = useState<string>();
   const [model, setModel] = useState<ModelElement[]>([]);
   const marks = useMemo(() => marksOf(problems), [problems.length, file.text]);
-  const isProcess = file.name.endsWith(".bpmn");
+  const isProcess = file.name.toLowerCase().endsWith(".bpmn");
   const nameOf = (id: string) => model.find((element) => element.id === id)?.name ?? id;
   return (
     <section class="panel" aria-label={file.name}>
@@ -138,7 +138,7 @@ function Resource({ file, problems }: { file: Chosen; problems: Problem[] }) {
           class="plain"
           onClick={() => setChosen(chosenFiles().filter((one) => one.name !== file.name))}
         >
-          Leave out
+          Remove
         </button>
       </header>
       {problems.length > 0 && (
@@ -196,9 +196,9 @@ function Done({ deployment }: { deployment: Deployment }) {
                 })}
               >
                 {process.processDefinitionId}
-              </a>{" "}
-              version {process.processDefinitionVersion}
+              </a>
             </h2>
+            <span class="muted">version {process.processDefinitionVersion}</span>
           </header>
           <div class="inside">
             <Start

@@ -1,28 +1,30 @@
 // Starts an instance: with the start form, with JSON, or with the variables of an earlier one.
 
 import { useRef, useState } from "preact/hooks";
-import { call, type Page, search } from "../../api/client.ts";
+import { call, search } from "../../api/client.ts";
+import { allVariables, type FormInput, formInput, startForm } from "../../form/sources.ts";
+import { withDocuments } from "../../form/upload.ts";
 import { write } from "../../json.ts";
 import { useLoaded } from "../../live.ts";
 import { address, go } from "../../router.ts";
 import { Form, JsonField, type Values } from "../../ui/form.tsx";
 import { Failure } from "../../ui/parts.tsx";
-import type { Instance, Variable } from "../instance/data.ts";
-import { formAt } from "../tasks/data.ts";
+import type { Instance } from "../instance/data.ts";
 import { firstValues } from "./earlier.ts";
 
 /** Earlier instances that are offered. */
 const EARLIER = 20;
 
 export function Start({ definition, process }: { definition: string; process: string }) {
-  const values = useRef<Values>(() => undefined);
+  const values = useRef<Values>(async () => undefined);
   const [error, setError] = useState<Error>();
   const [isBusy, setBusy] = useState(false);
   const [like, setLike] = useState("");
+  const [businessId, setBusinessId] = useState("");
   const [isPlain, setPlain] = useState(false);
   const content = useLoaded(
     async (signal) => {
-      const schema = await formAt(`/process-definitions/${definition}/form`, signal);
+      const schema = await startForm(definition, process, signal).catch(setError);
       const filter = { processDefinitionId: process };
       const sort = [{ field: "startDate", order: "DESC" as const }];
       const query = { filter, sort, page: { limit: EARLIER } };
@@ -32,17 +34,27 @@ export function Start({ definition, process }: { definition: string; process: st
     [definition],
     { live: false },
   );
-  const initial = useLoaded(async (signal) => (like ? startVariables(like, signal) : {}), [like], {
-    live: false,
-  });
+  const initial = useLoaded(
+    async (signal) => (like ? startVariables(like, signal) : formInput([])),
+    [like],
+    {
+      live: false,
+    },
+  );
   const start = async (event?: Event) => {
     event?.preventDefault();
-    const variables = values.current?.();
-    if (!variables || isBusy) return;
+    if (isBusy) return;
     setBusy(true);
     setError(undefined);
     try {
-      const body = { processDefinitionKey: definition, variables };
+      const input = await values.current?.();
+      if (!input) return setBusy(false);
+      const variables = await withDocuments(input.variables, input.files);
+      const body = {
+        processDefinitionKey: definition,
+        variables,
+        businessId: businessId.trim() || undefined,
+      };
       const started = await call<Instance>("POST", "/process-instances", { body });
       go(address(["instances", started.processInstanceKey]));
     } catch (failure) {
@@ -50,38 +62,42 @@ export function Start({ definition, process }: { definition: string; process: st
       setBusy(false);
     }
   };
-  if (!content.data || !initial.data) return <Failure error={content.error ?? initial.error} />;
+  if (!content.data) return <Failure error={content.error} />;
+  const { data, hidden = [] } = initial.data ?? {};
   const { schema, earlier } = content.data;
   const isForm = schema !== undefined && !isPlain;
   return (
     <div class="work">
       {earlier.length > 0 && (
         <label class="inline">
-          Variables
+          Copy variables from
           <select value={like} onChange={(event) => setLike(event.currentTarget.value)}>
-            <option value="">New ones</option>
+            <option value="">No instance</option>
             {earlier.map((instance) => (
               <option key={instance.processInstanceKey} value={instance.processInstanceKey}>
-                As {instance.businessId ?? instance.processInstanceKey}, started{" "}
+                {instance.businessId ?? instance.processInstanceKey}, started{" "}
                 {new Date(instance.startDate).toLocaleString()}
               </option>
             ))}
           </select>
         </label>
       )}
-      {isForm ? (
-        <Form key={like} schema={schema} data={initial.data} values={values} submit={start} />
-      ) : (
-        <JsonField
-          key={like}
-          label="Variables, as JSON"
-          initial={write(initial.data, 2)}
-          values={values}
-        />
+      {hidden.length > 0 && (
+        <p class="notice">Hidden variables are not copied: {hidden.join(", ")}</p>
       )}
-      <Failure error={error} />
+      {data && isForm && (
+        <Form key={like} schema={schema} data={data} values={values} submit={start} />
+      )}
+      {data && !isForm && (
+        <JsonField key={like} label="Variables, as JSON" initial={write(data, 2)} values={values} />
+      )}
+      <label class="field">
+        Business ID (optional)
+        <input value={businessId} onInput={(event) => setBusinessId(event.currentTarget.value)} />
+      </label>
+      <Failure error={error ?? initial.error} />
       <div class="finish">
-        <button type="button" class="primary" disabled={isBusy} onClick={() => start()}>
+        <button type="button" class="primary" disabled={isBusy || !data} onClick={() => start()}>
           {isBusy ? "Starting…" : "Start an instance"}
         </button>
         {schema !== undefined && (
@@ -95,22 +111,12 @@ export function Start({ definition, process }: { definition: string; process: st
 }
 
 /** The variables with which an instance was started. */
-async function startVariables(
-  instance: string,
-  signal: AbortSignal,
-): Promise<Record<string, unknown>> {
+async function startVariables(instance: string, signal: AbortSignal): Promise<FormInput> {
   const filter = { processInstanceKey: instance, scopeKey: instance };
-  const body = { filter, page: { limit: 1000 } };
-  const whole = (path: string) =>
-    call<Page<Variable>>("POST", `${path}/search?truncateValues=false`, { body, signal });
   const [{ startDate }, now, before] = await Promise.all([
     call<Instance>("GET", `/process-instances/${instance}`, { signal }),
-    whole("/variables"),
-    // A broker of the release before does not tell them.
-    whole("/variable-values").then(
-      (found) => found.items,
-      () => [],
-    ),
+    allVariables("/variables", { filter }, signal),
+    allVariables("/variable-values", { filter }, signal),
   ]);
-  return firstValues(startDate, [...before, ...now.items]);
+  return formInput(firstValues(startDate, [...before, ...now]));
 }

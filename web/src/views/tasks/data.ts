@@ -1,102 +1,159 @@
-// What the tasks' views ask of the API.
+// The requests of the task views.
 
-import { call, type Page, type Search } from "../../api/client.ts";
-import { read } from "../../json.ts";
-import type { Field } from "../../table.ts";
+import { call, type Page, search } from "../../api/client.ts";
+import {
+  allVariables,
+  deployedForm,
+  embeddedForm,
+  type FormInput,
+  formInput,
+  searchUpTo,
+} from "../../form/sources.ts";
+import type { Variables } from "../../form/values.ts";
+import { type Criteria, comparator, filterOf, isKey, matches, searchesOf } from "./criteria.ts";
+import { JOBS_MAX, jobTask, jobTasks } from "./jobs.ts";
+import { isAssignedToOther, type Task } from "./task.ts";
 
-export interface Task {
-  userTaskKey: string;
-  name: string | null;
-  elementId: string;
-  state: string;
-  assignee: string | null;
-  candidateGroups: string[];
-  candidateUsers: string[];
-  processInstanceKey: string;
-  processDefinitionId: string;
-  processName: string | null;
-  creationDate: string;
-  completionDate: string | null;
-  dueDate: string | null;
-  priority: number;
-  formKey: string | null;
-  externalFormReference: string | null;
-}
-
-/** Which tasks are listed. */
-export type Show = "mine" | "free" | "open" | "done";
-
-export const shows: [Show, string][] = [
-  ["open", "All open"],
-  ["mine", "Mine"],
-  ["free", "Unassigned"],
-  ["done", "Completed"],
-];
-
-/** The filter of a list of tasks. */
-export function filterOf(show: Show, user: string): Record<string, unknown> {
-  const open = { state: { $in: ["CREATING", "CREATED", "ASSIGNING", "UPDATING", "COMPLETING"] } };
-  switch (show) {
-    case "mine":
-      return { ...open, assignee: user };
-    case "free":
-      return { ...open, assignee: { $exists: false } };
-    case "open":
-      return open;
-    case "done":
-      return { state: "COMPLETED" };
-  }
-}
-
-/** The path of their searches. */
 export const TASKS = "/user-tasks";
 
-/** The search for a list of tasks: what is urgent first, or else what was done last. */
-export function queryOf(show: Show, user: string): Search {
-  const sort: Search["sort"] =
-    show === "done"
-      ? [{ field: "completionDate", order: "DESC" }]
-      : [
-          { field: "priority", order: "DESC" },
-          { field: "creationDate", order: "ASC" },
-        ];
-  return { filter: filterOf(show, user), sort };
+export interface Inbox {
+  /** The first of the matching tasks. */
+  tasks: Task[];
+  total: number;
+  /** Whether there are more than `total`. */
+  isMore: boolean;
+  /** Whether there are too many job-based tasks to consider them all. */
+  isPartial: boolean;
 }
 
-/** What a file has of each task. */
-export const fields: readonly Field<Task>[] = [
-  { title: "Task", value: (task) => task.name || task.elementId },
-  { title: "State", value: (task) => task.state.toLowerCase() },
-  { title: "Process", value: (task) => task.processDefinitionId },
-  { title: "Assignee", value: (task) => task.assignee },
-  { title: "Priority", value: (task) => task.priority },
-  { title: "Created", value: (task) => task.creationDate, isTime: true },
-  { title: "Due", value: (task) => task.dueDate, isTime: true },
-  { title: "Completed", value: (task) => task.completionDate, isTime: true },
-  { title: "Key", value: (task) => task.userTaskKey },
-  { title: "Instance", value: (task) => task.processInstanceKey },
-];
+export const TOO_MANY_JOBS = `Only ${JOBS_MAX.toLocaleString()} job-based tasks can be listed at a time. Filter by process to see the others.`;
 
-/** The variables that a task can see. */
-export async function variablesOf(
-  task: string,
+async function matchingJobs(criteria: Criteria, signal: AbortSignal) {
+  const { tasks, isPartial } = await jobTasks(criteria.show === "done", criteria.process, signal);
+  return { tasks: tasks.filter((task) => matches(criteria, task)), isPartial };
+}
+
+export async function loadInbox(
+  criteria: Criteria,
+  limit: number,
   signal: AbortSignal,
-): Promise<Record<string, unknown>> {
-  const path = `/user-tasks/${task}/effective-variables/search?truncateValues=false`;
-  const values: Record<string, unknown> = {};
-  for (let from = 0; ; from += 1000) {
-    const found = await call<Page<{ name: string; value: string }>>("POST", path, {
-      body: { page: { from, limit: 1000 } },
-      signal,
-    });
-    for (const { name, value } of found.items) values[name] = read(value);
-    if (found.items.length < 1000) return values;
-  }
+): Promise<Inbox> {
+  if (criteria.show === "mine" && !criteria.user)
+    return { tasks: [], total: 0, isMore: false, isPartial: false };
+  const [jobs, ...pages] = await Promise.all([
+    matchingJobs(criteria, signal),
+    ...searchesOf(criteria).map((query) =>
+      searchUpTo<Task>(`${TASKS}/search`, query, limit, signal),
+    ),
+  ]);
+  const all = [...jobs.tasks, ...pages.flatMap((page) => page.items)];
+  return {
+    tasks: await markSuspended(all.sort(comparator(criteria)).slice(0, limit), signal),
+    total: pages.reduce((sum, { page }) => sum + page.totalItems, jobs.tasks.length),
+    isMore: pages.some(({ page }) => page.hasMoreTotalItems),
+    isPartial: jobs.isPartial,
+  };
 }
 
-/** The form of a task, or of a process' start; `undefined` if it has none. */
-export async function formAt(path: string, signal: AbortSignal): Promise<unknown> {
-  const form = await call<{ schema: string | object } | undefined>("GET", path, { signal });
-  if (!form) return undefined;
-  return typeof form.schema === "string" ? JSON.parse(form.schema) : form.schema;
+/** A page of an export. The first one also has all job-based tasks. */
+export async function exportPage(
+  criteria: Criteria,
+  page: { limit: number; after?: string },
+  signal: AbortSignal,
+): Promise<Page<Task>> {
+  const jobs = await matchingJobs(criteria, signal);
+  if (jobs.isPartial) throw new Error(TOO_MANY_JOBS);
+  const found = await search<Task>(
+    TASKS,
+    { ...searchesOf(criteria)[0], filter: filterOf(criteria), page },
+    signal,
+  );
+  return {
+    items: page.after ? found.items : [...jobs.tasks, ...found.items].sort(comparator(criteria)),
+    page: { ...found.page, totalItems: found.page.totalItems + jobs.tasks.length },
+  };
+}
+
+/** The user task or job-based task with this key. */
+export async function loadTask(key: string, signal: AbortSignal): Promise<Task> {
+  const find = async () =>
+    (await search<Task>(TASKS, { filter: { userTaskKey: key } }, signal)).items[0] ??
+    jobTask(key, signal);
+  const task = isKey(key) && (await find());
+  if (!task) throw new Error(`There is no task with the key ${key}.`);
+  return (await markSuspended([task], signal))[0] ?? task;
+}
+
+/** Keys in one filter. */
+const KEYS_MAX = 1000;
+
+/** Gives the open tasks of suspended instances the state `SUSPENDED`, which the API does not have. */
+async function markSuspended(tasks: Task[], signal: AbortSignal): Promise<Task[]> {
+  const keys = tasks
+    .filter((task) => task.state === "CREATED")
+    .map((task) => task.processInstanceKey);
+  const suspended = new Set<string>();
+  while (keys.length > 0) {
+    const filter = { state: "SUSPENDED", processInstanceKey: { $in: keys.splice(0, KEYS_MAX) } };
+    const { items } = await searchUpTo<{ processInstanceKey: string }>(
+      "/process-instances/search",
+      { filter },
+      KEYS_MAX,
+      signal,
+    );
+    for (const item of items) suspended.add(item.processInstanceKey);
+  }
+  return tasks.map((task) =>
+    task.state === "CREATED" && suspended.has(task.processInstanceKey)
+      ? { ...task, state: "SUSPENDED" }
+      : task,
+  );
+}
+
+export interface Content extends FormInput {
+  schema: unknown;
+  /** Why the task's form could not be loaded. */
+  formError?: Error;
+}
+
+export async function loadContent(task: Task, signal: AbortSignal): Promise<Content> {
+  const schema = isKey(task.formKey ?? "")
+    ? deployedForm(`/forms/${task.formKey}`, signal)
+    : embeddedForm(task.processDefinitionKey, task.externalFormReference, signal);
+  const [form, variables] = await Promise.all([
+    schema.then(
+      (schema) => ({ schema }),
+      (formError: Error) => ({ schema: undefined, formError }),
+    ),
+    loadVariables(task, signal),
+  ]);
+  return { ...form, ...variables };
+}
+
+export async function loadVariables(task: Task, signal?: AbortSignal): Promise<FormInput> {
+  const scope = task.isJobBased ? `/element-instances/${task.elementInstanceKey}` : pathOf(task);
+  return formInput(await allVariables(`${scope}/effective-variables`, {}, signal));
+}
+
+const pathOf = (task: Task) => `${task.isJobBased ? "/jobs" : TASKS}/${task.userTaskKey}`;
+
+export const assign = (task: Task, assignee: string, allowOverride: boolean) =>
+  call<void>("POST", `${pathOf(task)}/assignment`, { body: { assignee, allowOverride } });
+
+export const unassign = (task: Task) => call<void>("DELETE", `${pathOf(task)}/assignee`);
+
+/** Completes a task, and claims it first if it is unassigned. */
+export async function complete(task: Task, user: string, variables: Variables): Promise<void> {
+  if (!task.isJobBased) {
+    // The page may be out of date, and a listener may correct the claim.
+    const reload = () => call<Task>("GET", pathOf(task));
+    let current = await reload();
+    if (!current.assignee && user) current = await assign(task, user, false).then(reload);
+    if (isAssignedToOther(current, user)) {
+      throw new Error(
+        `The task was not completed, because it is now assigned to ${current.assignee}.`,
+      );
+    }
+  }
+  await call("POST", `${pathOf(task)}/completion`, { body: { variables } });
 }

@@ -1,205 +1,241 @@
-// One task: who has it, what it is about, its form.
+// The open task: its properties, its completion, and the keyboard within it.
 
 import type { RefObject } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import { call } from "../../api/client.ts";
-import { write } from "../../json.ts";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { afterEffects } from "../../form/effects.ts";
+import { withDocuments } from "../../form/upload.ts";
+import { changes } from "../../form/values.ts";
 import { useLoaded } from "../../live.ts";
-import { Form, JsonField, type Values } from "../../ui/form.tsx";
-import { Failure, LongText } from "../../ui/parts.tsx";
+import type { Values } from "../../ui/form.tsx";
+import { Failure } from "../../ui/parts.tsx";
 import { Ago } from "../../ui/time.tsx";
-import { formAt, type Task, variablesOf } from "./data.ts";
+import { Assignment } from "./assignment.tsx";
+import { type Content, complete, loadContent, loadTask, loadVariables } from "./data.ts";
+import { type Draft, discardDraft, draftOf, saveDraft } from "./drafts.ts";
+import { Editor } from "./editor.tsx";
+import { Due, FollowUp, TaskState } from "./labels.tsx";
+import { canComplete, caseOf, isEnded, nameOf, processOf, type Task } from "./task.ts";
 
 interface Properties {
-  task: string;
+  taskKey: string;
   user: string;
-  /** Called when the task is done. */
-  after: () => void;
+  /** Changes whenever a row is activated, which moves the focus here. */
+  openings: number;
+  /** The tasks before and after one in the list. */
+  around: (task: Task) => { before: Task[]; after: Task[] };
+  /** Opens another task, or returns to the list. */
+  open: (task?: Task) => void;
+  onCompleted: (task: Task) => void;
+  /** Called when a draft is created or discarded. */
+  onDraft: () => void;
 }
 
-export function Detail({ task: key, user, after }: Properties) {
-  const { data: task, error } = useLoaded(
-    (signal) => call<Task>("GET", `/user-tasks/${key}`, { signal }),
-    [key],
-  );
-  // The form keeps what the user has typed, so it is read once.
-  const content = useLoaded(
-    async (signal) => {
-      const [schema, data] = await Promise.all([
-        formAt(`/user-tasks/${key}/form`, signal),
-        variablesOf(key, signal),
-      ]);
-      return { schema, data };
-    },
-    [key],
-    { live: false },
-  );
-  if (!task) return <section class="panel">{error && <Failure error={error} />}</section>;
+const FIELD =
+  ":is(input, textarea, .fjs-filepicker-button, .fjs-select-display[tabindex]):not(:disabled, [readonly], [type=file], [type=hidden])";
+
+/** Focuses the first field of a task, unless that would open the keyboard of a phone. */
+function focusTask(panel: HTMLElement | null): void {
+  panel?.focus({ preventScroll: true });
+  if (matchMedia("(pointer: coarse)").matches || !panel?.querySelector(".task-actions")) return;
+  panel.querySelector<HTMLElement>(FIELD)?.focus({ preventScroll: true });
+}
+
+export function Detail(props: Properties) {
+  const { taskKey } = props;
+  const { data: task, error } = useLoaded((signal) => loadTask(taskKey, signal), [taskKey]);
+  const panel = useRef<HTMLElement>(null);
+  useLayoutEffect(() => focusTask(panel.current), [props.openings]);
+  const { before = [], after = [] } = task ? props.around(task) : {};
+  const [previous, next] = [before.at(-1), after[0]];
+  const open = async (other?: Task) => {
+    // A date that was just typed reaches the draft only after its field has lost the focus.
+    panel.current?.focus({ preventScroll: true });
+    await afterEffects();
+    props.open(other);
+  };
+  const actionOf = ({ key, altKey, ctrlKey, metaKey }: KeyboardEvent) => {
+    const find = (selector: string) => panel.current?.querySelector<HTMLElement>(selector);
+    if (find("dialog[open]")) return undefined;
+    if (key === "Enter" && (ctrlKey || metaKey))
+      return () => find(".task-actions .primary")?.click();
+    if (key === "ArrowUp" && altKey) return () => previous && open(previous);
+    if (key === "ArrowDown" && altKey) return () => next && open(next);
+    if (key !== "Escape") return undefined;
+    if (find(".flatpickr-calendar.open")) return undefined;
+    return find(".fjs-dropdownlist") ? () => panel.current?.focus() : () => open();
+  };
+  const press = (event: KeyboardEvent) => {
+    // A held key must not complete one task after another.
+    const action = event.key === "Enter" && event.repeat ? () => {} : actionOf(event);
+    if (!action || event.isComposing) return;
+    event.preventDefault();
+    event.stopPropagation();
+    action();
+  };
   return (
-    <section class="panel" aria-label="Task">
+    <section
+      class="panel task"
+      aria-label="Task"
+      tabIndex={-1}
+      ref={panel}
+      onKeyDownCapture={press}
+    >
       <header>
-        <h2>{task.name || task.elementId}</h2>
-        <a href={`/instances/${task.processInstanceKey}`}>
-          {task.processName || task.processDefinitionId}
-        </a>
-        <span class="muted">
-          since <Ago at={task.creationDate} />
-        </span>
+        {task && <h2>{nameOf(task)}</h2>}
+        {task && <TaskState task={task} />}
+        <nav aria-label="Other tasks">
+          <button type="button" title="Esc" onClick={() => open()}>
+            Back to list
+          </button>
+          <button type="button" title="Alt + ↑" disabled={!previous} onClick={() => open(previous)}>
+            Previous
+          </button>
+          <button type="button" title="Alt + ↓" disabled={!next} onClick={() => open(next)}>
+            Next
+          </button>
+        </nav>
+        {task && <Facts task={task} />}
       </header>
-      <div class="inside work">
-        <Assignee task={task} user={user} />
-        <Failure error={content.error} />
-        {content.data && <Work task={task} user={user} after={after} {...content.data} />}
-      </div>
+      <Failure error={error} />
+      {task && <Work {...props} task={task} panel={panel} />}
     </section>
   );
 }
 
-/** Runs a request, and keeps why it failed. */
-function useAction(): [(action: () => Promise<unknown>) => Promise<boolean>, Error | undefined] {
-  const [error, setError] = useState<Error>();
-  const run = async (action: () => Promise<unknown>) => {
-    setError(undefined);
-    try {
-      await action();
-      return true;
-    } catch (failure) {
-      setError(failure as Error);
-      return false;
-    }
-  };
-  return [run, error];
+function Facts({ task }: { task: Task }) {
+  const candidates = (kind: string, names: string[]) =>
+    names.length > 0 && (
+      <span>{`Candidate ${kind}${names.length > 1 ? "s" : ""}: ${names.join(", ")}`}</span>
+    );
+  return (
+    <p class="task-facts muted">
+      <a href={`/instances/${task.processInstanceKey}`}>
+        {processOf(task)} · {caseOf(task)}
+      </a>
+      <span>
+        Created <Ago at={task.creationDate} />
+      </span>
+      <Due task={task} />
+      <FollowUp task={task} />
+      <span>Priority {task.priority}</span>
+      {candidates("group", task.candidateGroups)}
+      {candidates("user", task.candidateUsers)}
+    </p>
+  );
 }
 
-function Assignee({ task, user }: { task: Task; user: string }) {
-  const [run, error] = useAction();
-  const candidates = [...task.candidateUsers, ...task.candidateGroups];
-  const claim = () =>
-    run(() =>
-      call("POST", `/user-tasks/${task.userTaskKey}/assignment`, {
-        body: { assignee: user, allowOverride: false },
-      }),
-    );
-  const giveBack = () => run(() => call("DELETE", `/user-tasks/${task.userTaskKey}/assignee`));
-  if (task.state === "COMPLETED" || task.state === "CANCELED") return null;
+type WorkProperties = Properties & { task: Task; panel: RefObject<HTMLElement | null> };
+
+function useCompletion(props: WorkProperties, content: Content | undefined, reload: () => void) {
+  const { task, user, panel } = props;
+  const values = useRef<Values>(async () => undefined);
+  const [error, setError] = useState<Error>();
+  const [isBusy, setBusy] = useState(false);
+  const latest = useRef(props);
+  latest.current = props;
+  const run = async ({ schema, data, hidden }: Content) => {
+    // Date and time fields accept typed text only when they lose the focus.
+    panel.current?.focus({ preventScroll: true });
+    const input = await values.current?.();
+    if (!input) return false;
+    const variables = schema ? changes(data, input.variables) : input.variables;
+    const uploaded = await withDocuments(variables, input.files);
+    const now = await loadVariables(task);
+    const changed = [
+      ...Object.keys(changes(data, now.data)),
+      ...now.hidden.filter((name) => !hidden.includes(name)),
+    ];
+    const conflicts = changed.filter((name) => Object.hasOwn(variables, name));
+    if (conflicts.length > 0) {
+      reload();
+      throw new Error(
+        `The task was not completed, because these variables changed while it was open: ${conflicts.join(", ")}. Review them and try again.`,
+      );
+    }
+    await complete(task, user, uploaded);
+    discardDraft(task);
+    // The user may have left during a long upload.
+    if (panel.current?.isConnected) latest.current.onCompleted(task);
+    return true;
+  };
+  const submit = async () => {
+    if (isBusy || !content) return;
+    setBusy(true);
+    setError(undefined);
+    if (await run(content).catch(setError)) return;
+    setBusy(false);
+    await afterEffects();
+    panel.current
+      ?.querySelector<HTMLElement>(`.fjs-has-errors ${FIELD}, [aria-invalid=true]`)
+      ?.focus();
+  };
+  return { values, submit, isBusy, error };
+}
+
+function Work(props: WorkProperties) {
+  const { task, user, panel } = props;
+  // The assignee of a job cannot change, so taking it over only unlocks its form.
+  const [isUnlocked, setUnlocked] = useState(false);
+  const [reloads, setReloads] = useState(0);
+  const reload = () => setReloads((count) => count + 1);
+  const isReadOnly = !canComplete(isUnlocked ? { ...task, assignee: null } : task, user);
+  const version = [isReadOnly, isEnded(task), task.formKey, reloads];
+  const { data: content, ...loading } = useLoaded((signal) => loadContent(task, signal), version, {
+    live: false,
+  });
+  const { values, submit, isBusy, error } = useCompletion(props, content, reload);
+  const draft = isReadOnly ? undefined : draftOf(task);
+  const edit = (edited: Draft | undefined) => {
+    if (edited && content) saveDraft(task, edited, content);
+    else discardDraft(task);
+    if (!edited !== !draft) props.onDraft();
+  };
+  const discard = () => {
+    edit(undefined);
+    reload();
+  };
+  const onClaimed = () => {
+    setUnlocked(!!task.isJobBased);
+    focusTask(panel.current);
+  };
+  const onReady = () => {
+    const focused = document.activeElement;
+    if (focused === panel.current || focused === document.body) focusTask(panel.current);
+  };
   return (
     <>
-      <p class="assignee">
-        {task.assignee ? `${task.assignee} has this task.` : "Nobody has this task yet."}
-        {candidates.length > 0 && !task.assignee && (
-          <span class="muted"> It is for {candidates.join(", ")}.</span>
-        )}{" "}
-        {task.assignee ? (
-          <button type="button" onClick={giveBack}>
-            Give it back
-          </button>
-        ) : (
-          <button
-            type="button"
-            onClick={claim}
-            disabled={!user}
-            title={user ? "" : "Enter your name above"}
-          >
-            Take it
+      <div class="inside work" inert={isBusy && !isReadOnly}>
+        <Assignment task={task} user={user} isReadOnly={isReadOnly} onClaimed={onClaimed} />
+        <Failure error={loading.error} />
+        {loading.error && (
+          <button type="button" onClick={loading.reload}>
+            Retry
           </button>
         )}
-      </p>
-      <Failure error={error} />
-    </>
-  );
-}
-
-interface WorkProperties {
-  task: Task;
-  user: string;
-  after: () => void;
-  schema: unknown;
-  data: Record<string, unknown>;
-}
-
-function Work({ task, user, after, schema, data }: WorkProperties) {
-  const values = useRef<Values>(() => undefined);
-  const [run, error] = useAction();
-  const [isBusy, setBusy] = useState(false);
-  const isOpen = !["COMPLETED", "CANCELED", "FAILED"].includes(task.state);
-  const complete = async () => {
-    const variables = values.current?.();
-    if (!variables || isBusy) return;
-    setBusy(true);
-    const isDone = await run(async () => {
-      const path = `/user-tasks/${task.userTaskKey}`;
-      if (!task.assignee && user) {
-        await call("POST", `${path}/assignment`, {
-          body: { assignee: user, allowOverride: false },
-        });
-      }
-      await call("POST", `${path}/completion`, { body: { variables } });
-    });
-    setBusy(false);
-    if (isDone) after();
-  };
-  const latest = useRef(complete);
-  latest.current = complete;
-  useEffect(() => {
-    const press = (event: KeyboardEvent) => {
-      if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) latest.current();
-    };
-    addEventListener("keydown", press);
-    return () => removeEventListener("keydown", press);
-  }, []);
-  return (
-    <>
-      {schema ? (
-        <Form schema={schema} data={data} values={values} submit={complete} />
-      ) : (
-        <NoForm task={task} data={data} values={values} isOpen={isOpen} />
-      )}
-      <Failure error={error} />
-      {isOpen && (
-        <p class="finish">
-          <button type="button" class="primary" onClick={complete} disabled={isBusy}>
-            {isBusy ? "Working…" : "Complete the task"}
-          </button>
-          <span class="muted">or Ctrl + Enter</span>
-        </p>
-      )}
-    </>
-  );
-}
-
-function NoForm(props: {
-  task: Task;
-  data: Record<string, unknown>;
-  values: RefObject<Values>;
-  isOpen: boolean;
-}) {
-  const link = props.task.externalFormReference;
-  const isLink = link && /^https?:\/\//.test(link);
-  return (
-    <>
-      {link && (
-        <p>
-          Its form is elsewhere:{" "}
-          {isLink ? (
-            <a href={link} target="_blank" rel="noreferrer">
-              {link}
-            </a>
-          ) : (
-            <code>{link}</code>
-          )}
-        </p>
-      )}
-      <details open>
-        <summary>Variables that the task sees</summary>
-        <LongText text={write(props.data, 2)} />
-      </details>
-      {props.isOpen && (
-        <JsonField
-          label="Variables to set"
-          hint="This task has no form. Give its results as JSON."
-          values={props.values}
-        />
-      )}
+        {content && (
+          <Editor
+            key={version.join()}
+            {...{ task, content, isReadOnly, draft, values, submit, onReady }}
+            onEdit={edit}
+          />
+        )}
+      </div>
+      <footer>
+        <Failure error={error} />
+        {content && !isReadOnly && (
+          <p class="finish task-actions">
+            <button type="button" class="primary" onClick={submit} disabled={isBusy}>
+              {isBusy ? "Completing…" : "Complete task"}
+            </button>
+            <kbd>Ctrl + Enter</kbd>
+            {draft && !isBusy && (
+              <button type="button" class="plain" onClick={discard}>
+                Discard draft
+              </button>
+            )}
+          </p>
+        )}
+      </footer>
     </>
   );
 }

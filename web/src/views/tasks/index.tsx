@@ -1,143 +1,191 @@
-// Tasks for people: what there is to do, and the form to do it.
+// The task inbox: a list beside the open task, or one of the two on a narrow screen.
 
-import { search } from "../../api/client.ts";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { View } from "../../app.tsx";
+import { useLoaded } from "../../live.ts";
 import { address, go, refine } from "../../router.ts";
 import { Export } from "../../ui/export.tsx";
-import { List } from "../../ui/list.tsx";
-import { Empty, Title } from "../../ui/parts.tsx";
-import { Ago, Time } from "../../ui/time.tsx";
-import { fields, queryOf, type Show, shows, TASKS, type Task } from "./data.ts";
+import { counted, Empty, Failure, Title } from "../../ui/parts.tsx";
+import { type Criteria, comparator, criteriaOf, filterOf } from "./criteria.ts";
+import { exportPage, loadInbox, TASKS, TOO_MANY_JOBS } from "./data.ts";
 import { Detail } from "./detail.tsx";
+import { Filters, Sorting } from "./filters.tsx";
+import { TaskList } from "./list.tsx";
+import { canComplete, caseOf, fields, nameOf, type Task } from "./task.ts";
 import { useUser } from "./user.ts";
+
+/** The list grows by this many rows. */
+const PAGE = 50;
+/** Milliseconds between refreshes of the list on a busy cluster. */
+const PAUSE = 500;
+
+/** The first rows of the inbox, kept up to date, and a function that loads more. */
+function useInbox(criteria: Criteria) {
+  const id = JSON.stringify(criteria);
+  const size = useRef({ id, limit: PAGE });
+  if (size.current.id !== id) size.current = { id, limit: PAGE };
+  const { data, error, reload } = useLoaded(
+    (signal) => loadInbox(criteria, size.current.limit, signal),
+    [id],
+    { pause: PAUSE },
+  );
+  const length = data?.tasks.length ?? 0;
+  const loadMore = () => {
+    // Each refresh reads all rows, so a long list grows in larger steps.
+    size.current.limit = length + Math.max(PAGE, Math.floor(length / 2));
+    reload();
+  };
+  return {
+    inbox: data,
+    error,
+    loadMore: data && (data.isMore || length < data.total) ? loadMore : undefined,
+  };
+}
 
 const Tasks: View = ({ place }) => {
   const user = useUser();
-  const show = (place.query.get("show") as Show | null) ?? "open";
-  const task = place.path[1];
+  const criteria = criteriaOf(place.query, user.name);
+  const selected = place.path[1];
+  const { inbox, error, loadMore } = useInbox(criteria);
+  // The list may still have the tasks that were completed a moment ago.
+  const [completed, setCompleted] = useState<Task[]>([]);
+  const tasks = (inbox?.tasks ?? []).filter(
+    (task) =>
+      criteria.show === "done" || !completed.some((done) => done.userTaskKey === task.userTaskKey),
+  );
+  const [openings, setOpenings] = useState(0);
+  const [, redraw] = useState({});
+  const list = useRef<HTMLElement>(null);
+  const lastSelected = useRef(selected);
+  lastSelected.current = selected ?? lastSelected.current;
+  useEffect(() => {
+    if (selected || !lastSelected.current) return;
+    (list.current?.querySelector<HTMLElement>('a[tabindex="0"]') ?? list.current)?.focus();
+  }, [selected]);
+  useEffect(() => {
+    if (tasks.slice(-PAGE / 5).some((task) => task.userTaskKey === selected)) loadMore?.();
+  }, [selected, inbox]);
+
+  const open = (task?: Task) =>
+    go(address(task ? ["tasks", task.userTaskKey] : ["tasks"], place.query));
+  // By the order and not by the index, since a claimed or completed task may have left the list.
+  const around = (task: Task) => {
+    const compare = comparator(criteria);
+    const others = tasks.filter((other) => other.userTaskKey !== task.userTaskKey);
+    return {
+      before: others.filter((other) => compare(other, task) < 0),
+      after: others.filter((other) => compare(other, task) > 0),
+    };
+  };
+  const advance = (task: Task) => {
+    const { before, after } = around(task);
+    setCompleted([task, ...completed.slice(0, PAGE)]);
+    open([...after, ...before].find((other) => canComplete(other, user.name)));
+  };
   return (
-    <>
+    <div class="tasks" data-open={selected ? "" : undefined}>
       <Title name="Tasks" actions={user.isOpen && <Name {...user} />}>
         Tasks
       </Title>
-      <div class="tasks">
-        <section class="panel" aria-label="List of tasks">
-          <header>
-            <Choice show={show} />
-            <div class="actions">
-              <Export<Task>
-                name="tasks"
-                path={TASKS}
-                query={() => queryOf(show, user.name)}
-                fields={fields}
-              />
-            </div>
-          </header>
-          <List<Task>
-            name="Tasks"
-            inputs={[show, show === "mine" && user.name]}
-            load={(page, signal) => search(TASKS, { ...queryOf(show, user.name), page }, signal)}
-            itemKey={(item) => item.userTaskKey}
-            columns={[
-              {
-                title: "Task",
-                cell: (item) => <Link task={item} show={show} isOpen={item.userTaskKey === task} />,
-              },
-              {
-                title: "Assignee",
-                width: "120px",
-                cell: (item) => item.assignee ?? <span class="muted">nobody</span>,
-              },
-              show === "done"
-                ? {
-                    title: "Completed",
-                    width: "120px",
-                    cell: (item) => <Ago at={item.completionDate} />,
-                  }
-                : { title: "Due", width: "120px", cell: (item) => <Due task={item} /> },
-            ]}
-            empty={<Nothing show={show} user={user.name} />}
+      <Filters criteria={criteria} tasks={tasks} />
+      <p class="task-status" role="status">
+        {completed[0] && `Completed: ${nameOf(completed[0])}, ${caseOf(completed[0])}`}
+      </p>
+      <section class="panel task-list" aria-label="Inbox" tabIndex={-1} ref={list}>
+        <header>
+          <h2>
+            {inbox ? `${inbox.isMore ? "More than " : ""}${counted(inbox.total, "task")}` : "Inbox"}
+          </h2>
+          <Sorting criteria={criteria} />
+          <Export<Task>
+            name="tasks"
+            path={TASKS}
+            query={() => ({ filter: filterOf(criteria) })}
+            load={(page, signal) => exportPage(criteria, page, signal)}
+            fields={fields}
           />
-        </section>
-        {task ? (
-          <Detail key={task} task={task} user={user.name} after={() => next(place.query)} />
-        ) : (
-          <Hint />
-        )}
-      </div>
-    </>
+        </header>
+        <Failure error={error} />
+        {inbox?.isPartial && <p class="notice">{TOO_MANY_JOBS}</p>}
+        {inbox && tasks.length === 0 && <NoTasks criteria={criteria} />}
+        <TaskList
+          tasks={tasks}
+          selected={selected}
+          active={lastSelected.current}
+          query={place.query}
+          onOpen={() => setOpenings(openings + 1)}
+          onMore={loadMore}
+        />
+      </section>
+      {selected ? (
+        <Detail
+          key={selected}
+          taskKey={selected}
+          user={user.name}
+          openings={openings}
+          around={around}
+          open={open}
+          onCompleted={advance}
+          onDraft={() => redraw({})}
+        />
+      ) : (
+        <Shortcuts />
+      )}
+    </div>
   );
 };
 
-/** Where the page goes after a task is done: back to the list, with its filter. */
-function next(query: URLSearchParams): void {
-  go(address(["tasks"], query));
-}
-
 function Name({ name, rename }: { name: string; rename: (name: string) => void }) {
+  // A refresh of the list must not reset what is being typed.
+  const [typed, setTyped] = useState(name);
   return (
     <label class="inline">
-      You are
+      Username
       <input
-        value={name}
-        placeholder="your name"
+        value={typed}
+        autocapitalize="off"
+        onInput={(event) => setTyped(event.currentTarget.value)}
         onChange={(event) => rename(event.currentTarget.value.trim())}
       />
     </label>
   );
 }
 
-function Choice({ show }: { show: Show }) {
+function NoTasks({ criteria: { show, user, process, group, text } }: { criteria: Criteria }) {
+  if (show === "mine" && !user)
+    return <Empty title="No username">Enter your username above to see your tasks.</Empty>;
+  if (!process && !group && !text)
+    return <Empty title="No tasks">The list updates automatically.</Empty>;
   return (
-    <div class="choice" role="group" aria-label="Which tasks">
-      {shows.map(([value, name]) => (
-        <button
-          type="button"
-          key={value}
-          aria-pressed={show === value}
-          onClick={() => refine({ show: value })}
-        >
-          {name}
-        </button>
-      ))}
+    <Empty title="No tasks match the filters">
+      <button type="button" class="plain" onClick={() => refine({ process: "", group: "", q: "" })}>
+        Clear filters
+      </button>
+    </Empty>
+  );
+}
+
+const SHORTCUTS = [
+  ["↑ ↓", "Move in the list"],
+  ["Enter", "Open the task"],
+  ["Ctrl + Enter", "Complete it and open the next"],
+  ["Alt + ↑ ↓", "Previous or next task"],
+  ["Esc", "Back to the list"],
+];
+
+function Shortcuts() {
+  return (
+    <div class="panel task-shortcuts">
+      <Empty title="Select a task" />
+      <dl class="facts">
+        {SHORTCUTS.flatMap(([keys, action]) => [
+          <dt key={keys}>
+            <kbd>{keys}</kbd>
+          </dt>,
+          <dd key={action}>{action}</dd>,
+        ])}
+      </dl>
     </div>
-  );
-}
-
-function Link({ task, show, isOpen }: { task: Task; show: Show; isOpen: boolean }) {
-  return (
-    <a
-      href={address(["tasks", task.userTaskKey], { show })}
-      aria-current={isOpen ? "true" : undefined}
-    >
-      {task.name || task.elementId}
-      <span class="muted"> · {task.processName || task.processDefinitionId}</span>
-    </a>
-  );
-}
-
-function Due({ task }: { task: Task }) {
-  if (!task.dueDate) return <span class="muted">–</span>;
-  const isLate = Date.parse(task.dueDate) < Date.now();
-  return (
-    <span class={isLate ? "late" : ""}>
-      {isLate && "late: "}
-      <Time at={task.dueDate} />
-    </span>
-  );
-}
-
-function Nothing({ show, user }: { show: Show; user: string }) {
-  if (show === "mine" && !user) return <Empty title="Who are you?">Enter your name above.</Empty>;
-  const title = show === "done" ? "No task has been completed yet." : "There is nothing to do.";
-  return <Empty title={title}>User tasks of running processes appear here by themselves.</Empty>;
-}
-
-function Hint() {
-  return (
-    <section class="panel">
-      <Empty title="Choose a task">Its form opens here.</Empty>
-    </section>
   );
 }
 

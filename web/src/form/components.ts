@@ -1,0 +1,85 @@
+// Adapts the components of a form to hidden variables and to the console's security policy.
+
+export interface Component {
+  type: string;
+  key?: string;
+  path?: string;
+  description?: string;
+  defaultValue?: unknown;
+  disabled?: boolean;
+  allowAddRemove?: boolean;
+  expression?: string;
+  dataSource?: string;
+  validate?: { required?: boolean };
+  components?: Component[];
+}
+
+export interface Adapted {
+  schema: Component;
+  /** Placeholders of the hidden variables that have no field, for templates. */
+  placeholders: Record<string, string>;
+  /** The keys of the expression fields that depend on a hidden variable. */
+  uncomputed: string[];
+}
+
+export function adapt(original: Component, hidden: readonly string[]): Adapted {
+  const schema = structuredClone(original);
+  const all = flatten(schema, []);
+  for (const { component, path } of all) {
+    if (hidden.includes(path[0] ?? "")) markHidden(component, path.length > 1);
+    if (component.type === "documentPreview" && component.dataSource?.startsWith("=")) {
+      // The policy forbids embedded content. Without a content type, form-js offers a download.
+      component.dataSource = `=for d in (${component.dataSource.slice(1)}\n) return context put(d, "metadata", {fileName: d.metadata.fileName})`;
+    }
+  }
+  const unbound = hidden.filter((name) => !all.some(({ path }) => path[0] === name));
+  return {
+    schema,
+    placeholders: Object.fromEntries(unbound.map((name) => [name, "***"])),
+    uncomputed: disableExpressions(
+      all.map(({ component }) => component),
+      hidden,
+    ),
+  };
+}
+
+function flatten(
+  component: Component,
+  parent: string[],
+): { component: Component; path: string[] }[] {
+  const own = component.key || component.path;
+  const path = own ? [...parent, ...own.split(".")] : parent;
+  return [
+    { component, path },
+    ...(component.components ?? []).flatMap((one) => flatten(one, path)),
+  ];
+}
+
+function markHidden(component: Component, isMember: boolean): void {
+  component.allowAddRemove = false;
+  if (!component.key) return;
+  delete component.defaultValue;
+  // Setting one member would replace the whole variable, whose other members are unknown.
+  if (isMember) component.disabled = true;
+  const note = isMember
+    ? "Hidden value. It cannot be changed here."
+    : "Hidden value. It is kept unless you enter a new one.";
+  const own = component.description ?? "";
+  component.description = `${note} ${own.startsWith("=") ? `{{${own.slice(1)}}}` : own}`.trim();
+}
+
+/** An expression over a hidden variable would store a result computed from a placeholder. */
+function disableExpressions(components: Component[], hidden: readonly string[]): string[] {
+  const unknown = [...hidden];
+  for (const name of unknown) {
+    for (const component of components) {
+      const { type, key, disabled, expression = "" } = component;
+      if (type !== "expression" || !key || disabled) continue;
+      const paths = expression.replace(/"(?:[^"\\]|\\.)*"/g, "").split(/[^\p{L}\p{N}_.]+/u);
+      if (!paths.some((path) => `.${path}.`.includes(`.${name}.`))) continue;
+      component.disabled = true;
+      unknown.push(key);
+    }
+  }
+  return unknown.slice(hidden.length);
+}
