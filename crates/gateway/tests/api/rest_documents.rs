@@ -185,6 +185,20 @@ async fn metadata_comes_from_the_list_or_else_from_headers() {
 }
 
 #[tokio::test]
+async fn empty_metadata_is_absent_and_bad_metadata_is_refused() {
+    let (rest, _) = start().await;
+    let answer = upload(&rest, "a", "x", r#"{"contentType": "", "fileName": ""}"#).await;
+    let metadata = &answer.body["metadata"];
+    assert_eq!(
+        [&metadata["contentType"], &metadata["fileName"]],
+        ["text/plain", "a"]
+    );
+    let answer = upload(&rest, "b", "x", r#"{"customProperties": {"a": 1e999}}"#).await;
+    assert_eq!(answer.status, 400);
+    assert!(answer.detail().contains("customProperties"));
+}
+
+#[tokio::test]
 async fn id_comes_from_the_query_or_from_a_field() {
     let (rest, _) = start().await;
     assert_eq!(upload(&rest, "a+b%2Bc", "x", "{}").await.status, 201);

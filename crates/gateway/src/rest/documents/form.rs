@@ -209,16 +209,24 @@ impl File {
             })?),
             None => None,
         };
-        let kind = sent.content_type.or_else(|| self.part.kind.clone());
-        let name = sent.file_name.or_else(|| self.part.file_name.clone());
+        // A browser reports an empty type for a file whose extension it does not know.
+        let first_given =
+            |texts: [Option<String>; 2]| texts.into_iter().flatten().find(|text| !text.is_empty());
+        let kind = first_given([sent.content_type, self.part.kind.clone()]);
+        let name = first_given([sent.file_name, self.part.file_name.clone()]);
+        let custom_properties = match sent.custom_properties.text().as_str() {
+            "" => None,
+            text => serde_json::from_str(text).map_err(|error| {
+                Problem::invalid_argument(format!("customProperties cannot be read: {error}"))
+            })?,
+        };
         Ok(Metadata {
             content_type: kind.unwrap_or_else(|| "application/octet-stream".to_owned()),
             file_name: name.unwrap_or_else(|| self.id.clone()),
             expires_at,
             process_definition_id: sent.process_definition_id,
             process_instance_key: sent.process_instance_key.map(|key| key.0),
-            custom_properties: serde_json::from_str(&sent.custom_properties.text())
-                .unwrap_or_default(),
+            custom_properties: custom_properties.unwrap_or_default(),
         })
     }
 }
