@@ -11,6 +11,7 @@ use std::process::Stdio;
 
 use skep_blob::testkit::S3Checker;
 
+use crate::common::cluster::await_status;
 use crate::common::{Place, Running, SKEP, free_port_block, repository};
 
 #[derive(Debug, PartialEq, Eq)]
@@ -44,13 +45,15 @@ fn clone_of_the_repository() -> Place {
     }
     std::fs::create_dir_all(root.join("target/release")).unwrap();
     symlink(SKEP, root.join("target/release/skep")).unwrap();
+    place
+        .variables
+        .retain(|(name, _)| name != "ZEEBE_BROKER_DATA_DIRECTORY");
     place.set("SKEP_PROGRAM", "target/release/skep");
     place
 }
 
-#[test]
-#[ignore = "needs an S3 server, which ./test installs"]
-fn tour_works_on_three_brokers_while_one_is_killed() {
+/// A clone for `./run cluster`, and the first of its ports.
+fn clone_for_a_cluster() -> (Place, u16) {
     let mut place = clone_of_the_repository();
     let root = place.directory.path().to_owned();
     for name in ["tools", "tests", ".tools"] {
@@ -62,6 +65,72 @@ fn tour_works_on_three_brokers_while_one_is_killed() {
     let first = free_port_block(50);
     place.set("SKEP_CLUSTER_PORT", &first.to_string());
     place.set("SKEP_CLUSTER_MANAGEMENT_PORT", &(first + 5).to_string());
+    place.set("SKEP_CLUSTER_REST_PORT", &(first + 6).to_string());
+    (place, first)
+}
+
+/// Stops the script with SIGTERM also after a failure: SIGKILL would leave its brokers running.
+struct Script(Option<Running>);
+
+impl Drop for Script {
+    fn drop(&mut self) {
+        self.0.take().map(Running::stop);
+    }
+}
+
+#[test]
+#[ignore = "needs Chromium and the libraries of web/, which ./test installs"]
+fn every_broker_of_run_cluster_serves_the_console() {
+    let (mut place, first) = clone_for_a_cluster();
+    place.set("ZEEBE_BROKER_CLUSTER_ELECTIONTIMEOUT", "5s");
+    place.set("ZEEBE_ADDRESS", &format!("127.0.0.1:{first}"));
+    place.set(
+        "SKEP_MANAGEMENT",
+        &format!("http://127.0.0.1:{}", first + 5),
+    );
+    let mut run = place.command("bash");
+    let mut script = Script(Some(Running::spawn_until(
+        run.args(["./run", "cluster"]),
+        "broker 2: process",
+    )));
+    await_status(&place, |seen| {
+        seen.count("LEADER, HEALTHY") == 3 && seen.count("HEALTHY") == 9
+    });
+    for node in 0..3 {
+        let address = format!("http://127.0.0.1:{}", first + 6 + 10 * node);
+        let line = script
+            .0
+            .as_mut()
+            .unwrap()
+            .line(&format!("broker {node}: process"));
+        assert!(line.contains(&format!("console {address},")), "{line}");
+        place.insist(&["incidents", "--rest", &address]);
+        let output = place
+            .command("node")
+            .env("SKEP_CONSOLE", address)
+            .arg(repository().join("web/tools/test.mjs"))
+            .args(["browser", "served"])
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{}", common::text_of(&output));
+    }
+}
+
+#[test]
+fn run_keeps_using_the_folders_of_earlier_versions() {
+    let place = clone_of_the_repository();
+    let root = place.directory.path();
+    std::fs::create_dir(root.join("backups")).unwrap();
+    let _broker = Running::spawn(place.command("bash").arg("./run"));
+    place.take_backup(1);
+    assert!(root.join("data/partitions").is_dir() && !root.join("skep-data").exists());
+}
+
+#[test]
+#[ignore = "needs an S3 server, which ./test installs"]
+fn tour_works_on_three_brokers_while_one_is_killed() {
+    let (mut place, first) = clone_for_a_cluster();
+    let root = place.directory.path().to_owned();
     let checker = S3Checker::start(first + 40).unwrap();
     place.set("SKEP_TOUR_S3_PROXY", &checker.endpoint());
     let output = place
@@ -73,7 +142,10 @@ fn tour_works_on_three_brokers_while_one_is_killed() {
     assert!(output.status.success(), "{text}");
     assert!(text.contains("the tour is complete"), "{text}");
     assert!(checker.requests() > 0);
-    assert!(!root.join("data").exists(), "that is the single broker's");
+    assert!(
+        !root.join("skep-data").exists(),
+        "that is the single broker's"
+    );
 }
 
 #[test]
