@@ -8,7 +8,7 @@ use clap::{Args, Parser, Subcommand};
 use crate::backup::BackupArguments;
 use crate::instances::{
     CancelArguments, IncidentsArguments, InstanceArguments, InstancesArguments, JobsArguments,
-    SetArguments, VariablesArguments,
+    ProcessesArguments, SetArguments, TasksArguments, VariablesArguments,
 };
 use crate::restore::{RestoreArguments, RestoreChoice, restore_choice};
 
@@ -32,7 +32,8 @@ Examples:
   skep start order --variables '{\"id\": 1}'   start an instance
   skep work payment                          work on jobs of a type
   skep instances orderId=4711                find instances
-  skep incidents                             see what is stuck, and why
+  skep incidents                             list incidents by cause
+  skep tasks                                 list user tasks
   skep backup take                           take a backup while everything keeps running
   skep restore                               rebuild an empty data directory from the newest state
 
@@ -55,7 +56,7 @@ pub enum Command {
     /// Take, list, show, verify, delete and wait for backups.
     Backup(BackupArguments),
     /// Show brokers and partitions as clients see them.
-    Status(GatewayArguments),
+    Status(StatusArguments),
     /// Deploy processes, decisions and forms, all or none of them.
     #[command(
         after_help = "Examples:\n  skep deploy order.bpmn discount.dmn\n  skep deploy src/main/resources"
@@ -69,12 +70,22 @@ pub enum Command {
     /// Complete jobs of a type until stopped, also while partitions change their leaders.
     #[command(after_help = "Example:\n  skep work payment --variables '{\"paid\": true}' --max 10")]
     Work(WorkArguments),
+    /// Publish a message.
+    #[command(
+        after_help = "Example:\n  skep publish paid --correlation-key 4711 --variables '{\"amount\": 12}'"
+    )]
+    Publish(PublishArguments),
+    /// List deployed processes, with the number of their running instances.
+    Processes(ProcessesArguments),
+    /// List user tasks, the newest first, or complete one.
+    #[command(after_help = TASKS_HELP)]
+    Tasks(TasksArguments),
     /// List process instances, the newest first.
     #[command(after_help = INSTANCES_HELP)]
     Instances(InstancesArguments),
     /// Show an instance as a tree, with what each of its elements waits for.
     Instance(InstanceArguments),
-    /// Show open incidents by cause, or retry what has failed.
+    /// Show open incidents by cause, or retry them.
     #[command(after_help = INCIDENTS_HELP)]
     Incidents(IncidentsArguments),
     /// List jobs, the newest first.
@@ -108,11 +119,28 @@ Examples:
   skep instances order                       of the process order
   skep instances orderId=4711                with this value of a variable
   skep instances 'order*' --incident --since 2h
-  skep instances order --state active --watch";
+  skep instances order --state active --watch
+  skep instances A-4711                      by business id, name, error message or value
+  skep instances order incident 'amount>5000' 'customer.name=Eva Novak'
+
+Each argument is one filter word:
+  a state      active, running (no incident), incident or stuck, suspended, completed, canceled
+  a variable   NAME=VALUE or NAME.FIELD=VALUE; also !=, <, <=, > and >=, in quotes
+  FIELD:VALUE  process, version, state, element or at, business, tag, key, parent, operation,
+               variable, text, error, cause, after and before (start), since and until (incident)
+  other text   an instance key, the id or name of a process, or text to search for";
+
+const TASKS_HELP: &str = "\
+Examples:
+  skep tasks --group credit --unassigned
+  skep tasks complete 2251799813685260 --variables '{\"approved\": true}'
+
+Job-based user tasks are included.";
 
 const INCIDENTS_HELP: &str = "\
 Examples:
   skep incidents --process order
+  skep incidents --cause 7c41d09e            with its most frequent messages
   skep incidents retry --cause 7c41d09e";
 
 const CANCEL_HELP: &str = "\
@@ -120,11 +148,14 @@ Examples:
   skep cancel 2251799813685249
   skep cancel order customer=17 --since 1d
 
-It asks before it cancels more than one.";
+It takes the filter words of 'skep instances', but does not search: plain text is a process id, and
+values must match exactly. It asks before it cancels more than one instance. A called instance can
+be cancelled only with its root instance.";
 
 const DEV_HELP: &str = "\
 Examples:
   skep dev
+  skep dev --test
   skep dev --directory /srv/skep --host 0.0.0.0
   rm -r skep-data/data; skep dev --restore latest
 
@@ -153,7 +184,8 @@ Examples:
   skep restore discard-previous
   skep restore instances --process order --state cancelled --ended-since 2h
 
-Without a subcommand, it runs 'offline'. All other subcommands need a running cluster.";
+Without a subcommand, it runs 'offline'. All other subcommands need a running cluster. The flags
+--cluster, --undo, --discard-previous (--let-go) and --instances select them as well.";
 
 /// Where the configuration is.
 #[derive(Debug, Clone, Args)]
@@ -177,6 +209,9 @@ pub struct DevArguments {
     /// folder must be empty
     #[arg(long, value_name = "ID|TIME", value_parser = restore_choice, allow_hyphen_values = true)]
     pub restore: Option<RestoreChoice>,
+    /// Test mode: a temporary folder, no backups, and tests may set the clock and purge all data
+    #[arg(long, conflicts_with_all = ["directory", "restore"])]
+    pub test: bool,
     #[command(flatten)]
     pub config: ConfigArguments,
 }
@@ -209,7 +244,7 @@ pub struct GatewayArguments {
 }
 
 /// Whom to trust, and what to show to whoever asks for a certificate.
-#[derive(Debug, Default, Args)]
+#[derive(Debug, Clone, Default, Args)]
 pub struct TlsArguments {
     /// PEM file with the certificate authorities to trust [default: the system's]
     #[arg(
@@ -239,7 +274,7 @@ pub struct TlsArguments {
 }
 
 /// Who calls. Secrets are better given by the environment, which other users do not see.
-#[derive(Debug, Default, Args)]
+#[derive(Debug, Clone, Default, Args)]
 pub struct CredentialArguments {
     /// User name, if the gateway requires one with a password
     #[arg(long, value_name = "NAME", env = "CAMUNDA_BASIC_AUTH_USERNAME")]
@@ -282,6 +317,53 @@ pub struct CredentialArguments {
     pub scope: Option<String>,
 }
 
+/// `skep status`.
+#[derive(Debug, Args)]
+pub struct StatusArguments {
+    /// Print JSON, with all fields
+    #[arg(long)]
+    pub json: bool,
+    #[command(flatten)]
+    pub gateway: GatewayArguments,
+}
+
+/// Where commands that use gRPC look up names.
+#[derive(Debug, Args)]
+pub struct HintArguments {
+    /// Address of the REST API, to suggest names and detect hidden variables [default: http://127.0.0.1:8080 with the
+    /// default gateway]
+    #[arg(long, value_name = "URL", env = "CAMUNDA_REST_ADDRESS")]
+    pub rest: Option<String>,
+}
+
+/// `skep publish`.
+#[derive(Debug, Args)]
+pub struct PublishArguments {
+    /// Name of the message
+    pub name: String,
+    /// Correlation key; without one, the message can only start instances
+    #[arg(long, value_name = "KEY")]
+    pub correlation_key: Option<String>,
+    /// Time to live: how long the message is buffered for instances that subscribe later
+    #[arg(long, value_name = "TIME", default_value = "1m", value_parser = duration)]
+    pub ttl: Duration,
+    /// Unique id; a duplicate is rejected while the message is buffered
+    #[arg(long, value_name = "ID")]
+    pub message_id: Option<String>,
+    /// Variables of the message: a JSON object, @FILE, or - for standard input
+    #[arg(
+        long,
+        value_name = "JSON",
+        default_value = "{}",
+        allow_hyphen_values = true
+    )]
+    pub variables: String,
+    #[command(flatten)]
+    pub hints: HintArguments,
+    #[command(flatten)]
+    pub gateway: GatewayArguments,
+}
+
 /// `skep deploy`.
 #[derive(Debug, Args)]
 pub struct DeployArguments {
@@ -308,6 +390,11 @@ pub struct StartArguments {
     /// How many instances to start
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
     pub count: u64,
+    /// Business id of the instance, such as an order number
+    #[arg(long, value_name = "ID")]
+    pub business_id: Option<String>,
+    #[command(flatten)]
+    pub hints: HintArguments,
     #[command(flatten)]
     pub gateway: GatewayArguments,
 }
@@ -332,6 +419,8 @@ pub struct WorkArguments {
         allow_hyphen_values = true
     )]
     pub variables: String,
+    #[command(flatten)]
+    pub hints: HintArguments,
     #[command(flatten)]
     pub gateway: GatewayArguments,
 }

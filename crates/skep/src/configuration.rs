@@ -7,6 +7,7 @@ use skep_config::{
 };
 
 use crate::failure::{Code, Failure};
+use crate::text;
 
 /// Relative to the working directory or the directory of the distribution.
 const FILE: &str = "config/application.yaml";
@@ -88,7 +89,7 @@ pub fn of_store(file: &Path) -> Result<BackupStoreConfig, Failure> {
     let source = Source::read(file, true, environment)?;
     source.check_protection()?;
     for warning in source.warnings() {
-        eprintln!("warning: {warning}");
+        eprintln!("warning: {}", text::lines(&warning));
     }
     BackupStoreConfig::from_source(&source)?.ok_or_else(|| {
         let text = format!(
@@ -112,6 +113,15 @@ fn read<T>(
 ) -> Result<Configuration<T>, Failure> {
     let path = named.map_or_else(default_path, Path::to_owned);
     let source = Source::read(&path, named.is_some(), environment)?;
+    // A truncated file would silently drop every setting. `/dev/null` is not a regular file.
+    let is_blank = || std::fs::read(&path).is_ok_and(|bytes| text::is_blank(&bytes));
+    if named.is_some() && path.is_file() && is_blank() {
+        let text = format!(
+            "the configuration file {} is empty. To use no file, name /dev/null",
+            text::line(&path.to_string_lossy())
+        );
+        return Err(Failure::new(Code::Usage, text));
+    }
     let warnings = source.warnings();
     let read = of(&source)?;
     Ok(Configuration { read, warnings })

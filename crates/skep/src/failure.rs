@@ -87,6 +87,17 @@ impl Failure {
     }
 }
 
+/// The reason of a rejection, without the prefix that the gateway adds for Zeebe's clients.
+pub fn rejection_reason(message: &str) -> &str {
+    let reason = || {
+        let (_, code) = message
+            .strip_prefix("Command '")?
+            .split_once("' rejected with code '")?;
+        Some(code.split_once("': ")?.1)
+    };
+    reason().unwrap_or(message)
+}
+
 impl fmt::Display for Failure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(&self.message)

@@ -91,6 +91,7 @@ impl Caller {
             Some("https") => true,
             _ => {
                 let Server { name, example, .. } = server;
+                let address = crate::text::line(&address);
                 let text = format!(
                     "'{address}' is not an address of the {name}. Expected one such as {example}"
                 );

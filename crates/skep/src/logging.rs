@@ -4,8 +4,15 @@
 //! the level; `RUST_LOG` overrides it with directives for single modules.
 
 use std::env;
+use std::fmt;
 use std::io::IsTerminal;
 use std::sync::Arc;
+
+use tracing::field::Field;
+use tracing::{Event, Level};
+use tracing_subscriber::Registry;
+use tracing_subscriber::fmt::format::{DefaultFields, Writer};
+use tracing_subscriber::fmt::{FmtContext, FormatEvent};
 
 use crate::log_levels::{self, LogLevels};
 
@@ -20,14 +27,7 @@ pub enum LogFormat {
 
 /// Starts logging to standard output. Also returns the handle that changes the levels at run time.
 pub fn begin() -> (LogFormat, Arc<LogLevels>) {
-    let format = format_of(
-        env::var("ZEEBE_LOG_APPENDER").ok().as_deref(),
-        env::var("SKEP_LOG_FORMAT").ok().as_deref(),
-    );
-    let directives = directives_of(
-        env::var("RUST_LOG").ok().as_deref(),
-        env::var("ZEEBE_LOG_LEVEL").ok().as_deref(),
-    );
+    let (format, directives) = settings();
     let builder = tracing_subscriber::fmt()
         .with_env_filter(log_levels::filter(&directives))
         // Internal errors would be printed to standard error, with a panic if that fails as well,
@@ -49,6 +49,59 @@ pub fn begin() -> (LogFormat, Arc<LogLevels>) {
         }
     };
     (format, Arc::new(levels))
+}
+
+/// Starts logging for a command that a person runs: plain sentences, unless JSON is selected.
+pub fn begin_plain() {
+    match settings() {
+        (LogFormat::Json, _) => _ = begin(),
+        (LogFormat::Text, directives) => tracing_subscriber::fmt()
+            .with_env_filter(log_levels::filter(&directives))
+            .log_internal_errors(false)
+            .event_format(Plain)
+            .init(),
+    }
+}
+
+/// An event without its time, level and module.
+struct Plain;
+
+impl FormatEvent<Registry, DefaultFields> for Plain {
+    fn format_event(
+        &self,
+        _: &FmtContext<'_, Registry, DefaultFields>,
+        mut writer: Writer<'_>,
+        event: &Event<'_>,
+    ) -> fmt::Result {
+        let (mut message, mut details) = (String::new(), Vec::new());
+        event.record(
+            &mut |field: &Field, value: &dyn fmt::Debug| match field.name() {
+                "message" => message = format!("{value:?}"),
+                name => details.push(format!("{}: {value:?}", name.replace('_', " "))),
+            },
+        );
+        if !details.is_empty() {
+            message = format!("{message} ({})", details.join(", "));
+        }
+        let prefix = match *event.metadata().level() {
+            Level::ERROR => "error: ",
+            Level::WARN => "warning: ",
+            _ => "",
+        };
+        writeln!(writer, "{prefix}{}", crate::text::lines(&message))
+    }
+}
+
+fn settings() -> (LogFormat, String) {
+    let format = format_of(
+        env::var("ZEEBE_LOG_APPENDER").ok().as_deref(),
+        env::var("SKEP_LOG_FORMAT").ok().as_deref(),
+    );
+    let directives = directives_of(
+        env::var("RUST_LOG").ok().as_deref(),
+        env::var("ZEEBE_LOG_LEVEL").ok().as_deref(),
+    );
+    (format, directives)
 }
 
 fn format_of(appender: Option<&str>, format: Option<&str>) -> LogFormat {

@@ -39,17 +39,19 @@ mod restore_instances;
 mod retry;
 mod table;
 mod text;
+mod usage;
 mod variables;
 
 use std::process::ExitCode;
-
-use clap::Parser;
 
 use crate::cli::{Cli, Command};
 use crate::failure::{Code, Failure};
 
 fn main() -> ExitCode {
-    let cli = Cli::parse();
+    let cli = match usage::parse(std::env::args_os()) {
+        Ok(cli) => cli,
+        Err(error) => return usage::report(error),
+    };
     skep_broker::raise_open_file_limit();
     match run(cli) {
         Ok(()) => ExitCode::SUCCESS,
@@ -73,10 +75,15 @@ fn run(cli: Cli) -> Result<(), Failure> {
             Command::Backup(arguments) => backup::run(arguments).await,
             Command::Completions { shell } => manual::completions(shell),
             Command::Man { directory } => manual::man(directory.as_deref()),
-            Command::Status(of) => client::introduced(&of, client::status(&of).await).await,
+            Command::Status(of) => client::introduced(&of.gateway, client::status(&of).await).await,
             Command::Deploy(of) => client::introduced(&of.gateway, client::deploy(&of).await).await,
             Command::Start(of) => client::introduced(&of.gateway, client::start(&of).await).await,
             Command::Work(of) => client::introduced(&of.gateway, client::work(&of).await).await,
+            Command::Publish(of) => {
+                client::introduced(&of.gateway, client::publish(&of).await).await
+            }
+            Command::Processes(arguments) => instances::processes(&arguments).await,
+            Command::Tasks(arguments) => instances::tasks(&arguments).await,
             Command::Instances(arguments) => instances::instances(&arguments).await,
             Command::Instance(arguments) => instances::instance(&arguments).await,
             Command::Incidents(arguments) => instances::incidents(&arguments).await,

@@ -30,7 +30,9 @@ pub use choice::{RestoreChoice, restore_choice};
 /// Runs the selected operation.
 pub async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
     match arguments.into_command()? {
-        RestoreCommand::Offline(arguments) => offline(arguments).await,
+        RestoreCommand::Offline(arguments) => {
+            restore_directory(arguments, logging::begin_plain).await
+        }
         RestoreCommand::Cluster { point, cluster } => Cluster::new(cluster)?.restore(&point).await,
         RestoreCommand::Undo { restore, cluster } => Cluster::new(cluster)?.undo(&restore).await,
         RestoreCommand::DiscardPrevious { restore, cluster } => {
@@ -44,8 +46,16 @@ pub async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
     }
 }
 
-/// Restores the data directory, or prints what would be done.
+/// Restores the data directory in place of running a broker, with a broker's log format.
 pub async fn offline(arguments: OfflineArguments) -> Result<(), Failure> {
+    restore_directory(arguments, || _ = logging::begin()).await
+}
+
+/// Restores the data directory, or prints what would be done.
+async fn restore_directory(
+    arguments: OfflineArguments,
+    begin_logging: fn(),
+) -> Result<(), Failure> {
     let (choice, timeline) = (arguments.point.choice()?, arguments.point.timeline);
     let file = arguments.config.config.as_deref();
     let mut configuration = configuration::of_broker(file)?;
@@ -54,7 +64,7 @@ pub async fn offline(arguments: OfflineArguments) -> Result<(), Failure> {
         eprintln!("note: no backup store is configured; using the folder of 'skep dev', {folder}");
         configuration = configuration::of_developer(file, &dev::storage_presets(folder.as_ref()))?;
     }
-    logging::begin();
+    begin_logging();
     for warning in &configuration.warnings {
         warn!("{warning}");
     }
@@ -87,7 +97,7 @@ pub async fn restore_configured(
         dry_run,
     };
     info!(
-        store = store.location(),
+        store = %store.location(),
         directory = %config.data.directory.display(),
         "Starting to restore from {}", report::wanted(choice, request.point)
     );

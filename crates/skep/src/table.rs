@@ -2,6 +2,7 @@
 //! whatever a terminal would act on is escaped.
 
 use serde::Serialize;
+use unicode_width::UnicodeWidthStr;
 
 use crate::failure::{Code, Failure};
 use crate::text::line;
@@ -37,7 +38,7 @@ pub fn shown(value: Option<impl ToString>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }
 
-/// Formats a table; each column is as wide as its widest cell.
+/// Formats a table; each column is as wide as its widest cell in a terminal.
 pub fn table(rows: &[Vec<String>]) -> String {
     let shown = |row: &Vec<String>| row.iter().map(|cell| line(cell)).collect();
     let rows: Vec<Vec<String>> = rows.iter().map(shown).collect();
@@ -45,17 +46,28 @@ pub fn table(rows: &[Vec<String>]) -> String {
     let widths: Vec<usize> = (0..columns)
         .map(|column| {
             let cells = rows.iter().filter_map(|row| row.get(column));
-            cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
+            cells.map(|cell| cell.width()).max().unwrap_or(0)
         })
         .collect();
     let mut text = String::new();
     for row in &rows {
         let cells = row.iter().zip(&widths);
         let row: String = cells
-            .map(|(cell, width)| format!("{cell:<width$}  "))
+            .map(|(cell, width)| format!("{cell}{}  ", " ".repeat(width - cell.width())))
             .collect();
         text.push_str(row.trim_end());
         text.push('\n');
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wide_and_combining_characters_are_aligned() {
+        let rows = ["東京", "🐝", "u\u{308}", "\t"].map(|cell| vec![cell.into(), "|".into()]);
+        assert_eq!(table(&rows), "東京  |\n🐝    |\nu\u{308}     |\n\\t    |\n");
+    }
 }

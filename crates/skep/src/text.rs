@@ -5,7 +5,7 @@
 
 use std::fmt::Write as _;
 
-use encoding_rs::{Encoding, UTF_8};
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 /// The text on one line; characters that a terminal would interpret are escaped, for example as
 /// `\u{9b}`.
@@ -43,9 +43,27 @@ fn is_acted_on(letter: char) -> bool {
         )
 }
 
-/// Decodes a file in UTF-8 or, with a byte-order mark, UTF-16; `None` if it is neither.
+/// A number with a regular noun: `1 job`, `2 jobs`.
+pub fn counted(count: impl ToString, noun: &str) -> String {
+    let count = count.to_string();
+    let ending = if count == "1" { "" } else { "s" };
+    format!("{count} {noun}{ending}")
+}
+
+/// Whether a file has nothing but white space and a byte-order mark.
+pub fn is_blank(bytes: &[u8]) -> bool {
+    decode(bytes).is_some_and(|text| text.trim().is_empty())
+}
+
+/// Decodes a file in UTF-8 or UTF-16; `None` if it is neither.
 pub fn decode(bytes: &[u8]) -> Option<String> {
-    let (encoding, mark) = Encoding::for_bom(bytes).unwrap_or((UTF_8, 0));
+    // JSON begins with an ASCII character, which reveals UTF-16 without a byte-order mark.
+    let unmarked = match bytes {
+        [0, 1..=0x7f, ..] => UTF_16BE,
+        [1..=0x7f, 0, ..] => UTF_16LE,
+        _ => UTF_8,
+    };
+    let (encoding, mark) = Encoding::for_bom(bytes).unwrap_or((unmarked, 0));
     let text = encoding.decode_without_bom_handling_and_without_replacement(&bytes[mark..]);
     text.map(std::borrow::Cow::into_owned)
 }
@@ -82,6 +100,7 @@ mod tests {
             .collect();
         assert_eq!(decode(&utf16).as_deref(), Some("{\"a\": \"ü\"}"));
         assert_eq!(decode("\u{feff}{}".as_bytes()).as_deref(), Some("{}"));
+        assert_eq!(decode(&utf16[2..]), decode(&utf16));
         assert_eq!(decode(b"caf\xe9"), None);
     }
 }

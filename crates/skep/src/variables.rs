@@ -13,10 +13,21 @@ const BYTES_MAX: u64 = 4 << 20;
 /// Reads the JSON object from the argument itself, from `@FILE`, or from standard input for `-`.
 pub fn read(given: &str) -> Result<String, Failure> {
     let (place, bytes) = match (given, given.strip_prefix('@')) {
-        ("-", _) => ("standard input", read_all(std::io::stdin().lock(), "-")?),
+        ("-", _) => (
+            "standard input".to_owned(),
+            read_all(std::io::stdin().lock(), "-")?,
+        ),
+        (_, Some("")) => {
+            return Err(Failure::new(
+                Code::Usage,
+                "--variables: expected a file name after @",
+            ));
+        }
         (_, Some(path)) => {
-            let file = std::fs::File::open(path).map_err(|error| unreadable(path, &error))?;
-            (path, read_all(file, path)?)
+            let shown = text::line(path);
+            let file = std::fs::File::open(path).map_err(|error| unreadable(&shown, &error))?;
+            let bytes = read_all(file, &shown)?;
+            (shown, bytes)
         }
         _ => return checked(given, "--variables"),
     };
@@ -45,13 +56,14 @@ fn unreadable(path: &str, error: &std::io::Error) -> Failure {
 
 /// Validates the variables before the command starts instances or activates jobs.
 fn checked(json: &str, place: &str) -> Result<String, Failure> {
-    if json.trim().is_empty() {
-        return Ok("{}".to_owned());
-    }
     let reason = match serde_json::from_str::<&RawValue>(json) {
         Ok(value) if value.get().starts_with('{') => return Ok(json.to_owned()),
         Ok(_) => "it is JSON, but not an object".to_owned(),
-        Err(error) => error.to_string(),
+        Err(_) if json.trim().is_empty() => "it is empty".to_owned(),
+        Err(error) if error.is_eof() => format!("it is incomplete ({error})"),
+        Err(error) => format!(
+            "{error} (JSON needs double quotes, and allows no comments, trailing commas, NaN or surrounding text)"
+        ),
     };
     let example = r#"Write variables as '{"paid": true}', or name a file with @FILE"#;
     Err(Failure::new(
@@ -68,7 +80,17 @@ mod tests {
     fn an_object_is_taken_as_it_was_written() {
         let json = r#"{"amount": 1.10, "b": [1]}"#;
         assert_eq!(read(json).unwrap(), json);
-        assert_eq!(read(" ").unwrap(), "{}");
+    }
+
+    #[test]
+    fn an_empty_file_is_refused() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        for content in [&b""[..], b" \r\n", b"\xef\xbb\xbf", b"\xff\xfe\r\0\n\0"] {
+            std::fs::write(file.path(), content).unwrap();
+            let failure = read(&format!("@{}", file.path().display())).unwrap_err();
+            assert_eq!(failure.code(), Code::Usage);
+            assert!(failure.to_string().contains("it is empty"), "{failure}");
+        }
     }
 
     #[test]

@@ -282,7 +282,7 @@ fn settings(
 ) -> Result<(BackupStoreConfig, BrokerConfig), Failure> {
     let configuration = configuration::of_broker(config)?;
     for warning in &configuration.warnings {
-        eprintln!("warning: {warning}");
+        eprintln!("warning: {}", crate::text::lines(&warning.to_string()));
     }
     let config = configuration.read;
     let store = match other {

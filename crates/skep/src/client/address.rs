@@ -81,7 +81,7 @@ mod tests {
     fn address(options: &[&str]) -> (String, bool) {
         let line = ["skep", "status"].iter().chain(options);
         match Cli::try_parse_from(line).unwrap().command {
-            Command::Status(arguments) => address_of(&arguments),
+            Command::Status(arguments) => address_of(&arguments.gateway),
             _ => unreachable!(),
         }
     }

@@ -121,6 +121,9 @@ fn resources(given: &[PathBuf]) -> Result<Vec<proto::Resource>, Failure> {
         }
         let mut found = Vec::new();
         find(path, 0, &mut found)?;
+        if found.is_empty() && given.len() > 1 {
+            eprintln!("warning: {} has no .bpmn, .dmn or .form file", shown(path));
+        }
         for path in found {
             let content = read(&path)?;
             // Builds copy models to other folders, but a process may be deployed only once.
@@ -160,11 +163,20 @@ fn find(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) -> Result<(), Fai
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, Failure> {
-    std::fs::read(path).map_err(|error| unreadable(path, &error))
+    let content = std::fs::read(path).map_err(|error| unreadable(path, &error))?;
+    if text::is_blank(&content) {
+        let text = format!("{} is empty; nothing was deployed", shown(path));
+        return Err(Failure::new(Code::Usage, text));
+    }
+    Ok(content)
+}
+
+fn shown(path: &Path) -> String {
+    text::line(&path.to_string_lossy())
 }
 
 fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
-    Failure::new(Code::Usage, format!("read {}: {error}", path.display()))
+    Failure::new(Code::Usage, format!("read {}: {error}", shown(path)))
 }
 
 /// The resource as the gateway expects it, with the extension that matches its content.

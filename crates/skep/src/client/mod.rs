@@ -1,39 +1,39 @@
-//! The few client commands that a first tour needs: topology, deploy, start, work.
+//! The commands that use gRPC: status, deploy, start, work and publish.
 //!
 //! **Absent on purpose**: all other functions of Zeebe's clients, which work unmodified.
 
 mod address;
 mod deploy;
+mod hints;
+mod publish;
+mod start;
+mod status;
 mod work;
 
 use std::time::Duration;
 
-use futures::{StreamExt, TryStreamExt, stream};
-use skep_gateway::proto;
 use skep_gateway::proto::gateway_client::GatewayClient;
 use skep_tls::Protocol;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, Endpoint};
 
 pub use deploy::deploy;
+pub use publish::publish;
+pub use start::start;
+pub use status::status;
 pub use work::work;
 
-use crate::cli::{GatewayArguments, StartArguments};
+use crate::cli::GatewayArguments;
 use crate::client::address::{address_of, who_answers};
 use crate::credentials::{self, Authorize};
 use crate::dialler;
-use crate::failure::{Code, Failure};
-use crate::restore_cluster::status_lines;
-use crate::{output, text, variables};
+use crate::failure::{Code, Failure, rejection_reason};
+use crate::text;
 
 /// Maximum number of parallel requests when starting instances or completing jobs.
 const IN_FLIGHT: usize = 32;
 /// A large deployment on a busy machine takes seconds; after this time, the broker does not answer.
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long a deployment may take to reach all partitions.
-const DISTRIBUTION_TIMEOUT: Duration = Duration::from_secs(1);
-/// Pause before a process that was not found is requested again.
-const DISTRIBUTION_INTERVAL: Duration = Duration::from_millis(20);
 
 type Gateway = GatewayClient<InterceptedService<Channel, Authorize>>;
 
@@ -41,6 +41,7 @@ async fn connect(arguments: &GatewayArguments) -> Result<Gateway, Failure> {
     let (address, tls) = address_of(arguments);
     let scheme = if tls { "https" } else { "http" };
     let endpoint = Endpoint::from_shared(format!("{scheme}://{address}")).map_err(|_| {
+        let address = text::line(&address);
         Failure::new(
             Code::Usage,
             format!(
@@ -113,88 +114,12 @@ fn failure_of(status: &tonic::Status, message: String) -> Failure {
         }
         _ => Code::Refused,
     };
-    Failure::new(code, format!("{:?}: {message}", status.code()))
-}
-
-/// `skep status`.
-pub async fn status(arguments: &GatewayArguments) -> Result<(), Failure> {
-    let mut gateway = connect(arguments).await?;
-    let topology = gateway.topology(proto::TopologyRequest {}).await;
-    let topology = topology.map_err(refused)?.into_inner();
-    output::print_line(format_args!(
-        "Cluster of {} broker(s), {} partition(s), replication factor {}, gateway version {}",
-        topology.cluster_size,
-        topology.partitions_count,
-        topology.replication_factor,
-        text::line(&topology.gateway_version)
-    ))?;
-    for broker in topology.brokers {
-        output::print_line(format_args!(
-            "Broker {} at {}:{}, version {}",
-            broker.node_id,
-            text::line(&broker.host),
-            broker.port,
-            text::line(&broker.version)
-        ))?;
-        for partition in broker.partitions {
-            let (id, role, health) = (partition.partition_id, partition.role(), partition.health());
-            output::print_line(format_args!(
-                "  partition {id}: {}, {}",
-                role.as_str_name(),
-                health.as_str_name()
-            ))?;
-        }
-    }
-    for line in status_lines(&arguments.gateway, &arguments.tls).await {
-        output::print_line(format_args!("{line}"))?;
-    }
-    Ok(())
-}
-
-/// `skep start`.
-pub async fn start(arguments: &StartArguments) -> Result<(), Failure> {
-    let variables = variables::read(&arguments.variables)?;
-    let gateway = connect(&arguments.gateway).await?;
-    let request = proto::CreateProcessInstanceRequest {
-        bpmn_process_id: arguments.process_id.clone(),
-        version: -1,
-        variables,
-        ..Default::default()
-    };
-    let keys: Vec<i64> = stream::iter(0..arguments.count)
-        .map(|_| start_one(gateway.clone(), request.clone()))
-        .buffer_unordered(IN_FLIGHT)
-        .try_collect()
-        .await
-        .map_err(refused)?;
-    let process = text::line(&arguments.process_id);
-    match keys.as_slice() {
-        [key] => output::print_line(format_args!("Started instance {key} of process {process}"))?,
-        keys => output::print_line(format_args!(
-            "Started {} instances of process {process}",
-            keys.len()
-        ))?,
-    }
-    Ok(())
-}
-
-/// Starts an instance. As with Zeebe, the first partition answers a deployment, and the others
-/// receive it a moment later. So if the process is not found, the request is repeated for a second.
-async fn start_one(
-    mut gateway: Gateway,
-    request: proto::CreateProcessInstanceRequest,
-) -> Result<i64, tonic::Status> {
-    let deadline = tokio::time::Instant::now() + DISTRIBUTION_TIMEOUT;
-    loop {
-        match gateway.create_process_instance(request.clone()).await {
-            Ok(answer) => return Ok(answer.into_inner().process_instance_key),
-            Err(status)
-                if status.code() == tonic::Code::NotFound
-                    && tokio::time::Instant::now() < deadline =>
-            {
-                tokio::time::sleep(DISTRIBUTION_INTERVAL).await;
-            }
-            Err(status) => return Err(status),
-        }
+    match status.code() {
+        tonic::Code::NotFound
+        | tonic::Code::InvalidArgument
+        | tonic::Code::AlreadyExists
+        | tonic::Code::FailedPrecondition => Failure::new(code, rejection_reason(&message)),
+        // The troubleshooting guide lists these by their status code.
+        other => Failure::new(code, format!("{other:?}: {message}")),
     }
 }

@@ -5,11 +5,11 @@ use std::time::Duration;
 use futures::{StreamExt, TryStreamExt, stream};
 use skep_gateway::proto;
 
-use super::{Gateway, IN_FLIGHT, connect, refused};
+use super::{Gateway, IN_FLIGHT, connect, hints, refused};
 use crate::cli::WorkArguments;
 use crate::failure::Failure;
 use crate::retry::{Answered, with_retries};
-use crate::{output, text, variables};
+use crate::{output, text};
 
 /// Jobs activated at once.
 const JOBS_PER_CALL: u64 = 100;
@@ -22,10 +22,13 @@ const POLL_TIMEOUT: Duration = Duration::from_secs(10);
 pub async fn work(arguments: &WorkArguments) -> Result<(), Failure> {
     // Checked before jobs are activated: they would be unavailable to other workers until their
     // timeout.
-    let variables = variables::read(&arguments.variables)?;
+    let variables =
+        hints::checked_variables(&arguments.variables, &arguments.hints, &arguments.gateway)
+            .await?;
     let gateway = connect(&arguments.gateway).await?;
     let wanted = arguments.max.unwrap_or(u64::MAX);
     let mut done = 0;
+    let mut is_first_poll = true;
     let mut last_job = tokio::time::Instant::now();
     while done < wanted {
         let wait = match arguments.idle {
@@ -40,10 +43,14 @@ pub async fn work(arguments: &WorkArguments) -> Result<(), Failure> {
         if !jobs.is_empty() {
             done += complete(&gateway, &jobs, &variables).await?;
             last_job = tokio::time::Instant::now();
+        } else if is_first_poll && let Some(hint) = hints::no_jobs(arguments).await {
+            eprintln!("note: {hint}");
         }
+        is_first_poll = false;
     }
     let job_type = text::line(&arguments.job_type);
-    output::print_line(format_args!("Completed {done} jobs of type {job_type}"))?;
+    let jobs = text::counted(done, "job");
+    output::print_line(format_args!("Completed {jobs} of type {job_type}"))?;
     Ok(())
 }
 

@@ -1,5 +1,6 @@
 //! The REST API of a gateway, as these commands use it.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -10,11 +11,13 @@ use tokio::time::{Instant, sleep};
 
 use super::arguments::RestArguments;
 use crate::credentials;
-use crate::failure::{Code, Failure};
+use crate::failure::{Code, Failure, rejection_reason};
 use crate::http::{Caller, Server};
 
 /// The most items that a page may have.
 pub const PAGE: usize = 10_000;
+/// Keys in one condition.
+pub const KEYS: usize = 1_000;
 /// How long a request is repeated while the brokers are overloaded.
 const PATIENCE: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(100);
@@ -124,7 +127,7 @@ impl Api {
             let is_overloaded = field(&problem, "title") == Some("RESOURCE_EXHAUSTED");
             if !is_overloaded || Instant::now() >= deadline {
                 let detail = match field(&problem, "detail") {
-                    Some(detail) => detail.to_owned(),
+                    Some(detail) => rejection_reason(detail).to_owned(),
                     None => format!(
                         "{path} answers {status}. Is --rest the address of a gateway's REST API, usually port 8080?"
                     ),
@@ -144,6 +147,26 @@ impl Api {
     /// Searches for entities at a path; `query` has the fields of a search.
     pub async fn search(&self, path: &str, query: &Value) -> Result<Found, Failure> {
         parsed(&self.command(Method::POST, path, query).await??)
+    }
+
+    /// The items that match `filter` and have one of `keys` in `field`, by that key.
+    pub async fn by_key(
+        &self,
+        path: &str,
+        mut filter: Value,
+        field: &str,
+        keys: &[&str],
+    ) -> Result<HashMap<String, Value>, Failure> {
+        let mut found = HashMap::new();
+        for keys in keys.chunks(KEYS) {
+            filter[field] = json!({"$in": keys});
+            let take = |page: Vec<Value>| {
+                found.extend(page.into_iter().map(|item| (text_of(&item, field), item)));
+                true
+            };
+            self.each_page(path, &filter, take).await?;
+        }
+        Ok(found)
     }
 
     /// Hands all that a filter finds to `take`, page by page, until it returns `false`.

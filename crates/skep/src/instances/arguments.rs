@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
 
-use super::filter::{Since, Word, is_key, since, words};
+use super::filter::{Since, is_key, since};
 use crate::cli::{CredentialArguments, TlsArguments, duration};
 
 /// Whom to ask.
@@ -40,7 +39,7 @@ pub struct ShownArguments {
 /// How much to show.
 #[derive(Debug, Args)]
 pub struct LimitArguments {
-    /// Show so many at most
+    /// Maximum number of rows
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub limit: u32,
 }
@@ -48,13 +47,14 @@ pub struct LimitArguments {
 /// States of instances, as people call them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum State {
-    /// It runs or waits.
+    /// Running or waiting.
     Active,
-    /// Somebody has suspended it.
+    /// Suspended until it is resumed.
     Suspended,
-    /// It has reached its end.
+    /// Ended normally.
     Completed,
-    /// Somebody or something has ended it.
+    /// Terminated before its end.
+    #[value(alias = "canceled")]
     Cancelled,
 }
 
@@ -73,7 +73,7 @@ impl State {
 /// Which instances.
 #[derive(Debug, Args)]
 pub struct InstanceFilter {
-    /// Id of a process, key of an instance, or NAME=VALUE of a variable; * and ? stand for letters
+    /// Filter words, such as a process, an instance key, a state or NAME=VALUE; wildcards * and ? are allowed
     #[arg(value_name = "FILTER")]
     pub words: Vec<String>,
     /// Only in this state
@@ -98,39 +98,6 @@ impl InstanceFilter {
         let has_others = self.state.is_some() || self.incident || self.since.is_some();
         let is_named = !self.words.is_empty() && self.words.iter().all(|word| is_key(word));
         (is_named && !has_others).then_some(&self.words)
-    }
-
-    /// The filter of a search for process instances.
-    pub fn query(&self) -> Value {
-        let mut filter = json!({});
-        let (mut keys, mut variables, mut processes) = (Vec::new(), Vec::new(), Vec::new());
-        for word in words(&self.words) {
-            match word {
-                Word::Key(key) => keys.push(key),
-                Word::Variable(condition) => variables.push(condition),
-                Word::Id(condition) => processes.push(json!({"processDefinitionId": condition})),
-            }
-        }
-        if !keys.is_empty() {
-            filter["processInstanceKey"] = json!({"$in": keys});
-        }
-        if !variables.is_empty() {
-            filter["variables"] = Value::Array(variables);
-        }
-        // Several processes: any of them.
-        if !processes.is_empty() {
-            filter["$or"] = Value::Array(processes);
-        }
-        if let Some(state) = self.state {
-            filter["state"] = json!(state.name());
-        }
-        if self.incident {
-            filter["hasIncident"] = json!(true);
-        }
-        if let Some(since) = &self.since {
-            filter["startDate"] = json!({"$gte": since.0});
-        }
-        filter
     }
 }
 
@@ -165,13 +132,13 @@ pub struct InstanceArguments {
 /// Which incidents.
 #[derive(Debug, Args)]
 pub struct IncidentFilter {
-    /// Only of this process; * and ? stand for letters
+    /// Only of this process; wildcards * and ? are allowed
     #[arg(long, value_name = "ID")]
     pub process: Option<String>,
     /// Only of this element
     #[arg(long, value_name = "ID")]
     pub element: Option<String>,
-    /// Only of this instance
+    /// Only of this instance and the instances that it called
     #[arg(long, value_name = "KEY", value_parser = key)]
     pub instance: Option<String>,
 }
@@ -183,6 +150,9 @@ pub struct IncidentsArguments {
     /// What to do with them; without it they are shown
     #[command(subcommand)]
     pub command: Option<IncidentsCommand>,
+    /// Only this cause, with its most frequent messages: its number, or a part of its message
+    #[arg(long, value_name = "CAUSE")]
+    pub cause: Vec<String>,
     #[command(flatten)]
     pub filter: IncidentFilter,
     #[command(flatten)]
@@ -194,7 +164,7 @@ pub struct IncidentsArguments {
 /// What to do with incidents.
 #[derive(Debug, Subcommand)]
 pub enum IncidentsCommand {
-    /// Let instances try again what has failed, and say what came of it
+    /// Retry incidents and report the results
     #[command(after_help = RETRY_HELP)]
     Retry(RetryArguments),
 }
@@ -202,20 +172,21 @@ pub enum IncidentsCommand {
 const RETRY_HELP: &str = "\
 Examples:
   skep incidents retry --cause 7c41d09e
+  skep incidents retry --instance 2251799813685249
   skep incidents retry --cause 'connection refused' --process order --retries 3 --yes";
 
 /// `skep incidents retry`.
 #[derive(Debug, Args)]
 pub struct RetryArguments {
     /// A cause as `skep incidents` shows it: its number, or a part of its message
-    #[arg(long, value_name = "CAUSE", required = true)]
+    #[arg(long, value_name = "CAUSE", required_unless_present = "instance")]
     pub cause: Vec<String>,
     #[command(flatten)]
     pub filter: IncidentFilter,
     /// How often a job may be tried before it has an incident again
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub retries: u32,
-    /// How long to watch what comes of it
+    /// How long to wait for the results
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration)]
     pub wait: Duration,
     #[command(flatten)]
@@ -235,7 +206,7 @@ pub struct ConsentArguments {
 /// `skep jobs`.
 #[derive(Debug, Args)]
 pub struct JobsArguments {
-    /// Type of the jobs; * and ? stand for letters
+    /// Type of the jobs; wildcards * and ? are allowed
     #[arg(value_name = "TYPE")]
     pub job_type: Option<String>,
     /// Only of this instance
@@ -261,7 +232,7 @@ pub struct VariablesArguments {
     /// Key of the instance
     #[arg(value_parser = key)]
     pub instance: String,
-    /// Names of variables; * and ? stand for letters [default: all]
+    /// Names of variables; wildcards * and ? are allowed [default: all]
     #[arg(value_name = "NAME")]
     pub names: Vec<String>,
     #[command(flatten)]
@@ -300,7 +271,7 @@ pub struct SetArguments {
 }
 
 /// A key: digits only, since it becomes a part of a path.
-fn key(text: &str) -> Result<String, String> {
+pub fn key(text: &str) -> Result<String, String> {
     match is_key(text) {
         true => Ok(text.to_owned()),
         false => Err("expected a number such as 2251799813685249".to_owned()),

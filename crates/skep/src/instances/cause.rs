@@ -18,6 +18,12 @@ pub struct Cause {
     pub count: u64,
     /// When the first of them began.
     pub since: String,
+    /// When the last of them began.
+    pub last_seen: String,
+    /// The most frequent messages, each with its `incidentCount`.
+    pub variants: Vec<Value>,
+    process_names: Vec<String>,
+    element_names: Vec<String>,
     processes: Vec<String>,
     elements: Vec<String>,
 }
@@ -60,6 +66,10 @@ impl Cause {
             message: text_of(item, "message"),
             count: item["incidentCount"].as_u64().unwrap_or_default(),
             since: text_of(item, "firstCreationTime"),
+            last_seen: text_of(item, "lastCreationTime"),
+            variants: item["variants"].as_array().cloned().unwrap_or_default(),
+            process_names: names("processNames"),
+            element_names: names("elementNames"),
             processes: names("processDefinitionIds"),
             elements: names("elementIds"),
         }
@@ -70,17 +80,19 @@ impl Cause {
         let part = common(typed).to_lowercase();
         // Numbers are left out of messages, so a number alone would be a part of many.
         let is_part = part.contains(char::is_alphabetic);
-        self.number == typed || is_part && self.message.to_lowercase().contains(&part)
+        let is_quoted = self.message.to_lowercase().contains(&typed.to_lowercase());
+        self.number == typed
+            || is_part && (is_quoted || common(&self.message).to_lowercase().contains(&part))
     }
 
     /// The first of the processes, and how many others there are.
     pub fn processes(&self) -> String {
-        several(&self.processes)
+        several(&self.process_names, &self.processes)
     }
 
     /// The same for the elements.
     pub fn elements(&self) -> String {
-        several(&self.elements)
+        several(&self.element_names, &self.elements)
     }
 
     /// For programs.
@@ -93,12 +105,17 @@ impl Cause {
             "since": self.since,
             "processDefinitionIds": self.processes,
             "elementIds": self.elements,
+            "lastSeen": self.last_seen,
+            "processNames": self.process_names,
+            "elementNames": self.element_names,
+            "variants": self.variants,
         })
     }
 }
 
-fn several(names: &[String]) -> String {
-    match names {
+/// Earlier releases send only the ids.
+fn several(names: &[String], ids: &[String]) -> String {
+    match if names.is_empty() { ids } else { names } {
         [] => "-".to_owned(),
         [one] => one.clone(),
         [first, others @ ..] => format!("{first} +{}", others.len()),

@@ -8,11 +8,13 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use super::api::{Api, Refusal, text_of};
+use super::api::{Api, Refusal, field, text_of};
 use super::arguments::{CancelArguments, SetArguments};
-use super::consent;
+use super::selection::{all_of, conditions};
+use super::words::Matching;
+use super::{consent, hidden};
 use crate::failure::{Code, Failure};
-use crate::{output, text};
+use crate::{output, table, text};
 
 /// Commands on their way at the same time.
 pub const IN_FLIGHT: usize = 16;
@@ -33,6 +35,7 @@ pub async fn set(arguments: &SetArguments) -> Result<(), Failure> {
         .map(|(name, value)| (name.as_str(), &**value))
         .collect();
     let names: Vec<String> = variables.keys().map(|name| text::line(name)).collect();
+    hidden::refuse_masks(&api, &table::to_json(&variables)?).await?;
     let body = Changes {
         variables,
         local: arguments.local,
@@ -49,37 +52,68 @@ pub async fn cancel(arguments: &CancelArguments) -> Result<(), Failure> {
         return Err(Failure::new(Code::Usage, text));
     }
     let api = Api::connect(&arguments.rest).await?;
-    let keys = match arguments.filter.keys() {
-        Some(keys) => keys.to_vec(),
+    let Selected { keys, skipped } = match arguments.filter.keys() {
+        Some(keys) => Selected {
+            keys: keys.to_vec(),
+            skipped: None,
+        },
         None => matching(&api, arguments).await?,
     };
-    if keys.is_empty() {
-        let text = "No such instance is running, apart from those that others have called";
-        return output::print_line(format_args!("{text}"));
+    if keys.is_empty() && skipped.is_none() {
+        return output::print_line(format_args!("No running instance matches the filter"));
     }
-    let question = format!("Cancel {} instances?", keys.len());
+    let note = if skipped.is_some() {
+        ", and skip called instances of other root instances"
+    } else {
+        ""
+    };
+    let question = format!("Cancel {} instances{note}?", keys.len());
     if keys.len() > 1 && !consent::given(&arguments.consent, &question)? {
         return output::print_line(format_args!("Nothing was cancelled"));
     }
-    cancel_all(&api, &keys).await
+    cancel_all(&api, &keys).await?;
+    skipped.map_or(Ok(()), |text| Err(Failure::new(Code::Refused, text)))
 }
 
-/// The running instances that the filter finds. Those that others have called end with them.
-async fn matching(api: &Api, arguments: &CancelArguments) -> Result<Vec<String>, Failure> {
-    let mut filter = arguments.filter.query();
-    if filter["state"].is_null() {
-        filter["state"] = json!({"$in": ["ACTIVE", "SUSPENDED"]});
-    }
-    filter["parentProcessInstanceKey"] = json!({"$exists": false});
-    let mut keys = Vec::new();
+struct Selected {
+    /// The instances to cancel. Those that they have called end with them.
+    keys: Vec<String>,
+    /// Why other matching instances will keep running.
+    skipped: Option<String>,
+}
+
+/// The running instances that the filter finds.
+async fn matching(api: &Api, arguments: &CancelArguments) -> Result<Selected, Failure> {
+    let mut filters = conditions(api, &arguments.filter, Matching::Exact).await?;
+    filters.push(json!({"state": {"$in": ["ACTIVE", "SUSPENDED"]}}));
+    let (mut keys, mut called) = (Vec::new(), BTreeMap::<String, usize>::new());
+    let mut is_complete = true;
     let take = |page: Vec<Value>| {
-        let found = page.iter().map(|one| text_of(one, "processInstanceKey"));
-        keys.extend(found);
-        keys.len() < INSTANCES_MAX
+        for instance in page {
+            match field(&instance, "parentProcessInstanceKey") {
+                Some(parent) => {
+                    let root = field(&instance, "rootProcessInstanceKey").unwrap_or(parent);
+                    *called.entry(root.to_owned()).or_default() += 1;
+                }
+                None => keys.push(text_of(&instance, "processInstanceKey")),
+            }
+        }
+        is_complete = keys.len().max(called.len()) <= INSTANCES_MAX;
+        is_complete
     };
-    api.each_page("/process-instances/search", &filter, take)
+    api.each_page("/process-instances/search", &all_of(filters), take)
         .await?;
-    Ok(keys)
+    for key in &keys {
+        called.remove(key);
+    }
+    let skipped = match is_complete {
+        false => Some(format!("more than {INSTANCES_MAX} instances match. Run the command again for the rest")),
+        true => called.keys().next().map(|root| format!(
+            "skipped {}: a called instance is cancelled only with its root instance, such as {root}",
+            text::counted(called.values().sum::<usize>(), "called instance")
+        )),
+    };
+    Ok(Selected { keys, skipped })
 }
 
 async fn cancel_all(api: &Api, keys: &[String]) -> Result<(), Failure> {
@@ -115,7 +149,8 @@ async fn cancel_all(api: &Api, keys: &[String]) -> Result<(), Failure> {
             0 => String::new(),
             gone => format!("; {gone} were not running"),
         };
-        output::print_line(format_args!("Cancelled {done} instances{ended}"))?;
+        let done = text::counted(done, "instance");
+        output::print_line(format_args!("Cancelled {done}{ended}"))?;
     }
     let count = refused.len();
     match refused.into_iter().next() {

@@ -12,7 +12,7 @@ pub fn given(arguments: &ConsentArguments, question: &str) -> Result<bool, Failu
     }
     if !std::io::stdin().is_terminal() {
         let text = format!(
-            "{question} Nobody can answer here, so nothing was done. --yes does it without asking"
+            "{question} Standard input is not a terminal, so nothing was done. Confirm with --yes"
         );
         return Err(Failure::new(Code::Usage, text));
     }

@@ -4,34 +4,11 @@ use jiff::civil::DateTime;
 use jiff::{Span, Timestamp, ZonedDateTime};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
-use skep_recovery::instances::condition_of_json;
 
 /// Shorter numbers are ids of processes rather than keys.
 const KEY_DIGITS_MIN: usize = 10;
 /// A key has 19 digits at most.
 const KEY_DIGITS_MAX: usize = 19;
-
-/// What a word of a filter means.
-#[derive(Debug, PartialEq)]
-pub enum Word {
-    /// The key of an instance.
-    Key(String),
-    /// A condition for the id of the process.
-    Id(Value),
-    /// A condition for a variable.
-    Variable(Value),
-}
-
-/// The meaning of each word.
-pub fn words(given: &[String]) -> impl Iterator<Item = Word> {
-    given.iter().map(|word| match word.split_once('=') {
-        Some((name, value)) => {
-            Word::Variable(json!({"name": name, "value": condition_of_json(value)}))
-        }
-        None if is_key(word) => Word::Key(word.clone()),
-        None => Word::Id(condition(word)),
-    })
-}
 
 /// Whether this is the key of something.
 pub fn is_key(word: &str) -> bool {
@@ -83,23 +60,9 @@ pub fn since(text: &str) -> Result<Since, String> {
 
 #[cfg(test)]
 mod tests {
+    use skep_recovery::instances::condition_of_json;
+
     use super::*;
-
-    fn meaning(word: &str) -> Word {
-        words(&[word.to_owned()]).next().unwrap()
-    }
-
-    #[test]
-    fn words_are_keys_processes_or_variables() {
-        let key = "2251799813685249";
-        assert_eq!(meaning(key), Word::Key(key.to_owned()));
-        assert_eq!(meaning("order"), Word::Id(json!("order")));
-        assert_eq!(meaning("4711"), Word::Id(json!("4711")));
-        assert_eq!(meaning("ord*"), Word::Id(json!({"$like": "ord*"})));
-        let value = json!({"$in": ["4711", "\"4711\""]});
-        let variable = json!({"name": "order", "value": value});
-        assert_eq!(meaning("order=4711"), Word::Variable(variable));
-    }
 
     #[test]
     fn typed_values_are_compared_as_json() {

@@ -1,14 +1,18 @@
 //! `skep incidents`.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
-use super::api::{Api, PAGE, Total};
+use super::api::{Api, PAGE, Total, text_of};
 use super::arguments::{IncidentFilter, IncidentsArguments, IncidentsCommand};
 use super::cause::{Cause, Stuck};
 use super::filter::condition;
 use super::retry::retry;
-use super::view::{View, listed, short, show};
-use crate::failure::Failure;
+use super::view::{View, age, headline, listed, short, show};
+use crate::failure::{Code, Failure};
+use crate::table::table;
+use crate::text::{counted, line};
 
 /// The most incidents that one command retries.
 const INCIDENTS_MAX: usize = 1_000_000;
@@ -19,34 +23,64 @@ pub async fn incidents(arguments: &IncidentsArguments) -> Result<(), Failure> {
         return retry(arguments).await;
     }
     let api = Api::connect(&arguments.rest).await?;
+    note_waiting_callers(&api, &arguments.filter).await?;
     show(&arguments.shown, async || {
-        let causes = causes(&api, &arguments.filter).await?;
+        let filter = open(&api, &arguments.filter).await?;
+        let causes = causes(&api, &filter, &arguments.cause).await?;
         let json = causes.iter().map(Cause::to_json).collect();
-        let text = overview(&causes);
+        let mut text = overview(&causes);
+        if !arguments.cause.is_empty() {
+            text.extend(causes.iter().map(variants));
+        }
         Ok(View { json, text })
     })
     .await
 }
 
-/// The causes of all open incidents, the most frequent one first.
-pub async fn causes(api: &Api, filter: &IncidentFilter) -> Result<Vec<Cause>, Failure> {
+/// The filter for instances whose only incidents are in instances that they called.
+pub fn waiting_callers() -> Value {
+    json!({"hasIncident": true, "incidentCause": {"$exists": false}})
+}
+
+/// `--process` selects the process of the incident, which is easily mistaken for that of its caller.
+pub async fn note_waiting_callers(api: &Api, given: &IncidentFilter) -> Result<(), Failure> {
+    let (Some(process), None) = (&given.process, &given.instance) else {
+        return Ok(());
+    };
+    let mut query = json!({"filter": waiting_callers(), "page": {"limit": 1}});
+    query["filter"]["processDefinitionId"] = condition(process);
+    let total = api
+        .search("/process-instances/search", &query)
+        .await?
+        .total();
+    if total.count > 0 {
+        eprintln!(
+            "note: incidents in called instances block {} of this process. To include all of them, use --instance or omit --process",
+            counted(total, "instance")
+        );
+    }
+    Ok(())
+}
+
+/// The causes of the matching incidents, the most frequent one first: the typed ones, or all.
+pub async fn causes(api: &Api, filter: &Value, typed: &[String]) -> Result<Vec<Cause>, Failure> {
     let mut causes = Vec::new();
     let take = |page: Vec<Value>| {
         causes.extend(page.iter().map(Cause::new));
         page.len() == PAGE
     };
     let path = "/incidents/statistics/by-cause";
-    api.each_page(path, &open(filter), take).await?;
+    api.each_page(path, filter, take).await?;
+    causes.retain(|cause| typed.is_empty() || typed.iter().any(|typed| cause.is_meant_by(typed)));
     Ok(causes)
 }
 
 /// The open incidents with one of these causes.
 pub async fn with_causes(
     api: &Api,
-    filter: &IncidentFilter,
+    mut query: Value,
     causes: &[Cause],
 ) -> Result<Vec<Stuck>, Failure> {
-    let mut query = open(filter);
     let numbers: Vec<&str> = causes.iter().map(|cause| cause.number.as_str()).collect();
     query["cause"] = json!({ "$in": numbers });
     let mut incidents = Vec::new();
@@ -58,7 +92,8 @@ pub async fn with_causes(
     Ok(incidents)
 }
 
-fn open(filter: &IncidentFilter) -> Value {
+/// The filter for the open incidents that the options select.
+pub async fn open(api: &Api, filter: &IncidentFilter) -> Result<Value, Failure> {
     let mut query = json!({"state": "ACTIVE"});
     if let Some(process) = &filter.process {
         query["processDefinitionId"] = condition(process);
@@ -67,31 +102,76 @@ fn open(filter: &IncidentFilter) -> Value {
         query["elementId"] = json!(element);
     }
     if let Some(instance) = &filter.instance {
-        query["processInstanceKey"] = json!(instance);
+        let (field, condition) = with_called(api, instance).await?;
+        query[field] = condition;
     }
-    query
+    Ok(query)
+}
+
+/// The field and condition for the incidents of an instance and of all that it called.
+async fn with_called(api: &Api, key: &str) -> Result<(&'static str, Value), Failure> {
+    let path = format!("/process-instances/{key}");
+    let mut keys = BTreeSet::from([key.to_owned()]);
+    match api.get(&path).await {
+        Ok(instance) if instance["rootProcessInstanceKey"] == key => {
+            return Ok(("rootProcessInstanceKey", json!(key)));
+        }
+        Ok(_) => {
+            let take = |page: Vec<Value>| {
+                keys.extend(page.iter().map(|item| text_of(item, "processInstanceKey")));
+                true
+            };
+            let path = format!("{path}/incidents/search");
+            api.each_page(&path, &json!({"state": "ACTIVE"}), take)
+                .await?;
+        }
+        Err(failure) if failure.code() == Code::NotFound => {}
+        Err(failure) => return Err(failure),
+    }
+    Ok(("processInstanceKey", json!({"$in": keys})))
+}
+
+fn variants(cause: &Cause) -> String {
+    let row = |variant| {
+        vec![
+            text_of(variant, "incidentCount"),
+            headline(&text_of(variant, "message")),
+        ]
+    };
+    let mut rows: Vec<_> = cause.variants.iter().map(row).collect();
+    if rows.is_empty() {
+        rows.push(vec![cause.count.to_string(), headline(&cause.message)]);
+    }
+    format!(
+        "\nMost frequent messages of cause {}:\n{}",
+        line(&cause.number),
+        table(&rows)
+    )
 }
 
 /// A table with a row for each cause.
 pub fn overview(causes: &[Cause]) -> String {
     let head = [
-        "CAUSE",
+        "MESSAGE",
         "INCIDENTS",
+        "CAUSE",
         "PROCESS",
         "ELEMENT",
-        "SINCE",
+        "FIRST SEEN",
+        "LAST SEEN",
         "TYPE",
-        "MESSAGE",
     ];
+    let now = jiff::Timestamp::now();
     let row = |cause: &Cause| {
         vec![
-            cause.number.clone(),
+            short(&headline(&cause.message)),
             cause.count.to_string(),
-            cause.processes(),
-            cause.elements(),
-            cause.since.clone(),
+            cause.number.clone(),
+            short(&cause.processes()),
+            short(&cause.elements()),
+            age(&cause.since, now),
+            age(&cause.last_seen, now),
             cause.error_type.clone(),
-            short(&cause.message),
         ]
     };
     let total = Total {

@@ -2,10 +2,13 @@
 
 use serde_json::{Value, json};
 
-use super::api::{Api, Found, text_of};
+use super::api::{Api, Found, field, text_of};
 use super::arguments::{InstancesArguments, JobsArguments, VariablesArguments};
 use super::filter::condition;
+use super::incidents::waiting_callers;
+use super::selection::{all_of, conditions};
 use super::view::{View, listed, short, show};
+use super::words::Matching;
 use crate::failure::Failure;
 
 /// The answer as JSON, and as a table with a row for each item.
@@ -20,30 +23,48 @@ fn view(found: Found, head: &[&str], row: impl Fn(&Value) -> Vec<String>, nothin
 pub async fn instances(arguments: &InstancesArguments) -> Result<(), Failure> {
     let api = Api::connect(&arguments.rest).await?;
     let query = json!({
-        "filter": arguments.filter.query(),
+        "filter": all_of(conditions(&api, &arguments.filter, Matching::Loose).await?),
         "sort": [{"field": "startDate", "order": "DESC"}],
         "page": {"limit": arguments.limit.limit},
     });
     let head = [
-        "INSTANCE", "PROCESS", "VERSION", "STATE", "STARTED", "ENDED",
+        "INSTANCE",
+        "PROCESS",
+        "VERSION",
+        "STATE",
+        "STARTED",
+        "ENDED",
+        "BUSINESS ID",
     ];
-    let nothing = match arguments.filter.is_empty() {
-        true => "There are no instances.",
-        false => "There are no such instances.",
+    let nothing = match &arguments.filter {
+        filter if filter.is_empty() => "There are no instances.",
+        filter if filter.words.iter().any(|word| word.contains(' ')) => {
+            "There are no such instances. Text in quotes counts as one filter word."
+        }
+        _ => "There are no such instances.",
     };
+    let (path, key) = ("/process-instances/search", "processInstanceKey");
     show(&arguments.shown, async || {
-        let found = api.search("/process-instances/search", &query).await?;
-        Ok(view(found, &head, row_of_instance, nothing))
+        let found = api.search(path, &query).await?;
+        let affected = found
+            .items
+            .iter()
+            .filter(|item| item["hasIncident"] == true);
+        let affected: Vec<&str> = affected.filter_map(|item| field(item, key)).collect();
+        let callers = api.by_key(path, waiting_callers(), key, &affected).await?;
+        let row = |item: &Value| row_of_instance(item, callers.contains_key(&text_of(item, key)));
+        Ok(view(found, &head, row, nothing))
     })
     .await
 }
 
-/// A row about an instance.
-pub fn row_of_instance(instance: &Value) -> Vec<String> {
-    let state = match instance["hasIncident"] == json!(true) {
-        true => format!("{}, incident", text_of(instance, "state")),
-        false => text_of(instance, "state"),
+fn row_of_instance(instance: &Value, is_waiting_caller: bool) -> Vec<String> {
+    let incident = match instance["hasIncident"] == true {
+        true if is_waiting_caller => ", incident in called instance",
+        true => ", incident",
+        false => "",
     };
+    let state = text_of(instance, "state") + incident;
     vec![
         text_of(instance, "processInstanceKey"),
         text_of(instance, "processDefinitionId"),
@@ -51,6 +72,7 @@ pub fn row_of_instance(instance: &Value) -> Vec<String> {
         state,
         text_of(instance, "startDate"),
         text_of(instance, "endDate"),
+        short(&text_of(instance, "businessId")),
     ]
 }
 
@@ -135,7 +157,11 @@ pub async fn variables(arguments: &VariablesArguments) -> Result<(), Failure> {
         let row = |variable: &Value| {
             let scope = text_of(variable, "scopeKey");
             let name = text_of(variable, "name");
-            vec![name, short(&text_of(variable, "value")), scope]
+            let value = match variable["isHidden"] == true {
+                true => "(hidden)".to_owned(),
+                false => short(&text_of(variable, "value")),
+            };
+            vec![name, value, scope]
         };
         let rows = items.iter().map(row).collect();
         let text = listed(&head, rows, total, "There are no such variables.");

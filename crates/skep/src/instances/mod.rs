@@ -14,14 +14,20 @@ mod cause;
 mod change;
 mod consent;
 mod filter;
+pub mod hidden;
 mod incidents;
 mod lists;
 mod outcome;
+mod processes;
 mod retry;
+mod selection;
+mod tasks;
 mod tree;
 mod view;
+mod waits;
+mod words;
 
-pub use api::{Api, text_of};
+pub use api::{Api, PAGE, text_of};
 pub use arguments::{
     CancelArguments, ConsentArguments, IncidentsArguments, InstanceArguments, InstancesArguments,
     JobsArguments, RestArguments, SetArguments, State, VariablesArguments,
@@ -31,4 +37,6 @@ pub use consent::given as is_consented;
 pub use filter::{Since, since};
 pub use incidents::incidents;
 pub use lists::{instances, jobs, variables};
+pub use processes::{ProcessesArguments, processes};
+pub use tasks::{TasksArguments, tasks};
 pub use tree::instance;

@@ -1,6 +1,6 @@
 //! What came of incidents that were retried.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use skep_query::cause::common;
 use tokio::time::{Instant, sleep_until};
 
-use super::api::{Api, field, text_of};
+use super::api::{Api, KEYS, field, text_of};
 use super::cause::Stuck;
 use super::view::headline;
 use crate::failure::Failure;
@@ -16,8 +16,6 @@ use crate::text::line;
 
 /// Interval between two looks.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// Keys in one condition.
-const KEYS: usize = 1_000;
 /// States in which a job has ended.
 const ENDED: [&str; 3] = ["COMPLETED", "ERROR_THROWN", "CANCELED"];
 
@@ -28,7 +26,7 @@ pub struct Outcome {
     pub solved: usize,
     /// Could not be retried, by reason.
     pub refused: BTreeMap<String, usize>,
-    went_on: usize,
+    continued: usize,
     /// The index does not show the retry yet.
     unknown: usize,
     /// By message.
@@ -53,9 +51,9 @@ impl fmt::Display for Outcome {
             1 => writeln!(formatter, "1 {one}{}", line(what)),
             count => writeln!(formatter, "{count} {several}{}", line(what)),
         };
-        say(self.went_on, "went on", "went on", "")?;
-        for (message, count) in &self.failed {
-            say(*count, "failed again: ", "failed again: ", message)?;
+        say(self.continued, "continued", "continued", "")?;
+        for (message, count) in by_cause(&self.failed) {
+            say(count, "failed again: ", "failed again: ", &message)?;
         }
         for (job_type, count) in &self.waiting {
             let [one, several] =
@@ -68,8 +66,8 @@ impl fmt::Display for Outcome {
         }
         say(
             self.solved,
-            "had been solved before",
-            "had been solved before",
+            "was already resolved",
+            "were already resolved",
             "",
         )?;
         for (reason, count) in &self.refused {
@@ -84,11 +82,23 @@ impl fmt::Display for Outcome {
     }
 }
 
+/// Merges the messages of a cause. A cause with a single message keeps its numbers.
+fn by_cause(messages: &BTreeMap<String, usize>) -> impl Iterator<Item = (String, usize)> {
+    let mut causes: BTreeMap<String, (String, usize)> = BTreeMap::new();
+    for (message, count) in messages {
+        causes
+            .entry(common(message))
+            .and_modify(|merged| *merged = (common(message), merged.1 + count))
+            .or_insert_with(|| (message.clone(), *count));
+    }
+    causes.into_values()
+}
+
 /// Where an element instance is now.
 enum Now {
     /// The index does not have the retry yet.
     Unknown,
-    WentOn,
+    Continued,
     Failed(String),
     /// The job has failed, and will be tried again.
     Failing(String),
@@ -96,7 +106,7 @@ enum Now {
     Working(String),
 }
 
-/// Watches what was retried until all of it went on or failed again, or the time is over.
+/// Watches what was retried until all of it continued or failed again, or the time is over.
 pub async fn watch(api: &Api, retried: Vec<Stuck>, patience: Duration) -> Result<Outcome, Failure> {
     let deadline = Instant::now() + patience;
     let mut outcome = Outcome::default();
@@ -109,8 +119,8 @@ pub async fn watch(api: &Api, retried: Vec<Stuck>, patience: Duration) -> Result
         for part in open.chunks(KEYS) {
             for (stuck, now) in part.iter().zip(look(api, part).await?) {
                 match now {
-                    Now::WentOn if is_early && !is_over => still_open.push(stuck.clone()),
-                    Now::WentOn => outcome.went_on += 1,
+                    Now::Continued if is_early && !is_over => still_open.push(stuck.clone()),
+                    Now::Continued => outcome.continued += 1,
                     Now::Failed(message) => *outcome.failed.entry(message).or_default() += 1,
                     _ if !is_over => still_open.push(stuck.clone()),
                     Now::Failing(message) => *outcome.failed.entry(message).or_default() += 1,
@@ -132,36 +142,28 @@ pub async fn watch(api: &Api, retried: Vec<Stuck>, patience: Duration) -> Result
 /// Where each of these is now.
 async fn look(api: &Api, part: &[Stuck]) -> Result<Vec<Now>, Failure> {
     let elements: Vec<&str> = part.iter().map(|stuck| stuck.element.as_str()).collect();
-    let filter = json!({"elementInstanceKey": {"$in": elements}, "state": "ACTIVE"});
-    let incidents = by_key(api, "/incidents/search", &filter, "elementInstanceKey").await?;
+    let open = json!({"state": "ACTIVE"});
+    let incidents = api
+        .by_key("/incidents/search", open, "elementInstanceKey", &elements)
+        .await?;
     let jobs: Vec<&str> = part
         .iter()
         .filter_map(|stuck| stuck.job.as_deref())
         .collect();
-    let jobs = match jobs.is_empty() {
-        // An empty list would be no condition.
-        true => HashMap::new(),
-        false => {
-            by_key(
-                api,
-                "/jobs/search",
-                &json!({"jobKey": {"$in": jobs}}),
-                "jobKey",
-            )
-            .await?
-        }
-    };
+    let jobs = api
+        .by_key("/jobs/search", json!({}), "jobKey", &jobs)
+        .await?;
     let now = |stuck: &Stuck| {
         match incidents.get(&stuck.element) {
             Some(found) if field(found, "incidentKey") == Some(&stuck.key) => return Now::Unknown,
-            Some(found) => return Now::Failed(common(&headline(&text_of(found, "errorMessage")))),
+            Some(found) => return Now::Failed(headline(&text_of(found, "errorMessage"))),
             None => {}
         }
         stuck
             .job
             .as_ref()
             .and_then(|job| jobs.get(job))
-            .map_or(Now::WentOn, state_of)
+            .map_or(Now::Continued, state_of)
     };
     Ok(part.iter().map(now).collect())
 }
@@ -169,30 +171,15 @@ async fn look(api: &Api, part: &[Stuck]) -> Result<Vec<Now>, Failure> {
 fn state_of(job: &Value) -> Now {
     let state = field(job, "state").unwrap_or_default();
     let job_type = text_of(job, "type");
-    let message = || common(&headline(&text_of(job, "errorMessage")));
+    let message = || headline(&text_of(job, "errorMessage"));
     match state {
-        ended if ENDED.contains(&ended) => Now::WentOn,
+        ended if ENDED.contains(&ended) => Now::Continued,
         // A job keeps its state while a worker has it.
         _ if field(job, "deadline").is_some() => Now::Working(job_type),
         "FAILED" if job["hasFailedWithRetriesLeft"] == json!(true) => Now::Failing(message()),
         "FAILED" => Now::Failed(message()),
         _ => Now::Waiting(job_type),
     }
-}
-
-async fn by_key(
-    api: &Api,
-    path: &str,
-    filter: &Value,
-    key: &str,
-) -> Result<HashMap<String, Value>, Failure> {
-    let mut found = HashMap::new();
-    let take = |page: Vec<Value>| {
-        found.extend(page.into_iter().map(|item| (text_of(&item, key), item)));
-        true
-    };
-    api.each_page(path, filter, take).await?;
-    Ok(found)
 }
 
 #[cfg(test)]
@@ -204,20 +191,27 @@ mod tests {
         let outcome = Outcome {
             solved: 1,
             refused: [("no\nleader".to_owned(), 1)].into(),
-            went_on: 2,
+            continued: 2,
             unknown: 0,
             failed: [("card \u{1b}[2J is empty".to_owned(), 1)].into(),
             waiting: [("payment".to_owned(), 3)].into(),
             working: [("payment".to_owned(), 1)].into(),
         };
-        let expected = "2 went on\n\
+        let expected = "2 continued\n\
             1 failed again: card \\u{1b}[2J is empty\n\
             3 wait for a worker of type payment\n\
             1 is with a worker of type payment\n\
-            1 had been solved before\n\
+            1 was already resolved\n\
             1 was not retried: no\\nleader\n";
         assert_eq!(outcome.to_string(), expected);
         assert_eq!(outcome.failures(), 2);
+    }
+
+    #[test]
+    fn numbers_are_blanked_only_where_messages_differ() {
+        let messages = ["amount > 5000", "order 1", "order 2"].map(|text| (text.to_owned(), 2));
+        let causes: Vec<_> = by_cause(&messages.into()).collect();
+        assert_eq!(causes, [("amount > 5000".into(), 2), ("order #".into(), 4)]);
     }
 
     #[test]
@@ -226,9 +220,9 @@ mod tests {
             let job =
                 json!({"state": state, "deadline": deadline, "type": "t", "errorMessage": "e 1"});
             match state_of(&job) {
-                Now::WentOn => "went on",
+                Now::Continued => "continued",
                 Now::Failed(message) => {
-                    assert_eq!(message, "e #");
+                    assert_eq!(message, "e 1");
                     "failed"
                 }
                 Now::Failing(_) => "failing",
@@ -237,7 +231,7 @@ mod tests {
                 Now::Working(_) => "working",
             }
         };
-        assert_eq!(job("COMPLETED", None), "went on");
+        assert_eq!(job("COMPLETED", None), "continued");
         assert_eq!(job("FAILED", None), "failed");
         assert_eq!(job("FAILED", Some("2026-01-01T00:00:00Z")), "working");
         assert_eq!(job("RETRIES_UPDATED", None), "waiting");

@@ -9,27 +9,33 @@ use skep_query::cause::common;
 
 use super::api::{Api, Refusal};
 use super::arguments::RetryArguments;
-use super::cause::{Cause, Stuck};
+use super::cause::Stuck;
 use super::change::IN_FLIGHT;
 use super::consent;
-use super::incidents::{causes, overview, with_causes};
+use super::incidents::{causes, note_waiting_callers, open, overview, with_causes};
 use super::outcome::{Outcome, watch};
 use crate::failure::{Code, Failure};
 use crate::output;
+use crate::text::{counted, line};
 
 /// `skep incidents retry`.
 pub async fn retry(arguments: &RetryArguments) -> Result<(), Failure> {
     let api = Api::connect(&arguments.rest).await?;
-    let mut chosen = causes(&api, &arguments.filter).await?;
-    let is_meant = |cause: &Cause| arguments.cause.iter().any(|typed| cause.is_meant_by(typed));
-    chosen.retain(is_meant);
+    note_waiting_callers(&api, &arguments.filter).await?;
+    let filter = open(&api, &arguments.filter).await?;
+    let chosen = causes(&api, &filter, &arguments.cause).await?;
     if chosen.is_empty() {
-        let text = "no open incident has this cause; 'skep incidents' shows those that there are";
+        let text = "no open incident matches; 'skep incidents' lists the causes";
         return Err(Failure::new(Code::NotFound, text));
     }
+    for typed in &arguments.cause {
+        if !chosen.iter().any(|cause| cause.is_meant_by(typed)) {
+            eprintln!("warning: no open incident has the cause '{}'", line(typed));
+        }
+    }
     output::print(format_args!("{}\n", overview(&chosen)))?;
-    let incidents = with_causes(&api, &arguments.filter, &chosen).await?;
-    let question = format!("Retry {}?", counted(incidents.len()));
+    let incidents = with_causes(&api, filter, &chosen).await?;
+    let question = format!("Retry {}?", counted(incidents.len(), "incident"));
     if !consent::given(&arguments.consent, &question)? {
         return output::print_line(format_args!("Nothing was changed"));
     }
@@ -38,7 +44,7 @@ pub async fn retry(arguments: &RetryArguments) -> Result<(), Failure> {
     match outcome.failures() {
         0 => Ok(()),
         count => {
-            let text = format!("{} could not be repaired like this", counted(count));
+            let text = format!("the retry did not resolve {}", counted(count, "incident"));
             Err(Failure::new(Code::Refused, text))
         }
     }
@@ -77,17 +83,10 @@ async fn retry_all(
             Ok(outcome)
         }
         Err(failure) => {
-            let done = counted(done);
-            output::print_line(format_args!("Retried {done}; what came of it is not known"))?;
+            let done = counted(done, "incident");
+            output::print_line(format_args!("Retried {done}; the results are unknown"))?;
             Err(failure)
         }
-    }
-}
-
-fn counted(incidents: usize) -> String {
-    match incidents {
-        1 => "1 incident".to_owned(),
-        count => format!("{count} incidents"),
     }
 }
 

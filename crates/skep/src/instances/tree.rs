@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::api::{Api, field, text_of};
 use super::arguments::InstanceArguments;
 use super::view::{View, headline, show};
+use super::waits;
 use crate::failure::Failure;
 use crate::text::line;
 
@@ -73,6 +74,7 @@ struct Known {
     waits: HashMap<String, Vec<Value>>,
     incidents: HashMap<String, Vec<Value>>,
     jobs: HashMap<String, Vec<Value>>,
+    joins: Vec<Value>,
 }
 
 impl Tree<'_> {
@@ -87,6 +89,10 @@ impl Tree<'_> {
             let key = text_of(&instance, "processInstanceKey");
             let head = heading(&instance);
             _ = writeln!(self.text, "{indent}{head}");
+            let indent = format!("{indent}  ");
+            if instance["state"] == "SUSPENDED" {
+                _ = writeln!(self.text, "{indent}waits to be resumed");
+            }
             let own = json!({"processInstanceKey": key});
             let open = json!({"processInstanceKey": key, "state": "ACTIVE"});
             let known = Known {
@@ -95,14 +101,47 @@ impl Tree<'_> {
                     .await?,
                 incidents: self.by_element("/incidents/search", &open).await?,
                 jobs: self.by_element("/jobs/search", &own).await?,
+                joins: self.joins(&instance, &indent).await,
             };
-            let indent = format!("{indent}  ");
+            instance["waitingJoins"] = json!(known.joins);
             self.pending(&mut instance, &key, &known, &indent);
             let elements = self.scope(&key, &known, &indent, depth).await?;
             instance["elements"] = Value::Array(elements);
             Ok(instance)
         }
         .boxed()
+    }
+
+    /// The gateways at which tokens wait. They need the partition's leader and an upgraded cluster,
+    /// so the tree is also shown without them.
+    async fn joins(&mut self, instance: &Value, indent: &str) -> Vec<Value> {
+        if field(instance, "endDate").is_some() {
+            return Vec::new();
+        }
+        let key = text_of(instance, "processInstanceKey");
+        match self
+            .api
+            .get(&format!("/process-instances/{key}/waiting-joins"))
+            .await
+        {
+            Ok(answer) => {
+                if answer["isTruncated"] == true {
+                    _ = writeln!(
+                        self.text,
+                        "{indent}(not all tokens at joining gateways are shown)"
+                    );
+                }
+                answer["items"].as_array().cloned().unwrap_or_default()
+            }
+            Err(failure) => {
+                let reason = line(&failure.to_string());
+                _ = writeln!(
+                    self.text,
+                    "{indent}(tokens at joining gateways are not shown: {reason})"
+                );
+                Vec::new()
+            }
+        }
     }
 
     async fn by_element(
@@ -150,6 +189,9 @@ impl Tree<'_> {
             if hidden > 0 {
                 _ = writeln!(self.text, "{indent}… and {hidden} more");
             }
+            for join in known.joins.iter().filter(|join| join["scopeKey"] == scope) {
+                self.text.push_str(&waits::join(join, indent));
+            }
             Ok(elements)
         }
         .boxed()
@@ -176,7 +218,7 @@ impl Tree<'_> {
             if !incidents.is_empty() && wait["details"]["waitStateType"] == "JOB" {
                 continue;
             }
-            _ = writeln!(self.text, "{indent}waits {}", awaited(wait, jobs));
+            _ = writeln!(self.text, "{indent}{}", waits::described(wait, jobs));
         }
         element["waitStates"] = waits.iter().map(|wait| wait["details"].clone()).collect();
         element["incidents"] = json!(incidents);
@@ -224,8 +266,10 @@ fn heading(instance: &Value) -> String {
         Some("SUSPENDED") => "suspendedDate",
         _ => "startDate",
     };
+    let business = field(instance, "businessId")
+        .map_or_else(String::new, |id| format!(", business id {}", line(id)));
     format!(
-        "{} {} version {}: {} since {}{ended}",
+        "{} {} version {}: {} since {}{ended}{business}",
         text("processDefinitionId"),
         text("processInstanceKey"),
         text("processDefinitionVersion"),
@@ -237,105 +281,21 @@ fn heading(instance: &Value) -> String {
 /// The line about an element.
 fn titled(element: &Value) -> String {
     let text = |name| line(&text_of(element, name));
-    let (id, name) = (text("elementId"), text("elementName"));
-    let name = match name == id || name == "-" || name.is_empty() {
-        true => String::new(),
-        false => format!(" '{name}'"),
-    };
+    let name = waits::named(
+        &text_of(element, "elementId"),
+        field(element, "elementName"),
+    );
     let kind = text("type").to_lowercase().replace('_', " ");
     let state = match field(element, "state") {
         Some("ACTIVE") => String::new(),
         _ => format!(": {}", text("state")),
     };
-    format!("{id}{name} ({kind}, {}){state}", text("elementInstanceKey"))
-}
-
-/// What an element waits for; `jobs` are those of the element.
-fn awaited(wait: &Value, jobs: &[Value]) -> String {
-    let details = &wait["details"];
-    if field(details, "waitStateType") == Some("CONDITION") {
-        let condition = text_of(details, "expression");
-        return format!("until {}", line(condition.trim_start_matches('=')));
-    }
-    format!("for {}", thing(details, jobs))
-}
-
-fn thing(details: &Value, jobs: &[Value]) -> String {
-    let text = |name| line(&text_of(details, name));
-    match field(details, "waitStateType").unwrap_or_default() {
-        "JOB" => {
-            let key = field(details, "jobKey");
-            let job = jobs.iter().find(|job| field(job, "jobKey") == key);
-            job.map_or_else(
-                || format!("a worker of type {}", text("jobType")),
-                awaited_job,
-            )
-        }
-        "MESSAGE" => match field(details, "correlationKey") {
-            Some(key) => format!(
-                "the message {} with the key {}",
-                text("messageName"),
-                line(key)
-            ),
-            None => format!("the message {}", text("messageName")),
-        },
-        "USER_TASK" => format!("somebody to complete user task {}", text("taskKey")),
-        "TIMER" => format!("its time: {}", due(details)),
-        "SIGNAL" => format!("the signal {}", text("signalName")),
-        other => line(other),
-    }
-}
-
-fn awaited_job(job: &Value) -> String {
-    let text = |name| line(&text_of(job, name));
-    let job_type = text("type");
-    let mut shown = match field(job, "deadline") {
-        Some(deadline) => format!(
-            "the worker '{}' of type {job_type}, which has the job until {}",
-            text("worker"),
-            line(deadline)
-        ),
-        None => format!("a worker of type {job_type}"),
-    };
-    _ = write!(shown, " ({} retries left)", text("retries"));
-    if let Some(message) = field(job, "errorMessage") {
-        _ = write!(shown, "; it has failed: {}", line(&headline(message)));
-    }
-    shown
-}
-
-/// When a timer is due. The API has it in epoch milliseconds.
-fn due(details: &Value) -> String {
-    let due = details["dueDate"].as_i64();
-    let due = due.and_then(|millis| jiff::Timestamp::from_millisecond(millis).ok());
-    due.map_or_else(|| "-".to_owned(), |due| due.to_string())
+    format!("{name} ({kind}, {}){state}", text("elementInstanceKey"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn waits(details: Value, jobs: &[Value]) -> String {
-        awaited(&json!({"details": details}), jobs)
-    }
-
-    #[test]
-    fn each_kind_of_waiting_is_said_in_words() {
-        let job = json!({"waitStateType": "JOB", "jobKey": "7", "jobType": "pay"});
-        assert_eq!(waits(job.clone(), &[]), "for a worker of type pay");
-        let known = json!({"jobKey": "7", "type": "pay", "retries": 2, "deadline": null, "errorMessage": "no\u{7}"});
-        let expected = "for a worker of type pay (2 retries left); it has failed: no\\u{7}";
-        assert_eq!(waits(job, &[known]), expected);
-        let timer = json!({"waitStateType": "TIMER", "dueDate": 1_700_000_000_000_i64});
-        assert_eq!(waits(timer, &[]), "for its time: 2023-11-14T22:13:20Z");
-        let message =
-            json!({"waitStateType": "MESSAGE", "messageName": "paid", "correlationKey": "17"});
-        assert_eq!(waits(message, &[]), "for the message paid with the key 17");
-        let signal = json!({"waitStateType": "SIGNAL", "signalName": "alarm"});
-        assert_eq!(waits(signal, &[]), "for the signal alarm");
-        let condition = json!({"waitStateType": "CONDITION", "expression": "=x > 10"});
-        assert_eq!(waits(condition, &[]), "until x > 10");
-    }
 
     #[test]
     fn an_instance_says_since_when_it_is_as_it_is() {

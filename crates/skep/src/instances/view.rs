@@ -3,6 +3,7 @@
 use std::io::IsTerminal;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use serde_json::Value;
 
 use super::api::Total;
@@ -76,6 +77,21 @@ pub fn listed(head: &[&str], rows: Vec<Vec<String>>, total: Total, nothing: &str
     text
 }
 
+/// The time since an instant of the API, such as `5 min ago`.
+pub fn age(instant: &str, now: Timestamp) -> String {
+    let seconds = instant
+        .parse()
+        .map(|then| now.duration_since(then).as_secs());
+    match seconds {
+        Ok(-59..60) => "just now".to_owned(),
+        Ok(seconds @ 60..7_200) => format!("{} min ago", seconds / 60),
+        Ok(seconds @ 7_200..172_800) => format!("{} h ago", seconds / 3_600),
+        Ok(seconds @ 172_800..) => format!("{} days ago", seconds / 86_400),
+        // A test may have moved the broker's clock forward.
+        _ => instant.to_owned(),
+    }
+}
+
 /// The first line of a message: workers in Java send a whole stack trace.
 pub fn headline(message: &str) -> String {
     cut(message.lines().next().unwrap_or_default(), HEADLINE)
@@ -107,6 +123,20 @@ mod tests {
         assert!(cut.ends_with("1 of more than 10000; --limit shows more\n"));
         let none = listed(&["KEY"], Vec::new(), total(0, false), "Nothing.");
         assert_eq!(none, "Nothing.\n");
+    }
+
+    #[test]
+    fn past_instants_are_shown_as_ages() {
+        let now = "2026-01-10T12:00:00Z".parse().unwrap();
+        for (instant, expected) in [
+            ("2026-01-10T11:59:30.123Z", "just now"),
+            ("2026-01-10T11:55:00Z", "5 min ago"),
+            ("2026-01-09T12:00:00Z", "24 h ago"),
+            ("2026-01-01T12:00:00Z", "9 days ago"),
+            ("2027-01-01T12:00:00Z", "2027-01-01T12:00:00Z"),
+        ] {
+            assert_eq!(age(instant, now), expected);
+        }
     }
 
     #[test]

@@ -77,6 +77,15 @@ fn positional_keys(flag: Arg) -> Arg {
         .help("Keys of the instances; without keys, the options select them")
 }
 
+/// The other flags of `skep restore` keep working, and the subcommands' help describes them.
+fn hide_unless_offline(flag: Arg) -> Arg {
+    let offline = OfflineArguments::augment_args(clap::Command::new("offline"));
+    let is_offline = offline
+        .get_arguments()
+        .any(|own| own.get_id() == flag.get_id());
+    flag.hide(!is_offline)
+}
+
 /// The restore point.
 #[derive(Debug, Default, Args)]
 pub struct PointArguments {
@@ -140,7 +149,7 @@ pub struct ClusterArguments {
 
 /// `skep restore`. Options before a subcommand are refused, since they would be ignored.
 #[derive(Debug, Args)]
-#[command(args_conflicts_with_subcommands = true)]
+#[command(args_conflicts_with_subcommands = true, mut_args(hide_unless_offline))]
 pub struct RestoreArguments {
     #[command(subcommand)]
     command: Option<RestoreCommand>,
@@ -250,6 +259,19 @@ mod tests {
             assert_eq!(parse(&format!("{subcommand} {options}")), expected);
         }
         assert!(parse("instances --process order").is_some());
+    }
+
+    #[test]
+    fn help_lists_options_with_their_subcommand() {
+        let help = |line: &str| {
+            Cli::try_parse_from(line.split(' '))
+                .unwrap_err()
+                .to_string()
+        };
+        let general = help("skep restore --help");
+        assert!(general.contains("--nonce") && !general.contains("--again"));
+        let instances = help("skep restore instances --help");
+        assert!(instances.contains("--again") && instances.contains("--tls-ca"));
     }
 
     #[test]

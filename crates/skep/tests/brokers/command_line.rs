@@ -85,8 +85,42 @@ fn variables_are_read_before_jobs_are_taken() {
     input.write_all(b"{\"paid\": true}").unwrap();
     drop(input);
     let text = text_of(&worker.wait_with_output().unwrap());
-    assert!(text.contains("Completed 1 jobs"), "{text}");
+    assert!(text.contains("Completed 1 job "), "{text}");
     assert_eq!(broker.stop(), Some(0));
+}
+
+#[test]
+fn empty_files_and_empty_input_are_usage_errors() {
+    let mut place = Place::without_store(1);
+    place.serve_rest();
+    write(&place, "empty", "");
+    for command in [
+        "start order --variables @empty",
+        "work payment --variables -",
+        "publish paid --variables @empty",
+        "tasks complete 2251799813685249 --variables -",
+        "deploy empty",
+        "restore --config empty",
+    ] {
+        let (code, text) = place.fails(&command.split(' ').collect::<Vec<_>>());
+        assert!(code == 2 && text.contains("is empty"), "{command}: {text}");
+    }
+}
+
+#[test]
+fn status_names_skeps_version_and_the_clients_address() {
+    let place = Place::without_store(2);
+    let _broker = place.start();
+    let (version, address) = (env!("CARGO_PKG_VERSION"), place.variable("ZEEBE_ADDRESS"));
+    let text = place.skep(&["status"]);
+    assert!(
+        text.starts_with(&format!("Skep {version} at {address},")),
+        "{text}"
+    );
+    assert!(text.contains("1 broker, 2 partitions"), "{text}");
+    let json: serde_json::Value = serde_json::from_str(&place.skep(&["status", "--json"])).unwrap();
+    assert_eq!([&json["version"], &json["gateway"]], [version, address]);
+    assert_eq!(json["brokers"][0]["partitions"][1]["partitionId"], 2);
 }
 
 #[test]
@@ -143,7 +177,11 @@ fn dev_restores_the_latest_backup_and_goes_on() {
     // `skep restore` finds the same store and data directory.
     let data = place.directory.path().join("skep-data/data");
     std::fs::remove_dir_all(&data).unwrap();
-    place.skep(&["restore", "--backupId=1"]);
+    let text = place.skep(&["restore", "--backupId=1"]);
+    assert!(
+        text.contains("\nSuccessfully restored") && !text.contains("INFO"),
+        "{text}"
+    );
     assert!(data.join("partitions").is_dir());
 }
 

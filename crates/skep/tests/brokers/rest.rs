@@ -49,7 +49,7 @@ fn user_task_is_claimed_updated_and_completed_over_rest() {
     let (status, body) = request(port, "POST", &path("/completion"), done);
     assert_eq!(status, 404, "{body}");
     let worked = place.skep(&["work", "native-task-after", "--idle", "1s"]);
-    assert!(worked.contains("Completed 1 jobs"), "{worked}");
+    assert!(worked.contains("Completed 1 job "), "{worked}");
     assert_eq!(broker.stop(), Some(0));
 }
 

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
+mod loans;
+
 use crate::common::{Place, Running, SKEP, repository, request};
 use serde_json::{Value, json};
 
@@ -16,6 +18,7 @@ impl Site {
     fn new() -> Site {
         let mut place = Place::without_store(2);
         let port = place.serve_rest();
+        place.set("ZEEBE_BROKER_INDEX_HIDDENVARIABLES", "iban");
         let broker = place.start();
         let models = repository().join("tests/clients/models");
         place.skep(&["deploy", models.join("work.bpmn").to_str().unwrap()]);
@@ -187,6 +190,15 @@ fn incidents_are_grouped_by_cause_and_retried() {
     assert_eq!(counts, [(&cold, &json!(2)), (&json!("no gas"), &json!(1))]);
 
     let number = causes[0]["cause"].as_str().unwrap();
+    let shown = site.skep(&["incidents", "--cause", number]);
+    assert!(
+        shown.contains("\norder # is cold  2 ") && shown.contains("  Work  "),
+        "{shown}"
+    );
+    assert!(
+        shown.contains("\n1  order 22 is cold\n") && !shown.contains("no gas"),
+        "{shown}"
+    );
     let retry = ["incidents", "retry", "--cause", number, "--wait", "0s"];
     let (code, text) = site.place.fails(&retry);
     assert_eq!(code, 2, "{text}");
@@ -212,7 +224,7 @@ fn incidents_are_grouped_by_cause_and_retried() {
 }
 
 #[test]
-fn retry_says_what_failed_again_and_what_went_on() {
+fn retry_says_what_failed_again_and_what_continued() {
     let site = Site::new();
     // The type of its job is the value of a variable that it does not have.
     let instance = site.start("work", json!({}));
@@ -224,7 +236,7 @@ fn retry_says_what_failed_again_and_what_went_on() {
     let said = site.skep(&["set", &instance, "kind=oven", "paid=true"]);
     assert_eq!(said, "Set kind, paid\n");
     let said = site.skep(&retry);
-    assert!(said.ends_with("\n1 went on\n"), "{said}");
+    assert!(said.ends_with("\n1 continued\n"), "{said}");
     let variables = site.skep(&["variables", &instance]);
     assert!(variables.contains("\nkind  \"oven\"  "), "{variables}");
     let jobs = site.json(&["jobs", "ov*", "--instance", &instance]);

@@ -16,10 +16,10 @@ pub struct PastArguments {
     /// newest]
     #[arg(long, value_name = "TIME|ID", value_parser = restore_choice, allow_hyphen_values = true)]
     pub at: Option<RestoreChoice>,
-    /// Only of this process; * and ? stand for letters
+    /// Only of this process; wildcards * and ? are allowed
     #[arg(long, value_name = "ID")]
     pub process: Option<String>,
-    /// Only if a variable of the instance had this value then; * and ? stand for letters
+    /// Only if a variable of the instance had this value then; wildcards * and ? are allowed
     #[arg(long = "variable", value_name = "NAME=VALUE", value_parser = variable)]
     pub variables: Vec<(String, String)>,
     /// Only if they stood at this element then
@@ -81,7 +81,7 @@ pub struct FindArguments {
     pub keys: Vec<i64>,
     #[command(flatten)]
     pub past: PastArguments,
-    /// Show so many at most
+    /// Maximum number of rows
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub limit: u32,
     /// Address of a gateway's REST API, to say what has become of them

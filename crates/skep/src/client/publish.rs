@@ -1,0 +1,36 @@
+//! `skep publish`.
+
+use skep_gateway::proto;
+
+use super::{connect, hints, refused};
+use crate::cli::PublishArguments;
+use crate::failure::{Code, Failure};
+use crate::{output, text};
+
+/// Publishes a message. It is sent once, since a retry could correlate it twice.
+pub async fn publish(arguments: &PublishArguments) -> Result<(), Failure> {
+    let request = proto::PublishMessageRequest {
+        name: arguments.name.clone(),
+        correlation_key: arguments.correlation_key.clone().unwrap_or_default(),
+        time_to_live: i64::try_from(arguments.ttl.as_millis())
+            .map_err(|_| Failure::new(Code::Usage, "--ttl is too long"))?,
+        message_id: arguments.message_id.clone().unwrap_or_default(),
+        variables: hints::checked_variables(
+            &arguments.variables,
+            &arguments.hints,
+            &arguments.gateway,
+        )
+        .await?,
+        ..Default::default()
+    };
+    let mut gateway = connect(&arguments.gateway).await?;
+    let answer = gateway.publish_message(request).await.map_err(refused)?;
+    let (name, key) = (text::line(&arguments.name), answer.into_inner().key);
+    let correlation = match &arguments.correlation_key {
+        Some(key) => format!("with correlation key {}", text::line(key)),
+        None => "without a correlation key".to_owned(),
+    };
+    output::print_line(format_args!(
+        "Published message {name} (key {key}) {correlation}"
+    ))
+}

@@ -1,0 +1,89 @@
+//! `skep status`.
+
+use serde_json::{Value, json};
+use skep_gateway::proto;
+
+use super::address::address_of;
+use super::{connect, refused};
+use crate::cli::StatusArguments;
+use crate::failure::Failure;
+use crate::restore_cluster::status_lines;
+use crate::text::{counted, line};
+use crate::{output, table};
+
+/// Prints the gateway's version, the topology, and the recovery status.
+pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
+    let gateway = &arguments.gateway;
+    let answer = connect(gateway)
+        .await?
+        .topology(proto::TopologyRequest {})
+        .await;
+    let (metadata, topology, _) = answer.map_err(refused)?.into_parts();
+    // Earlier releases do not send it.
+    let version = metadata
+        .get("skep-version")
+        .and_then(|value| value.to_str().ok());
+    let (address, _) = address_of(gateway);
+    let notes = status_lines(&gateway.gateway, &gateway.tls);
+    if arguments.json {
+        let json = json!({
+            "gateway": address,
+            "version": version,
+            "apiVersion": topology.gateway_version,
+            "clusterSize": topology.cluster_size,
+            "partitionsCount": topology.partitions_count,
+            "replicationFactor": topology.replication_factor,
+            "brokers": topology.brokers.iter().map(broker_json).collect::<Value>(),
+            "notes": notes.await,
+        });
+        return output::print(format_args!("{}", table::to_json(&json)?));
+    }
+    let product = version.map_or_else(|| "Gateway".to_owned(), |version| format!("Skep {version}"));
+    let heading = format!(
+        "{product} at {address}, compatible with Zeebe {}",
+        topology.gateway_version
+    );
+    output::print_line(format_args!(
+        "{}\nCluster of {}, {}, replication factor {}",
+        line(&heading),
+        counted(topology.cluster_size, "broker"),
+        counted(topology.partitions_count, "partition"),
+        topology.replication_factor,
+    ))?;
+    for broker in &topology.brokers {
+        // The topology's port is not one that clients can use.
+        output::print_line(format_args!(
+            "Broker {} on {}",
+            broker.node_id,
+            line(&broker.host)
+        ))?;
+        for partition in &broker.partitions {
+            output::print_line(format_args!(
+                "  partition {}: {}, {}",
+                partition.partition_id,
+                partition.role().as_str_name(),
+                partition.health().as_str_name()
+            ))?;
+        }
+    }
+    for note in notes.await {
+        output::print_line(format_args!("{note}"))?;
+    }
+    Ok(())
+}
+
+fn broker_json(broker: &proto::BrokerInfo) -> Value {
+    let partitions = broker.partitions.iter().map(|partition| {
+        json!({
+            "partitionId": partition.partition_id,
+            "role": partition.role().as_str_name(),
+            "health": partition.health().as_str_name(),
+        })
+    });
+    json!({
+        "nodeId": broker.node_id,
+        "host": broker.host,
+        "internalPort": broker.port,
+        "partitions": partitions.collect::<Value>(),
+    })
+}

@@ -1,0 +1,216 @@
+//! The filter words of the console (`web/src/words.ts`), as conditions of an instance search.
+
+use serde::de::IgnoredAny;
+use serde_json::{Value, json};
+use skep_recovery::instances::condition_of_json;
+
+use super::arguments::key;
+use super::filter::{condition, is_key, since};
+
+/// The digits of the smallest key. A search also looks for shorter numbers in variables.
+const KEY_DIGITS: usize = 16;
+/// An operator precedes those that are its prefixes.
+const OPERATORS: [(&str, &str); 7] = [
+    ("!=", "$notIn"),
+    (">=", "$gte"),
+    ("<=", "$lte"),
+    (">", "$gt"),
+    ("<", "$lt"),
+    ("==", "$eq"),
+    ("=", "$eq"),
+];
+
+/// How typed text is compared.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Matching {
+    /// For lists: in any letter case, and inside objects.
+    Loose,
+    /// For commands that change instances.
+    Exact,
+}
+
+/// The meaning of one argument.
+#[derive(Debug, PartialEq)]
+pub enum Word {
+    /// A filter that must match.
+    Required(Value),
+    /// A filter in a named group, of which one must match.
+    Alternative(&'static str, Value),
+    /// The id or name of a process.
+    Process(String),
+    /// The id or name of an element.
+    Element(String),
+    /// A process, or text to search for.
+    Text,
+}
+
+/// Parses a word; the error says what was expected.
+pub fn parse(word: &str, matching: Matching) -> Result<Word, String> {
+    if let Some((name, value)) = word.split_once(':')
+        && let Some(named) = named(&name.to_lowercase(), value.trim(), matching)?
+    {
+        return match value.trim().is_empty() {
+            true => Err("expected a value after the colon".to_owned()),
+            false => Ok(named),
+        };
+    }
+    if word.contains(['=', '<', '>']) {
+        return variable(word, matching);
+    }
+    if is_key(word) && (matching == Matching::Exact || word.len() >= KEY_DIGITS) {
+        return Ok(field("processInstanceKey", json!(word)));
+    }
+    Ok(state(word).unwrap_or(Word::Text))
+}
+
+/// A condition on a field. Several on the same field are alternatives.
+pub fn field(name: &'static str, condition: Value) -> Word {
+    Word::Alternative(name, json!({name: condition}))
+}
+
+fn named(name: &str, value: &str, matching: Matching) -> Result<Option<Word>, String> {
+    let time = |field: &str, operator: &str| {
+        since(value).map(|time| Word::Required(json!({field: {operator: time.0}})))
+    };
+    Ok(Some(match name {
+        "process" => Word::Process(value.to_owned()),
+        "business" => field("businessId", text(value, matching)),
+        "version" => {
+            let version: u32 = value.parse().map_err(|_| "expected a whole number")?;
+            field("processDefinitionVersion", json!(version))
+        }
+        "state" => state(value)
+            .ok_or("expected active, running, incident, suspended, completed or canceled")?,
+        "element" | "at" => Word::Element(value.to_owned()),
+        "text" => Word::Required(anywhere(value)),
+        "variable" => variable(value, matching)?,
+        "error" => field("errorMessage", containing(value)),
+        "cause" => field("incidentCause", json!(value)),
+        "key" => field("processInstanceKey", json!(key(value)?)),
+        "parent" => field("parentProcessInstanceKey", json!(key(value)?)),
+        "operation" => field("batchOperationKey", json!(key(value)?)),
+        "tag" => Word::Required(json!({"tags": [value]})),
+        "after" => time("startDate", "$gte")?,
+        "before" => time("startDate", "$lt")?,
+        "since" => time("incidentCreationTime", "$gte")?,
+        "until" => time("incidentCreationTime", "$lt")?,
+        _ => return Ok(None),
+    }))
+}
+
+fn state(word: &str) -> Option<Word> {
+    let filter = match word.to_lowercase().as_str() {
+        "incident" | "incidents" | "stuck" => json!({"state": "ACTIVE", "hasIncident": true}),
+        "running" => json!({"state": "ACTIVE", "hasIncident": false}),
+        "active" => json!({"state": "ACTIVE"}),
+        "suspended" => json!({"state": "SUSPENDED"}),
+        "completed" => json!({"state": "COMPLETED"}),
+        "canceled" | "cancelled" | "terminated" => json!({"state": "TERMINATED"}),
+        _ => return None,
+    };
+    Some(Word::Alternative("state", filter))
+}
+
+fn variable(word: &str, matching: Matching) -> Result<Word, String> {
+    let split = OPERATORS
+        .iter()
+        .filter_map(|(sign, operator)| Some((word.split_once(sign)?, *operator)));
+    let ((name, value), operator) = split
+        .min_by_key(|((name, _), _)| name.len())
+        .filter(|((name, _), _)| !name.trim().is_empty())
+        .ok_or("expected a name, an operator and a value, such as orderId=4711")?;
+    // `a = b` has spaces for legibility; in `a= b` the space belongs to the value.
+    let value = if name.ends_with(' ') {
+        value.trim()
+    } else {
+        value
+    };
+    let is_json = serde_json::from_str::<IgnoredAny>(value).is_ok();
+    let quoted = json!(value).to_string();
+    let condition = match operator {
+        "$eq" if is_json => json!({"$in": [value.trim(), quoted]}),
+        "$eq" if matching == Matching::Exact || matches!(value, "" | "*") => {
+            condition_of_json(value)
+        }
+        "$eq" => json!({"$matches": pattern(value)}),
+        "$notIn" if is_json => json!({operator: [value.trim(), quoted]}),
+        // After an unset shell variable, this would select nearly every instance.
+        "$notIn" if value.is_empty() => return Err("expected a value after !=".to_owned()),
+        "$notIn" if value == "*" => json!({"$exists": false}),
+        "$notIn" => json!({"$notMatches": pattern(value)}),
+        _ if serde_json::from_str::<f64>(value).is_ok() => json!({operator: value.trim()}),
+        _ => return Err("expected a number to compare with, such as 5000 or 19.9".to_owned()),
+    };
+    let is_path = matching == Matching::Loose || name.contains('.');
+    let by = if is_path { "path" } else { "name" };
+    Ok(Word::Required(
+        json!({"variables": [{by: name.trim(), "value": condition}]}),
+    ))
+}
+
+/// Typed text has wildcards, but no escape character.
+fn pattern(text: &str) -> String {
+    text.replace('\\', "\\\\")
+}
+
+fn containing(text: &str) -> Value {
+    json!({"$ilike": format!("*{}*", pattern(text))})
+}
+
+/// The condition for a whole text field.
+pub fn text(value: &str, matching: Matching) -> Value {
+    match matching {
+        Matching::Loose => json!({"$ilike": pattern(value)}),
+        Matching::Exact => condition(value),
+    }
+}
+
+/// Finds text wherever a person may have seen it.
+pub fn anywhere(value: &str) -> Value {
+    let (whole, part) = (text(value, Matching::Loose), containing(value));
+    json!({"$or": [
+        {"processDefinitionId": whole},
+        {"processDefinitionName": part},
+        {"businessId": whole},
+        {"errorMessage": part},
+        {"elementId": whole, "elementInstanceState": "ACTIVE"},
+        {"elementName": part, "elementInstanceState": "ACTIVE"},
+        {"variables": [{"path": "*", "value": {"$matches": pattern(value)}}]},
+    ]})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_operator_splits_a_variable() {
+        for (word, value) in [
+            ("a=4711", json!({"$in": ["4711", "\"4711\""]})),
+            ("a=x>=y", json!({"$matches": "x>=y"})),
+            ("a=http://x", json!({"$matches": "http://x"})),
+            ("a >= 5", json!({"$gte": "5"})),
+            ("a!=x", json!({"$notMatches": "x"})),
+            ("a==x", json!({"$matches": "x"})),
+        ] {
+            let expected = json!({"variables": [{"path": "a", "value": value}]});
+            assert_eq!(parse(word, Matching::Loose), Ok(Word::Required(expected)));
+        }
+    }
+
+    #[test]
+    fn incomplete_words_are_errors() {
+        for word in [
+            "=1",
+            "a>",
+            "a>5,000",
+            "a!=",
+            "error:",
+            "state:lost",
+            "key:x",
+            "after:soon",
+        ] {
+            assert!(parse(word, Matching::Exact).is_err(), "{word}");
+        }
+    }
+}
