@@ -45,7 +45,7 @@ pub const COUNTED_BLOCKS: usize = if cfg!(test) { 1 << 32 } else { 64 };
 pub const GROUPS: usize = 10_000;
 
 /// Occupied buckets in the histograms of one question: about 3 MB in a message between nodes.
-pub const HISTOGRAM_BUCKETS: usize = if cfg!(test) { 500 } else { 200_000 };
+pub const HISTOGRAM_BUCKETS: usize = 200_000;
 
 /// Different keys that a summary tells apart: 16 MB of memory while it is made. If there are more, it
 /// has no number of them.

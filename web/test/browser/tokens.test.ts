@@ -81,6 +81,8 @@ test("a boundary timer is a time limit, and the innermost token is in view", asy
     assert.equal(await page.getByText("waits until").count(), 0);
     await inView(page, "limited-work");
     await picture(page, "time-limit");
+    await page.locator(".bjs-breadcrumbs").getByText("limited").click();
+    await inView(page, "start");
   });
 });
 

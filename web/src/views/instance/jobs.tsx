@@ -54,10 +54,8 @@ export function Jobs({ instance, at, nameOf }: Scoped) {
   if (jobs.items.length === 0) return <Empty title="No jobs." />;
   return (
     <>
-      <table class="cards">
-        <Head
-          of={["Element", "Job type", "State", "Worker", { name: "Duration", kind: "number" }]}
-        />
+      <table class="jobs cards">
+        <Head of={["Element and job type", "State", { name: "Duration", kind: "number" }]} />
         {jobs.items.map((job) => (
           <tbody key={job.jobKey}>
             <Line job={job} nameOf={nameOf} />
@@ -97,14 +95,16 @@ function Line({ job, nameOf }: { job: Job; nameOf: Scoped["nameOf"] }) {
   const [kind, word] = stateOf(job, Date.now());
   return (
     <tr>
-      <td>{nameOf(job.elementId ?? "")}</td>
-      <td data-label="Job type">
-        <code>{job.type}</code>
+      <td>
+        {nameOf(job.elementId ?? "")}
+        <small class="muted">
+          <code>{job.type}</code>
+        </small>
       </td>
       <td data-label="State">
         <State kind={kind}>{word}</State>
+        {job.worker && <small class="muted">Worker: {job.worker}</small>}
       </td>
-      <td data-label="Worker">{job.worker || <span class="muted">–</span>}</td>
       <td class="number" data-label="Duration">
         {job.creationTime ? <Took from={job.creationTime} to={job.endTime} /> : "–"}
       </td>
@@ -119,7 +119,7 @@ function Failed({ attempt }: { attempt: Attempt }) {
   };
   return (
     <tr class="attempt">
-      <td colSpan={5}>
+      <td colSpan={3}>
         <strong>{what[attempt.state as keyof typeof what] ?? "Failed"}</strong>{" "}
         <Time at={attempt.endTime} />
         {attempt.worker && ` on worker ${attempt.worker}`}
