@@ -14,10 +14,8 @@ mod cron;
 mod duration;
 mod wall_clock;
 
-use std::borrow::Cow;
-
-use jiff::fmt::temporal::Pieces;
-use jiff::{Timestamp, ZonedDateTime};
+use jiff::tz::Offset;
+use skep_feel::{DateTime, Zone};
 
 use cron::Cron;
 pub use duration::Duration;
@@ -77,17 +75,12 @@ impl Date {
         if text.len() > TEXT_BYTES_MAX {
             return Err(error("it is too long".to_owned()));
         }
-        let iso = &*bracketed(text);
-        let parsed = if iso.contains('[') {
-            iso.parse::<ZonedDateTime>().map(|zoned| zoned.timestamp())
-        } else {
-            iso.parse::<Timestamp>()
-        };
-        match parsed {
-            Ok(timestamp) => Ok(Date {
-                due_ms: timestamp.as_millisecond(),
-            }),
-            Err(cause) => Err(error(cause.to_string())),
+        let parsed = DateTime::parse(text)
+            .ok_or_else(|| error("its format, date, time or time zone is invalid".to_owned()))?;
+        match (parsed.epoch_millis(), parsed.zone()) {
+            (Some(due_ms), _) => Ok(Date { due_ms }),
+            (None, Zone::Local) => Err(error("the zone or offset is missing".to_owned())),
+            (None, _) => Err(error("the year is out of range".to_owned())),
         }
     }
 
@@ -209,20 +202,13 @@ impl Cycle {
     }
 }
 
-/// Converts FEEL's zone suffix after `@` to the ISO-8601 form in brackets.
-fn bracketed(text: &str) -> Cow<'_, str> {
-    match text.split_once('@') {
-        Some((time, zone)) => Cow::Owned(format!("{time}[{zone}]")),
-        None => Cow::Borrowed(text),
-    }
-}
-
 /// The time zone or offset of a date-time.
 fn zone_of(text: &str) -> Option<TimeZone> {
-    let text = bracketed(text.trim());
-    let pieces = Pieces::parse(&*text).ok()?;
-    let named = pieces.to_time_zone().ok().flatten();
-    named.or_else(|| pieces.to_numeric_offset().map(TimeZone::fixed))
+    match DateTime::parse(text.trim())?.zone() {
+        Zone::Local => None,
+        Zone::Offset(seconds) => Offset::from_seconds(*seconds).ok().map(TimeZone::fixed),
+        Zone::Region(zone) => Some(zone.clone()),
+    }
 }
 
 impl TimerError {

@@ -34,7 +34,7 @@ impl Value {
         if text.len() > JSON_BYTES_MAX {
             return Err(JsonError::TooLong { bytes: text.len() });
         }
-        Reader { text, at: 0 }.document()
+        Reader::new(text).document()
     }
 
     pub fn to_json(&self) -> String {
@@ -145,12 +145,17 @@ enum Open {
     },
 }
 
-struct Reader<'a> {
+/// Reads the tokens of a JSON text.
+pub(crate) struct Reader<'a> {
     text: &'a str,
     at: usize,
 }
 
 impl<'a> Reader<'a> {
+    pub(crate) fn new(text: &'a str) -> Self {
+        Reader { text, at: 0 }
+    }
+
     fn document(mut self) -> Result<Value, JsonError> {
         let mut open: Vec<Open> = Vec::new();
         'value: loop {
@@ -256,7 +261,7 @@ impl<'a> Reader<'a> {
         value.map_err(|limit| JsonError::Value { limit, at: self.at })
     }
 
-    fn key(&mut self) -> Result<Arc<str>, JsonError> {
+    pub(crate) fn key(&mut self) -> Result<Arc<str>, JsonError> {
         if self.peek() != Some(b'"') {
             return Err(self.expected("a string as key"));
         }
@@ -269,7 +274,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn scalar(&mut self) -> Result<Value, JsonError> {
+    pub(crate) fn scalar(&mut self) -> Result<Value, JsonError> {
         match self.peek() {
             Some(b'"') => self.string().map(Value::String),
             Some(b'-' | b'0'..=b'9') => self.number(),
@@ -289,7 +294,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn number(&mut self) -> Result<Value, JsonError> {
+    pub(crate) fn number_text(&mut self) -> Result<&'a str, JsonError> {
         let start = self.at;
         let _ = self.eat(b'-');
         let whole = self.digits();
@@ -306,7 +311,12 @@ impl<'a> Reader<'a> {
                 return Err(self.expected("a digit"));
             }
         }
-        let text = &self.text[start..self.at];
+        Ok(&self.text[start..self.at])
+    }
+
+    fn number(&mut self) -> Result<Value, JsonError> {
+        let start = self.at;
+        let text = self.number_text()?;
         let number: Result<Number, _> = text.parse();
         number
             .map(|number| {
@@ -404,17 +414,17 @@ impl<'a> Reader<'a> {
         Ok(value)
     }
 
-    fn peek(&self) -> Option<u8> {
+    pub(crate) fn peek(&self) -> Option<u8> {
         self.text.as_bytes().get(self.at).copied()
     }
 
-    fn eat(&mut self, byte: u8) -> bool {
+    pub(crate) fn eat(&mut self, byte: u8) -> bool {
         let found = self.peek() == Some(byte);
         self.at += usize::from(found);
         found
     }
 
-    fn skip_space(&mut self) {
+    pub(crate) fn skip_space(&mut self) {
         while matches!(self.peek(), Some(b' ' | b'\t' | b'\n' | b'\r')) {
             self.at += 1;
         }

@@ -18,6 +18,7 @@
 mod ast;
 mod boxed;
 mod builtins;
+mod canonical;
 mod dialect;
 mod error;
 mod eval;
@@ -39,6 +40,7 @@ pub use boxed::{
     Aggregation, Boxed, HitPolicy, MatchedRule, Table, TableInput, TableOutput, TableRule,
     TableTrace, Violation,
 };
+pub use canonical::{canonical_json, json_eq};
 pub use dialect::Dialect;
 pub use error::{EvaluationError, Failure, ParseError, ParseErrorCause, Warning, WarningKind};
 pub use expression::{Environment, Evaluation, Expression, HOST, NoVariables, Scope};

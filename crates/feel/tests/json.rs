@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use skep_feel::{Environment, Expression, JsonError, Value};
+use skep_feel::{Environment, Expression, JsonError, Value, canonical_json, json_eq};
 
 #[test]
 fn values_are_read_and_written() {
@@ -88,4 +88,34 @@ fn values_unknown_to_json_become_text_or_null() {
     let expected = "[\"2024-01-02\",\"10:00:00.5Z\",\"P1Y\",null,null,\
                     \"2024-01-02T03:04:05+01:00[Europe/Berlin]\"]";
     assert_eq!(value.to_json(), expected);
+}
+
+#[test]
+fn equal_values_have_one_canonical_form() {
+    for (canonical, spellings) in [
+        (
+            r#""Müller/R&D💩""#,
+            &[r#""M\u00FCller\/R\u0026D\ud83d\udca9""#][..],
+        ),
+        ("19.9", &["19.90", "1.99e1", "199E-1", " 0.199e+2 "]),
+        ("0", &["-0", "0.00", "0e9"]),
+        ("-1200", &["-1.2e3", "-1200.0"]),
+        ("0.001", &["1e-3", "0.0010"]),
+        ("1e21", &["1000000000000000000000", "10e20"]),
+        ("15e-999999", &["1.5e-999998"]),
+        (
+            r#"{"a":[1,{}],"b":[]}"#,
+            &[r#"{ "b": 0, "\u0061": [1.0, { }], "b": [ ] }"#],
+        ),
+    ] {
+        for spelling in spellings.iter().chain([&canonical]) {
+            assert_eq!(canonical_json(spelling), canonical);
+        }
+    }
+    let long = "1234567890".repeat(5);
+    assert!(!json_eq(&format!("{long}1"), &format!("{long}2")));
+    assert!(!json_eq("[1,2]", "[2,1]") && !json_eq("1", "\"1\""));
+    for invalid in ["", "[1.0,]", "1.0 x", "{\"a\":1.0,}", &"[ ".repeat(100_000)] {
+        assert_eq!(canonical_json(invalid), invalid);
+    }
 }

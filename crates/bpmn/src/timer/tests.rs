@@ -1,5 +1,7 @@
 //! Parsing of times, and due dates.
 
+use jiff::Timestamp;
+
 use super::*;
 
 const UTC: TimeZone = TimeZone::UTC;
@@ -41,7 +43,7 @@ fn durations_are_counted_from_where_they_begin() {
 
 #[test]
 fn durations_beyond_the_calendar_are_due_at_its_end() {
-    let end_ms = jiff::Timestamp::MAX.as_millisecond();
+    let end_ms = Timestamp::MAX.as_millisecond();
     assert_eq!(
         Duration::parse("P10000Y").unwrap().due_after(noon(), &UTC),
         end_ms

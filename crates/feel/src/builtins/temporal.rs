@@ -65,7 +65,7 @@ fn date(_: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
         Value::DateTime(moment) => Value::Date(moment.date()),
         _ => {
             let text = args.text(0)?;
-            Value::Date(parse_date(text).ok_or_else(|| invalid("date", text))?)
+            Value::Date(parse_date(text, args.dialect()).ok_or_else(|| invalid("date", text))?)
         }
     })
 }
@@ -142,8 +142,8 @@ fn date_time(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
         Value::Date(date) => Value::from(date.at_midnight()),
         _ => {
             let text = args.text(0)?;
-            let moment = parse_date_time(text)
-                .or_else(|| parse_date(text).map(Date::at_midnight))
+            let moment = parse_date_time(text, args.dialect())
+                .or_else(|| parse_date(text, args.dialect()).map(Date::at_midnight))
                 .ok_or_else(|| invalid("date and time", text))?;
             Value::from(moment)
         }

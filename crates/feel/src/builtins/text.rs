@@ -131,6 +131,8 @@ fn write_plain(dialect: Dialect, value: &Value, out: &mut String) -> std::fmt::R
         (Dialect::Zeebe, Value::Date(value)) => zeebe::write_date(*value, out),
         (_, Value::Date(value)) => write!(out, "{value}"),
         (_, Value::Time(value)) => write!(out, "{value}"),
+        // Without its offset it would be read back as the first occurrence.
+        (_, Value::DateTime(value)) if value.is_repeated() => zeebe::write_date_time(value, out),
         (Dialect::Zeebe, Value::DateTime(value)) => {
             zeebe::write_date(value.date(), out)?;
             write!(out, "T{}", value.time())

@@ -68,7 +68,7 @@ impl Parser<'_> {
         if self.token.kind != TokenKind::String {
             return Err(self.unexpected("a string after '@'"));
         }
-        let value = parse_literal(&unescape(self.text(self.token), self.dialect));
+        let value = parse_literal(&unescape(self.text(self.token), self.dialect), self.dialect);
         self.advance()?;
         self.add(Node::Literal(value.unwrap_or(Value::Null)))
     }

@@ -133,6 +133,7 @@ impl Date {
         DateTime {
             date: self,
             time: Time::MIDNIGHT,
+            offset: None,
         }
     }
 }
@@ -238,12 +239,17 @@ impl Time {
 pub struct DateTime {
     date: Date,
     time: Time,
+    /// Seconds east of UTC; `None` for a local time. The region alone does not determine it in the
+    /// hour that is repeated when daylight saving time ends.
+    offset: Option<i32>,
 }
 
 impl DateTime {
     /// A local time that a region's clock skips is moved forward by the length of the gap.
     pub fn new(date: Date, time: Time) -> DateTime {
-        let moment = DateTime { date, time };
+        let local = date.epoch_day() * DAY_SECONDS + (time.nano_of_day() / NANOS) as i64;
+        let offset = time.zone.offset_for_local(local);
+        let moment = DateTime { date, time, offset };
         let Zone::Region(_) = moment.zone() else {
             return moment;
         };
@@ -269,7 +275,13 @@ impl DateTime {
             nanosecond: zoned.subsec_nanosecond().unsigned_abs(),
             zone,
         };
-        DateTime { date, time }
+        let offset = Some(zoned.offset().seconds());
+        DateTime { date, time, offset }
+    }
+
+    /// The date-time in UTC of an instant in milliseconds since the epoch.
+    pub fn from_epoch_millis(millis: i64) -> Option<DateTime> {
+        DateTime::from_epoch_nanos(i128::from(millis) * 1_000_000, Zone::Offset(0))
     }
 
     pub fn date(&self) -> Date {
@@ -291,9 +303,12 @@ impl DateTime {
     }
 
     pub(crate) fn offset_seconds(&self) -> Option<i32> {
-        self.time
-            .zone
-            .offset_for_local(self.local_nanos().div_euclid(NANOS) as i64)
+        self.offset
+    }
+
+    /// Whether this is the second occurrence of a local time that its region repeats.
+    pub(crate) fn is_repeated(&self) -> bool {
+        DateTime::new(self.date, self.time.clone()).offset != self.offset
     }
 
     /// Nanoseconds since the epoch in UTC; `None` for a local date-time.
@@ -316,9 +331,7 @@ impl DateTime {
         let Some(instant) = self.epoch_nanos() else {
             return Some(self.clone().with_zone(zone));
         };
-        let seconds = i64::try_from(instant.div_euclid(NANOS)).ok()?;
-        let offset = zone.offset_at(seconds)?;
-        DateTime::from_local_nanos(instant + i128::from(offset) * NANOS, zone)
+        DateTime::from_epoch_nanos(instant, zone)
     }
 
     pub fn with_zone(self, zone: Zone) -> DateTime {
@@ -327,33 +340,32 @@ impl DateTime {
 
     pub(crate) fn add_months(&self, duration: YearsMonthsDuration) -> Option<DateTime> {
         let date = self.date.add_months(duration.months())?;
-        Some(DateTime::new(date, self.time.clone()))
+        // As in Java, the offset is kept if it is valid on the new date.
+        let moved = DateTime {
+            date,
+            ..self.clone()
+        };
+        let kept = moved
+            .in_zone(self.zone().clone())
+            .filter(|kept| *kept == moved);
+        Some(kept.unwrap_or_else(|| DateTime::new(date, moved.time)))
     }
 
     /// Adds elapsed time: in a region with daylight saving time, the local time may change by a
     /// different amount.
     pub(crate) fn add_duration(&self, duration: DaysTimeDuration) -> Option<DateTime> {
-        match &self.time.zone {
-            Zone::Region(_) => {
-                let instant = self.epoch_nanos()?.checked_add(duration.total_nanos())?;
-                let seconds = i64::try_from(instant.div_euclid(NANOS)).ok()?;
-                let offset = self.time.zone.offset_at(seconds)?;
-                let local = instant + i128::from(offset) * NANOS;
-                DateTime::from_local_nanos(local, self.time.zone.clone())
-            }
-            zone => {
-                let local = self.local_nanos().checked_add(duration.total_nanos())?;
-                DateTime::from_local_nanos(local, zone.clone())
-            }
-        }
+        let start = self.epoch_nanos().unwrap_or_else(|| self.local_nanos());
+        let end = start.checked_add(duration.total_nanos())?;
+        DateTime::from_epoch_nanos(end, self.zone().clone())
     }
 
-    fn from_local_nanos(local: i128, zone: Zone) -> Option<DateTime> {
+    /// For [`Zone::Local`], `nanos` counts from the epoch in local time.
+    fn from_epoch_nanos(nanos: i128, zone: Zone) -> Option<DateTime> {
+        let offset = zone.offset_at(i64::try_from(nanos.div_euclid(NANOS)).ok()?);
+        let local = nanos + i128::from(offset.unwrap_or(0)) * NANOS;
         let day = i128::from(DAY_SECONDS) * NANOS;
         let date = Date::from_epoch_day(i64::try_from(local.div_euclid(day)).ok()?)?;
-        Some(DateTime {
-            date,
-            time: Time::from_nano_of_day(local.rem_euclid(day), zone),
-        })
+        let time = Time::from_nano_of_day(local.rem_euclid(day), zone);
+        Some(DateTime { date, time, offset })
     }
 }

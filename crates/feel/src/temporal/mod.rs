@@ -7,6 +7,7 @@
 
 mod calendar;
 mod duration;
+mod iso;
 mod parse;
 mod text;
 pub(crate) mod zeebe;

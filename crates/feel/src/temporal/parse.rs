@@ -4,6 +4,7 @@
 //! or time.
 
 use super::{Date, DateTime, DaysTimeDuration, Time, YearsMonthsDuration, Zone};
+use crate::dialect::Dialect;
 use crate::value::Value;
 
 /// Maximum length of a temporal value; a longer text is rejected without parsing.
@@ -99,7 +100,7 @@ impl<'a> Reader<'a> {
             None => Some(Zone::Local),
             Some('Z' | 'z') => {
                 self.rest = &self.rest[1..];
-                Some(Zone::Offset(0))
+                self.region_or(Zone::Offset(0))
             }
             Some('@') => {
                 let zone = Zone::region(&self.rest[1..])?;
@@ -110,21 +111,19 @@ impl<'a> Reader<'a> {
                 self.rest = &self.rest[1..];
                 let seconds = self.offset()?;
                 let zone = Zone::offset(if sign == '-' { -seconds } else { seconds })?;
-                // Java's format has the region in brackets after the offset: +01:00[Europe/Berlin].
-                match self
-                    .rest
-                    .strip_prefix('[')
-                    .and_then(|rest| rest.strip_suffix(']'))
-                {
-                    Some(name) => {
-                        self.rest = "";
-                        Zone::region(name)
-                    }
-                    None => Some(zone),
-                }
+                self.region_or(zone)
             }
             Some(_) => None,
         }
+    }
+
+    /// Java's format has the region in brackets after the offset: `+01:00[Europe/Berlin]`.
+    fn region_or(&mut self, offset: Zone) -> Option<Zone> {
+        let Some(name) = self.rest.strip_prefix('[') else {
+            return Some(offset);
+        };
+        self.rest = "";
+        java_zone(name.strip_suffix(']')?)
     }
 
     fn offset(&mut self) -> Option<i32> {
@@ -148,8 +147,28 @@ fn reader(text: &str) -> Option<Reader<'_>> {
     (text.len() <= TEXT_BYTES_MAX).then_some(Reader { rest: text })
 }
 
-pub(crate) fn parse_date(text: &str) -> Option<Date> {
-    let mut reader = reader(text)?;
+/// A region, or one of Java's names for an offset, such as `GMT+01:00`.
+fn java_zone(name: &str) -> Option<Zone> {
+    Zone::region(name).or_else(|| {
+        let offset = name.strip_prefix("GMT").or(name.strip_prefix("UTC"))?;
+        let mut reader = reader(offset).filter(|_| !offset.contains('['))?;
+        let zone = reader.zone()?;
+        reader.end()?;
+        Some(zone)
+    })
+}
+
+/// Removes the sign that Java writes before a year of more than four digits.
+pub(super) fn without_plus(text: &str) -> &str {
+    let is_long = |rest: &&str| rest.bytes().take_while(u8::is_ascii_digit).count() > 4;
+    text.strip_prefix('+').filter(is_long).unwrap_or(text)
+}
+
+pub(crate) fn parse_date(text: &str, dialect: Dialect) -> Option<Date> {
+    let mut reader = reader(match dialect {
+        Dialect::Zeebe => without_plus(text),
+        Dialect::Standard => text,
+    })?;
     let date = reader.date()?;
     reader.end()?;
     Some(date)
@@ -163,7 +182,19 @@ pub(crate) fn parse_time(text: &str) -> Option<Time> {
     Some(time)
 }
 
-pub(crate) fn parse_date_time(text: &str) -> Option<DateTime> {
+pub(crate) fn parse_date_time(text: &str, dialect: Dialect) -> Option<DateTime> {
+    match dialect {
+        Dialect::Zeebe => DateTime::parse(text),
+        Dialect::Standard => strict_date_time(text),
+    }
+}
+
+/// If the text has an offset and a region, the offset determines the instant.
+pub(super) fn strict_date_time(text: &str) -> Option<DateTime> {
+    if let Some((head, name)) = text.split_once('[') {
+        let instant = strict_date_time(head).filter(|it| matches!(it.zone(), Zone::Offset(_)))?;
+        return instant.in_zone(java_zone(name.strip_suffix(']')?)?);
+    }
     let mut reader = reader(text)?;
     let date = reader.date()?;
     reader.eat('T')?;
@@ -294,11 +325,11 @@ impl DurationFields {
 }
 
 /// Parses the content of an `@"…"` literal.
-pub(crate) fn parse_literal(text: &str) -> Option<Value> {
-    if let Some(date) = parse_date(text) {
+pub(crate) fn parse_literal(text: &str, dialect: Dialect) -> Option<Value> {
+    if let Some(date) = parse_date(text, dialect) {
         return Some(Value::Date(date));
     }
-    if let Some(date_time) = parse_date_time(text) {
+    if let Some(date_time) = parse_date_time(text, dialect) {
         return Some(Value::from(date_time));
     }
     if let Some(time) = parse_time(text) {

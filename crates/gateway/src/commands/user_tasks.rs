@@ -25,7 +25,7 @@ pub async fn change(
 
 /// Refuses what is no date and time. An empty text removes a date.
 pub fn checked_date(what: &str, date: String) -> Result<String, Failure> {
-    if date.is_empty() || date.parse::<jiff::Timestamp>().is_ok() {
+    if date.is_empty() || skep_query::instant(&date).is_some() {
         return Ok(date);
     }
     Err(Failure::Invalid(format!(
