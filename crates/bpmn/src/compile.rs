@@ -27,10 +27,12 @@ use crate::model::{
 use crate::validate::gateways::names;
 use skep_xml::Problems;
 
-/// Builds the model of a process; `None` if there are problems.
+/// Builds the model of a process; `None` if there are problems. If the draft violates a rule,
+/// only its expressions and times are checked.
 pub(crate) fn compile(
     document: &Document<'_>,
     draft: &Draft<'_>,
+    is_valid: bool,
     problems: &mut Problems,
 ) -> Option<Process> {
     let mut compiler = Compiler {
@@ -48,6 +50,9 @@ pub(crate) fn compile(
         .map(|index| compiler.flow(index))
         .collect();
     let job_priority = compiler.job_priority(&draft.nodes[0]);
+    if !is_valid {
+        return None;
+    }
     let mut elements: Vec<Element> = elements.into_iter().collect::<Option<_>>()?;
     let flows: Vec<Flow> = flows.into_iter().collect::<Option<_>>()?;
     ad_hoc::arrange(draft, &mut elements, &flows, problems)?;
@@ -227,7 +232,7 @@ impl<'a> Compiler<'_, 'a> {
     }
 
     fn forking(&self, gateway: &FlowNode<'a>) -> ForkingGateway {
-        let default_flow = gateway.node.attribute("default").and_then(|default| {
+        let default_flow = non_empty(gateway.node, "default").and_then(|default| {
             let mut flows = gateway.outgoing.iter();
             flows
                 .find(|&&flow| names(default, self.draft.flows[flow].id))

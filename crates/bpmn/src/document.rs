@@ -57,7 +57,7 @@ impl<'a> Document<'a> {
             duplicates: Vec::new(),
         };
         for node in definitions.descendants().filter(|node| in_bpmn(*node)) {
-            let Some(id) = node.attribute("id") else {
+            let Some(id) = non_empty(node, "id") else {
                 continue;
             };
             if document.by_id.contains_key(id) {
@@ -103,7 +103,7 @@ impl<'a> Document<'a> {
 
     /// The element that an attribute of a node refers to, if it has the expected BPMN name.
     pub(crate) fn referred(&self, node: Node<'a>, attribute: &str, name: &str) -> Option<Node<'a>> {
-        self.find(node.attribute(attribute)?)
+        self.find(non_empty(node, attribute)?)
             .filter(|found| is_bpmn(*found, name))
     }
 }
@@ -269,7 +269,7 @@ impl<'a> Draft<'a> {
 
     fn associate(&mut self, associations: &[Node<'a>]) {
         for node in associations {
-            let end = |attribute| self.resolve(node.attribute(attribute)?);
+            let end = |attribute| self.resolve(non_empty(*node, attribute)?);
             // Most associations lead to a text annotation, which is not a flow node.
             if let (Some(source), Some(target)) = (end("sourceRef"), end("targetRef")) {
                 self.nodes[source].associated.push(target);

@@ -30,7 +30,7 @@ mod supported;
 pub mod timer;
 mod validate;
 
-pub use newer::newer_than_release;
+pub use newer::{newer_than_release, newer_than_second_release};
 pub use skep_xml::{Kind, Problem, Reason, Rejection, in_plain_utf8, one_line, quote, text};
 pub use supported::{Feature, Supported, unsupported};
 
@@ -99,37 +99,33 @@ fn read(tree: &roxmltree::Document<'_>, origin: Origin, problems: &mut Problems)
         .iter()
         .map(|root| Draft::new(*root, problems))
         .collect();
-    // The rules rely on valid ids and references, and expressions are only parsed in processes that
-    // satisfy the rules.
-    if problems.is_empty() {
-        for draft in &drafts {
-            let context = validate::Context {
-                document: &document,
-                draft,
-            };
-            validate::check(&context, problems);
-            if origin == Origin::New {
-                validate::since_release::check(&context, problems);
-            }
+    // With a broken id or reference, the rules about the graph would only report its consequences.
+    let is_connected = problems.is_empty();
+    let contexts = drafts.iter().map(|draft| validate::Context {
+        document: &document,
+        draft,
+    });
+    for context in contexts.clone() {
+        if is_connected {
+            validate::check_graph(&context, problems);
         }
-        if origin == Origin::New {
-            validate::since_release::check_extensions(&document, &drafts, problems);
-        }
+        validate::check_elements(&context, problems);
     }
-    if !problems.is_empty() {
-        return Vec::new();
+    let is_valid = problems.is_empty();
+    if origin == Origin::New {
+        for context in contexts {
+            validate::since_release::check(&context, problems);
+        }
+        validate::since_release::check_extensions(&document, &drafts, problems);
     }
     let processes: Vec<Process> = drafts
         .iter()
-        .filter_map(|draft| compile::compile(&document, draft, problems))
+        .filter_map(|draft| compile::compile(&document, draft, is_valid, problems))
         .collect();
-    if problems.is_empty() {
-        assert_eq!(
-            processes.len(),
-            drafts.len(),
-            "a process vanished without a problem"
-        );
+    if processes.len() == drafts.len() {
         validate::loops::check(&processes, &drafts, problems);
+    } else {
+        assert!(!problems.is_empty(), "a process vanished without a problem");
     }
     processes
 }

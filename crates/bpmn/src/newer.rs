@@ -6,7 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::document::{Node, ZEEBE, child, is_bpmn, non_empty};
+use crate::document::{Node, ZEEBE, child, content, in_bpmn, is_bpmn, non_empty};
+use crate::timer::Date;
 
 /// Elements of BPMN and Zeebe's extension elements that it does not know.
 const ELEMENTS: &[&str] = &[
@@ -47,6 +48,45 @@ pub fn newer_than_release(name: &str, resource: &[u8]) -> Option<String> {
             .or_else(|| without_flow(node, &sources))
             .or_else(|| in_expression(node))
     })
+}
+
+/// What a model has that both releases reject, so that their brokers could not execute it.
+#[must_use]
+pub fn newer_than_second_release(resource: &[u8]) -> Option<String> {
+    let text = skep_xml::text(resource).ok()?;
+    let tree = skep_xml::tree(&text).ok()?;
+    let mut nodes = tree.descendants().filter(Node::is_element);
+    nodes.find_map(|node| empty_attribute(node).or_else(|| newer_date(node)))
+}
+
+fn empty_attribute(node: Node<'_>) -> Option<String> {
+    if node.has_tag_name((ZEEBE, "priorityDefinition")) && non_empty(node, "priority").is_none() {
+        return Some("an empty 'priority'".to_owned());
+    }
+    let mut names = ["id", "default", "errorRef", "escalationRef"].into_iter();
+    let name = names.find(|name| in_bpmn(node) && node.attribute(*name) == Some(""))?;
+    Some(format!("an empty '{name}'"))
+}
+
+/// The releases parse static dates with `jiff` alone.
+fn newer_date(node: Node<'_>) -> Option<String> {
+    let newer = |date: &str| {
+        let date = date.trim();
+        let was_valid = match date.split_once('@') {
+            Some((time, zone)) => format!("{time}[{zone}]")
+                .parse::<jiff::ZonedDateTime>()
+                .is_ok(),
+            None if date.contains('[') => date.parse::<jiff::ZonedDateTime>().is_ok(),
+            None => date.parse::<jiff::Timestamp>().is_ok(),
+        };
+        (!was_valid && Date::parse(date).is_ok()).then(|| format!("the date '{date}'"))
+    };
+    match node.tag_name().name() {
+        "taskSchedule" => node.attributes().find_map(|date| newer(date.value())),
+        "timeDate" => newer(&content(node)),
+        "timeCycle" => newer(content(node).split_once('/')?.1.rsplit_once('/')?.0),
+        _ => None,
+    }
 }
 
 fn by_name(node: Node<'_>) -> Option<String> {

@@ -34,8 +34,8 @@ pub(crate) struct Context<'a> {
     pub(crate) draft: &'a Draft<'a>,
 }
 
-/// Checks all rules for a process.
-pub(crate) fn check(context: &Context<'_>, problems: &mut Problems) {
+/// Checks the rules that rely on valid ids and references.
+pub(crate) fn check_graph(context: &Context<'_>, problems: &mut Problems) {
     scopes::check(context, problems);
     ad_hoc::check(context, problems);
     events::check(context, problems);
@@ -44,6 +44,10 @@ pub(crate) fn check(context: &Context<'_>, problems: &mut Problems) {
     conditions::check(context, problems);
     duplicates::check(context, problems);
     gateways::check(context, problems);
+}
+
+/// Checks the rules that concern one element each.
+pub(crate) fn check_elements(context: &Context<'_>, problems: &mut Problems) {
     tasks::check(context, problems);
     user_tasks::check(context, problems);
     multi_instance::check(context, problems);

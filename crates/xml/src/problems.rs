@@ -11,16 +11,20 @@ type Node<'a> = roxmltree::Node<'a, 'a>;
 /// The problems of a resource, in the order in which they were found.
 #[derive(Default)]
 pub struct Problems {
-    list: Vec<Problem>,
+    list: Vec<(roxmltree::NodeId, Problem)>,
 }
 
 impl Problems {
+    /// Adds a problem, unless another check has already reported it.
     pub fn add(&mut self, node: Node<'_>, message: impl Into<String>) {
-        if self.list.len() < PROBLEMS_MAX {
-            self.list.push(Problem {
-                element: place(node),
-                message: one_line(&message.into()).into_owned(),
-            });
+        if self.list.len() >= PROBLEMS_MAX {
+            return;
+        }
+        let message = one_line(&message.into()).into_owned();
+        let mut known = self.list.iter();
+        if !known.any(|(id, problem)| *id == node.id() && problem.message == message) {
+            let element = place(node);
+            self.list.push((node.id(), Problem { element, message }));
         }
     }
 
@@ -29,7 +33,7 @@ impl Problems {
     }
 
     pub fn into_list(self) -> Vec<Problem> {
-        self.list
+        self.list.into_iter().map(|(_, problem)| problem).collect()
     }
 }
 

@@ -112,7 +112,7 @@ impl<'a> Compiler<'_, 'a> {
     }
 
     fn condition(&mut self, definition: Node<'a>) -> Option<Condition> {
-        let condition = child(definition, "condition")?;
+        let condition = child(definition, "condition").filter(|it| !content(*it).is_empty())?;
         Some(Condition {
             expression: self.expression_of_content(condition, "condition")?,
             variable_events: conditions::variable_events(definition)

@@ -87,10 +87,11 @@ impl<'a> Compiler<'_, 'a> {
 
     pub(super) fn call_activity(&mut self, node: &FlowNode<'a>) -> Option<CallActivity> {
         let called = extension(node.node, "calledElement")?;
+        let business_id = self.optional_text(Some(called), "businessId");
         Some(CallActivity {
             process_id: self.text(called, "processId")?,
             binding: binding(called)?,
-            business_id: self.optional_text(Some(called), "businessId")?,
+            business_id: business_id?,
             propagate_all_child_variables: flag(called, "propagateAllChildVariables", true),
             propagate_all_parent_variables: flag(called, "propagateAllParentVariables", true),
         })
@@ -107,11 +108,12 @@ impl<'a> Compiler<'_, 'a> {
         let candidate_users = self.candidates(assignment, "candidateUsers");
         let due_date = self.optional_text(schedule, "dueDate");
         let follow_up_date = self.optional_text(schedule, "followUpDate");
-        let priority = match extension(node.node, "priorityDefinition") {
+        let job_priority = self.job_priority(node);
+        let priority = extension(node.node, "priorityDefinition");
+        let priority = match priority.filter(|it| non_empty(*it, "priority").is_some()) {
             Some(definition) => Some(self.number(definition, "priority")?),
             None => None,
         };
-        let job_priority = self.job_priority(node);
         Some(UserTask {
             implementation: if native {
                 UserTaskImplementation::Native

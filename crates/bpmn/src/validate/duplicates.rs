@@ -35,6 +35,29 @@ pub(super) fn check(context: &Context<'_>, problems: &mut Problems) {
     }
 }
 
+/// A message would reach either a receive task or its boundary event, but not both.
+pub(super) fn check_receive_tasks(context: &Context<'_>, problems: &mut Problems) {
+    for (_, task) in context.draft.of_kind(ElementType::ReceiveTask) {
+        let message = context
+            .document
+            .referred(task.node, "messageRef", "message");
+        let Some(name) = message.and_then(|message| non_empty(message, "name")) else {
+            continue;
+        };
+        for event in task
+            .boundary_events
+            .iter()
+            .map(|&index| &context.draft.nodes[index])
+        {
+            let is_same = |definition| trigger(context, definition) == Some(("message", name));
+            if event_definitions(event.node).any(is_same) {
+                let (event, name) = (quote(event.id), quote(name));
+                problems.add(task.node, format!("Boundary event '{event}' waits for the same message '{name}' as its receive task: use different message names"));
+            }
+        }
+    }
+}
+
 fn check_siblings<'c, 'a: 'c>(
     context: &Context<'a>,
     owner: &FlowNode<'a>,

@@ -29,7 +29,7 @@ fn check_forking(context: &Context<'_>, gateway: &FlowNode<'_>, problems: &mut P
             .iter()
             .map(|&flow| &context.draft.flows[flow])
     };
-    let default = gateway.node.attribute("default");
+    let default = non_empty(gateway.node, "default");
     if let Some(default) = default
         && !flows().any(|flow| names(default, flow.id))
     {

@@ -134,7 +134,7 @@ impl Reference<'_, '_> {
             .document
             .referred(self.definition, &reference, name)
         else {
-            if self.role == Role::Throw || self.definition.has_attribute(reference.as_str()) {
+            if self.role == Role::Throw || non_empty(self.definition, &reference).is_some() {
                 problems.add(self.definition, format!("Must reference an {name}"));
             }
             return;

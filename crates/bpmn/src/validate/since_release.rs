@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Context, job_extensions, secrets, task_listeners};
+use super::{Context, duplicates, job_extensions, secrets, task_listeners};
 use crate::document::{
     Document, Draft, FlowNode, Node, ZEEBE, child, children, content, event_definitions,
     event_type, extension, extensions, flag, in_bpmn, non_empty, zeebe_children,
@@ -31,6 +31,7 @@ const ONCE_IN_PROCESS: &[&str] = &["jobPriorityDefinition", "versionTag"];
 
 pub(crate) fn check(context: &Context<'_>, problems: &mut Problems) {
     secrets::check(context, problems);
+    duplicates::check_receive_tasks(context, problems);
     for node in &context.draft.nodes {
         check_once(node, problems);
         check_public_access(node, problems);

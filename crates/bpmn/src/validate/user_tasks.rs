@@ -100,7 +100,7 @@ fn check_date(schedule: Node<'_>, attribute: &str, problems: &mut Problems) {
 }
 
 fn check_priority(priority: Node<'_>, problems: &mut Problems) {
-    let Some(text) = require(priority, "priority", problems) else {
+    let Some(text) = non_empty(priority, "priority") else {
         return;
     };
     let in_range = text.parse::<u8>().is_ok_and(|number| number <= 100);

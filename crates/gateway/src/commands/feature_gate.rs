@@ -16,13 +16,26 @@ pub fn check_command(current: FeatureLevel, command: &Command) -> Result<(), Bro
         )
     })?;
     if let RecordValue::Deployment(deployment) = &command.value
-        && current < FeatureLevel::ZEEBE_8_10
+        && current < FeatureLevel::TIMELINES
     {
         for resource in &deployment.resources {
             let name = &resource.resource_name;
-            if let Some(newer) = skep_bpmn::newer_than_release(name, &resource.resource) {
-                let feature = || format!("Resource '{name}', which has {newer},");
-                require(current, FeatureLevel::ZEEBE_8_10, feature)?;
+            let content = &resource.resource;
+            for (required, newer) in [
+                (
+                    FeatureLevel::TIMELINES,
+                    skep_bpmn::newer_than_second_release(content),
+                ),
+                (
+                    FeatureLevel::ZEEBE_8_10,
+                    skep_bpmn::newer_than_release(name, content),
+                ),
+            ] {
+                if let Some(newer) = newer {
+                    require(current, required, || {
+                        format!("Resource '{name}', which has {newer},")
+                    })?;
+                }
             }
         }
     }
