@@ -13,6 +13,13 @@ pub const CLIENT_TIMEOUT_MAX: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 /// Pause before a command is sent to the same partition again, as in Zeebe.
 pub const SAME_PARTITION_PAUSE: Duration = Duration::from_millis(10);
 
+/// Longest wait for the other partitions to apply a change, so that a stalled one does not fail it.
+pub const DISTRIBUTION_WAIT_MAX: Duration = Duration::from_secs(5);
+/// Pause between two checks of that wait. It doubles up to the maximum.
+pub const DISTRIBUTION_PAUSE_MIN: Duration = Duration::from_millis(1);
+/// See [`DISTRIBUTION_PAUSE_MIN`].
+pub const DISTRIBUTION_PAUSE_MAX: Duration = Duration::from_millis(32);
+
 /// How often a partition is asked again if it does not know a deployed resource yet, and how long
 /// after the time before. Resources reach all partitions within milliseconds.
 pub const UNKNOWN_RESOURCE_RETRIES: u32 = 20;
@@ -135,6 +142,14 @@ pub const RELATED_KEYS_MAX: usize = 100_000;
 pub const CAUSE_CHARACTERS_MAX: usize = 2_000;
 /// Examples of causes that are read at once, as their messages may be long.
 pub const EXAMPLES_AT_ONCE: usize = 100;
+/// Most frequent messages that are listed for a cause.
+pub const CAUSE_VARIANTS_MAX: usize = 5;
+/// Incidents of several causes whose variants are counted at once: an index returns no more groups.
+pub const VARIANT_INCIDENTS_AT_ONCE: u64 = 10_000;
+/// Searches for a message that contradicts a cause's text, before all its numbers are blanked.
+pub const CAUSE_REFINEMENTS_MAX: usize = 3;
+/// Batch operations whose items are counted at once: each takes a few groups of a summary.
+pub const OPERATIONS_AT_ONCE: usize = 500;
 
 /// Items of a batch operation that its dry run tries: a page shows so many, and each costs its
 /// partition an evaluation.

@@ -6,7 +6,7 @@
 //! **Absent on purpose**: values of variables and correlation keys. An operator may have hidden
 //! them from everybody who looks at process instances.
 
-use crate::values::{BpmnElementType, IncidentErrorType};
+use crate::values::{BpmnElementType, DecisionEvaluation, IncidentErrorType};
 
 /// What a command would do to process instances of its partition.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -35,6 +35,66 @@ pub struct Preview {
     /// Whether more would happen than is listed.
     #[prost(bool, tag = "8")]
     pub is_truncated: bool,
+    /// The result of a decision that was evaluated with the client's own variables.
+    #[prost(message, optional, boxed, tag = "9")]
+    pub decision: Option<Box<DecisionEvaluation>>,
+    /// For a COMMAND_DISTRIBUTION command: the channels with unacknowledged commands.
+    #[prost(message, repeated, tag = "10")]
+    pub backlogs: Vec<Backlog>,
+    /// Gateways with waiting tokens: the answer to ACTIVATE_ELEMENT with a process instance's key.
+    #[prost(message, repeated, tag = "15")]
+    pub waiting_joins: Vec<WaitingJoin>,
+}
+
+/// The progress of the channel to another partition.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+pub struct Backlog {
+    /// The receiving partition.
+    #[prost(uint32, tag = "1")]
+    pub partition_id: u32,
+    /// Number of the last command sent to it.
+    #[prost(uint64, tag = "2")]
+    pub sent: u64,
+    /// Number of the last command that it has applied.
+    #[prost(uint64, tag = "3")]
+    pub acknowledged: u64,
+}
+
+/// A joining gateway at which tokens of one scope wait.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct WaitingJoin {
+    /// Id of the gateway.
+    #[prost(string, tag = "1")]
+    pub element_id: String,
+    /// Its name in the model.
+    #[prost(string, optional, tag = "2")]
+    pub element_name: Option<String>,
+    /// Its type.
+    #[prost(enumeration = "BpmnElementType", tag = "3")]
+    pub element_type: i32,
+    /// The element instance that holds the tokens.
+    #[prost(int64, tag = "4")]
+    pub scope_key: i64,
+    /// All incoming sequence flows.
+    #[prost(message, repeated, tag = "5")]
+    pub flows: Vec<IncomingFlow>,
+}
+
+/// A sequence flow that leads to a joining gateway.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct IncomingFlow {
+    /// Id of the flow.
+    #[prost(string, tag = "1")]
+    pub id: String,
+    /// Id of the element that it leaves.
+    #[prost(string, tag = "2")]
+    pub source_id: String,
+    /// Name of that element.
+    #[prost(string, optional, tag = "3")]
+    pub source_name: Option<String>,
+    /// Number of tokens that wait on it.
+    #[prost(uint32, tag = "4")]
+    pub tokens: u32,
 }
 
 /// An element instance.
@@ -134,6 +194,12 @@ pub struct Wait {
     /// When a timer is due, in epoch milliseconds; otherwise 0.
     #[prost(int64, tag = "4")]
     pub due_date: i64,
+    /// Id of the catch event, such as a boundary event of `place`; empty for jobs and user tasks.
+    #[prost(string, tag = "5")]
+    pub event_id: String,
+    /// Name of that event in the model; empty if it has none.
+    #[prost(string, tag = "6")]
+    pub event_name: String,
 }
 
 /// An incident.

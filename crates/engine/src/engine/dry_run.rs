@@ -6,16 +6,17 @@
 //! **Invariants**
 //! - Nothing of a dry run stays in the engine's memory, apart from compiled definitions that are in
 //!   the state.
-//! - Only commands that repair process instances can be tried. If one brings definitions with it,
-//!   they are forgotten with the dropped transaction.
+//! - Only decisions and commands that repair process instances can be tried. If one brings
+//!   definitions with it, they are forgotten with the dropped transaction.
 
+mod joins;
 mod preview;
 
 use prost::Message;
-use skep_protocol::preview::Preview;
-use skep_protocol::values::BatchOperationType;
+use skep_protocol::preview::{Backlog, Preview};
+use skep_protocol::values::{BatchOperationType, DecisionEvaluation};
 use skep_protocol::{
-    BatchOperationCreationIntent, Command, IncidentIntent, Intent, Key,
+    BatchOperationCreationIntent, Command, DecisionEvaluationIntent, IncidentIntent, Intent, Key,
     ProcessInstanceCreationIntent, ProcessInstanceIntent, ProcessInstanceMigrationIntent,
     ProcessInstanceModificationIntent, RecordValue, Rejection, RequestId, VariableDocumentIntent,
 };
@@ -28,6 +29,7 @@ use crate::processing::Processing;
 use crate::processors::batch_operation_execution;
 use crate::remembered::Remembered;
 use crate::subject::{Subject, Unwatched};
+use crate::tables::channels;
 use crate::{Context, EngineConfig};
 
 /// What a command would do, or why it would be rejected.
@@ -44,7 +46,8 @@ impl Engine {
     /// must drop the transaction.
     ///
     /// The creation of a batch operation stands for what the operation does to one item, whose key
-    /// the command has.
+    /// the command has. A COMMAND_DISTRIBUTION command asks how far the other partitions have applied
+    /// the commands of this one.
     ///
     /// # Errors
     /// If the state cannot be read. The caller must stop the replica.
@@ -54,7 +57,10 @@ impl Engine {
         txn: &mut dyn Txn,
         context: &Context,
     ) -> Result<Tried, StateError> {
-        if !is_repair(&command) {
+        if let RecordValue::CommandDistribution(_) = command.value {
+            return backlogs(txn).map(Ok);
+        }
+        if !is_repair(&command) && command.intent != DecisionEvaluationIntent::Evaluate.into() {
             let intent = command.intent;
             let reason = format!(
                 "Expected a command that repairs a process instance, but {} {} has no dry run",
@@ -76,6 +82,9 @@ impl Engine {
             &mut remembered,
             *context,
         );
+        if command.intent == ProcessInstanceIntent::ActivateElement.into() {
+            return joins::waiting(&mut p, command.key).map(Ok);
+        }
         let command = match &command.value {
             RecordValue::BatchOperationCreation(creation) => {
                 match batch_operation_execution::command_for(&mut p, creation, command.key)? {
@@ -98,12 +107,14 @@ impl Engine {
             };
             evaluate(&mut p, first, subject, &mut watched)?;
         }
-        let mut responses = p.outcome.responses.iter();
-        let answer = responses.find(|response| response.request == NOBODY);
-        if let Some(Err(rejection)) = answer.map(|response| &response.result) {
-            return Ok(Err(rejection.clone()));
-        }
-        let preview = preview::of(&mut p)?;
+        let decision = match answer(&p) {
+            Ok(decision) => decision,
+            Err(rejection) => return Ok(Err(rejection)),
+        };
+        let preview = Preview {
+            decision,
+            ..preview::of(&mut p)?
+        };
         // The last writes may exceed a limit.
         p.finish();
         for key in brought_back {
@@ -118,6 +129,33 @@ impl Engine {
         self.definitions = Definitions::default();
         failure.rejection(command)
     }
+}
+
+/// The rejection of the evaluated command, or its result if it is a decision.
+fn answer(p: &Processing) -> Result<Option<Box<DecisionEvaluation>>, Rejection> {
+    let mut responses = p.outcome.responses.iter();
+    let Some(response) = responses.find(|response| response.request == NOBODY) else {
+        return Ok(None);
+    };
+    Ok(
+        match &response.result.as_ref().map_err(Rejection::clone)?.value {
+            RecordValue::DecisionEvaluation(value) => Some(Box::new(value.clone())),
+            _ => None,
+        },
+    )
+}
+
+fn backlogs(txn: &dyn Txn) -> Result<Preview, StateError> {
+    let mut preview = Preview::default();
+    for partition in channels::unacknowledged(txn)? {
+        let channel = channels::get(txn, partition)?;
+        preview.backlogs.push(Backlog {
+            partition_id: partition.0,
+            sent: channel.sent,
+            acknowledged: channel.acknowledged,
+        });
+    }
+    Ok(preview)
 }
 
 /// The definitions that come with an instance from a backup: the state may not have them.
@@ -160,6 +198,7 @@ fn is_repair(command: &Command) -> bool {
                 ProcessInstanceIntent::Cancel
                     | ProcessInstanceIntent::Suspend
                     | ProcessInstanceIntent::Resume
+                    | ProcessInstanceIntent::ActivateElement
             ) | Intent::ProcessInstanceModification(ProcessInstanceModificationIntent::Modify)
                 | Intent::ProcessInstanceMigration(ProcessInstanceMigrationIntent::Migrate)
                 | Intent::Incident(IncidentIntent::Resolve)

@@ -1,7 +1,7 @@
 //! CLUSTER_VARIABLE: creates, changes and deletes a variable that all processes can read.
 //!
-//! The deployment partition decides, and distributes the change to the others. The client is
-//! answered before it has arrived there.
+//! The deployment partition decides, and distributes the change to the others. The gateway waits
+//! for them before it answers the client.
 
 use skep_feel::Value;
 use skep_protocol::values::{ClusterVariable, ClusterVariableKind};

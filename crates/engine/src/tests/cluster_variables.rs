@@ -1,10 +1,18 @@
 //! Cluster variables are those of all partitions.
 
-use skep_protocol::values::ClusterVariable;
-use skep_protocol::{ClusterVariableIntent as Intent, Command, Key};
+use skep_protocol::values::{ClusterVariable, CommandDistribution};
+use skep_protocol::{ClusterVariableIntent as Intent, Command, CommandDistributionIntent, Key};
 
 use super::world::World;
 use crate::tables::cluster_variables;
+
+fn partitions_behind(world: &mut World) -> Vec<u32> {
+    let intent = CommandDistributionIntent::Acknowledge;
+    let probe = Command::new(Key::NONE, intent, CommandDistribution::default());
+    let first = &mut world.partitions[0];
+    let preview = first.evaluator.dry_run(&first.content, probe).unwrap();
+    preview.backlogs.iter().map(|it| it.partition_id).collect()
+}
 
 #[test]
 fn a_cluster_variable_reaches_all_partitions() {
@@ -24,7 +32,9 @@ fn a_cluster_variable_reaches_all_partitions() {
             world
                 .client(1, Command::new(Key::NONE, intent, variable))
                 .unwrap();
+            assert_eq!(partitions_behind(&mut world), [2, 3]);
             world.settle();
+            assert!(partitions_behind(&mut world).is_empty());
             let mut keys = Vec::new();
             for id in 1..=3 {
                 let found = cluster_variables::get(world.content(id), "", "a").unwrap();

@@ -1,11 +1,11 @@
 //! Evaluates commands, or parts of commands.
 
-use skep_protocol::{PartitionId, Position};
+use skep_protocol::{Command, PartitionId, Position};
 
 use super::content::Content;
 use crate::banned::Banned;
 use crate::definitions::Definitions;
-use crate::engine::{Engine, Input};
+use crate::engine::{Engine, Input, Tried};
 use crate::processing::Processing;
 use crate::remembered::Remembered;
 use crate::{Context, EngineConfig, Outcome, Rules, TimeZone};
@@ -114,6 +114,19 @@ impl Evaluator {
             "the writes of the same evaluation differ"
         );
         outcome
+    }
+
+    /// What a command would do.
+    pub fn dry_run(&mut self, content: &Content, command: Command) -> Tried {
+        let context = Context {
+            time: 0,
+            seed: 1,
+            first_position: Position(1),
+            key_floor: 0,
+        };
+        self.engine
+            .dry_run(command, &mut content.clone(), &context)
+            .unwrap()
     }
 
     /// The next input without a client's command.

@@ -374,3 +374,21 @@ fn a_decision_id_of_two_graphs_means_the_one_that_came_last() {
     assert_eq!(evaluated[0].decision_requirements_id, "h");
     assert_eq!(evaluated[0].decision_version, 2);
 }
+
+#[test]
+fn dry_run_of_a_decision_has_the_result_of_an_evaluation() {
+    let mut harness = Harness::new();
+    harness
+        .deploy_resources(&[("g.dmn", &graph("g", "\"high\""))])
+        .unwrap();
+    for variables in [r#"{"age":20}"#, r#"{"age":99}"#] {
+        let asked = DecisionEvaluation {
+            decision_id: "risk".to_owned(),
+            variables: variables.to_owned(),
+            ..Default::default()
+        };
+        let command = Command::new(Key::NONE, DecisionEvaluationIntent::Evaluate, asked);
+        let tried = harness.dry_run(command.clone()).unwrap().decision.unwrap();
+        assert_eq!(*tried, answered(harness.ask(command)));
+    }
+}

@@ -232,3 +232,32 @@ fn only_repairs_have_dry_runs() {
     let deletion = item(BatchOperationType::DeleteProcessInstance, Key(1), &[]);
     assert!(harness.dry_run(deletion).is_err());
 }
+
+#[test]
+fn migration_shows_the_old_and_new_due_date_of_a_timer() {
+    let process = |name: &str| {
+        ProcessBuilder::new("p")
+            .start()
+            .service_task("a", "pay")
+            .timer_boundary("late", "a", "timeDuration", "PT1H")
+            .attribute("name", name)
+            .end()
+    };
+    let (mut harness, instance) = created(&process("Old"), "{}");
+    let due = harness.time + 3_600_000;
+    harness.advance(1_000);
+    harness.deploy(&process("New").xml());
+    let migration = ProcessInstanceMigration {
+        target_process_definition_key: latest(&harness).0,
+        mapping_instructions: vec![MappingInstruction {
+            source_element_id: "a".to_owned(),
+            target_element_id: "a".to_owned(),
+        }],
+        ..Default::default()
+    };
+    let command = Command::new(instance, ProcessInstanceMigrationIntent::Migrate, migration);
+    let preview = harness.dry_run(command).unwrap();
+    let timers = [&preview.waits_ended[0], &preview.waits_begun[0]];
+    let timers = timers.map(|wait| (&*wait.event_id, &*wait.event_name, wait.due_date));
+    assert_eq!(timers, [("late", "Old", due), ("late", "New", due + 1_000)]);
+}

@@ -37,6 +37,7 @@ pub async fn change(
         intent: command.intent,
         rejection,
     })?;
+    super::distribution::wait(brokers, &event, deadline).await;
     let is_real = event.intent == ClockIntent::Resetted.into();
     match event.value {
         skep_protocol::RecordValue::Clock(clock) => Ok((!is_real).then_some(clock.time)),

@@ -1,10 +1,11 @@
 //! Evaluation of decisions.
 
+use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::DecisionEvaluation;
 use skep_protocol::{Command, DecisionEvaluationIntent, Intent, Key, RecordValue};
 use skep_protocol::{Rejection, RejectionType};
 
-use super::{Gateway, Terms, check_name, variables_of};
+use super::{Gateway, Terms, check_name, dry_runs, variables_of};
 use crate::failure::Failure;
 use crate::retry;
 
@@ -16,16 +17,39 @@ pub struct Evaluated {
     pub value: DecisionEvaluation,
 }
 
+fn command(mut asked: DecisionEvaluation, terms: &Terms) -> Result<Command, Failure> {
+    check_name("decision id", &asked.decision_id)?;
+    asked.variables = variables_of(asked.variables)?;
+    let intent = DecisionEvaluationIntent::Evaluate;
+    Ok(terms.sign(Command::new(Key::NONE, intent, asked)))
+}
+
+/// Evaluates a decision without recording it. The result has no key.
+pub async fn dry_run(
+    gateway: &Gateway,
+    asked: DecisionEvaluation,
+    terms: Terms,
+) -> Result<Evaluated, Failure> {
+    let (brokers, command) = (&*gateway.brokers, command(asked, &terms)?);
+    let preview = dry_runs::on_partition(brokers, DEPLOYMENT_PARTITION, &command, terms.deadline);
+    let Some(value) = preview.await?.decision else {
+        return Err(Failure::unexpected_answer("a dry run", &command));
+    };
+    Ok(Evaluated {
+        key: Key::NONE,
+        failed: !value.evaluation_failure_message.is_empty(),
+        value: *value,
+    })
+}
+
 /// Evaluates a decision.
 pub async fn evaluate(
     gateway: &Gateway,
-    mut asked: DecisionEvaluation,
+    asked: DecisionEvaluation,
     terms: Terms,
 ) -> Result<Evaluated, Failure> {
-    check_name("decision id", &asked.decision_id)?;
-    asked.variables = variables_of(asked.variables)?;
-    let intent = Intent::from(DecisionEvaluationIntent::Evaluate);
-    let command = terms.sign(Command::new(Key::NONE, intent, asked));
+    let command = command(asked, &terms)?;
+    let intent = command.intent;
     let start = gateway.creations.next();
     let (brokers, deadline) = (&*gateway.brokers, terms.deadline);
     let event = retry::on_any_partition_that_knows(brokers, start, &command, deadline, is_unknown)

@@ -4,12 +4,12 @@
 //! broker of an earlier release refuses as unknown, and none is sent while such a broker is
 //! a member.
 
-use skep_protocol::Command;
 use skep_protocol::preview::Preview;
-use tokio::time::{sleep, timeout_at};
+use skep_protocol::{Command, PartitionId};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{Gateway, Terms};
-use crate::brokers::BrokerError;
+use crate::brokers::{BrokerError, Brokers};
 use crate::failure::Failure;
 use crate::limits::SAME_PARTITION_PAUSE;
 use crate::routing;
@@ -23,12 +23,22 @@ pub async fn preview(
 ) -> Result<Preview, Failure> {
     let command = terms.sign(command);
     let partition = routing::of_key(&gateway.brokers.topology(), command.key.0)?;
+    on_partition(&*gateway.brokers, partition, &command, terms.deadline).await
+}
+
+/// The same on a given partition.
+pub(super) async fn on_partition(
+    brokers: &dyn Brokers,
+    partition: PartitionId,
+    command: &Command,
+    deadline: Instant,
+) -> Result<Preview, Failure> {
     let mut obstacle = BrokerError::Timeout;
     let tried = async {
         loop {
             // It changes nothing, so that it could always be sent again. But only another leader
             // can give another answer.
-            match gateway.brokers.dry_run(partition, &command).await {
+            match brokers.dry_run(partition, command).await {
                 Err(
                     error @ (BrokerError::PartitionLeaderMismatch { .. }
                     | BrokerError::Unavailable { .. }),
@@ -38,7 +48,7 @@ pub async fn preview(
             sleep(SAME_PARTITION_PAUSE).await;
         }
     };
-    let tried = timeout_at(terms.deadline, tried).await;
+    let tried = timeout_at(deadline, tried).await;
     let tried = tried.map_err(|_| {
         let intent = command.intent.name();
         let reason = format!("the dry run of {intent} had no answer: {obstacle}");

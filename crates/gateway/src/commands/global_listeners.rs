@@ -59,11 +59,13 @@ pub async fn configure(
         let command = Command::new(Key::NONE, intent, value);
         let deadline = Instant::now() + time_limit;
         let answer = retry::on_partition(brokers, DEPLOYMENT_PARTITION, &command, deadline).await?;
-        answer.map_err(|rejection| Failure::Rejected {
+        let event = answer.map_err(|rejection| Failure::Rejected {
             intent: command.intent,
             rejection,
-        })
+        })?;
+        super::distribution::wait(brokers, &event, deadline).await;
+        Ok(())
     };
-    let configured = configured.await.map(drop);
+    let configured: Result<(), Failure> = configured.await;
     configured.map_err(|failure| failure.to_string())
 }

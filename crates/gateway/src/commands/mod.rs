@@ -14,6 +14,7 @@ pub mod clock;
 pub mod cluster_variables;
 pub mod conditionals;
 pub mod decisions;
+mod distribution;
 pub mod dry_runs;
 pub mod expressions;
 pub mod feature_gate;
@@ -124,10 +125,12 @@ impl Gateway {
         deadline: Instant,
     ) -> Result<Command, Failure> {
         let answer = retry::on_partition(&*self.brokers, partition, command, deadline).await?;
-        answer.map_err(|rejection| Failure::Rejected {
+        let event = answer.map_err(|rejection| Failure::Rejected {
             intent: command.intent,
             rejection,
-        })
+        })?;
+        distribution::wait(&*self.brokers, &event, deadline).await;
+        Ok(event)
     }
 
     /// Sends a command to the partition that created the entity with the command's key. Returns the

@@ -1,5 +1,4 @@
-//! Deployment and deletion of resources. The first partition processes deployments; the answer does
-//! not wait for the others.
+//! Deployment and deletion of resources. The first partition processes them and distributes them.
 
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{Deployment, DeploymentResource, ResourceDeletion};

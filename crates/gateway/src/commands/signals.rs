@@ -21,5 +21,6 @@ pub async fn broadcast(
     let event = retry::on_any_partition(&*gateway.brokers, start, &command, terms.deadline)
         .await?
         .map_err(|rejection| Failure::Rejected { intent, rejection })?;
+    super::distribution::wait(&*gateway.brokers, &event, terms.deadline).await;
     Ok(event.key)
 }

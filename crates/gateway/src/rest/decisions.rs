@@ -3,6 +3,7 @@
 use skep_protocol::values;
 
 use super::asked::{Asked, Json};
+use super::dry_runs::{DRY_RUN, is_wanted};
 use super::problem::Problem;
 use super::shape::{Document, Key, answers, requests};
 use crate::commands::DEFAULT_TENANT;
@@ -95,7 +96,10 @@ pub async fn evaluate(
         variables: sent.variables.text(),
         ..Default::default()
     };
-    let evaluated = decisions::evaluate(&asked.gateway, decision, asked.terms()).await?;
+    let evaluated = match is_wanted(&asked.query, &[DRY_RUN])? {
+        true => decisions::dry_run(&asked.gateway, decision, asked.terms()).await?,
+        false => decisions::evaluate(&asked.gateway, decision, asked.terms()).await?,
+    };
     Ok(Json(evaluation(evaluated)))
 }
 

@@ -69,6 +69,9 @@ answers! {
         expression: Option<String>,
         /// When a timer is due, in milliseconds since 1970.
         due_date: Option<i64>,
+        /// The catch event, such as a boundary event of the waiting element.
+        event_id: Option<String>,
+        event_name: Option<String>,
         element_id: String,
         element_name: Option<String>,
         element_type: &'static str,
@@ -287,6 +290,8 @@ fn wait(wait: preview::Wait) -> PreviewedWait {
         signal_name: named(WaitKind::Signal),
         expression: named(WaitKind::Condition),
         due_date: (kind == WaitKind::Timer).then_some(wait.due_date),
+        event_id: present(wait.event_id),
+        event_name: present(wait.event_name),
         element_type: type_of(&place),
         element_id: place.element_id,
         element_name: present(place.element_name),

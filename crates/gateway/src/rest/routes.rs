@@ -12,15 +12,17 @@ use futures::future::BoxFuture;
 use serde_json::Value;
 
 use super::asked::{Answer, Asked, Content};
+use super::cluster_backups::TENANT;
 use super::dry_runs::DRY_RUN;
 use super::older::Older;
 use super::problem::Problem;
 use super::shape::Schemas;
 use super::{
     activation, ad_hoc, agents, backup_history, backups, batches, brokers, clock, cluster,
-    cluster_variables, conditionals, decisions, documents, elements, expressions, global_listeners,
-    identity, instances, jobs, live, messages, modification, openapi, recovery, resources,
-    restoration, restoration_jobs, search, secrets, usage, user_tasks, whole_cluster,
+    cluster_backups, cluster_variables, conditionals, decisions, documents, elements, expressions,
+    global_listeners, identity, instances, jobs, live, messages, modification, openapi, rebalance,
+    recovery, resources, restoration, restoration_jobs, search, secrets, usage, user_tasks,
+    whole_cluster,
 };
 
 /// Media type and schema of a content, if there is one.
@@ -155,6 +157,7 @@ fn commands() -> Vec<Route> {
         Route::new(POST, "/resources/{resourceKey}/deletion", "Delete a process, a file's decisions, a form or another file", resources::delete),
         Route::new(POST, "/process-instances", "Start a process instance", instances::create),
         Route::new(POST, "/process-instances/{processInstanceKey}/cancellation", "Cancel a process instance", instances::cancel).queried(&[DRY_RUN]),
+        Route::new(GET, "/process-instances/{processInstanceKey}/waiting-joins", "List the joining gateways at which tokens wait", super::joins::waiting),
         Route::new(POST, "/process-instances/{processInstanceKey}/suspension", "Suspend a process instance", instances::suspend).queried(&[DRY_RUN]),
         Route::new(POST, "/process-instances/{processInstanceKey}/resumption", "Let a suspended process instance go on", instances::resume).queried(&[DRY_RUN]),
         Route::new(POST, "/process-instances/{processInstanceKey}/modification", "Activate, terminate and move elements", modification::modify).queried(&[DRY_RUN]),
@@ -197,6 +200,8 @@ fn commands() -> Vec<Route> {
         Route::new(POST, "/global-task-listeners", "Add a listener of all user tasks", global_listeners::create),
         Route::new(PUT, "/global-task-listeners/{id}", "Change a listener of all user tasks", global_listeners::update),
         Route::new(DELETE, "/global-task-listeners/{id}", "Delete a listener of all user tasks", global_listeners::delete),
+        Route::new(GET, "/clock", "Get the time of the clock", clock::get),
+        Route::new(POST, "/clock/add", "Move the clock, for tests", clock::add),
         Route::new(PUT, "/clock", "Stop the clock, for tests", clock::pin),
         Route::new(POST, "/clock/reset", "Let the clock go on", clock::reset),
         Route::new(POST, "/process-instances/cancellation", "Cancel many process instances", batches::cancel).queried(&[DRY_RUN]),
@@ -215,12 +220,13 @@ fn commands() -> Vec<Route> {
         Route::new(POST, "/batch-operations/{batchOperationKey}/suspension", "Stop a batch operation for now", batches::suspend_batch),
         Route::new(POST, "/batch-operations/{batchOperationKey}/resumption", "Let a batch operation go on", batches::resume_batch),
         Route::new(POST, "/signals/broadcast", "Broadcast a signal", messages::broadcast),
-        Route::new(POST, "/decision-definitions/evaluation", "Evaluate a decision", decisions::evaluate),
+        Route::new(POST, "/decision-definitions/evaluation", "Evaluate a decision", decisions::evaluate).queried(&[DRY_RUN]),
         Route::new(POST, "/conditionals/evaluation", "Start the processes whose conditions are true", conditionals::evaluate),
         Route::new(POST, "/backups/runtime", "Take a backup of the running cluster", backups::take),
         Route::new(GET, "/backups/runtime", "List backups, the newest first", backups::list).queried(&["prefix"]),
         Route::new(GET, "/backups/runtime/state", "Get the latest checkpoint and backup of each partition", backups::state),
         Route::new(DELETE, "/backups/runtime/state", "Reset the backup state, to allow lower ids again", backups::reset_state),
+        Route::new(POST, "/backups/runtime/state/sync", "Get the backup state, which is always read from the store", backups::state),
         Route::new(GET, "/backups/runtime/{backupId}", "Get a backup", backups::get),
         Route::new(DELETE, "/backups/runtime/{backupId}", "Delete a backup", backups::delete),
         Route::new(GET, "/backups/recovery", "Get the recovery status and the current RPO", backup_history::status),
@@ -230,12 +236,28 @@ fn commands() -> Vec<Route> {
         Route::new(GET, "/brokers", "How the brokers are, in numbers", brokers::list),
         Route::new(GET, "/exporting", "Whether exporting is paused", brokers::exporting),
         Route::new(GET, "/cluster/v2/exporting", "The same as `/v2/exporting`", brokers::exporting),
+        Route::new(POST, "/exporting/pause", "Pause exporting on all brokers", brokers::pause_exporting).queried(&["soft"]),
+        Route::new(POST, "/exporting/resume", "Resume exporting on all brokers", brokers::resume_exporting),
+        Route::new(POST, "/cluster/v2/exporting/pause", "Pause exporting on all brokers", brokers::pause_exporting).queried(&["soft"]),
+        Route::new(POST, "/cluster/v2/exporting/resume", "Resume exporting on all brokers", brokers::resume_exporting),
+        Route::new(POST, "/cluster/v2/backups/runtime", "Take a backup", cluster_backups::take).queried(&[TENANT]),
+        Route::new(GET, "/cluster/v2/backups/runtime", "List backups", cluster_backups::list).queried(&[TENANT, "prefix"]),
+        Route::new(GET, "/cluster/v2/backups/runtime/state", "Get the backup state", cluster_backups::state).queried(&[TENANT]),
+        Route::new(POST, "/cluster/v2/backups/runtime/state/sync", "Get the backup state", cluster_backups::state).queried(&[TENANT]),
+        Route::new(DELETE, "/cluster/v2/backups/runtime/state", "Reset the backup state", cluster_backups::reset_state).queried(&[TENANT]),
+        Route::new(GET, "/cluster/v2/backups/runtime/{backupId}", "Get a backup", cluster_backups::get).queried(&[TENANT]),
+        Route::new(DELETE, "/cluster/v2/backups/runtime/{backupId}", "Delete a backup", cluster_backups::delete).queried(&[TENANT]),
+        Route::new(GET, "/cluster/v2/rebalance", "Get the current and preferred leaders", rebalance::get),
+        Route::new(POST, "/cluster/v2/rebalance", "Transfer leaderships to the preferred brokers", rebalance::start).queried(&[DRY_RUN]),
+        Route::new(DELETE, "/cluster/v2/rebalance", "Does nothing: a rebalance ends with its request", rebalance::cancel),
+        Route::new(GET, "/cluster/v2/status/upgrade", "Whether the cluster has reached the latest feature level", whole_cluster::upgrade).open(),
         Route::new(GET, "/cluster/v2/status", "Whether the cluster is healthy, degraded or down", whole_cluster::status).open(),
         Route::new(GET, "/cluster/v2/topology", "The topology, as that of one physical tenant", whole_cluster::topology),
         Route::new(GET, "/topology", "Brokers, partitions and their leaders", cluster::topology).old(),
         Route::new(GET, "/status", "Whether a partition can take commands", cluster::status).open(),
         Route::new(GET, "/license", "The licence, in the form that clients expect", cluster::license).open(),
         Route::new(GET, "/authentication/me", "Who the client is", cluster::me),
+        Route::new(POST, "/authentication/me/authorizations/search", "Answers that authorizations are disabled", identity::own_authorizations),
         Route::new(GET, "/system/configuration", "Settings that clients may need", cluster::configuration),
         Route::new(GET, "/changes", "Tells when something is new to find, as server-sent events", live::changes).queried(&["processInstanceKey"]),
         Route::new(GET, "/openapi.json", "This API's description (OpenAPI 3.1)", openapi::describe).open(),

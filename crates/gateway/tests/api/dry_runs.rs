@@ -2,11 +2,16 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::support::key;
+use std::time::Duration;
+
 use crate::support::rest::Rest;
+use crate::support::{Fake, event, key, topology};
 use serde_json::{Value, json};
-use skep_protocol::preview::{ElementChange, Fate, Place, Preview, SentCommands, Wait, WaitKind};
-use skep_protocol::values::BpmnElementType;
+use skep_gateway::{GatewayConfig, Role};
+use skep_protocol::preview::{
+    Backlog, ElementChange, Fate, Place, Preview, SentCommands, Wait, WaitKind,
+};
+use skep_protocol::values::{BpmnElementType, DecisionEvaluation};
 use skep_protocol::{PartitionId, Rejection};
 
 /// Requests that have dry runs: method, path below `/v2`, body and the command's intent.
@@ -71,7 +76,7 @@ async fn preview_says_what_would_happen() {
             kind: WaitKind::Job.into(),
             place,
             subject: "payment".to_owned(),
-            due_date: 0,
+            ..Wait::default()
         }],
         sent: vec![SentCommands {
             partition_id: 2,
@@ -222,4 +227,73 @@ async fn batch_operation_tries_some_of_its_items() {
     let deletion = "/v2/process-instances/deletion?dryRun=true";
     assert_eq!(rest.call("POST", deletion, filter).await.status, 400);
     assert_eq!(rest.brokers.seen(), []);
+}
+
+#[tokio::test]
+async fn dry_run_of_a_decision_executes_nothing() {
+    let rest = Rest::echoing().await;
+    let decision = DecisionEvaluation {
+        decision_output: "7".to_owned(),
+        ..Default::default()
+    };
+    rest.brokers.set_preview(Ok(Preview {
+        decision: Some(Box::new(decision)),
+        ..Preview::default()
+    }));
+    let path = "/v2/decision-definitions/evaluation?dryRun=true";
+    let body = rest
+        .call("POST", path, r#"{"decisionDefinitionId": "d"}"#)
+        .await
+        .body;
+    assert_eq!(
+        [&body["output"], &body["decisionEvaluationKey"]],
+        ["7", "-1"]
+    );
+    assert_eq!(rest.brokers.seen(), []);
+}
+
+#[tokio::test]
+async fn change_for_all_partitions_waits_for_those_with_a_leader() {
+    let backlogs = |sent, acknowledged| {
+        let of = |(partition_id, acknowledged)| Backlog {
+            partition_id,
+            sent,
+            acknowledged,
+        };
+        Ok(Preview {
+            backlogs: [(2, acknowledged), (3, 0)].map(of).into(),
+            ..Preview::default()
+        })
+    };
+    let key = key(1, 7);
+    for (method, path, body) in [
+        ("PUT", "cluster-variables/global/rate", r#"{"value": 1}"#),
+        ("DELETE", "global-task-listeners/audit", ""),
+        ("POST", "signals/broadcast", r#"{"signalName": "s"}"#),
+        ("PUT", "clock", r#"{"timestamp": 1}"#),
+        ("POST", &format!("resources/{key}/deletion"), "{}"),
+        ("POST", &format!("batch-operations/{key}/suspension"), ""),
+    ] {
+        let brokers = Fake::new(3, move |_, it| event(key, it.intent, it.value.clone()));
+        brokers.set_topology(topology(3, &[1, 2], Role::Leader));
+        brokers.set_preview(backlogs(5, 4));
+        let config = GatewayConfig {
+            request_timeout: Duration::from_secs(60),
+            ..GatewayConfig::default()
+        };
+        let rest = Rest::start_with(brokers.clone(), config).await;
+        let path = format!("/v2/{path}");
+        let mut call = std::pin::pin!(rest.call(method, &path, body));
+        while brokers.tried().len() < 3 {
+            tokio::select! {
+                answer = &mut call => panic!("{path} did not wait: {}", answer.body),
+                () = tokio::task::yield_now() => {}
+            }
+        }
+        // Commands that were sent later are not awaited.
+        brokers.set_preview(backlogs(9, 5));
+        let probes = brokers.tried().len();
+        assert!(call.await.status < 300, "{path}");
+        assert_eq!(brokers.tried().len(), probes + 1, "{path}");
+    }
 }

@@ -46,6 +46,24 @@ struct Waited<'r> {
     element_instance: Key,
     subject: &'r str,
     due_date: i64,
+    event: Option<CatchEvent<'r>>,
+}
+
+/// The id of a catch event, and its process definition if the record names it.
+type CatchEvent<'r> = (&'r str, Option<i64>);
+
+fn catch_event(value: &RecordValue) -> Option<CatchEvent<'_>> {
+    Some(match value {
+        RecordValue::Timer(it) => (&it.target_element_id, Some(it.process_definition_key)),
+        RecordValue::SignalSubscription(it) => {
+            (&it.catch_event_id, Some(it.process_definition_key))
+        }
+        RecordValue::ConditionalSubscription(it) => {
+            (&it.catch_event_id, Some(it.process_definition_key))
+        }
+        RecordValue::ProcessMessageSubscription(it) => (&it.element_id, None),
+        _ => return None,
+    })
 }
 
 /// The preview of what has been evaluated. Takes the records.
@@ -77,6 +95,7 @@ pub(super) fn of(p: &mut Processing) -> Result<Preview> {
         variables_changed: writer.list(seen.variables, Writer::variable)?,
         sent: sent(writer.p),
         is_truncated: writer.is_truncated,
+        ..Preview::default()
     })
 }
 
@@ -152,7 +171,7 @@ impl<'r> Seen<'r> {
         // A condition that interrupts is not waited for again.
         let is_last =
             matches!(value, RecordValue::ConditionalSubscription(open) if open.interrupting);
-        let wait = match value {
+        let mut wait = match value {
             RecordValue::Job(job) => {
                 Waited::new(WaitKind::Job, job.element_instance_key, &job.job_type)
             }
@@ -180,6 +199,7 @@ impl<'r> Seen<'r> {
             },
             _ => return,
         };
+        wait.event = catch_event(value);
         if !wait.element_instance.is_some() {
             return;
         }
@@ -229,6 +249,7 @@ impl<'r> Waited<'r> {
             element_instance: Key(element_instance),
             subject,
             due_date: 0,
+            event: None,
         }
     }
 }
@@ -290,11 +311,22 @@ impl Writer<'_, '_, '_> {
     }
 
     fn wait(&mut self, _: Key, wait: Waited<'_>) -> Result<Wait> {
+        let (event_id, definition) = wait.event.unwrap_or_default();
+        let definition = match definition {
+            Some(key) => self.p.definitions.process(self.p.txn, Key(key))?,
+            None => self.p.instance(wait.element_instance)?.map(|it| it.process),
+        };
+        let event = definition
+            .as_ref()
+            .and_then(|it| it.element_by_id(event_id));
+        let event_name = event.and_then(|event| event.name.as_deref());
         Ok(Wait {
             kind: wait.kind.into(),
             place: self.place(wait.element_instance)?,
             subject: wait.subject.to_owned(),
             due_date: wait.due_date,
+            event_id: event_id.to_owned(),
+            event_name: event_name.unwrap_or_default().to_owned(),
         })
     }
 
