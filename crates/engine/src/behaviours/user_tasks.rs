@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use skep_bpmn::model::{Candidates, Form, FormReference, Number, Text, UserTask};
+use skep_bpmn::model::{Candidates, Form, FormReference, Header, Text, UserTask};
 use skep_bpmn::timer::Date;
-use skep_feel::Value;
+use skep_feel::{Value, Zone};
 use skep_protocol::{Key, values};
 
 use crate::behaviours::bindings::{self, Bound};
@@ -20,12 +20,16 @@ use crate::processing::{Processing, Result};
 const JOB_TYPE: &str = "io.camunda.zeebe:userTask";
 /// Such a job has no further attempts: users do not fail tasks.
 const JOB_RETRIES: i32 = 1;
+/// The prefix of the headers that hold the properties of such a job.
+const RESERVED: &str = "io.camunda.zeebe:";
+/// The prefix of form keys that refer to a form embedded in the process.
+const EMBEDDED_FORM: &str = "camunda-forms:bpmn:";
 /// Default priority of a task.
 const PRIORITY_DEFAULT: i32 = 50;
 const PRIORITY_MAX: i32 = 100;
 
 /// The evaluated properties of a user task.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Properties {
     assignee: Option<Arc<str>>,
     candidate_groups: Option<Vec<Arc<str>>>,
@@ -34,9 +38,11 @@ pub(crate) struct Properties {
     follow_up_date: Option<Arc<str>>,
     form: Option<EvaluatedForm>,
     priority: i32,
+    /// Custom headers that replace those of the model.
+    headers: Option<Vec<Header>>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 enum EvaluatedForm {
     /// A key whose meaning the application knows.
     Key(Arc<str>),
@@ -54,10 +60,7 @@ pub(crate) fn evaluate(
 ) -> Step<Properties> {
     let scope = instance.key;
     Ok(Properties {
-        assignee: optional(model.assignee.as_ref(), |text| {
-            expressions::text(p, scope, text)
-        })?
-        .filter(|assignee| !assignee.is_empty()),
+        assignee: assignee(p, scope, model)?,
         candidate_groups: optional(model.candidate_groups.as_ref(), |list| {
             candidates(p, scope, list)
         })?,
@@ -71,11 +74,16 @@ pub(crate) fn evaluate(
             Some(form) => Some(evaluate_form(p, instance, form)?),
             None => None,
         },
-        priority: match &model.priority {
-            Some(number) => priority(p, scope, number)?,
-            None => PRIORITY_DEFAULT,
-        },
+        priority: priority(p, scope, model)?,
+        headers: None,
     })
+}
+
+fn assignee(p: &mut Processing, scope: Key, model: &UserTask) -> Step<Option<Arc<str>>> {
+    let assignee = optional(model.assignee.as_ref(), |text| {
+        expressions::text(p, scope, text)
+    })?;
+    Ok(assignee.filter(|assignee| !assignee.is_empty()))
 }
 
 fn optional<T, V>(model: Option<&T>, evaluate: impl FnOnce(&T) -> Step<V>) -> Step<Option<V>> {
@@ -113,6 +121,11 @@ fn date(p: &mut Processing, scope: Key, text: &Text) -> Step<Option<Arc<str>>> {
         Value::Null => return Ok(None),
         Value::String(text) if text.is_empty() => return Ok(None),
         Value::String(text) => Arc::clone(text),
+        // As for timers, a local time is one in the broker's time zone.
+        Value::DateTime(time) if *time.zone() == Zone::Local => {
+            let zone = Zone::Region(p.config.time_zone.clone());
+            (**time).clone().with_zone(zone).to_string().into()
+        }
         Value::DateTime(time) => time.to_string().into(),
         _ => {
             return Err(expressions::wrong_type(
@@ -131,7 +144,10 @@ fn date(p: &mut Processing, scope: Key, text: &Text) -> Step<Option<Arc<str>>> {
     }
 }
 
-fn priority(p: &mut Processing, scope: Key, number: &Number) -> Step<i32> {
+fn priority(p: &mut Processing, scope: Key, model: &UserTask) -> Step<i32> {
+    let Some(number) = &model.priority else {
+        return Ok(PRIORITY_DEFAULT);
+    };
     let priority = expressions::number(p, scope, number)?;
     if (0..=PRIORITY_MAX).contains(&priority) {
         return Ok(priority);
@@ -160,34 +176,52 @@ fn evaluate_form(
     }
 }
 
-/// The properties that the job of a user task has, for a task that takes its place.
-pub(crate) fn properties_of_job(model: &UserTask, headers: &str) -> Properties {
+/// The properties of a task that replaces a job in a migration. Assignee and priority are those of
+/// the target, and so is the form if the job's is embedded. The rest comes from the job's headers.
+pub(crate) fn evaluate_migrated(
+    p: &mut Processing,
+    migrated: &ElementInstance,
+    source: &UserTask,
+    target: &UserTask,
+    headers: &str,
+) -> Step<Properties> {
     let headers: BTreeMap<String, String> = serde_json::from_str(headers).unwrap_or_default();
     let text = |name: &str| {
-        let value = headers.get(&format!("io.camunda.zeebe:{name}"))?;
-        Some(Arc::from(value.as_str()))
+        let value = headers.get(&format!("{RESERVED}{name}"))?;
+        Some(Arc::<str>::from(value.as_str()))
     };
     let names = |name: &str| {
         let names: Vec<String> = serde_json::from_str(&text(name)?).ok()?;
         Some(names.into_iter().map(Arc::from).collect())
     };
     let is_deployed = matches!(
-        model.form.as_ref().map(|form| &form.reference),
+        source.form.as_ref().map(|form| &form.reference),
         Some(FormReference::Id(_))
     );
-    let form = text("formKey").map(|key| match key.parse() {
-        Ok(deployed) if is_deployed => EvaluatedForm::Deployed(Key(deployed)),
-        _ => EvaluatedForm::External(key),
+    let form = match text("formKey") {
+        Some(key) if key.starts_with(EMBEDDED_FORM) => optional(target.form.as_ref(), |form| {
+            evaluate_form(p, migrated, form)
+        })?,
+        key => key.map(|key| match key.parse() {
+            Ok(deployed) if is_deployed => EvaluatedForm::Deployed(Key(deployed)),
+            _ => EvaluatedForm::External(key),
+        }),
+    };
+    let custom = headers.iter().filter(|(key, _)| !key.starts_with(RESERVED));
+    let custom = custom.map(|(key, value)| Header {
+        key: key.as_str().into(),
+        value: value.as_str().into(),
     });
-    Properties {
-        assignee: text("assignee"),
+    Ok(Properties {
+        assignee: assignee(p, migrated.key, target)?,
         candidate_groups: names("candidateGroups"),
         candidate_users: names("candidateUsers"),
         due_date: text("dueDate"),
         follow_up_date: text("followUpDate"),
         form,
-        priority: PRIORITY_DEFAULT,
-    }
+        priority: priority(p, migrated.key, target)?,
+        headers: Some(custom.collect()),
+    })
 }
 
 /// The job of a user task that an application shows.
@@ -202,7 +236,7 @@ pub(crate) fn job(
     }
     let mut reserve = |name: &str, value: Option<String>| {
         if let Some(value) = value {
-            headers.entry(&format!("io.camunda.zeebe:{name}"), &string(&value));
+            headers.entry(&format!("{RESERVED}{name}"), &string(&value));
         }
     };
     let text = |value: &Option<Arc<str>>| value.as_ref().map(ToString::to_string);
@@ -254,7 +288,9 @@ pub(crate) fn create(
         follow_up_date: text(properties.follow_up_date),
         form_key,
         external_form_reference,
-        custom_headers: jobs::headers_document(&model.headers),
+        custom_headers: jobs::headers_document(
+            properties.headers.as_ref().unwrap_or(&model.headers),
+        ),
         creation_timestamp: p.now(),
         priority: properties.priority,
         element_id: instance.element().id.to_string(),

@@ -24,6 +24,7 @@ use skep_protocol::{
 };
 
 use crate::behaviours::banned;
+use crate::behaviours::user_tasks::Properties;
 use crate::behaviours::{
     agents, business_ids, deletions, instance_tree, jobs as job_behaviour, message_starts,
 };
@@ -38,6 +39,8 @@ struct Migration {
     target: Arc<Definition>,
     /// Target element ids by source element id.
     mapping: BTreeMap<String, String>,
+    /// The tasks that replace jobs, by element instance.
+    new_tasks: BTreeMap<Key, Properties>,
 }
 
 impl Migration {
@@ -134,11 +137,21 @@ fn check(
         Ok(mapping) => mapping,
         Err(rejection) => return Ok(Err(rejection)),
     };
-    let migration = Migration { target, mapping };
+    let mut migration = Migration {
+        target,
+        mapping,
+        new_tasks: BTreeMap::new(),
+    };
     let instances = instance_tree::all(p, root)?;
     for instance in &instances {
         if let Err(rejection) = checks::instance(p, root, instance, &migration)? {
             return Ok(Err(rejection));
+        }
+        match tasks::prepare(p, &migration, instance)? {
+            Ok(task) => migration
+                .new_tasks
+                .extend(task.map(|task| (instance.key, task))),
+            Err(rejection) => return Ok(Err(rejection)),
         }
     }
     Ok(Ok((migration, instances)))
@@ -184,7 +197,9 @@ fn migrate_instance(
     });
     let intent = ProcessInstanceIntent::ElementMigrated;
     p.event(instance.key, intent, instance.value());
-    if !tasks::convert(p, before, &instance)? {
+    if let Some(properties) = migration.new_tasks.get(&before.key) {
+        tasks::convert(p, before, &instance, properties)?;
+    } else {
         migrate_job(p, &instance)?;
         migrate_user_task(p, &instance)?;
     }

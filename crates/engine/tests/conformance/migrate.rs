@@ -488,13 +488,22 @@ fn a_user_task_that_is_a_job_becomes_one_of_the_engine() {
     let properties = r#"<zeebe:assignmentDefinition assignee="eve" candidateGroups="a, b"/>
         <zeebe:taskHeaders><zeebe:header key="h" value="v"/></zeebe:taskHeaders>"#;
     let from = user_task("a", properties);
-    let to = user_task("b", "<zeebe:userTask/>");
-    let (mut harness, instance, target) = prepared(&from, &to, "{}");
+    let properties = r#"<zeebe:userTask/><zeebe:priorityDefinition priority="=urgency"/>
+        <zeebe:assignmentDefinition assignee="=owner" candidateGroups="c"/>"#;
+    let to = user_task("b", properties);
+    let (mut harness, instance, target) = prepared(&from, &to, r#"{"owner":"bob"}"#);
+    let (kind, reason) = refusal(migrate(&mut harness, instance, target, &[("a", "b")]));
+    assert_eq!(kind, RejectionType::InvalidState);
+    assert!(reason.contains("urgency"), "{reason}");
+    harness
+        .set_variables(instance, r#"{"urgency":90}"#, false)
+        .unwrap();
     migrate(&mut harness, instance, target, &[("a", "b")]).unwrap();
     assert_eq!(harness.events(JobIntent::Canceled).len(), 1);
     let assigned: Vec<values::UserTask> = values_of(&harness, UserTaskIntent::Assigned);
     let task = &assigned[0];
-    assert_eq!((&*task.element_id, &*task.assignee), ("b", "eve"));
+    assert_eq!((&*task.element_id, &*task.assignee), ("b", "bob"));
+    assert_eq!(task.priority, 90);
     assert_eq!(task.candidate_groups, ["a", "b"]);
     assert_eq!(task.custom_headers, r#"{"h":"v"}"#);
     let complete = values::UserTask::default();
@@ -516,4 +525,37 @@ fn migrating_an_unknown_instance_or_process_is_rejected() {
     assert_eq!(kind, RejectionType::NotFound);
     let expected = "no process definition found with key '99'";
     assert!(reason.ends_with(expected), "{reason}");
+}
+
+#[test]
+fn converted_task_keeps_its_form_unless_it_is_embedded() {
+    let to = user_task(
+        "b",
+        r#"<zeebe:userTask/><zeebe:formDefinition externalReference="new"/>"#,
+    );
+    for (key, expected) in [("camunda-forms:bpmn:old", "new"), ("custom", "custom")] {
+        let properties = format!(
+            r#"<zeebe:formDefinition formKey="{key}"/><zeebe:assignmentDefinition assignee="eve"/>"#
+        );
+        let (mut harness, instance, target) = prepared(&user_task("a", &properties), &to, "{}");
+        migrate(&mut harness, instance, target, &[("a", "b")]).unwrap();
+        let created: Vec<values::UserTask> = values_of(&harness, UserTaskIntent::Created);
+        assert_eq!(created[0].external_form_reference, expected);
+        assert_eq!(created[0].priority, 50);
+        assert!(harness.events(UserTaskIntent::Assigned).is_empty());
+    }
+}
+
+#[test]
+fn event_is_opened_if_only_an_inactive_one_is_mapped_to_it() {
+    let start = |id| ProcessBuilder::new("p").start().service_task(id, "work");
+    let from =
+        start("a")
+            .service_task("b", "work")
+            .timer_boundary("late", "b", "timeDuration", "PT1H");
+    let to = start("x").timer_boundary("late", "x", "timeDuration", "PT1H");
+    let (mut harness, instance, target) = prepared(&from.xml(), &to.xml(), "{}");
+    let mapping = [("a", "x"), ("b", "x"), ("late", "late")];
+    migrate(&mut harness, instance, target, &mapping).unwrap();
+    assert_eq!(harness.events(TimerIntent::Created).len(), 1);
 }

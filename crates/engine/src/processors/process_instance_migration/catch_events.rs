@@ -83,9 +83,8 @@ pub(super) fn subscribable(
         return Ok(Ok(()));
     }
     let (id, target_id) = (&before.element().id, &after.element().id);
-    let messages = match subscriptions::messages_of(p, after, &|event| {
-        !is_goal(migration, &event.id)
-    }) {
+    let kept = kept_events(migration, before);
+    let messages = match subscriptions::messages_of(p, after, &|event| !kept.contains(&*event.id)) {
         Ok(messages) => messages,
         Err(Stop::State(error)) => return Err(error),
         Err(Stop::Incident(failure)) => {
@@ -126,8 +125,13 @@ pub(super) fn opens(after: &ElementInstance) -> bool {
     !has_none && after.interrupted_by.is_none()
 }
 
-/// Whether another event is mapped to this one, so that its subscription is kept and not opened
-/// again.
-pub(super) fn is_goal(migration: &Migration, id: &str) -> bool {
-    migration.mapping.values().any(|goal| goal == id)
+/// The target events that take over a subscription of this element instance instead of opening one.
+pub(super) fn kept_events<'m>(
+    migration: &'m Migration,
+    before: &ElementInstance,
+) -> BTreeSet<&'m str> {
+    let events = subscriptions::events(before).into_iter();
+    events
+        .filter_map(|event| migration.mapped(&event.id))
+        .collect()
 }

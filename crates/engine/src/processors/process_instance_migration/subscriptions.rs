@@ -34,8 +34,8 @@ pub(super) fn migrate(
     migrate_signals(p, migration, instance)?;
     migrate_conditions(p, migration, before, instance)?;
     if catch_events::opens(instance) {
-        let is_new = |id: &str| !catch_events::is_goal(migration, id);
-        let opened = subscriptions::open_where(p, instance, &|event| is_new(&event.id));
+        let kept = catch_events::kept_events(migration, before);
+        let opened = subscriptions::open_where(p, instance, &|event| !kept.contains(&*event.id));
         incidents::raise_if_stopped(p, instance, opened)?;
     }
     Ok(())

@@ -1,15 +1,22 @@
 //! Turns user tasks that are jobs into tasks that the engine manages, if the target has such a task.
 
 use skep_bpmn::model::{ElementKind, UserTask, UserTaskImplementation};
+use skep_protocol::Rejection;
 
+use super::{Checked, Migration};
+use crate::behaviours::incidents::Stop;
+use crate::behaviours::user_tasks::Properties;
 use crate::behaviours::{jobs as job_behaviour, user_tasks};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::ElementState;
 use crate::tables::jobs;
 
-/// The model of a user task that becomes another kind of task.
-fn converted<'a>(before: &'a ElementInstance, after: &ElementInstance) -> Option<&'a UserTask> {
+/// Source and target of a user task that becomes another kind of task.
+fn converted<'a>(
+    before: &'a ElementInstance,
+    after: &'a ElementInstance,
+) -> Option<(&'a UserTask, &'a UserTask)> {
     let (ElementKind::UserTask(was), ElementKind::UserTask(is)) =
         (&before.element().kind, &after.element().kind)
     else {
@@ -18,23 +25,43 @@ fn converted<'a>(before: &'a ElementInstance, after: &ElementInstance) -> Option
     let changes = was.implementation == UserTaskImplementation::JobWorker
         && is.implementation == UserTaskImplementation::Native;
     // The jobs of its listeners stay jobs.
-    (changes && before.state == ElementState::Activated && !before.is_body()).then_some(was)
+    (changes && before.state == ElementState::Activated && !before.is_body()).then_some((was, is))
 }
 
-/// Replaces the job of a user task by a task with the same properties. Returns whether it did.
+/// Evaluates the properties of the task that will replace the job of a user task, if one will.
+pub(super) fn prepare(
+    p: &mut Processing,
+    migration: &Migration,
+    before: &ElementInstance,
+) -> Result<Checked<Option<Properties>>> {
+    if let Some(after) = migration.become_of(before)
+        && let Some((source, target)) = converted(before, &after)
+        && let Some(stored) = jobs::get(p.txn, before.job_key)?
+    {
+        let headers = &stored.job.custom_headers;
+        return match user_tasks::evaluate_migrated(p, &after, source, target, headers) {
+            Ok(properties) => Ok(Ok(Some(properties))),
+            Err(Stop::State(error)) => Err(error),
+            Err(Stop::Incident(failure)) => Ok(Err(Rejection::invalid_state(format!(
+                "Expected to migrate process instance '{}' but user task '{}' cannot be created. \
+                 Correct the variables or the target process first: {}",
+                before.process_instance_key,
+                after.element().id,
+                failure.message
+            )))),
+        };
+    }
+    Ok(Ok(None))
+}
+
+/// Replaces the job of a user task by a task with the prepared properties.
 pub(super) fn convert(
     p: &mut Processing,
     before: &ElementInstance,
     after: &ElementInstance,
-) -> Result<bool> {
-    let Some(model) = converted(before, after) else {
-        return Ok(false);
-    };
-    let Some(stored) = jobs::get(p.txn, before.job_key)? else {
-        return Ok(false);
-    };
-    let properties = user_tasks::properties_of_job(model, &stored.job.custom_headers);
+    properties: &Properties,
+) -> Result<()> {
+    let (_, target) = converted(before, after).expect("only such a task has prepared properties");
     job_behaviour::cancel_of(p, before)?;
-    user_tasks::create(p, after, model, properties)?;
-    Ok(true)
+    user_tasks::create(p, after, target, properties.clone())
 }
