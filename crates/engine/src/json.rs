@@ -129,6 +129,11 @@ impl ObjectBuilder {
         }
     }
 
+    /// Reserves space, so that large values are copied only once.
+    pub fn reserve(&mut self, bytes: usize) {
+        self.text.reserve(bytes);
+    }
+
     /// Adds an entry. The caller must not add a name twice.
     pub fn entry(&mut self, name: &str, json: &str) {
         if self.text.len() > 1 {

@@ -29,6 +29,7 @@ mod inventory;
 mod json;
 pub mod limits;
 mod outcome;
+mod parsed_variables;
 pub mod past;
 mod processing;
 mod processors;

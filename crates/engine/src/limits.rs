@@ -1,5 +1,11 @@
 //! Limits for the work of one command, each with its reason.
 
+/// Keys that a purge deletes in one evaluation, so that its log entry stays small.
+pub const PURGE_KEYS_MAX: usize = 20_000;
+
+/// Bytes of keys and values after which such an evaluation ends.
+pub const PURGE_BYTES_MAX: usize = 8 << 20;
+
 /// Follow-up commands evaluated together with the command that caused them. Zeebe's
 /// `maxCommandsInBatch` is 100. The others are evaluated separately, so that an endless loop in a
 /// process does not block its partition.
@@ -33,6 +39,20 @@ pub const DECISION_RECORD_BYTES_MAX: usize = 4 << 20;
 /// Largest total size of the jobs with their variables in one activation: a gateway message of 4
 /// MiB, with some room.
 pub const JOB_BATCH_BYTES_MAX: usize = (4 << 20) - (8 << 10);
+
+/// Largest size of a job's variables that the record of its activation repeats. Each job of a loop
+/// sees the loop's collections, so the log would otherwise grow with the square of their length.
+pub const JOB_VARIABLES_RECORDED_BYTES_MAX: usize = 4 << 10;
+
+/// Size from which a variable counts as large: its parsed value is cached, and compensation
+/// handlers get no copy of it if they see it anyway.
+pub const LARGE_VARIABLE_BYTES: usize = 1 << 10;
+
+/// Number of large variables whose parsed values are cached. A lookup compares with each.
+pub const PARSED_VARIABLES_MAX: usize = 8;
+
+/// Total JSON size of these variables, unless there is only one. A value takes several times that.
+pub const PARSED_VARIABLES_BYTES_MAX: usize = 1 << 20;
 
 /// Jobs activated by one command. The gateway sends further requests for the others, so that other
 /// commands do not wait for all of them.
@@ -70,6 +90,9 @@ pub const CORRELATION_BYTES_MAX: usize = 4 << 20;
 /// Compensation handlers that a throw event starts at once, if they fit into
 /// [`FOLLOW_UP_BYTES_MAX`]. When one ends, the next one starts.
 pub const COMPENSATIONS_BEGUN_MAX: u32 = 32;
+
+/// Compensation subscriptions that are listed or deleted at once; further commands delete the rest.
+pub const COMPENSATIONS_AT_ONCE: usize = 128;
 
 /// Subscriptions that a signal triggers at once; further commands trigger the others.
 pub const SIGNALLED_MAX: usize = 32;
@@ -197,3 +220,8 @@ pub const AGENT_PENDING_ITEMS_MAX: usize = 5_000;
 
 /// Element instances of one agent instance. Each of its records lists them all.
 pub const AGENT_ELEMENTS_MAX: usize = 10_000;
+
+/// Element instances that are searched for waiting joins: the partition does nothing else meanwhile.
+pub const JOIN_SCOPES_MAX: usize = 1_000;
+/// Bytes after which no further waiting join is listed, for the same reason.
+pub const JOIN_BYTES_MAX: usize = 256 << 10;

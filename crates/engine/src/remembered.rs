@@ -4,12 +4,15 @@
 //! Everything here can be derived from the state, so an engine with an empty cache evaluates the
 //! same, only slower. After a transaction is dropped or reverted, the cache must be cleared.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use skep_protocol::{Key, values};
 use skep_state::TableKey;
 
+use crate::json::Document;
+use crate::parsed_variables::ParsedVariables;
 use crate::tables::jobs::Place;
 
 /// Maximum number of entries of each kind, a few megabytes. After that, the cache is cleared.
@@ -29,8 +32,25 @@ pub(crate) struct Remembered {
     waiting_tokens: FxHashMap<Key, u32>,
     /// Whether any process instance is suspended, if that is known.
     pub any_suspended: Option<bool>,
+    /// Whether a purge is running, if that is known.
+    pub is_purging: Option<bool>,
     /// The listeners of all user tasks, in the order in which they run, once they were needed.
     pub global_listeners: Option<Arc<[values::GlobalListener]>>,
+    /// Parsed values of large variables.
+    pub parsed_variables: ParsedVariables,
+    /// By scope, and by the id of the activity if a throw event names one.
+    compensation_cursors: FxHashMap<Key, BTreeMap<Option<Arc<str>>, CompensationCursor>>,
+    /// The variables of the scopes around the last compensated activity, by their subscriptions.
+    pub compensated_scopes: Vec<(Key, Arc<Document>)>,
+}
+
+/// How far the compensation subscriptions of a scope have been searched.
+#[derive(Debug)]
+pub(crate) struct CompensationCursor {
+    /// The handlers of all subscriptions up to this key have been started.
+    pub after: Key,
+    /// The completed scopes among them that may have unstarted handlers, by subscription key.
+    pub nested: BTreeMap<Key, Key>,
 }
 
 fn insert<K: std::hash::Hash + Eq, V>(map: &mut FxHashMap<K, V>, key: K, value: V) {
@@ -41,6 +61,33 @@ fn insert<K: std::hash::Hash + Eq, V>(map: &mut FxHashMap<K, V>, key: K, value: 
 }
 
 impl Remembered {
+    /// The cursor for all activities of a scope, or for one.
+    pub fn compensation_cursor(
+        &mut self,
+        scope: Key,
+        activity: Option<&Arc<str>>,
+    ) -> &mut CompensationCursor {
+        let cursors = self.compensation_cursors.entry(scope).or_default();
+        cursors
+            .entry(activity.cloned())
+            .or_insert(CompensationCursor {
+                after: Key(0),
+                nested: BTreeMap::new(),
+            })
+    }
+
+    /// Drops all cursors if there are too many. A search in progress needs its own.
+    pub fn limit_compensation_cursors(&mut self) {
+        if self.compensation_cursors.len() >= ENTRIES_MAX {
+            self.compensation_cursors.clear();
+        }
+    }
+
+    /// Drops the cursors of a scope that has ended, or whose subscriptions have been migrated.
+    pub fn forget_compensation_cursors(&mut self, scope: Key) {
+        self.compensation_cursors.remove(&scope);
+    }
+
     /// The key below which a queue has no usable entries.
     pub fn front(&self, queue: &TableKey) -> Key {
         self.fronts.get(queue.as_bytes()).copied().unwrap_or(Key(0))

@@ -11,7 +11,7 @@ use skep_protocol::{
     Position, ProcessInstanceCreationIntent, ProcessInstanceIntent, RecordValue, RequestId,
     values::{self, BpmnElementType},
 };
-use skep_state::{LocalMeta, MemoryStore, Overlay, Transaction};
+use skep_state::{LocalMeta, MemoryStore, Overlay, Transaction, Txn};
 
 use crate::counted::{Counted, CountedStore, take_steps};
 
@@ -22,6 +22,8 @@ pub struct Counts {
     pub commands: u64,
     /// Written records.
     pub records: u64,
+    /// Bytes of records and writes, which the log stores and the index reads.
+    pub log_bytes: u64,
     /// Allocations during evaluation and application.
     pub allocations: u64,
     /// Bytes of these allocations, which is about the amount of copied data.
@@ -96,6 +98,7 @@ impl Partition {
             let mut txn = Counted(Transaction::new(&self.overlay));
             let evaluated = self.engine.process(input, &mut txn, &context);
             outcome = Some(evaluated.expect("a state in memory does not fail"));
+            self.counts.log_bytes += txn.written_bytes() as u64;
             let writes = txn.0.into_writes();
             self.overlay.begin_batch();
             self.overlay.absorb(writes);
@@ -106,6 +109,7 @@ impl Partition {
         let outcome = outcome.expect("it was just set");
         self.position += outcome.records.len() as i64;
         self.counts.commands += 1;
+        self.counts.log_bytes += outcome.record_bytes as u64;
         self.continuations.extend(&outcome.continuations);
         self.counts.allocations += allocated.count_total;
         self.counts.bytes += allocated.bytes_total;
@@ -220,7 +224,13 @@ impl Partition {
 
     /// Activates jobs and completes them. Returns false if there are none.
     pub fn work(&mut self, at_once: i32) -> bool {
+        self.work_with(at_once, &[])
+    }
+
+    /// The same for a worker that fetches these variables, or all if there are none.
+    pub fn work_with(&mut self, at_once: i32, variables: &[&str]) -> bool {
         let batch = values::JobBatch {
+            fetch_variables: variables.iter().map(ToString::to_string).collect(),
             job_type: JOB_TYPE.to_owned(),
             worker: "shapes".to_owned(),
             timeout: 60_000,

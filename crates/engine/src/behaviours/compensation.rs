@@ -9,9 +9,17 @@
 //! - A handler runs in the flow scope of the throw event, which waits for it. A limited number runs
 //!   concurrently; when one ends, the next one starts.
 //! - A subscription is deleted with its scope, unless the scope completes inside another one.
+//!   If there are many, later commands delete the rest, which nothing refers to any more.
+//! - The search for the next handler continues at a cached cursor, so it passes each subscription
+//!   once. It finds the same handler without the cache.
+
+use std::sync::Arc;
 
 use skep_bpmn::model::{ElementIndex, ElementKind, EndEvent, ThrowEvent, Trigger};
-use skep_protocol::{CompensationSubscriptionIntent as Intent, Key, ProcessInstanceIntent, values};
+use skep_protocol::{
+    Command, CompensationSubscriptionIntent as Intent, Key, ProcessInstanceBatchIntent,
+    ProcessInstanceIntent, values,
+};
 
 use crate::behaviours::{incidents, lifecycle, variables};
 use crate::elements;
@@ -29,6 +37,7 @@ pub(crate) fn completed(p: &mut Processing, instance: &ElementInstance) -> Resul
     if instance.is_process() {
         return forget(p, instance);
     }
+    p.remembered.forget_compensation_cursors(instance.key);
     let is_scope = instance.element().scope().is_some() || instance.is_body();
     if is_scope && subscriptions::is_any_in(p.txn, instance.key)? {
         let variables = variables::local_document(p, instance, &[])?;
@@ -79,22 +88,43 @@ pub(crate) fn forget(p: &mut Processing, scope: &ElementInstance) -> Result<()> 
     if !scope.process.has_compensation {
         return Ok(());
     }
-    let mut scopes = vec![scope.key];
-    while let Some(scope) = scopes.pop() {
-        for key in subscriptions::of_scope(p.txn, scope)? {
-            let subscription = existing(p, key)?;
-            if subscription.compensation_handler_id.is_empty() {
-                scopes.push(Key(subscription.compensable_activity_instance_key));
-            }
-            subscriptions::delete(p.txn, key, &subscription);
-            // All subscriptions of a scope are deleted together. Their variables were recorded when
-            // they were created.
-            let forgotten = values::CompensationSubscription {
-                variables: String::new(),
-                ..subscription
-            };
-            p.event(key, Intent::Deleted, forgotten);
+    delete_after(p, scope.key, Key(0))
+}
+
+/// Deletes the next subscriptions of an ended scope and of the scopes in it, and schedules the rest.
+pub(crate) fn delete_after(p: &mut Processing, scope: Key, after: Key) -> Result<()> {
+    let mut path = vec![(scope, after)];
+    for _ in 0..limits::COMPENSATIONS_AT_ONCE {
+        let Some((scope, after)) = path.pop() else {
+            break;
+        };
+        p.remembered.forget_compensation_cursors(scope);
+        let Some(key) = subscriptions::page(p.txn, scope, after, 1)?.pop() else {
+            continue;
+        };
+        path.push((scope, key));
+        let mut subscription = existing(p, key)?;
+        if subscription.compensation_handler_id.is_empty() {
+            path.push((Key(subscription.compensable_activity_instance_key), Key(0)));
         }
+        subscriptions::delete(p.txn, key, &subscription);
+        // Its variables were recorded when it was created.
+        subscription.variables = String::new();
+        p.event(key, Intent::Deleted, subscription);
+    }
+    for (scope, after) in path {
+        // No step of the process instance, which may end, be migrated or be banned meanwhile.
+        let rest = values::ProcessInstanceBatch {
+            process_instance_key: Key::NONE.0,
+            batch_element_instance_key: scope.0,
+            index: after.0,
+        };
+        let key = p.next_key()?;
+        p.follow_up(Command::new(
+            key,
+            ProcessInstanceBatchIntent::Terminate,
+            rest,
+        ));
     }
     Ok(())
 }
@@ -121,55 +151,109 @@ pub(crate) fn throw(p: &mut Processing, thrower: &ElementInstance) -> Result<boo
 struct Next {
     key: Key,
     subscription: values::CompensationSubscription,
-    /// Local variables of the scopes around the activity, outermost first.
-    variables: Vec<Document>,
+    /// The subscriptions of the completed scopes around the activity, outermost first.
+    path: Vec<Key>,
 }
 
-/// The oldest activity that a throw event has to compensate and whose handler has not been started.
+/// The next activity that a throw event has to compensate: those of a scope from the oldest on, then
+/// those in its completed scopes from the latest scope on.
 fn next(p: &mut Processing, thrower: &ElementInstance) -> Result<Option<Next>> {
-    // Each scope with the subscriptions that represent it and the scopes around it.
-    let mut scopes: Vec<(Key, Vec<Key>)> = scopes(p, thrower)?
-        .into_iter()
-        .map(|scope| (scope, Vec::new()))
-        .collect();
-    let only = activity(thrower).map(|index| thrower.process.element(index).id.to_string());
-    let outermost: Vec<Key> = scopes.iter().map(|(scope, _)| *scope).collect();
-    while let Some((scope, path)) = scopes.pop() {
-        let mut after = Key(0);
-        while let Some(key) = subscriptions::next_in(p.txn, scope, after)? {
-            after = key;
-            let subscription = existing(p, key)?;
-            let is_meant = match &only {
-                Some(id) if outermost.contains(&scope) => {
-                    subscription.compensable_activity_id == *id
-                }
-                _ => true,
-            };
-            if !is_meant || key > thrower.key {
+    p.remembered.limit_compensation_cursors();
+    let only = activity(thrower).map(|index| &thrower.process.element(index).id);
+    for root in scopes(p, thrower)?.into_iter().rev() {
+        // The subscription and the key of each completed scope that the search has entered.
+        let mut path: Vec<(Key, Key)> = Vec::new();
+        let current = |path: &[(Key, Key)]| {
+            path.last()
+                .map_or((root, only), |&(_, scope)| (scope, None))
+        };
+        loop {
+            let (scope, only) = current(&path);
+            if let Some(mut next) = next_in(p, scope, only, thrower.key)? {
+                next.path = path.into_iter().map(|(key, _)| key).collect();
+                return Ok(Some(next));
+            }
+            let nested = &p.remembered.compensation_cursor(scope, only).nested;
+            if let Some((&key, &inner)) = nested.range(..thrower.key).next_back() {
+                path.push((key, inner));
                 continue;
             }
-            if subscription.compensation_handler_id.is_empty() {
-                let inside = path.iter().copied().chain([key]).collect();
-                scopes.push((Key(subscription.compensable_activity_instance_key), inside));
-            } else if subscription.throw_event_instance_key <= 0 {
-                return Ok(Some(Next {
-                    key,
-                    subscription,
-                    variables: local_variables(p, &path)?,
-                }));
-            }
+            let Some((exhausted, _)) = path.pop() else {
+                break;
+            };
+            p.remembered.forget_compensation_cursors(scope);
+            let (outer, only) = current(&path);
+            p.remembered
+                .compensation_cursor(outer, only)
+                .nested
+                .remove(&exhausted);
         }
     }
     Ok(None)
 }
 
-/// Local variables of scopes, read from the subscriptions that represent them.
-fn local_variables(p: &Processing, scopes: &[Key]) -> Result<Vec<Document>> {
-    let documents = scopes.iter().map(|&scope| {
-        let local = Document::parse(&existing(p, scope)?.variables);
-        Ok(local.expect("variables make a document"))
-    });
-    documents.collect()
+/// Advances the cursor of a scope to its first unstarted handler that is older than the throw event.
+fn next_in(
+    p: &mut Processing,
+    scope: Key,
+    only: Option<&Arc<str>>,
+    thrower: Key,
+) -> Result<Option<Next>> {
+    // Usually the first is the handler that was started last, and the second is the result.
+    let mut limit = 2;
+    loop {
+        let after = p.remembered.compensation_cursor(scope, only).after;
+        let mut keys = subscriptions::page(p.txn, scope, after, limit)?;
+        keys.retain(|&key| key < thrower);
+        for &key in &keys {
+            let subscription = existing(p, key)?;
+            let cursor = p.remembered.compensation_cursor(scope, only);
+            if only.is_none_or(|id| **id == *subscription.compensable_activity_id) {
+                if subscription.compensation_handler_id.is_empty() {
+                    let inner = Key(subscription.compensable_activity_instance_key);
+                    cursor.nested.insert(key, inner);
+                } else if subscription.throw_event_instance_key <= 0 {
+                    let path = Vec::new();
+                    return Ok(Some(Next {
+                        key,
+                        subscription,
+                        path,
+                    }));
+                }
+            }
+            cursor.after = key;
+        }
+        if keys.len() < limit {
+            return Ok(None);
+        }
+        limit = limits::COMPENSATIONS_AT_ONCE;
+    }
+}
+
+/// Gives a handler the local variables of the completed scopes around its activity. A large value
+/// that it sees anyway, such as the output collection of a loop, is not copied to each handler.
+fn restore_variables(p: &mut Processing, handler: Key, path: &[Key]) -> Result<()> {
+    let cached = std::mem::take(&mut p.remembered.compensated_scopes);
+    for (depth, &key) in path.iter().enumerate() {
+        let local = match cached.get(depth) {
+            Some((known, local)) if *known == key => Arc::clone(local),
+            _ => {
+                let local = Document::parse(&existing(p, key)?.variables);
+                Arc::new(local.expect("variables make a document"))
+            }
+        };
+        let mut entries = Vec::new();
+        for (name, value) in &local.entries {
+            if value.len() < limits::LARGE_VARIABLE_BYTES
+                || variables::visible(p, handler, name)?.as_ref() != Some(value)
+            {
+                entries.push((name.clone(), value.clone()));
+            }
+        }
+        variables::merge_local(p, handler, Document { entries })?;
+        p.remembered.compensated_scopes.push((key, local));
+    }
+    Ok(())
 }
 
 /// The scopes whose completed activities a throw event compensates.
@@ -217,9 +301,7 @@ fn begin_next(p: &mut Processing, thrower: &ElementInstance) -> Result<bool> {
         instance.compensation_key = next.key;
         instance
     });
-    for document in next.variables {
-        variables::merge_local(p, key, document)?;
-    }
+    restore_variables(p, key, &next.path)?;
     let step = elements::activate(p, &instance);
     incidents::raise_if_stopped(p, &instance, step)?;
     Ok(true)

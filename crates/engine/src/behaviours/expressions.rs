@@ -14,6 +14,7 @@ use skep_state::Read;
 use crate::behaviours::host_names::{HostNames, Secrets};
 use crate::behaviours::incidents::{Failure, Step, Stop};
 use crate::behaviours::variables;
+use crate::parsed_variables::ParsedVariables;
 use crate::processing::Processing;
 use crate::tables;
 
@@ -27,6 +28,7 @@ struct Visible<'a> {
     locals: &'a Locals,
     /// What stands below `camunda`, if that is read.
     host: Option<HostNames>,
+    parsed: RefCell<&'a mut ParsedVariables>,
     failed: RefCell<Option<Stop>>,
 }
 
@@ -34,7 +36,7 @@ impl Visible<'_> {
     fn read(&self, name: &str) -> Step<Option<Value>> {
         for &scope in self.scopes {
             if let Some(variable) = tables::variables::get(self.state, scope, name)? {
-                let value = Value::from_json(&variable.value);
+                let value = self.parsed.borrow_mut().parse(variable.value);
                 return value.map(Some).map_err(|error| {
                     Failure::extract_value(format!(
                         "Variable '{name}' cannot be read by expressions: {error}"
@@ -89,6 +91,7 @@ pub(crate) fn with_visible<T>(
         scopes: &scopes,
         locals: &[],
         host: Some(host),
+        parsed: RefCell::new(&mut p.remembered.parsed_variables),
         failed: RefCell::new(None),
     };
     let environment = p.config.environment(&p.context);
@@ -131,6 +134,7 @@ pub(crate) fn evaluate_as(
         scopes: &scopes,
         locals,
         host,
+        parsed: RefCell::new(&mut p.remembered.parsed_variables),
         failed: RefCell::new(None),
     };
     let environment = p.config.environment(&p.context);

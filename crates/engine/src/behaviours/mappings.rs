@@ -136,14 +136,8 @@ fn assign(
 }
 
 fn visible(p: &mut Processing, scope: Key, name: &str) -> Step<Option<Value>> {
-    for scope in variables::scopes(p, scope)? {
-        if let Some(variable) = crate::tables::variables::get(p.txn, scope, name)? {
-            // A value that expressions cannot read is replaced, like any value that is not a
-            // context.
-            return Ok(Value::from_json(&variable.value).ok());
-        }
-    }
-    Ok(None)
+    // A value that expressions cannot read is replaced, like any value that is not a context.
+    Ok(variables::visible(p, scope, name)?.and_then(|text| Value::from_json(&text).ok()))
 }
 
 /// Sets a value inside nested contexts, and keeps their other entries.

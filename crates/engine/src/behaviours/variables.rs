@@ -1,6 +1,9 @@
 //! Sets, merges and collects variables.
 
+use std::collections::BTreeSet;
+
 use prost::Message;
+use skep_feel::json_eq;
 use skep_protocol::values::{self, VariableChange};
 use skep_protocol::{Key, VariableIntent};
 use skep_state::{ENTRY_OVERHEAD, EVALUATION_BYTES_MAX, LimitExceeded};
@@ -24,6 +27,16 @@ pub(crate) fn scopes(p: &mut Processing, scope: Key) -> Result<Vec<Key>> {
         next = instance.flow_scope_key;
     }
     Ok(found)
+}
+
+/// The JSON text of the variable that is visible in a scope under this name.
+pub(crate) fn visible(p: &mut Processing, scope: Key, name: &str) -> Result<Option<String>> {
+    for scope in scopes(p, scope)? {
+        if let Some(variable) = variables::get(p.txn, scope, name)? {
+            return Ok(Some(variable.value));
+        }
+    }
+    Ok(None)
 }
 
 /// Sets each entry in exactly this scope.
@@ -55,7 +68,7 @@ pub(crate) fn propagate(p: &mut Processing, from: Key, document: Document) -> Re
             let mut rest = Vec::with_capacity(entries.len());
             for (name, value) in entries {
                 match variables::get(p.txn, scope.key, &name)? {
-                    Some(variable) if variable.value != value => {
+                    Some(variable) if !json_eq(&variable.value, &value) => {
                         set(p, &scope, name, value, &mut changes)?;
                     }
                     Some(_) if ad_hoc::keeps_variables(&scope) => {}
@@ -132,6 +145,12 @@ fn set(
     };
     let (key, intent) = match &before {
         Some(before) if before.value == value => return Ok(()),
+        // Another spelling is no change for conditions and the history. It is still stored, since
+        // workers may rely on the order of keys or on the type of a number.
+        Some(before) if json_eq(&before.value, &value) => {
+            let respelled = StoredVariable::whole(Key(before.key), value);
+            return variables::update(p.txn, scope.key, &name, before, &respelled);
+        }
         Some(before) => (Key(before.key), VariableIntent::Updated),
         None => (p.next_key()?, VariableIntent::Created),
     };
@@ -183,41 +202,84 @@ pub(crate) fn local_document(
     } else {
         Vec::new()
     };
-    document(p, &scopes, names)
+    Collector::new(names).document(p, &scopes)
 }
 
 /// A document with the variables visible in a scope: all of them, or the existing ones among the
 /// given names.
 pub(crate) fn visible_document(p: &mut Processing, scope: Key, names: &[String]) -> Result<String> {
-    let scopes = scopes(p, scope)?;
-    document(p, &scopes, names)
+    Collector::new(names).visible(p, scope)
 }
 
-fn document(p: &mut Processing, scopes: &[Key], names: &[String]) -> Result<String> {
-    let mut object = ObjectBuilder::new();
-    if names.is_empty() {
-        let mut seen = std::collections::BTreeSet::new();
-        for &scope in scopes {
-            for (name, variable) in variables::of_scope(p.txn, scope)? {
-                if seen.contains(&name) {
-                    continue;
-                }
-                object.entry(&name, &variable.value);
-                seen.insert(name);
-            }
-        }
-        return Ok(object.finish());
-    }
-    for (index, name) in names.iter().enumerate() {
-        if names[..index].contains(name) {
-            continue;
-        }
-        for &scope in scopes {
-            if let Some(variable) = variables::get(p.txn, scope, name)? {
-                object.entry(name, &variable.value);
-                break;
-            }
+/// Builds documents for several scopes while no variable changes. Outer scopes that consecutive
+/// documents share, such as the body of a loop, are read once.
+pub(crate) struct Collector<'n> {
+    /// The wanted names without duplicates; empty for all variables.
+    names: Vec<&'n str>,
+    /// The wanted variables in the scopes of the last document, outermost first, sorted by name.
+    scopes: Vec<(Key, Vec<(String, StoredVariable)>)>,
+}
+
+impl<'n> Collector<'n> {
+    /// Collects the variables with these names, or all if there are none.
+    pub fn new(names: &'n [String]) -> Self {
+        let mut seen = BTreeSet::new();
+        let names = names.iter().map(String::as_str);
+        Collector {
+            names: names.filter(|name| seen.insert(*name)).collect(),
+            scopes: Vec::new(),
         }
     }
-    Ok(object.finish())
+
+    /// The document of the variables that are visible in a scope.
+    pub fn visible(&mut self, p: &mut Processing, scope: Key) -> Result<String> {
+        let scopes = scopes(p, scope)?;
+        self.document(p, &scopes)
+    }
+
+    fn document(&mut self, p: &Processing, scopes: &[Key]) -> Result<String> {
+        let pairs = self.scopes.iter().zip(scopes.iter().rev());
+        let shared = pairs
+            .take_while(|((known, _), scope)| known == *scope)
+            .count();
+        self.scopes.truncate(shared);
+        for &scope in scopes.iter().rev().skip(shared) {
+            self.scopes.push((scope, self.read(p, scope)?));
+        }
+        let inside_out = || self.scopes.iter().rev().map(|(_, variables)| variables);
+        let entries: Vec<_> = if self.names.is_empty() {
+            let mut seen = BTreeSet::new();
+            inside_out()
+                .flatten()
+                .filter(|(name, _)| seen.insert(name))
+                .collect()
+        } else {
+            let find = |name: &&str| {
+                inside_out()
+                    .find_map(|all| all.get(all.binary_search_by_key(name, |(own, _)| own).ok()?))
+            };
+            self.names.iter().filter_map(find).collect()
+        };
+        let mut object = ObjectBuilder::new();
+        let sizes = entries
+            .iter()
+            .map(|(name, it)| name.len() + it.value.len() + r#""":,"#.len());
+        object.reserve(sizes.sum());
+        for (name, variable) in entries {
+            object.entry(name, &variable.value);
+        }
+        Ok(object.finish())
+    }
+
+    fn read(&self, p: &Processing, scope: Key) -> Result<Vec<(String, StoredVariable)>> {
+        if self.names.is_empty() {
+            return variables::of_scope(p.txn, scope);
+        }
+        let mut found = Vec::new();
+        for &name in &self.names {
+            found.extend(variables::get(p.txn, scope, name)?.map(|it| (name.to_owned(), it)));
+        }
+        found.sort_unstable_by(|left, right| left.0.cmp(&right.0));
+        Ok(found)
+    }
 }

@@ -36,9 +36,26 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         p.respond(Key::NONE, JobBatchIntent::Activated, batch);
         return Ok(());
     }
-    p.event(key, JobBatchIntent::Activated, batch.clone());
+    p.event(key, JobBatchIntent::Activated, for_record(&mut batch));
     p.respond(key, JobBatchIntent::Activated, batch);
     Ok(())
+}
+
+/// A copy of the batch without the variables of jobs that have too many to repeat in the log.
+fn for_record(batch: &mut JobBatch) -> JobBatch {
+    fn documents(batch: &mut JobBatch) -> impl Iterator<Item = &mut String> {
+        let jobs = batch.jobs.iter_mut().filter_map(|it| it.job.as_mut());
+        jobs.map(|job| &mut job.variables)
+    }
+    let taken: Vec<String> = documents(batch).map(std::mem::take).collect();
+    let mut copy = batch.clone();
+    for ((original, copied), text) in documents(batch).zip(documents(&mut copy)).zip(taken) {
+        if text.len() <= limits::JOB_VARIABLES_RECORDED_BYTES_MAX {
+            copied.clone_from(&text);
+        }
+        *original = text;
+    }
+    copy
 }
 
 fn invalid(value: &JobBatch) -> Option<Rejection> {
@@ -72,6 +89,7 @@ fn collect(
     let wanted = usize::try_from(batch.max_jobs_to_activate).unwrap_or(0);
     let deadline = p.now().saturating_add(batch.timeout);
     let (mut bytes, mut call_count) = (0, 0);
+    let mut collector = variables::Collector::new(&batch.fetch_variables);
     while batch.jobs.len() < wanted {
         if batch.jobs.len() >= limits::JOBS_AT_ONCE_MAX || call_count >= limits::CALLS_AT_ONCE_MAX {
             batch.truncated = true;
@@ -95,7 +113,7 @@ fn collect(
         if suspension::keeps_job(p, key, &before)? {
             continue;
         }
-        let mut job = with_variables(p, &before, batch, deadline)?;
+        let mut job = with_variables(p, &before, batch, &mut collector, deadline)?;
         if batch.with_lease {
             job.lease_token = lease_token(batch_key, key);
         }
@@ -103,7 +121,7 @@ fn collect(
         let job_bytes = job.encoded_len() + 26;
         if bytes + job_bytes <= limits::JOB_BATCH_BYTES_MAX {
             bytes += job_bytes;
-            activate(p, key, &before, &job);
+            activate(p, key, &before, &mut job);
             let element = p.existing_instance(Key(job.element_instance_key))?;
             call_count += element.call_depth;
             batch.jobs.push(ActivatedJob {
@@ -132,6 +150,7 @@ fn with_variables(
     p: &mut Processing,
     stored: &StoredJob,
     batch: &JobBatch,
+    collector: &mut variables::Collector<'_>,
     deadline: i64,
 ) -> Result<values::Job> {
     let (element_instance, names) = (Key(stored.job.element_instance_key), &batch.fetch_variables);
@@ -141,17 +160,16 @@ fn with_variables(
         timeout: batch.timeout,
         variables: match stored.job.kind() {
             JobKind::TaskListener => task_listeners::variables_for(p, &stored.job, names)?,
-            _ => variables::visible_document(p, element_instance, names)?,
+            _ => collector.visible(p, element_instance)?,
         },
         ..stored.job.clone()
     })
 }
 
-fn activate(p: &mut Processing, key: Key, before: &StoredJob, job: &values::Job) {
-    let stored = values::Job {
-        variables: String::new(),
-        ..job.clone()
-    };
+fn activate(p: &mut Processing, key: Key, before: &StoredJob, job: &mut values::Job) {
+    let variables = std::mem::take(&mut job.variables);
+    let stored = job.clone();
+    job.variables = variables;
     jobs::update(
         p.txn,
         key,

@@ -1,10 +1,10 @@
 //! PROCESS_INSTANCE_BATCH: starts the next repetitions of a multi-instance activity, activates the
 //! next of very many start elements, or terminates the next children of a scope, which ends with them
-//! or goes on.
+//! or goes on. Without a process instance, it deletes compensation subscriptions of an ended scope.
 
 use skep_protocol::{Command, Intent, Key, ProcessInstanceBatchIntent, RecordValue, Rejection};
 
-use crate::behaviours::{ad_hoc, instances, lifecycle, repetitions};
+use crate::behaviours::{ad_hoc, compensation, instances, lifecycle, repetitions};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 
@@ -18,6 +18,9 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     let key = Key(value.batch_element_instance_key);
     match intent {
         ProcessInstanceBatchIntent::Activate => activate(p, command, key, value.index),
+        ProcessInstanceBatchIntent::Terminate if value.process_instance_key == Key::NONE.0 => {
+            compensation::delete_after(p, key, Key(value.index))
+        }
         ProcessInstanceBatchIntent::Terminate => terminate(p, command, key, Key(value.index)),
     }
 }

@@ -56,28 +56,30 @@ pub(crate) fn is_any_in(state: &dyn Read, scope: Key) -> Result<bool, StateError
     Ok(found)
 }
 
-/// The oldest subscription in a scope with a key above `after`.
-pub(crate) fn next_in(state: &dyn Read, scope: Key, after: Key) -> Result<Option<Key>, StateError> {
+/// The oldest subscriptions in a scope with keys above `after`, up to a positive `limit`.
+pub(crate) fn page(
+    state: &dyn Read,
+    scope: Key,
+    after: Key,
+    limit: usize,
+) -> Result<Vec<Key>, StateError> {
     let scope = in_scope(scope);
     let from = scope.clone().i64(after.0 + 1);
-    let mut found = None;
+    let mut found = Vec::new();
     scan_range(state, from.as_bytes(), &scope.end(), |pair, _| {
         let mut fields = KeyReader::new(pair);
         fields.i64();
-        found = Some(Key(fields.i64()));
-        Ok(Visit::Stop)
+        found.push(Key(fields.i64()));
+        Ok(if found.len() < limit {
+            Visit::Next
+        } else {
+            Visit::Stop
+        })
     })?;
     Ok(found)
 }
 
 /// The subscriptions in a scope, oldest first.
 pub(crate) fn of_scope(state: &dyn Read, scope: Key) -> Result<Vec<Key>, StateError> {
-    let mut found = Vec::new();
-    scan(state, &in_scope(scope), |pair, _| {
-        let mut fields = KeyReader::new(pair);
-        fields.i64();
-        found.push(Key(fields.i64()));
-        Ok(Visit::Next)
-    })?;
-    Ok(found)
+    page(state, scope, Key(0), usize::MAX)
 }

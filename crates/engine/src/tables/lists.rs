@@ -249,8 +249,10 @@ pub(crate) fn to_json(
             page.0 = begin;
         }
         if key.len() == prefix.as_bytes().len() + size_of::<u32>() {
-            let Page { items } = decode(key, value)?;
-            page.1 = items;
+            json.fill_up_to(begin);
+            if !json.push_inline(value) {
+                page.1 = decode::<Page>(key, value)?.items;
+            }
         } else {
             let place = fields.u32() as usize;
             if page.1.len() <= place {
@@ -280,6 +282,28 @@ impl Json {
         self.count += 1;
     }
 
+    /// Appends an encoded [`Page`] without an allocation for each item. Returns false, and appends
+    /// nothing, unless all its items are short and stored in the page.
+    fn push_inline(&mut self, page: &[u8]) -> bool {
+        // Such a page is valid UTF-8 as a whole, since each tag and length is one ASCII byte.
+        const ITEM_TAG: u8 = 1 << 3 | 2;
+        let Ok(mut rest) = std::str::from_utf8(page) else {
+            return false;
+        };
+        let (bytes, count) = (self.text.len(), self.count);
+        while let [ITEM_TAG, length @ 1..0x80, ..] = *rest.as_bytes()
+            && let Some((item, after)) = rest[2..].split_at_checked(length.into())
+        {
+            self.push(item);
+            rest = after;
+        }
+        if !rest.is_empty() {
+            self.text.truncate(bytes);
+            self.count = count;
+        }
+        rest.is_empty()
+    }
+
     fn fill_up_to(&mut self, count: usize) {
         while self.count < count {
             self.push(NULL);
@@ -288,7 +312,8 @@ impl Json {
 
     fn push_page(&mut self, (begin, items): &mut (usize, Vec<String>)) {
         self.fill_up_to(*begin);
-        for item in items.drain(..) {
+        // The items in the page itself may have been appended already.
+        for item in items.drain(..).skip(self.count - *begin) {
             self.push(if item.is_empty() { NULL } else { &item });
         }
     }

@@ -2,8 +2,8 @@
 //!
 //! **Invariants**
 //! - A variable keeps its key as long as its scope exists.
-//! - The text is valid JSON without white space between tokens, so that equal values mostly have
-//!   equal texts.
+//! - The text is valid JSON without white space between tokens, but otherwise as the client wrote
+//!   it. Compare it with [`skep_feel::json_eq`].
 //! - A long output collection is stored in [`lists`], and only its length here. Readers get the
 //!   complete list.
 

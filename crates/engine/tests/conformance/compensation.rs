@@ -418,3 +418,62 @@ fn the_event_goes_on_when_a_handler_is_interrupted() {
     assert!(harness.happened("p COMPLETED"));
     harness.assert_clean();
 }
+
+/// Books 150 items in sub-processes. The end event has this definition.
+fn bookings(definition: &str) -> Harness {
+    let items = r#"inputCollection="=for i in 1..150 return i" outputCollection="ids" outputElement="=loopCounter * 100000""#;
+    let xml = ProcessBuilder::new("p")
+        .start()
+        .sub_process("sub")
+        .start()
+        .element("task", "book", "")
+        .compensated_by("book", "undo-the-booking", "undo")
+        .input("=ids[loopCounter]", "id")
+        .leave()
+        .multi_instance(false, items)
+        .service_task("pay", "pay")
+        .element("endEvent", "last", definition)
+        .xml();
+    let mut harness = Harness::with(&xml);
+    harness.checks = false;
+    harness.create("p", "{}");
+    harness
+}
+
+fn number(document: &str, name: &str) -> Option<i64> {
+    serde_json::from_str::<serde_json::Value>(document).ok()?[name].as_i64()
+}
+
+#[test]
+fn handlers_get_their_variables_also_after_leader_changes() {
+    for (changes_leader, paid) in [(false, "{}"), (true, "{}"), (false, r#"{"ids":[]}"#)] {
+        let mut harness = bookings(ALL);
+        harness.work("pay", paid);
+        let completed: Vec<values::CompensationSubscription> =
+            values_of(&harness, CompensationSubscriptionIntent::Created);
+        let completed = completed
+            .iter()
+            .filter_map(|scope| number(&scope.variables, "loopCounter"));
+        for item in completed.rev() {
+            if changes_leader {
+                harness.damage(&[]);
+            }
+            let (key, job) = harness.activate("undo", 1).remove(0);
+            assert_eq!(number(&job.variables, "id"), Some(item * 100_000));
+            harness.complete(key, "{}").unwrap();
+        }
+        assert!(harness.happened("p COMPLETED"));
+        harness.assert_clean();
+    }
+}
+
+#[test]
+fn many_unused_subscriptions_are_all_deleted() {
+    let mut harness = bookings("");
+    harness.work("pay", "{}");
+    assert_eq!(
+        subscriptions(&harness, CompensationSubscriptionIntent::Deleted).len(),
+        301
+    );
+    harness.assert_clean();
+}

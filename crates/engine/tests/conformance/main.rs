@@ -59,6 +59,7 @@ mod safety;
 mod scopes;
 mod scripts;
 mod signals;
+mod spellings;
 mod suspension;
 mod task_listeners;
 mod tasks;

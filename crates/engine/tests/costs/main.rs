@@ -11,6 +11,7 @@ mod counted;
 mod partition;
 
 mod batch_operations;
+mod loops;
 mod requests;
 mod suspension;
 
@@ -61,6 +62,7 @@ fn assert_in_proportion_at(
     for (what, small, large) in [
         ("steps", small.steps, large.steps),
         ("bytes", small.bytes, large.bytes),
+        ("log bytes", small.log_bytes, large.log_bytes),
         ("records", small.records, large.records),
     ] {
         assert!(

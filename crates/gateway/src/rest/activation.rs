@@ -99,10 +99,20 @@ struct JobText {
 impl ClientJob for JobText {
     const IN_ONE_MESSAGE: bool = true;
 
-    fn new(activated: values::ActivatedJob) -> JobText {
+    fn new(mut activated: values::ActivatedJob) -> JobText {
         let undelivered = Undelivered::from(&activated);
+        // The engine's JSON is inserted without parsing it again, since each job of a loop may have
+        // the whole list. Headers cannot contain the placeholder: their values are strings.
+        const EMPTY: &str = r#""variables":{}"#;
+        let job = activated.job.as_mut();
+        let variables = job.map(|job| std::mem::take(&mut job.variables));
         // Such a type has a JSON form.
-        let text = serde_json::to_string(&for_client(activated)).unwrap_or_default();
+        let mut text = serde_json::to_string(&for_client(activated)).unwrap_or_default();
+        if let Some(variables) = variables.filter(|variables| !variables.is_empty())
+            && let Some((head, tail)) = text.split_once(EMPTY)
+        {
+            text = [head, r#""variables":"#, &variables, tail].concat();
+        }
         JobText { text, undelivered }
     }
 

@@ -23,6 +23,7 @@ pub(super) fn migrate(
     }
     let mut scopes = vec![(instance.key, true)];
     while let Some((scope, is_kept)) = scopes.pop() {
+        p.remembered.forget_compensation_cursors(scope);
         for key in subscriptions::of_scope(p.txn, scope)? {
             let Some(subscription) = subscriptions::get(p.txn, key)? else {
                 continue;
