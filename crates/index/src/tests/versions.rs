@@ -108,7 +108,7 @@ fn incidents_get_the_number_of_their_cause_later() {
         storage.flush().unwrap()
     };
     add(1..300, None);
-    // One that has a number keeps it.
+    // One whose number follows earlier rules gets a new one.
     let mark = add(300..301, Some("0"));
     drop(storage);
     let (mut writer, index) = crate::open(directory.path(), Settings::default()).unwrap();
@@ -119,5 +119,5 @@ fn incidents_get_the_number_of_their_cause_later() {
     let Answer::Found(found) = index.answer(&question, until).unwrap() else {
         panic!("a search finds rows");
     };
-    assert_eq!(found.items.len(), 299);
+    assert_eq!(found.items.len(), 300);
 }
