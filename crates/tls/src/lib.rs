@@ -28,6 +28,7 @@ mod identity;
 mod listener;
 mod new_connections;
 mod preface;
+mod sockets;
 #[cfg(feature = "testkit")]
 pub mod testkit;
 
@@ -39,3 +40,4 @@ pub use http1::serve_http1;
 pub use identity::{Acceptor, ClientIdentity, Connector, Identity, Protocol, TlsError};
 pub use listener::{Accepted, HANDSHAKE_WITHIN, Listener, RequestFilter};
 pub use new_connections::NewConnections;
+pub use sockets::Sockets;

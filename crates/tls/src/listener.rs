@@ -12,7 +12,7 @@ use axum::response::Response;
 use skep_rate::Rate;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
@@ -23,6 +23,7 @@ use crate::handshake_slots::{HANDSHAKE_TURN, HandshakeSlots};
 use crate::identity::{Acceptor, Protocol};
 use crate::new_connections::NewConnections;
 use crate::preface::Preface;
+use crate::sockets::Sockets;
 
 /// Timeout for a client to finish the handshake and send its first bytes.
 pub const HANDSHAKE_WITHIN: Duration = Duration::from_secs(10);
@@ -101,7 +102,7 @@ impl Listener {
     /// Accepts connections on a bound listener, on the current tokio runtime. While
     /// `connections_max` connections are open, new ones wait.
     pub fn new(
-        listener: TcpListener,
+        listener: impl Into<Sockets>,
         protocol: Protocol,
         tls: Option<Acceptor>,
         connections_max: usize,
@@ -111,10 +112,11 @@ impl Listener {
 
     fn within(
         limits: Limits,
-        listener: TcpListener,
+        listener: impl Into<Sockets>,
         spoken: (Protocol, Option<Acceptor>),
         connections_max: usize,
     ) -> io::Result<Listener> {
+        let listener = listener.into();
         let address = listener.local_addr()?;
         // Only a few connections are ready in advance, since nothing watches them until they are
         // accepted.
@@ -167,7 +169,7 @@ impl Listener {
     }
 }
 
-async fn accept_one(listener: &TcpListener, rate: &NewConnections) -> (TcpStream, SocketAddr) {
+async fn accept_one(listener: &Sockets, rate: &NewConnections) -> (TcpStream, SocketAddr) {
     loop {
         match listener.accept().await {
             // Dropped: the connection is closed before it has cost anything.
@@ -210,7 +212,7 @@ fn is_of_one_connection(error: &io::Error) -> bool {
 
 async fn accept_all(
     limits: Limits,
-    listener: TcpListener,
+    listener: Sockets,
     (protocol, tls): (Protocol, Option<Acceptor>),
     ready: mpsc::Sender<(Begun, SocketAddr)>,
 ) {

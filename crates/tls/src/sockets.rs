@@ -1,0 +1,106 @@
+//! The listening sockets of one port: IPv4, and IPv6 beside it.
+//!
+//! Two sockets instead of one dual-stack socket, because that also works for the loopback addresses
+//! and on machines without IPv6.
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use socket2::SockRef;
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tracing::{debug, warn};
+
+/// Connections that wait to be accepted; the system may lower it.
+const BACKLOG: u32 = 1024;
+
+/// The sockets of a [`Listener`](crate::Listener).
+pub struct Sockets {
+    configured: TcpListener,
+    ipv6: Option<TcpListener>,
+}
+
+impl From<TcpListener> for Sockets {
+    fn from(configured: TcpListener) -> Sockets {
+        Sockets {
+            configured,
+            ipv6: None,
+        }
+    }
+}
+
+impl Sockets {
+    /// Adds `::` to a socket on `0.0.0.0`, and `::1` to one on `127.0.0.1`, if the machine has it.
+    pub fn with_ipv6(configured: TcpListener) -> Sockets {
+        let address = configured.local_addr().ok().and_then(ipv6_of);
+        let ipv6 = address.and_then(|address| {
+            let report = |error: &io::Error| match error.kind() {
+                io::ErrorKind::AddrInUse => warn!(%address, "another program uses this IPv6 address, and clients of localhost may reach it; listening on IPv4 only"),
+                _ => debug!(%address, %error, "IPv6 is not available"),
+            };
+            bind_ipv6(address).inspect_err(report).ok()
+        });
+        Sockets { configured, ipv6 }
+    }
+
+    pub(crate) fn local_addr(&self) -> io::Result<SocketAddr> {
+        self.configured.local_addr()
+    }
+
+    pub(crate) async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
+        let Some(ipv6) = &self.ipv6 else {
+            return self.configured.accept().await;
+        };
+        tokio::select! {
+            accepted = self.configured.accept() => accepted,
+            accepted = ipv6.accept() => accepted,
+        }
+    }
+}
+
+fn ipv6_of(address: SocketAddr) -> Option<SocketAddr> {
+    let ip = match address.ip() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv6Addr::UNSPECIFIED,
+        IpAddr::V4(Ipv4Addr::LOCALHOST) => Ipv6Addr::LOCALHOST,
+        _ => return None,
+    };
+    Some((ip, address.port()).into())
+}
+
+fn bind_ipv6(address: SocketAddr) -> io::Result<TcpListener> {
+    let socket = TcpSocket::new_v6()?;
+    SockRef::from(&socket).set_only_v6(true)?;
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    socket.listen(BACKLOG)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_wildcard_and_localhost_get_an_ipv6_address() {
+        for (given, expected) in [
+            ("0.0.0.0:7", "[::]:7"),
+            ("127.0.0.1:7", "[::1]:7"),
+            ("127.0.0.2:7", "none"),
+            ("[::]:7", "none"),
+        ] {
+            assert_eq!(ipv6_of(given.parse().unwrap()), expected.parse().ok());
+        }
+    }
+
+    #[tokio::test]
+    async fn ipv4_works_if_the_ipv6_address_is_unavailable() {
+        let ipv4 = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = ipv4.local_addr().unwrap();
+        let _occupied = bind_ipv6(ipv6_of(address).unwrap());
+        let sockets = Sockets::with_ipv6(ipv4);
+        assert!(sockets.ipv6.is_none());
+        let client = TcpStream::connect(address).await.unwrap();
+        assert_eq!(
+            sockets.accept().await.unwrap().1,
+            client.local_addr().unwrap()
+        );
+    }
+}
