@@ -282,7 +282,7 @@ zeebe:
     #       recordTypes:
     #       valueTypes:
   clock:
-    # For test systems only: whether clients may stop, move and reset the clock of all partitions. Time may then go back. The same on all brokers.
+    # For test systems only: whether clients may stop, move and reset the clock of all partitions, and whether the management API may purge all data. Time may then go back. The same on all brokers.
     controlled: false
   gateway:
     network:

@@ -127,3 +127,15 @@ pub struct PartitionReport {
     /// Why the replica has stopped.
     pub failure: Option<String>,
 }
+
+/// The purges of a cluster in test mode. Their ids count from 1; 0 stands for none.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct PurgeStatus {
+    /// The last one that has begun.
+    pub latest: u64,
+    /// When it began, in epoch milliseconds.
+    pub started_at_ms: i64,
+    /// The last one that all partitions have completed.
+    pub completed: u64,
+}

@@ -163,7 +163,12 @@ operations! {
     Write rebalance(Rebalance {}) -> ();
     /// Pauses or resumes exporting on this broker. This persists over restarts.
     Write change_exporting(ChangeExporting { change: brokers::ExportingChange }) -> ();
-    /// Gets the time of the partitions' clock, in epoch milliseconds. Forbidden like a change.
+    /// Deletes all data of a cluster in test mode, and returns the id of the purge. A large purge
+    /// continues after the response.
+    Write purge(Purge { dry_run: bool }) -> u64;
+    /// Gets the progress of purges; `None` outside test mode.
+    Read get_purge_status(GetPurgeStatus {}) -> Option<brokers::PurgeStatus>;
+    /// Gets the time of the partitions' clock, in epoch milliseconds.
     Read get_clock(GetClock {}) -> i64;
     /// Changes the partitions' clock and returns its time.
     Write change_clock(ChangeClock { change: brokers::ClockChange }) -> i64;

@@ -34,7 +34,7 @@ use skep_system::shutdown::{every, unless};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-use tracing::{error, info};
+use tracing::{debug, error, info, warn};
 
 use crate::certificates::Certificates;
 use crate::in_place::{self};
@@ -327,7 +327,7 @@ fn management_api(
     let node = managed(shared, store.clone(), keeper, metrics);
     let exposure = exposure(&shared.config.management);
     let time_limit = request_timeout(&shared.config);
-    let admin = Arc::new(AdminService::new(&node, time_limit));
+    let admin = Arc::new(AdminService::new(&node, &shared.config, time_limit));
     let api = Api::of_broker(node.clone(), admin, loggers, &exposure, time_limit);
     (node, Arc::new(api))
 }
@@ -380,7 +380,17 @@ fn open_log(config: &BrokerConfig, data: &DataDir) -> Result<LogStore, BrokerErr
         ..LogOptions::default()
     };
     let (log, report) = LogStore::open(Arc::new(RealFiles), &data.log(), options)?;
-    info!(?report, "the log is open");
+    debug!(
+        segments = report.segments,
+        batches = report.batches,
+        "opened the log"
+    );
+    if let Some(tail) = report.torn_tail {
+        info!(file = %tail.file.display(), offset = tail.offset, "dropped an incomplete write at the end of the log");
+    }
+    for damage in report.damaged {
+        warn!("{damage}");
+    }
     Ok(log)
 }
 

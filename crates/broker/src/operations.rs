@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use skep_admin::{Access, Admin, Reply, RequestError};
 use skep_cluster::router::Router;
-use skep_gateway::Operations;
+use skep_gateway::{LastPurge, Operations};
 use skep_management::{Answered, Asked, Link, remote_admin};
 use skep_protocol::node_message::{ManagementRequest, NodeAnswer, NodeRequest};
 use skep_protocol::{FeatureLevel, NodeId};
@@ -21,6 +21,8 @@ pub struct Operators {
     pub router: Arc<Router>,
     /// Timeout of another node's answer.
     pub time_limit: Duration,
+    /// The last completed purge.
+    pub last_purge: LastPurge,
 }
 
 impl fmt::Debug for Operators {
@@ -30,6 +32,15 @@ impl fmt::Debug for Operators {
 }
 
 impl Operations for Operators {
+    fn last_purge(&self) -> BoxFuture<'_, Option<u64>> {
+        Box::pin(self.last_purge.get(&*self.admin))
+    }
+
+    fn feature_level(&self) -> Option<FeatureLevel> {
+        let view = &self.router.view;
+        (!view.led().is_empty()).then(|| view.feature_level())
+    }
+
     fn admin(&self, broker: Option<NodeId>) -> Arc<dyn Admin> {
         match broker.filter(|broker| *broker != self.router.own) {
             None => Arc::clone(&self.admin),

@@ -14,9 +14,9 @@ use skep_config::{
     SecretStoreConfig, ServerPort, TlsConfig,
 };
 use skep_gateway::{CallStats, Client, GatewayConfig, LongPollingConfig, SecretStore, rest_routes};
-use skep_management::{Api, Endpoint, Exposure};
+use skep_management::{Api, Endpoint, Exposure, Protection};
 use skep_system::shutdown;
-use skep_tls::{Acceptor, Identity, Listener, Protocol};
+use skep_tls::{Acceptor, Identity, Listener, Protocol, Sockets};
 use skep_transport::Security;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -64,8 +64,13 @@ fn secured(
     let open = |identity: &Identity| Acceptor::open(identity, protocol);
     let acceptor = tls.map(|tls| certificates.open(what, tls, open, Acceptor::renew));
     let acceptor = acceptor.transpose().map_err(failed)?;
-    Listener::new(listener, protocol, acceptor, connections_max)
-        .map_err(BrokerError::system(format!("listen for the {what}")))
+    Listener::new(
+        Sockets::with_ipv6(listener),
+        protocol,
+        acceptor,
+        connections_max,
+    )
+    .map_err(BrokerError::system(format!("listen for the {what}")))
 }
 
 /// TLS for connections between nodes, if a certificate is configured. Reads the certificate files.
@@ -142,20 +147,26 @@ async fn listen_to_operators(
     let (what, variable) = ("management API", "MANAGEMENT_SERVER_PORT");
     let (listener, bound) = listen(address, what, variable).await?;
     let listener = secured(listener, what, (tls, certificates), MANAGEMENT)?;
-    let is_read_only = |one: &Endpoint| config.endpoints.access(one.name()) == Access::ReadOnly;
     let guard = Api::guard(
         allowed_hosts(
             &config.allowed_hosts,
             (bound, tls),
             config.authentication.is_some(),
         ),
-        authenticator(config.authentication.as_ref()).await?,
-        exposure(config),
-        Endpoint::ALL.into_iter().filter(is_read_only).collect(),
+        protection(config).await?,
     );
     let with_rest = config.server_port == ServerPort::Shared && address == config.address;
     report::management(config, (bound, tls), with_rest);
     Ok((listener.filtered(guard), bound))
+}
+
+async fn protection(config: &ManagementConfig) -> Result<Protection, AuthError> {
+    let is_read_only = |one: &Endpoint| config.endpoints.access(one.name()) == Access::ReadOnly;
+    Ok(Protection {
+        operators: authenticator(config.authentication.as_ref()).await?,
+        exposure: exposure(config),
+        read_only: Endpoint::ALL.into_iter().filter(is_read_only).collect(),
+    })
 }
 
 /// The enabled endpoints of the management API.
@@ -217,6 +228,7 @@ pub async fn serve_clients(
         admin: management.admin(),
         router: Arc::clone(&brokers),
         time_limit: gateway.request_timeout,
+        last_purge: skep_gateway::LastPurge::default(),
     };
     let served_as = GatewayConfig {
         operations: Some(Arc::new(operations)),
@@ -349,13 +361,14 @@ async fn serve_rest(
     if clients.is_none() && !tls.is_some_and(|tls| tls.is_mutual()) {
         report::open_rest(management, bound);
     }
-    let operators = management
-        .authentication
-        .as_ref()
-        .filter(|_| clients.is_none());
+    let ip = management.address.ip();
+    let is_private = management.tls.as_ref().is_some_and(TlsConfig::is_mutual)
+        || !ip.is_unspecified() && ip != bound.ip();
     let listener = listener.filtered(Api::guard_of_rest(
         allowed_hosts(&management.allowed_hosts, (bound, tls), clients.is_some()),
-        authenticator(operators).await?,
+        protection(management).await?,
+        clients.is_some(),
+        is_private,
     ));
     let stopped = shutdown::requested(stopped.clone());
     servers.push(tokio::spawn(async move {

@@ -47,6 +47,16 @@ pub enum UploadFrom {
 }
 
 impl BackupConfig {
+    /// The key that makes the brokers store their state without a request, if one is set.
+    pub fn automatic_backups(&self) -> Option<&'static str> {
+        self.store.as_ref()?;
+        let schedule = self.keeper.schedule.as_ref();
+        let schedule = schedule.map(|_| "zeebe.broker.data.backup.schedule");
+        schedule.or(self
+            .continuous
+            .map(|_| "zeebe.broker.data.backup.continuous"))
+    }
+
     /// Reads and checks the settings.
     pub fn from_source(source: &Source) -> Result<BackupConfig, ConfigError> {
         let rate = source.bytes("zeebe.broker.data.backup.uploadBytesPerSecond")?;

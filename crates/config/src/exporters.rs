@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::names::{relaxed, variable_of};
 use crate::patterns::EXPORTERS;
 use crate::source::ExporterValues;
+use crate::source::search_exporters::feeds_searches;
 use crate::{ConfigError, Source, units};
 
 /// The only exporter class.
@@ -50,7 +51,9 @@ impl ExporterConfig {
         let mut all = Vec::new();
         for prefix in EXPORTERS {
             for (id, values) in source.exporters(prefix)? {
-                all.push(one(&format!("{prefix}{id}"), &id, &values)?);
+                if !feeds_searches(&values) {
+                    all.push(one(&format!("{prefix}{id}"), &id, &values)?);
+                }
             }
         }
         all.sort_by(|a, b| a.id.cmp(&b.id));

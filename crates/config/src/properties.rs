@@ -428,7 +428,7 @@ const AFTER_BACKUPS: &[Property] = &[
         key(
             "zeebe.clock.controlled",
             "false",
-            "For test systems only: whether clients may stop, move and reset the clock of all partitions. Time may then go back. The same on all brokers.",
+            "For test systems only: whether clients may stop, move and reset the clock of all partitions, and whether the management API may purge all data. Time may then go back. The same on all brokers.",
         ),
         // Its name in Camunda 8.8 and later.
         &["CAMUNDA_SYSTEM_CLOCKCONTROLLED"],

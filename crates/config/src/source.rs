@@ -1,5 +1,6 @@
 //! Reads values: from the environment, else from the file, else the default.
 
+pub(crate) mod search_exporters;
 mod settings;
 mod unread;
 
@@ -223,7 +224,12 @@ impl Source {
                 self.path
             )
         });
-        of_keys.chain(of_variables).chain(of_files).collect()
+        let of_exporters = search_exporters::warnings(self);
+        of_keys
+            .chain(of_variables)
+            .chain(of_files)
+            .chain(of_exporters)
+            .collect()
     }
 
     /// The configured value of a key: from the environment, else from the file. Empty text counts

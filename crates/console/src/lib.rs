@@ -10,6 +10,7 @@
 //! **Absent on purpose**: signing in, and whatever is true of this cluster alone.
 
 mod headers;
+mod links;
 
 use std::io::Read;
 use std::sync::{LazyLock, OnceLock};
@@ -19,6 +20,7 @@ use flate2::read::GzDecoder;
 use http::{HeaderMap, HeaderValue, Method, Response, StatusCode, header};
 
 pub use headers::Protection;
+pub use links::redirect;
 
 /// The first segments of the addresses of the page's views. The page itself finds out what to show.
 pub const VIEWS: &[&str] = &[
@@ -112,6 +114,9 @@ pub fn answer(
         return None;
     }
     let file = file(path)?;
+    if file.name == "index.html" && is_api_request(path, headers) {
+        return None;
+    }
     let mut response = Response::new(Bytes::new());
     let given = response.headers_mut();
     protection.add_to(given);
@@ -135,6 +140,15 @@ pub fn answer(
         *response.body_mut() = body;
     }
     Some(response)
+}
+
+/// Whether a program expects an API at the address of a view. It would take the page for a success.
+fn is_api_request(path: &str, headers: &HeaderMap) -> bool {
+    let version = path.strip_prefix("/cluster/v");
+    let accepts = |kind: &str| parts(headers, header::ACCEPT).any(|part| part.contains(kind));
+    version.is_some_and(|rest| rest.starts_with(|first: char| first.is_ascii_digit()))
+        || path.starts_with("/backups/runtime")
+        || accepts("json") && !accepts("text/html")
 }
 
 /// The parts of a header that is a list.

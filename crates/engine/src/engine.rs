@@ -265,6 +265,10 @@ impl Engine {
     /// If the state cannot be read.
     pub fn due(&self, state: &dyn Read, now: i64) -> std::result::Result<Due, StateError> {
         let mut due = Due::default();
+        if let Some(command) = processors::purge::due(state)? {
+            due.commands.push(command);
+            return Ok(due);
+        }
         due_timers(state, now, &mut due)?;
         due_jobs(state, now, &mut due)?;
         messages::due(state, now, &mut due)?;
@@ -400,7 +404,9 @@ fn evaluate(
         if evaluated > 0 {
             subject = subject.of_follow_up(&command, p);
         }
-        if banned::is_of_banned(p, &command)? {
+        if processors::purge::blocks(p, &command)? {
+            processors::purge::refuse(p, &command);
+        } else if banned::is_of_banned(p, &command)? {
             banned::skip(p, &command)?;
         } else if !suspension::holds(p, &command)? {
             watched.begins(subject);
@@ -465,6 +471,7 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         Of::BufferedCommand(_) => to::process_instance_suspension::drain(p, command),
         Of::Process(_) => to::process_deletion::process(p, command),
         Of::Checkpoint(_) => to::checkpoint::process(p, command),
+        Of::Purge(_) => to::purge::process(p, command),
         Of::Clock(_) => to::clock::process(p, command),
         Of::ClusterVariable(_) => to::cluster_variable::process(p, command),
         Of::Expression(_) => to::expression::process(p, command),

@@ -27,6 +27,8 @@ pub struct Outcome {
     pub checkpoint: Option<CheckpointId>,
     /// Whether the clock was set: the batch must end here.
     pub sets_clock: bool,
+    /// Whether a purge has deleted state: queued continuations and due commands are void.
+    pub purges: bool,
 }
 
 /// A numbered command for another partition.

@@ -5,7 +5,7 @@ use axum::extract::Request;
 use axum::http::HeaderValue;
 use axum::http::header::SET_COOKIE;
 use axum::http::request::Parts;
-use axum::response::Response;
+use axum::response::{IntoResponse, Redirect, Response};
 use skep_console::Protection;
 
 use crate::config::GatewayConfig;
@@ -51,6 +51,12 @@ impl Console {
         }
         let path = request.uri().path();
         let (method, headers) = (request.method(), request.headers());
+        let query = request.uri().query().unwrap_or_default();
+        if method.is_safe()
+            && let Some(target) = skep_console::redirect(path, query)
+        {
+            return Ok(Redirect::temporary(&target).into_response());
+        }
         let answered = skep_console::answer(method, path, headers, &self.protection);
         let answered = answered.map(|response| response.map(Body::from));
         answered.ok_or(request)

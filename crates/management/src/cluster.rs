@@ -5,15 +5,24 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use serde_json::json;
-use skep_admin::{Admin, GetCluster, Rebalance};
+use skep_admin::{Admin, GetCluster, GetPurgeStatus, Rebalance};
 
+use crate::purge;
 use crate::responses::{no_content, ok};
 
 /// `GET /actuator/cluster`: the members of the cluster. They do not change while it runs, so the
 /// version is always 1.
 pub async fn cluster(State(admin): State<Arc<dyn Admin>>) -> Response {
     let brokers = admin.call(GetCluster {}).await;
-    ok(brokers.map(|brokers| json!({"version": 1, "brokers": brokers})))
+    // The members are known even while a partition has no leader.
+    let purges = admin.call(GetPurgeStatus {}).await.unwrap_or_default();
+    ok(brokers.map(|brokers| {
+        let mut cluster = json!({"version": 1, "brokers": brokers});
+        for (name, change) in purge::recent(purges) {
+            cluster[name] = change;
+        }
+        cluster
+    }))
 }
 
 /// `POST /actuator/rebalance`: answers 204 once each partition is led by its preferred broker.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use skep_admin::Admin;
 
 use crate::responses::nothing;
-use crate::{backups, clock, cluster, exporting, health, in_place};
+use crate::{backups, clock, cluster, exporting, health, in_place, purge};
 
 /// An endpoint, which operators expose or not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -242,6 +242,24 @@ pub(crate) const ROUTES: &[Route] = &[
         endpoint: Some(Endpoint::Cluster),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(cluster::cluster),
+    },
+    Route {
+        path: "/actuator/cluster/purge",
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || post(purge::purge),
+    },
+    Route {
+        path: "/actuator/cluster/changes",
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || get(purge::list),
+    },
+    Route {
+        path: "/actuator/cluster/changes/{id}",
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || get(purge::show),
     },
     Route {
         path: "/actuator/rebalance",

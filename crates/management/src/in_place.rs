@@ -46,12 +46,15 @@ pub async fn start(
         Ok(body) => read(&body),
         Err(refusal) => return *refusal,
     };
-    let (target, dry_run) = match wanted.and_then(|wanted| Ok((target(&wanted)?, wanted.dry_run))) {
+    let wanted = wanted.and_then(|wanted| {
+        let dry_run = crate::dry_run::is_wanted(query.as_deref())? || wanted.dry_run;
+        Ok((target(&wanted)?, dry_run))
+    });
+    let (target, dry_run) = match wanted {
         Ok(wanted) => wanted,
         Err(error) => return failed(&error),
     };
-    let query = query.unwrap_or_default();
-    if dry_run || query.split('&').any(|part| part == "dryRun=true") {
+    if dry_run {
         return ok(admin.call(CheckRestore { target }).await);
     }
     match admin.call(StartRestore { target }).await {

@@ -1,6 +1,6 @@
 //! The paths of the management API, and their limits.
 
-mod guard;
+pub(crate) mod guard;
 
 use std::future::Future;
 use std::net::SocketAddr;

@@ -211,10 +211,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             due_polled_at: i64::MIN,
         });
         info!(
+            partition = self.config.partition.0,
             term,
             epoch = self.applied.epoch,
             position = self.applied.position,
-            "leads"
+            "this broker leads the partition"
         );
         if self.config.controls_clock {
             self.read_clock()?;

@@ -20,7 +20,7 @@ use crate::limits::{
     BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_TIME_MAX, BATCHES_IN_FLIGHT_MAX, DRY_RUNS_HELD_MAX,
     REQUESTS_HELD_MAX, UNFLUSHED_BYTES_MAX,
 };
-use crate::own_work::Own;
+use crate::own_work::{Own, OwnWork};
 use crate::replica::{Queued, Replica};
 use crate::{Activity, Consensus, Effects, ReplicaError};
 
@@ -350,6 +350,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.own_work.took(is_own, took);
         self.own_work.evaluated(outcome.continuations);
         self.overlay.absorb(writes);
+        if outcome.purges {
+            self.own_work = OwnWork::default();
+        }
         if outcome.sets_clock {
             building.sets_clock = true;
             self.read_clock()?;

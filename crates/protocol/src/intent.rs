@@ -345,6 +345,11 @@ intents! {
         Find = 8 "FIND" command, Found = 9 "FOUND" event, Fetch = 10 "FETCH" command, Fetched = 11 "FETCHED" event,
         Delete = 12 "DELETE" command, Deleted = 13 "DELETED" event, Expire = 14 "EXPIRE" command, Expired = 15 "EXPIRED" event,
     }
+    /// The deletion of all data, in test mode. Zeebe has no such value type.
+    Purge = 253, "PURGE", PurgeIntent {
+        Purge = 0 "PURGE" command, Purging = 1 "PURGING" event, Mark = 2 "MARK" command, Continue = 3 "CONTINUE" command,
+        Purged = 4 "PURGED" event, Fetch = 5 "FETCH" command, Fetched = 6 "FETCHED" event,
+    }
     /// A deployed file that is neither a process, a decision nor a form.
     Resource = 44, "RESOURCE", ResourceIntent {
         Created = 0 "CREATED" event, Deleted = 1 "DELETED" event, Fetch = 2 "FETCH" command, Fetched = 3 "FETCHED" event,

@@ -37,7 +37,7 @@ const fn level_of_value_type(value_type: ValueType) -> FeatureLevel {
         | V::Expression | V::GlobalListener | V::MessageStartProcessInstanceRequest
         | V::MessageStartCorrelationKeyLockRelease | V::ProcessInstanceBusinessId
         | V::SecretReference | V::BufferedCommand | V::Resource => FeatureLevel::ZEEBE_8_10,
-        V::Document | V::AgentInstance | V::AgentHistory => FeatureLevel::TIMELINES,
+        V::Document | V::Purge | V::AgentInstance | V::AgentHistory => FeatureLevel::TIMELINES,
     }
 }
 

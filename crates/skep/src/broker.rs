@@ -206,6 +206,9 @@ fn welcome(config: &BrokerConfig, listening: Listening, program: &str) -> String
         whole(&config.data.directory),
         backups(config),
     ));
+    if config.controls_clock {
+        text.push_str("  test mode          tests may set the clock and purge all data\n");
+    }
     text.push_str(&open_to_others(config, listening));
     text.push_str("\nWhat to type next, in another terminal:\n\n");
     text.push_str(&next_commands(config, listening, program));
@@ -294,6 +297,7 @@ fn backups(config: &BrokerConfig) -> String {
         _ if !config.backup.enabled => {
             "off (zeebe.broker.experimental.features.enableBackup)".to_owned()
         }
+        None if config.controls_clock => "none".to_owned(),
         None => {
             "none (set ZEEBE_BROKER_DATA_BACKUP_STORE to S3, GCS, AZURE or FILESYSTEM)".to_owned()
         }

@@ -4,9 +4,11 @@
 
 use std::path::{Path, PathBuf};
 
+use skep_config::{BackupStoreConfig, BrokerConfig};
+
 use crate::broker::First;
 use crate::cli::DevArguments;
-use crate::configuration::{self, Preset};
+use crate::configuration::{self, Configuration, Preset};
 use crate::failure::{Code, Failure};
 use crate::{broker, text};
 
@@ -24,16 +26,40 @@ pub fn backups_here() -> Option<PathBuf> {
 
 /// Runs the broker until it is stopped by a signal.
 pub async fn run(arguments: DevArguments) -> Result<(), Failure> {
-    let backups = arguments.directory.join(BACKUPS);
+    // The directory is deleted when this is dropped, after the broker has stopped.
+    let temporary = arguments
+        .test
+        .then(|| tempfile::TempDir::with_prefix("skep-test-"));
+    let temporary = temporary.transpose().map_err(|error| {
+        let text = format!("create a temporary folder: {error}. Choose another place with TMPDIR");
+        Failure::new(Code::Start, text)
+    })?;
+    let mut presets = match &temporary {
+        Some(_) => test_presets(),
+        None => storage_presets(&arguments.directory),
+    };
+    presets.extend(host_presets(&arguments));
+    let mut configuration =
+        configuration::of_developer(arguments.config.config.as_deref(), &presets)?;
+    if let Some(folder) = &temporary {
+        isolate(&mut configuration, folder.path())?;
+    }
     // The broker requires an existing backup directory, because a missing one may be a volume that
     // is not mounted.
-    std::fs::create_dir_all(&backups).map_err(|error| {
-        let shown = text::line(&backups.display().to_string());
-        let advice = "Choose another folder with --directory";
-        Failure::new(Code::Start, format!("create {shown}: {error}. {advice}"))
-    })?;
-    let presets = presets(&arguments);
-    let configuration = configuration::of_developer(arguments.config.config.as_deref(), &presets)?;
+    let backups = arguments.directory.join(BACKUPS);
+    if configuration
+        .read
+        .backup
+        .store
+        .as_ref()
+        .is_some_and(|store| is_at(store, &backups))
+    {
+        std::fs::create_dir_all(&backups).map_err(|error| {
+            let shown = text::line(&backups.display().to_string());
+            let advice = "Choose another folder with --directory";
+            Failure::new(Code::Start, format!("create {shown}: {error}. {advice}"))
+        })?;
+    }
     let first = arguments.restore.map(|choice| First {
         choice,
         only_if_empty: false,
@@ -54,17 +80,54 @@ pub fn storage_presets(folder: &Path) -> Vec<Preset> {
     ]
 }
 
-fn presets(arguments: &DevArguments) -> Vec<Preset> {
-    let mut presets = storage_presets(&arguments.directory);
-    for key in [
+fn is_at(store: &BackupStoreConfig, directory: &Path) -> bool {
+    store.place() == BackupStoreConfig::Filesystem(directory.to_owned()).place()
+}
+
+fn test_presets() -> Vec<Preset> {
+    vec![
+        Preset::always("zeebe.clock.controlled", "true"),
+        // Temporary file systems are often small.
+        Preset::unless_chosen("zeebe.broker.data.disk.freeSpace.processing", "64MB"),
+    ]
+}
+
+/// Disconnects a test broker from everything outside its temporary folder.
+fn isolate(configuration: &mut Configuration<BrokerConfig>, folder: &Path) -> Result<(), Failure> {
+    let config = &mut configuration.read;
+    if config.cluster.size > 1 {
+        let text = "--test runs a single broker, but zeebe.broker.cluster.clusterSize is above 1";
+        return Err(Failure::new(Code::Usage, text));
+    }
+    config.data.directory = folder.join("data");
+    config.backup.continuous = None;
+    if config.backup.store.take().is_some() {
+        configuration
+            .warnings
+            .push("--test ignores the configured backup store".to_owned());
+    }
+    if !std::mem::take(&mut config.exporters).is_empty() {
+        configuration
+            .warnings
+            .push("--test ignores the configured exporters".to_owned());
+    }
+    if let Some(index) = &mut config.index {
+        index.directory = folder.join("index");
+    }
+    if let Some(documents) = config.gateway.as_mut().and_then(|it| it.documents.as_mut()) {
+        *documents = folder.join("documents");
+    }
+    Ok(())
+}
+
+fn host_presets(arguments: &DevArguments) -> [Preset; 3] {
+    let keys = [
         "zeebe.broker.network.host",
         "server.address",
         "management.server.address",
-    ] {
-        presets.push(match arguments.host {
-            Some(host) => Preset::always(key, host.to_string()),
-            None => Preset::unless_chosen(key, "127.0.0.1"),
-        });
-    }
-    presets
+    ];
+    keys.map(|key| match arguments.host {
+        Some(host) => Preset::always(key, host.to_string()),
+        None => Preset::unless_chosen(key, "127.0.0.1"),
+    })
 }

@@ -13,8 +13,9 @@ use skep_backup::history::Planner;
 use skep_backup_service::operations;
 use skep_backup_service::scheduler::requests::report_schedule;
 use skep_cluster::router;
+use skep_config::BrokerConfig;
 use skep_exporter::Phase;
-use skep_gateway::change_clock;
+use skep_gateway::{Purges, change_clock};
 use skep_protocol::PartitionId;
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
 use skep_recovery::planning::preview;
@@ -27,14 +28,24 @@ pub struct AdminService {
     node: Arc<ManagedNode>,
     /// Timeout of the backup store if there is an answer without it.
     store_timeout: Duration,
+    purges: Purges,
 }
 
 impl AdminService {
     /// Creates the service for requests with this timeout.
-    pub fn new(node: &Arc<ManagedNode>, request_timeout: Duration) -> AdminService {
+    pub fn new(
+        node: &Arc<ManagedNode>,
+        config: &BrokerConfig,
+        request_timeout: Duration,
+    ) -> AdminService {
         AdminService {
             node: Arc::clone(node),
             store_timeout: request_timeout / 2,
+            purges: Purges {
+                is_test_mode: config.controls_clock,
+                automatic_backups: config.backup.automatic_backups(),
+                timeout: request_timeout / 2,
+            },
         }
     }
 }
@@ -250,7 +261,21 @@ impl Service for AdminService {
             .map_err(|error| failed(format!("write that exporting is {}: {error}", phase.name())))
     }
 
+    async fn purge(&self, request: admin::Purge) -> Reply<u64> {
+        self.purges.purge(&*self.node.router, request.dry_run).await
+    }
+
+    async fn get_purge_status(
+        &self,
+        _: admin::GetPurgeStatus,
+    ) -> Reply<Option<admin::PurgeStatus>> {
+        self.purges.status(&*self.node.router).await
+    }
+
     async fn get_clock(&self, _: admin::GetClock) -> Reply<i64> {
+        if !self.purges.is_test_mode {
+            return Ok(now_ms() as i64);
+        }
         let change = ClockChange::Add(0);
         self.change_clock(admin::ChangeClock { change }).await
     }

@@ -1,8 +1,9 @@
 //! Handles messages from other partitions: their commands, each accepted once and in order, and
 //! acknowledgements of ours.
 
-use skep_protocol::{Command, Envelope, EnvelopeBody, PartitionId};
+use skep_protocol::{Command, Envelope, EnvelopeBody, Intent, PartitionId};
 
+use super::purge;
 use crate::processing::{Processing, Result};
 use crate::tables::channels;
 
@@ -44,13 +45,14 @@ fn take(
     command: &Command,
 ) -> Result<Received> {
     let mut channel = channels::get(p.txn, source)?;
-    let is_next = number == channel.taken + 1;
+    let is_stale = number <= channel.last_stale && !matches!(command.intent, Intent::Purge(_));
+    let is_next = number == channel.taken + 1 && (is_stale || !purge::blocks(p, command)?);
     if is_next {
         channel.taken = number;
         channels::set(p.txn, source, &channel);
     }
     p.outcome.acknowledgements.push((source, channel.taken));
-    Ok(if is_next {
+    Ok(if is_next && !is_stale {
         Received::Command(command.clone())
     } else {
         Received::Nothing

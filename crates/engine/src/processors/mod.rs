@@ -35,6 +35,7 @@ pub(crate) mod process_instance_modification;
 pub(crate) mod process_instance_return;
 pub(crate) mod process_instance_suspension;
 pub(crate) mod process_message_subscription;
+pub(crate) mod purge;
 pub(crate) mod resource_deletion;
 pub(crate) mod secret_reference;
 pub(crate) mod signal;

@@ -31,6 +31,7 @@ pub const fn is_taken(table: u8) -> bool {
     matches!(
         table,
         prefix::CLOCK
+            | prefix::PURGE
             | prefix::PROCESSES..=prefix::PROCESS_VERSIONS
             | prefix::MESSAGE_START_EVENTS
             | prefix::RESOURCES..=prefix::SIGNAL_SUBSCRIPTIONS

@@ -3,7 +3,7 @@
 //! **Invariants**
 //! - `acknowledged <= sent`, and the outbox contains exactly the commands `acknowledged + 1 ..=
 //!   sent` for a target.
-//! - No number ever decreases.
+//! - No number but `last_stale` ever decreases.
 
 use prost::Message;
 use skep_protocol::wire::Reader;
@@ -24,6 +24,10 @@ pub(crate) struct Channel {
     /// Number of the last processed command from the other partition; 0 before the first.
     #[prost(uint64, tag = "3")]
     pub taken: u64,
+    /// Commands up to this number were sent before the latest purge, and are dropped. It is
+    /// `u64::MAX` until the other partition's marker arrives.
+    #[prost(uint64, tag = "4")]
+    pub last_stale: u64,
 }
 
 #[derive(Clone, PartialEq, Message)]

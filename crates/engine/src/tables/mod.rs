@@ -38,6 +38,7 @@ pub(crate) mod messages;
 pub(crate) mod plain_resources;
 pub(crate) mod process_message_subscriptions;
 pub(crate) mod processes;
+pub(crate) mod purge;
 pub mod returned;
 pub(crate) mod signal_subscriptions;
 pub mod suspensions;
@@ -216,6 +217,8 @@ pub mod prefix {
     pub const BACKUPS: u8 = 83;
     /// Deleted processes that other partitions may still have.
     pub const DRAINING_PROCESSES: u8 = 85;
+    /// The progress of the latest purge.
+    pub const PURGE: u8 = 130;
 
     /// Batch operations, as they were created.
     pub const BATCH_OPERATIONS: u8 = 90;

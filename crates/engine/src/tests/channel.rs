@@ -174,6 +174,7 @@ fn a_command_for_the_own_partition_is_a_follow_up() {
 #[should_panic(expected = "ahead of itself")]
 fn a_channel_never_has_more_acknowledged_than_sent() {
     let channel = channels::Channel {
+        last_stale: 0,
         sent: 1,
         acknowledged: 2,
         taken: 0,

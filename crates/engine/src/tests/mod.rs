@@ -17,6 +17,7 @@ mod deployment;
 mod evaluate;
 mod messages;
 mod process_side;
+mod purge;
 mod returns;
 mod signals;
 mod unique_business_ids;

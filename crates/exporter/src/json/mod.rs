@@ -89,6 +89,7 @@ fn put_value(object: &mut Object<'_>, value: &RecordValue, key: Key) {
         RecordValue::AdHocSubProcessInstruction(value) => {
             process_instance::ad_hoc_instruction(object, value);
         }
+        RecordValue::Purge(value) => operations::purge(object, value),
         RecordValue::Clock(value) => operations::clock(object, value),
         RecordValue::MessageCorrelation(value) => message::correlation(object, value),
         RecordValue::MessageSubscription(value) => message::subscription(object, value),

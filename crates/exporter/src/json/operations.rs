@@ -2,7 +2,8 @@
 
 use skep_protocol::values::{
     ActivateInstruction, Checkpoint, Clock, MappingInstruction, MoveInstruction,
-    ProcessInstanceMigration, ProcessInstanceModification, ResourceDeletion, VariableInstruction,
+    ProcessInstanceMigration, ProcessInstanceModification, Purge, ResourceDeletion,
+    VariableInstruction,
 };
 
 use super::writer::Object;
@@ -122,4 +123,8 @@ pub(super) fn clock(object: &mut Object<'_>, value: &Clock) {
     if value.offset != 0 {
         object.number("offset", value.offset);
     }
+}
+
+pub(super) fn purge(object: &mut Object<'_>, value: &Purge) {
+    object.number("changeId", value.change_id.cast_signed());
 }

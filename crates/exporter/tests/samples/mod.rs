@@ -48,6 +48,11 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
     let expire = MessageBatchIntent::Expire.into();
     let buffered = BufferedCommand::new(Key(1), Key(9), expire, &message.into());
     all.push((BufferedCommandIntent::Buffered.into(), buffered.into()));
+    let purge = Purge {
+        change_id: 3,
+        ..Purge::default()
+    };
+    all.push((PurgeIntent::Purged.into(), purge.into()));
     all
 }
 

@@ -80,7 +80,7 @@ answers! {
 }
 
 /// An answer to what goes on after it.
-pub struct Accepted<T>(T);
+pub struct Accepted<T>(pub T);
 
 impl<T: Shape + serde::Serialize> Answer for Accepted<T> {
     fn describe(schemas: &mut Schemas) -> (u16, Option<(&'static str, Value)>) {

@@ -7,11 +7,14 @@ use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
 use futures::future::join_all;
-use skep_admin::{BrokerReport, GetBroker, ReplicaReport, RequestError};
+use skep_admin::{
+    BrokerReport, ChangeExporting, ExportingChange, GetBroker, ReplicaReport, RequestError,
+};
 use skep_protocol::NodeId;
 use skep_query::shown_instant;
 use tokio::time::timeout;
 
+use super::admin::call_on;
 use super::asked::{Asked, Json};
 use super::cluster::{Partition, partition};
 use super::problem::Problem;
@@ -125,6 +128,37 @@ pub async fn exporting(asked: Asked, (): ()) -> Result<Json<ExportingStatus>, Pr
         };
     }
     Ok(Json(ExportingStatus { status }))
+}
+
+/// Pauses exporting on all brokers.
+pub async fn pause_exporting(asked: Asked, (): ()) -> Result<(), Problem> {
+    let change = match asked.query("soft").as_deref() {
+        None | Some("false") => ExportingChange::Pause,
+        Some("true") => ExportingChange::SoftPause,
+        Some(other) => {
+            let detail = format!("The value for soft is '{other}' but must be 'true' or 'false'.");
+            return Err(Problem::invalid_argument(detail));
+        }
+    };
+    change_exporting(&asked, change).await
+}
+
+/// Resumes exporting on all brokers.
+pub async fn resume_exporting(asked: Asked, (): ()) -> Result<(), Problem> {
+    change_exporting(&asked, ExportingChange::Resume).await
+}
+
+async fn change_exporting(asked: &Asked, change: ExportingChange) -> Result<(), Problem> {
+    let brokers = 0..asked.gateway.brokers.topology().cluster_size().max(1);
+    let calls = brokers.map(|id| call_on(asked, Some(NodeId(id)), ChangeExporting { change }));
+    for (broker, result) in join_all(calls).await.into_iter().enumerate() {
+        result.map_err(|problem| {
+            let (_, _, reason) = problem.parts();
+            let detail = format!("Broker {broker} did not confirm the change, but others may have applied it; repeat the request. {reason}");
+            Problem::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", detail)
+        })?;
+    }
+    Ok(())
 }
 
 async fn ask(asked: &Asked, broker: NodeId) -> Told {

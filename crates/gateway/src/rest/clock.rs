@@ -2,15 +2,18 @@
 
 use std::time::Duration;
 
-use skep_admin::RequestError;
+use jiff::{Span, SpanRelativeTo, Timestamp};
+use skep_admin::{GetClock, RequestError};
+use skep_query::shown_instant;
 use tokio::time::Instant;
-use tonic::Code;
 
-use super::asked::Asked;
+use super::admin::call;
+use super::asked::{Asked, Json};
 use super::problem::Problem;
-use super::shape::requests;
+use super::shape::{answers, requests};
 use crate::brokers::Brokers;
 use crate::commands::clock::{self, ClockChange};
+use crate::operations::request_error;
 
 requests! {
     /// Where the clock stands from now on.
@@ -18,6 +21,41 @@ requests! {
         /// Epoch milliseconds.
         timestamp: Option<i64>,
     }
+    /// The time to add to the clock.
+    ClockOffset {
+        /// An ISO 8601 duration without months and years, such as `PT1H` or `-P2D`.
+        offset: String,
+    }
+}
+
+answers! {
+    /// The time of the clock.
+    ClockResult { timestamp: String }
+}
+
+/// Gets the time of the clock.
+pub async fn get(asked: Asked, (): ()) -> Result<Json<ClockResult>, Problem> {
+    let timestamp = shown_instant(call(&asked, GetClock {}).await?);
+    Ok(Json(ClockResult { timestamp }))
+}
+
+/// Moves the clock without stopping it.
+pub async fn add(asked: Asked, sent: ClockOffset) -> Result<Json<ClockResult>, Problem> {
+    let span = sent.offset.parse::<Span>();
+    let duration = span.and_then(|span| span.to_duration(SpanRelativeTo::days_are_24_hours()));
+    let Some(offset) = duration
+        .ok()
+        .and_then(|it| i64::try_from(it.as_millis()).ok())
+    else {
+        return Err(Problem::invalid_argument(format!(
+            "The value for offset is '{}' but must be a duration without months and years, such as PT1H or P2D.",
+            sent.offset
+        )));
+    };
+    let brokers = &*asked.gateway.brokers;
+    let time = clock::change(brokers, ClockChange::Add(offset), asked.terms().deadline).await?;
+    let timestamp = shown_instant(time.unwrap_or_else(|| Timestamp::now().as_millisecond()));
+    Ok(Json(ClockResult { timestamp }))
 }
 
 /// Stops the clock.
@@ -52,17 +90,5 @@ pub async fn change_clock(
     time_limit: Duration,
 ) -> Result<Option<i64>, RequestError> {
     let changed = clock::change(brokers, change, Instant::now() + time_limit).await;
-    changed.map_err(|failure| {
-        let kind = match failure.code() {
-            // The clock is not controllable.
-            Code::FailedPrecondition | Code::AlreadyExists => RequestError::Forbidden,
-            Code::InvalidArgument => RequestError::Invalid,
-            Code::NotFound => RequestError::NotFound,
-            Code::ResourceExhausted => RequestError::Exhausted,
-            Code::Unavailable => RequestError::Unavailable,
-            Code::DeadlineExceeded => RequestError::Timeout,
-            _ => RequestError::Failed,
-        };
-        kind(failure.text())
-    })
+    changed.map_err(request_error)
 }

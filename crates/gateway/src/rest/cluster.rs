@@ -24,7 +24,7 @@ answers! {
         replication_factor: u32,
         /// The version of the API.
         gateway_version: &'static str,
-        last_completed_change_id: &'static str,
+        last_completed_change_id: String,
     }
     /// A broker with its replicas.
     Broker {
@@ -105,6 +105,7 @@ answers! {
 
 /// The topology. The gateway answers from its own view, so this never fails.
 pub async fn topology(asked: Asked, (): ()) -> Result<Json<Topology>, Problem> {
+    let last_completed_change_id = last_change(&asked).await;
     let topology = asked.gateway.brokers.topology();
     Ok(Json(Topology {
         brokers: topology.brokers().iter().map(broker).collect(),
@@ -113,8 +114,17 @@ pub async fn topology(asked: Asked, (): ()) -> Result<Json<Topology>, Problem> {
         partitions_count: topology.partition_count(),
         replication_factor: topology.replication_factor(),
         gateway_version: GATEWAY_VERSION,
-        last_completed_change_id: "-1",
+        last_completed_change_id,
     }))
+}
+
+/// The id of the last completed purge, for which Camunda Process Test waits; -1 if there is none.
+pub async fn last_change(asked: &Asked) -> String {
+    let id = match &asked.gateway.config.operations {
+        Some(operations) => operations.last_purge().await,
+        None => None,
+    };
+    id.map_or_else(|| "-1".to_owned(), |id| id.to_string())
 }
 
 fn broker(info: &brokers::BrokerInfo) -> Broker {
@@ -195,7 +205,7 @@ pub async fn me(asked: Asked, (): ()) -> Result<Json<Me>, Problem> {
         username: asked.user(),
         display_name: None,
         email: None,
-        authorized_components: Vec::new(),
+        authorized_components: vec!["*".to_owned()],
         tenants: vec![default_tenant()],
         groups: Vec::new(),
         roles: Vec::new(),

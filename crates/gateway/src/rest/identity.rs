@@ -2,8 +2,9 @@
 //! searches find nobody but the default tenant, and changes are refused.
 
 use axum::http::Method;
+use skep_query::ListRequest;
 
-use super::asked::{Asked, Json};
+use super::asked::{Asked, Json, JsonText};
 use super::cluster::{Tenant, default_tenant};
 use super::problem::Problem;
 use super::routes::Route;
@@ -13,6 +14,8 @@ use crate::commands::DEFAULT_TENANT;
 answers! {
     /// A page of something that the cluster does not have.
     EmptyPage { items: Vec<Tenant>, page: PageInfo }
+    /// There are no authorizations: every client may do everything.
+    OwnAuthorizations { items: Vec<Tenant>, page: PageInfo, authorizations_enabled: bool }
     /// Where a page stands.
     PageInfo {
         total_items: u64,
@@ -36,8 +39,22 @@ async fn nobody(_: Asked, (): ()) -> Result<Json<EmptyPage>, Problem> {
     Ok(page(Vec::new()))
 }
 
-async fn tenants(_: Asked, (): ()) -> Result<Json<EmptyPage>, Problem> {
-    Ok(page(vec![default_tenant()]))
+/// Searches the client's own authorizations.
+pub async fn own_authorizations(_: Asked, (): ()) -> Result<Json<OwnAuthorizations>, Problem> {
+    let EmptyPage { items, page } = page(Vec::new()).0;
+    Ok(Json(OwnAuthorizations {
+        items,
+        page,
+        authorizations_enabled: false,
+    }))
+}
+
+async fn tenants(_: Asked, JsonText(body): JsonText) -> Result<String, Problem> {
+    let request = ListRequest::read(&body, &["key", "name", "tenantId"])?;
+    let tenant = serde_json::json!(default_tenant());
+    let matches = request.matches(&tenant, &["name", "tenantId"])?;
+    let row = tenant.as_object().filter(|_| matches).cloned();
+    Ok(request.page(Vec::from_iter(row))?)
 }
 
 async fn tenant(asked: Asked, (): ()) -> Result<Json<Tenant>, Problem> {

@@ -15,6 +15,7 @@ mod batches;
 mod brokers;
 mod clock;
 mod cluster;
+mod cluster_backups;
 mod cluster_variables;
 mod conditionals;
 mod decisions;
@@ -26,6 +27,7 @@ mod global_listeners;
 mod identity;
 mod instances;
 mod jobs;
+mod joins;
 mod live;
 mod messages;
 mod modification;
@@ -33,6 +35,7 @@ mod multipart;
 mod older;
 mod openapi;
 mod problem;
+mod rebalance;
 mod recovery;
 mod resources;
 mod restoration;
@@ -161,14 +164,16 @@ fn router(gateway: Arc<Gateway>, queries: Arc<dyn Queries>) -> Router {
     let refuse = |status: StatusCode, detail: &'static str| {
         async move |State(served): State<Served>, request: Request| {
             let request = match &served.console {
-                // The console's view at `/cluster` would answer these with its page.
-                Some(_) if request.uri().path().starts_with(whole_cluster::PREFIX) => request,
                 Some(console) => match console.answer(request).await {
                     Ok(answer) => return answer,
                     Err(request) => request,
                 },
                 None => request,
             };
+            let missing = missing_api(request.uri().path());
+            let detail = missing
+                .filter(|_| status == StatusCode::NOT_FOUND)
+                .unwrap_or(detail);
             let refused =
                 move |_, _, _| async move { Err(Problem::of_http(status, detail)) }.boxed();
             serve(served, request, None, refused).await
@@ -190,6 +195,22 @@ fn router(gateway: Arc<Gateway>, queries: Arc<dyn Queries>) -> Router {
             console: console.map(Arc::new),
             live: Arc::default(),
         })
+}
+
+/// The alternative to an API of Camunda that Skep does not have.
+fn missing_api(path: &str) -> Option<&'static str> {
+    match path.split('/').nth(1)? {
+        "v1" => Some(
+            "There is nothing at this path. The v1 APIs of Operate and Tasklist are not supported; GET /v2/openapi.json lists their successors",
+        ),
+        "physical-tenants" => {
+            Some("Physical tenants are not supported. Use the path without /physical-tenants/ID")
+        }
+        "actuator" => Some(
+            "There is nothing at this path. The management API has its own port, 9600 by default",
+        ),
+        _ => None,
+    }
 }
 
 type Answered = BoxFuture<'static, Result<Response, Problem>>;

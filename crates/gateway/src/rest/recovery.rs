@@ -1,15 +1,22 @@
-//! Restores of the running cluster. Clients of this API may not take the whole cluster back; whoever
-//! may use the management API can, at the same paths there.
+//! Recovery operations that this API refuses, with the alternative: restores, which only the
+//! management API starts, and history backups, which runtime backups include.
 
 use axum::http::Method;
 
 use super::asked::Asked;
+use super::dry_runs::DRY_RUN;
 use super::problem::Problem;
 use super::routes::Route;
 
 async fn refuse(_: Asked, (): ()) -> Result<(), Problem> {
     Err(Problem::forbidden(
-        "Only the management API restores a running cluster, at the same path of its own port (9600 by default), or with 'skep restore --cluster'",
+        "Only the management API restores a running cluster, at /v2/restore on its own port (9600 by default), or with 'skep restore --cluster'",
+    ))
+}
+
+async fn no_history(_: Asked, (): ()) -> Result<(), Problem> {
+    Err(Problem::forbidden(
+        "There are no separate history backups: runtime backups include the search index. Use /v2/backups/runtime",
     ))
 }
 
@@ -17,9 +24,31 @@ async fn refuse(_: Asked, (): ()) -> Result<(), Problem> {
 pub fn routes() -> Vec<Route> {
     let refused = |method, path, summary| Route {
         is_offered: false,
-        ..Route::new(method, path, summary, refuse)
+        ..Route::new(method, path, summary, refuse).queried(&[DRY_RUN])
+    };
+    let history = |method, path| Route {
+        is_offered: false,
+        ..Route::new(method, path, "Refused: history backups", no_history)
     };
     vec![
+        history(Method::GET, "/backups/history"),
+        history(Method::POST, "/backups/history"),
+        history(Method::GET, "/backups/history/{backupId}"),
+        history(Method::DELETE, "/backups/history/{backupId}"),
+        history(Method::GET, "/cluster/v2/backups/history"),
+        history(Method::POST, "/cluster/v2/backups/history"),
+        history(Method::GET, "/cluster/v2/backups/history/{backupId}"),
+        history(Method::DELETE, "/cluster/v2/backups/history/{backupId}"),
+        refused(
+            Method::PATCH,
+            "/cluster/v2/mode",
+            "Refused: change the mode",
+        ),
+        refused(
+            Method::POST,
+            "/cluster/v2/restore",
+            "Refused: restore the cluster",
+        ),
         refused(Method::PATCH, "/mode", "Refused: change the mode"),
         refused(Method::POST, "/restore", "Refused: restore the cluster"),
         refused(Method::GET, "/restore", "Refused: how far a restore is"),

@@ -4,9 +4,10 @@
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use serde_json::Value;
+use skep_protocol::FeatureLevel;
 
 use super::asked::{Answer, Asked, Json};
-use super::cluster::{Partition, partition};
+use super::cluster::{Partition, last_change, partition};
 use super::older::Older;
 use super::problem::Problem;
 use super::shape::{Schemas, answers};
@@ -16,6 +17,9 @@ use crate::rpc::topology::GATEWAY_VERSION;
 /// The beginning of these paths.
 pub const PREFIX: &str = "/cluster/v2/";
 
+/// The only physical tenant.
+pub const PHYSICAL_TENANT: &str = "default";
+
 const DOWN: &str = "DOWN";
 
 answers! {
@@ -23,6 +27,12 @@ answers! {
     ClusterStatus {
         /// `HEALTHY` if every partition has a leader and all its replicas, `DOWN` if none has a
         /// leader, otherwise `DEGRADED`.
+        status: &'static str,
+    }
+    /// Whether the last upgrade is complete.
+    UpgradeStatus {
+        /// `MIGRATED` at the highest feature level of this release, `MIGRATION_IN_PROGRESS` below
+        /// it, `UNKNOWN` while no partition has a leader.
         status: &'static str,
     }
     /// The cluster, as this gateway knows it.
@@ -45,7 +55,7 @@ answers! {
         physical_tenant_id: &'static str,
         partitions_count: u32,
         replication_factor: u32,
-        last_completed_change_id: &'static str,
+        last_completed_change_id: String,
         brokers: Vec<PhysicalTenantBroker>,
     }
     /// The replicas of a broker.
@@ -88,8 +98,20 @@ pub async fn status(asked: Asked, (): ()) -> Result<ClusterStatus, Problem> {
     Ok(ClusterStatus { status })
 }
 
+/// Gets the upgrade status.
+pub async fn upgrade(asked: Asked, (): ()) -> Result<Json<UpgradeStatus>, Problem> {
+    let operations = asked.gateway.config.operations.as_ref();
+    let status = match operations.and_then(|operations| operations.feature_level()) {
+        Some(level) if level >= FeatureLevel::LATEST => "MIGRATED",
+        Some(_) => "MIGRATION_IN_PROGRESS",
+        None => "UNKNOWN",
+    };
+    Ok(Json(UpgradeStatus { status }))
+}
+
 /// Gets the topology.
 pub async fn topology(asked: Asked, (): ()) -> Result<Json<ClusterTopology>, Problem> {
+    let last_completed_change_id = last_change(&asked).await;
     let topology = asked.gateway.brokers.topology();
     let brokers = topology.brokers().iter().map(|one| ClusterBroker {
         broker_id: one.node.0.to_string(),
@@ -107,10 +129,10 @@ pub async fn topology(asked: Asked, (): ()) -> Result<Json<ClusterTopology>, Pro
         cluster_size: topology.cluster_size(),
         gateway_version: GATEWAY_VERSION,
         physical_tenants: vec![PhysicalTenant {
-            physical_tenant_id: "default",
+            physical_tenant_id: PHYSICAL_TENANT,
             partitions_count: topology.partition_count(),
             replication_factor: topology.replication_factor(),
-            last_completed_change_id: "-1",
+            last_completed_change_id,
             brokers: replicas.collect(),
         }],
     }))

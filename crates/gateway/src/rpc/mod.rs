@@ -76,6 +76,17 @@ macro_rules! calls {
                 stream_jobs::open(&self.0, request)
             }
 
+            async fn topology(
+                &self,
+                request: Request<proto::TopologyRequest>,
+            ) -> Result<Response<proto::TopologyResponse>, Status> {
+                let mut response = Response::new(topology::topology(&self.0, request).await?);
+                // The versions in the message are those of the Zeebe API, which clients compare.
+                let version = tonic::metadata::MetadataValue::from_static(env!("CARGO_PKG_VERSION"));
+                response.metadata_mut().insert("skep-version", version);
+                Ok(response)
+            }
+
             $( async fn $call(
                 &self,
                 request: Request<proto::$request>,
@@ -110,5 +121,4 @@ calls! {
     deploy_process(DeployProcessRequest) -> DeployProcessResponse = resources::deploy_processes;
     delete_resource(DeleteResourceRequest) -> DeleteResourceResponse = resources::delete;
     deploy_resource(DeployResourceRequest) -> DeployResourceResponse = resources::deploy;
-    topology(TopologyRequest) -> TopologyResponse = topology::topology;
 }

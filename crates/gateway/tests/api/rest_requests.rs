@@ -111,7 +111,7 @@ async fn licence_and_client_have_all_their_fields() {
     assert_eq!(license.body, expected);
     let me = rest.call("GET", "/v2/authentication/me", "").await;
     let expected = json!({
-        "username": "anonymous", "displayName": null, "email": null, "authorizedComponents": [],
+        "username": "anonymous", "displayName": null, "email": null, "authorizedComponents": ["*"],
         "tenants": [{"tenantId": "<default>", "name": "Default", "description": null}], "groups": [], "roles": [],
         "salesPlanType": null, "c8Links": {}, "canLogout": false,
     });

@@ -24,6 +24,7 @@ mod jobs;
 mod json;
 mod listeners;
 mod model;
+mod purge;
 mod resources;
 mod subscriptions;
 mod user_tasks;
@@ -255,6 +256,7 @@ fn event_needs(intent: Intent) -> Need {
         | Intent::BatchOperationExecution(_)
         | Intent::BatchOperationPartitionLifecycle(_)
         | Intent::BatchOperationLifecycleManagement(_)
+        | Intent::Purge(_)
         | Intent::HistoryDeletion(_)
         | Intent::AgentInstance(_)
         | Intent::AgentHistory(_)
@@ -310,6 +312,7 @@ fn event(fold: &mut Fold, intent: Intent, value: &RecordValue) -> Result<()> {
         (Intent::DecisionRequirements(intent), RecordValue::DecisionRequirements(value)) => {
             resources::requirements(fold, intent, value)
         }
+        (Intent::Purge(intent), _) => purge::event(fold, intent),
         (Intent::Form(intent), RecordValue::Form(value)) => resources::form(fold, intent, value),
         (_, RecordValue::ProcessInstanceBusinessId(value)) => instances::named(fold, value),
         (Intent::Resource(intent), RecordValue::Resource(value)) => {

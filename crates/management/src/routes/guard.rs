@@ -31,51 +31,65 @@ const OF_PROCESS: [(&str, Endpoint); 7] = [
 ];
 
 /// Paths of the REST API that offer the operations of an endpoint.
-const OF_REST: [(&str, Endpoint); 4] = [
+const OF_REST: [(&str, Endpoint); 6] = [
+    ("/cluster/v2/backups", Endpoint::Backups),
     ("/cluster/v2/exporting", Endpoint::Exporting),
+    ("/cluster/v2/rebalance", Endpoint::Rebalance),
     ("/v2/backups", Endpoint::Backups),
     ("/v2/clock", Endpoint::Clock),
     ("/v2/exporting", Endpoint::Exporting),
 ];
 
+/// The protection of the management API.
+pub struct Protection {
+    /// Checks the credentials of operators; `None` if none are required.
+    pub operators: Option<Arc<Authenticator>>,
+    /// The exposed endpoints.
+    pub exposure: Exposure,
+    /// Endpoints that accept only requests that change nothing.
+    pub read_only: Vec<Endpoint>,
+}
+
 /// The checks of one HTTP port.
 struct Guard {
     /// Accepted host names; `None` for all.
     hosts: Option<AllowedHosts>,
-    /// Checks the credentials of operators; `None` if none are required.
-    operators: Option<Arc<Authenticator>>,
-    /// The endpoints on this port; `None` if it serves only the REST API.
-    exposure: Option<Exposure>,
-    /// Endpoints that accept only requests that change nothing.
-    read_only: Vec<Endpoint>,
+    protection: Protection,
+    /// `None` for a port that serves the management API.
+    rest: Option<RestPort>,
+}
+
+struct RestPort {
+    authenticates_clients: bool,
+    is_management_private: bool,
 }
 
 impl Api {
     /// The filter for a port that serves the management API.
-    pub fn guard(
-        hosts: Option<AllowedHosts>,
-        operators: Option<Arc<Authenticator>>,
-        exposure: Exposure,
-        read_only: Vec<Endpoint>,
-    ) -> Arc<dyn RequestFilter> {
+    pub fn guard(hosts: Option<AllowedHosts>, protection: Protection) -> Arc<dyn RequestFilter> {
         Arc::new(Guard {
             hosts,
-            operators,
-            exposure: Some(exposure),
-            read_only,
+            protection,
+            rest: None,
         })
     }
 
-    /// The filter for the REST API's own port. With `operators`, only they may change backups.
+    /// The filter for the REST API's own port. The management API is private if its address or its
+    /// client certificates keep out hosts that can reach this port.
     pub fn guard_of_rest(
         hosts: Option<AllowedHosts>,
-        operators: Option<Arc<Authenticator>>,
+        protection: Protection,
+        authenticates_clients: bool,
+        is_management_private: bool,
     ) -> Arc<dyn RequestFilter> {
+        let rest = Some(RestPort {
+            authenticates_clients,
+            is_management_private,
+        });
         Arc::new(Guard {
             hosts,
-            operators,
-            exposure: None,
-            read_only: Vec::new(),
+            protection,
+            rest,
         })
     }
 }
@@ -92,11 +106,9 @@ impl RequestFilter for Guard {
         }
         let path = head.uri.path();
         let of_rest = find(&OF_REST, path);
-        let Some(exposure) = &self.exposure else {
-            // An open REST API must not be a way to delete backups, or to block them by a high id.
-            let changes = of_rest == Some(Endpoint::Backups) && !head.method.is_safe();
-            return changes.then(|| self.unauthenticated(head, from)).flatten();
-        };
+        if let Some(port) = &self.rest {
+            return self.of_rest(port, of_rest?, head, from);
+        }
         let route = ROUTES.iter().find(|route| route.matches(path));
         let own = route
             .and_then(|route| route.endpoint)
@@ -109,13 +121,40 @@ impl RequestFilter for Guard {
             return None;
         }
         self.unauthenticated(head, from)
-            .or_else(|| self.restricted(exposure, own.or(of_rest)?, &head.method))
+            .or_else(|| self.restricted(own.or(of_rest)?, &head.method))
     }
 }
 
 impl Guard {
+    fn of_rest(
+        &self,
+        port: &RestPort,
+        endpoint: Endpoint,
+        head: &Parts,
+        from: SocketAddr,
+    ) -> Option<Response> {
+        match endpoint {
+            _ if head.method.is_safe() => None,
+            // Test mode is what allows a change of the clock.
+            Endpoint::Clock => None,
+            Endpoint::Backups if port.authenticates_clients => None,
+            // An open REST API must not be a way to delete backups, or to block them by a high id.
+            Endpoint::Backups => self.unauthenticated(head, from),
+            _ if port.is_management_private => {
+                let text = format!(
+                    "The management API is restricted by its address or by client certificates. Use /actuator/{} on the management port",
+                    endpoint.name()
+                );
+                Some(refuse(StatusCode::FORBIDDEN, &text))
+            }
+            _ => self
+                .unauthenticated(head, from)
+                .or_else(|| self.restricted(endpoint, &head.method)),
+        }
+    }
+
     fn unauthenticated(&self, head: &Parts, from: SocketAddr) -> Option<Response> {
-        let operators = self.operators.as_ref()?;
+        let operators = self.protection.operators.as_ref()?;
         let given = head
             .headers
             .get(header::AUTHORIZATION)
@@ -135,19 +174,14 @@ impl Guard {
         Some(response)
     }
 
-    fn restricted(
-        &self,
-        exposure: &Exposure,
-        endpoint: Endpoint,
-        method: &Method,
-    ) -> Option<Response> {
-        if !exposure.has(endpoint) {
+    fn restricted(&self, endpoint: Endpoint, method: &Method) -> Option<Response> {
+        if !self.protection.exposure.has(endpoint) {
             return Some(refuse(
                 StatusCode::NOT_FOUND,
                 "There is nothing at this path",
             ));
         }
-        (self.read_only.contains(&endpoint) && !method.is_safe()).then(|| {
+        (self.protection.read_only.contains(&endpoint) && !method.is_safe()).then(|| {
             let name = endpoint.name();
             let text = format!("The endpoint is read-only; see management.endpoint.{name}.access");
             refuse(StatusCode::METHOD_NOT_ALLOWED, &text)

@@ -177,6 +177,7 @@ impl Activity {
             activity.count(event, &mut remembered.job_types);
             activity.measure(event, time, &mut remembered.ages);
             match event.intent {
+                Intent::Purge(_) => remembered.open_incidents = OpenIncidents::default(),
                 Intent::Incident(IncidentIntent::Created) => remembered.open_incidents.created(),
                 Intent::Incident(IncidentIntent::Resolved) => {
                     remembered.open_incidents.resolved(event.key);

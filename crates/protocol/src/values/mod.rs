@@ -21,6 +21,7 @@ mod job;
 mod message;
 mod operations;
 mod process_instance;
+mod purge;
 mod resource;
 mod user_task;
 mod variable;
@@ -43,6 +44,7 @@ pub use job::*;
 pub use message::*;
 pub use operations::*;
 pub use process_instance::*;
+pub use purge::*;
 pub use resource::*;
 pub use user_task::*;
 pub use variable::*;
@@ -109,7 +111,7 @@ record_values! {
     AdHocSubProcessInstruction(AdHocSubProcessInstruction),
     ConditionalSubscription(ConditionalSubscription), ConditionalEvaluation(ConditionalEvaluation),
     Resource(Resource), ProcessInstanceBusinessId(ProcessInstanceBusinessId),
-    BufferedCommand(BufferedCommand), Document(StoredDocument),
+    BufferedCommand(BufferedCommand), Document(StoredDocument), Purge(Purge),
     ClusterVariable(ClusterVariable), Expression(Expression), SecretReference(SecretReference),
     AsyncRequest(AsyncRequest), GlobalListener(GlobalListener), GlobalListenerBatch(GlobalListenerBatch),
     AgentInstance(AgentInstance), AgentHistory(AgentHistory),

@@ -109,10 +109,7 @@ fn ids_stay_above_existing_backups_and_skip_deleted_ones() {
     assert_eq!(latest["checkpointId"], 3);
     assert!(latest["firstLogPosition"].is_i64(), "{state}");
     // The console has a view at `/cluster`, which must not answer for the API.
-    assert_eq!(
-        request(port, "GET", "/cluster/v2/backups/runtime", "").0,
-        404
-    );
+    assert_eq!(request(port, "GET", "/cluster/v2/backups/none", "").0, 404);
 }
 
 #[test]

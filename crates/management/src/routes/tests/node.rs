@@ -176,6 +176,7 @@ impl Fake {
                 log_bytes: 7,
                 ..BrokerReport::default()
             }),
+            Request::GetPurgeStatus(_) => Response::GetPurgeStatus(None),
             Request::GetCluster(_) => Response::GetCluster(vec![ClusterBroker {
                 id: 1,
                 state: "ACTIVE".to_owned(),

@@ -1,0 +1,26 @@
+//! Java exporters that are skipped instead of refused.
+
+use super::{ExporterValues, Source};
+use crate::patterns::EXPORTERS;
+
+/// Camunda's exporters that only feed its searches, which the built-in index answers here.
+const SEARCH_CLASSES: [&str; 2] = [
+    "io.camunda.exporter.rdbms.RdbmsExporter",
+    "io.camunda.exporter.CamundaExporter",
+];
+
+/// Whether an exporter has one of those classes.
+pub(crate) fn feeds_searches(values: &ExporterValues) -> bool {
+    let class = values.get("classname");
+    class.is_some_and(|class| SEARCH_CLASSES.contains(&class.trim()))
+}
+
+/// Warnings about the exporters that are skipped.
+pub(crate) fn warnings(source: &Source) -> Vec<String> {
+    let all = EXPORTERS
+        .iter()
+        .flat_map(|prefix| source.exporters(prefix).unwrap_or_default());
+    all.filter(|(_, values)| feeds_searches(values))
+        .map(|(id, _)| format!("the exporter '{id}' is ignored: nothing is written to its database, and searches use the built-in index"))
+        .collect()
+}
