@@ -10,7 +10,8 @@ export function isKey(text: string): boolean {
   return /^\d+$/.test(text) && text.length >= KEY_DIGITS_MIN && text.length <= 19;
 }
 
-const hasWildcards = (text: string) => /[*?]/.test(text);
+/** Whether a text contains `*` or `?`. */
+export const hasWildcards = (text: string) => /[*?]/.test(text);
 
 /** The condition for a text, in which * and ? stand for letters. */
 export function condition(text: string): unknown {
@@ -28,19 +29,44 @@ export function jsonTexts(text: string): string[] {
   }
 }
 
-/** The condition for the value of a variable, which the API has as JSON. */
-export function valueCondition(text: string): unknown {
-  if (text === "*") return { $exists: true };
-  if (hasWildcards(text)) {
-    // In a pattern, a backslash makes the next character an ordinary one.
-    const pattern = JSON.stringify(text).replaceAll("\\", "\\\\");
-    return { $like: pattern };
-  }
-  return { $in: jsonTexts(text) };
+/** A typed text as a pattern: wildcards keep their meaning, a backslash does not. */
+export const pattern = (text: string) => text.replaceAll("\\", "\\\\");
+
+const COMPARISONS: Record<string, string> = { ">": "$gt", ">=": "$gte", "<": "$lt", "<=": "$lte" };
+
+/** A condition on a variable, such as `customer.age>=18`. */
+export interface VariableCondition {
+  path: string;
+  operator: string;
+  operand: string;
 }
 
-/** The condition for `name=value`. */
-export function ofVariable(text: string): { name: string; value: unknown } {
-  const [name = "", ...value] = text.split("=");
-  return { name: name.trim(), value: valueCondition(value.join("=").trim()) };
+/** Parses a condition on a variable; a string is the reason why it is invalid. */
+export function parseVariable(text: string): VariableCondition | string {
+  const parts = text.match(/^([^=<>]+?)(!=|[<>=]=?)(.*)$/s)?.map((part) => part.trim());
+  const [, path, operator, operand = ""] = parts ?? [];
+  if (!path || !operator) return "A variable needs a name, = and a value, such as orderId=4711.";
+  if (COMPARISONS[operator] && !/^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d{1,9})?$/i.test(operand)) {
+    return `Only numbers can be compared with ${operator}, as in ${path}${operator}5000.`;
+  }
+  return { path, operator: operator === "==" ? "=" : operator, operand };
+}
+
+function valueCondition({ path, operator, operand }: VariableCondition): unknown {
+  const comparison = COMPARISONS[operator];
+  if (comparison) return { [comparison]: operand };
+  const isEqual = operator === "=";
+  if (operand === "*") return { $exists: isEqual };
+  const texts = jsonTexts(operand);
+  // JSON is compared exactly. Without a name, a number may also be a field of an object.
+  const isExact = texts[0] !== JSON.stringify(operand) && (path !== "*" || /^["{[]/.test(operand));
+  if (isExact) return { [isEqual ? "$in" : "$notIn"]: texts };
+  return { [isEqual ? "$matches" : "$notMatches"]: pattern(operand) };
+}
+
+/** The API's condition for `name=value` or a comparison. An invalid one matches nothing. */
+export function ofVariable(text: string): { path: string; value: unknown } {
+  const parsed = parseVariable(text);
+  if (typeof parsed === "string") return { path: text, value: { $in: [] } };
+  return { path: parsed.path, value: valueCondition(parsed) };
 }

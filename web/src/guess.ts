@@ -1,9 +1,12 @@
 // What a text in the search box can mean: a key, an id, a value or a part of an error. Each guess is
 // a search, and says where its hits are shown.
 
-import { isKey, jsonTexts, ofVariable } from "./conditions.ts";
+import { hasWildcards, isKey, ofVariable, pattern } from "./conditions.ts";
+import { readLine } from "./parse-words.ts";
+import { instanceFilter, instanceWords, type Word, withWords } from "./words.ts";
 
-type Item = Record<string, string | null>;
+/** An item of any search. */
+export type Item = Record<string, string | null>;
 
 /** Something that was found. */
 export interface Hit {
@@ -20,6 +23,8 @@ export interface Guess {
   filter: Record<string, unknown>;
   /** The text is the whole of what was looked for, so a single hit is what was meant. */
   isExact: boolean;
+  /** It looks up a key, which is quick and unambiguous. */
+  isByKey?: boolean;
   hit: (item: Item) => Hit;
   /** The address of a list with all of them. */
   all?: string;
@@ -28,7 +33,10 @@ export interface Guess {
 const list = (path: string, query: Record<string, string>) =>
   `/${path}?${new URLSearchParams(query)}`;
 const instanceAt = (item: Item) => `/instances/${item.processInstanceKey}`;
-const inInstance = (item: Item) => `in ${item.processDefinitionId} ${item.processInstanceKey}`;
+const inInstance = (item: Item) =>
+  [item.processDefinitionName || item.processDefinitionId, item.businessId, item.processInstanceKey]
+    .filter(Boolean)
+    .join(" · ");
 
 const instance = (item: Item): Hit => ({
   title: item.processDefinitionName || item.processDefinitionId || "",
@@ -41,20 +49,27 @@ export function guesses(given: string): Guess[] {
   // Exported keys have a tab behind them, and texts are often copied with their quotes.
   const text = given.trim();
   if (!text) return [];
-  const [name] = text.split("=");
-  if (name && name !== text && !/\s/.test(name.trim())) return [ofValue(text)];
   if (/^\d{10,19}-\d+$/.test(text)) return [ofEvaluation("decisionEvaluationInstanceKey", text)];
-  return [...(isKey(text) ? ofKey(text) : []), ...ofText(text)];
+  if (isKey(text)) return [...ofKey(text), ...ofText(text)];
+  const words = readLine(text, instanceWords);
+  const plain = text.match(/^"([^"]+)"$/)?.[1] ?? text;
+  if (typeof words === "string" || words.every(({ name }) => name === "text")) return ofText(plain);
+  const isVariable = words.every(({ name }) => name === "variable");
+  const title = isVariable ? "Instances with this variable" : "Instances matching this filter";
+  const filtered = ofWords(title, words, isVariable);
+  // An error message can look like a filter.
+  return isVariable && !/\s/.test(text) ? [filtered] : [filtered, ...ofText(plain)];
 }
 
-function ofValue(text: string): Guess {
+/** The instances that the list shows for these words. */
+function ofWords(title: string, words: Word[], isExact: boolean): Guess {
   return {
-    title: "Instances with this variable",
+    title,
     path: "/process-instances",
-    filter: { variables: [ofVariable(text)] },
-    isExact: !/[*?]/.test(text),
+    filter: instanceFilter(words, new Date()),
+    isExact,
     hit: instance,
-    all: list("instances", { variable: text }),
+    all: `/instances?${withWords(new URLSearchParams(), words, instanceWords)}`,
   };
 }
 
@@ -65,6 +80,7 @@ function ofEvaluation(field: string, key: string): Guess {
     path: "/decision-instances",
     filter: { [field]: key },
     isExact: true,
+    isByKey: true,
     hit: (item) => ({
       title: item.decisionDefinitionName || item.decisionDefinitionId || key,
       about: item.evaluationFailure || item.result || "",
@@ -86,6 +102,7 @@ function ofKey(key: string): Guess[] {
     path,
     filter: { [field]: key },
     isExact: true,
+    isByKey: true,
     hit: (item) => ({
       title: key,
       about: inInstance(item),
@@ -113,7 +130,6 @@ function ofKey(key: string): Guess[] {
     })),
     guess("Variable", "/variables", "variableKey", (item) => ({
       title: item.name || key,
-      about: `in ${item.processInstanceKey}`,
     })),
     guess("Process", "/process-definitions", "processDefinitionKey", definition),
     guess("Decision", "/decision-definitions", "decisionDefinitionKey", decision),
@@ -155,67 +171,79 @@ const decision = (item: Item): Hit => ({
   }),
 });
 
-const escaped = (text: string) => text.replace(/[\\*?]/g, "\\$&");
+/** Characters of a value that a hit shows. */
+const EXCERPT = 120;
+
+/** The part of a long value around the text that was found. */
+function excerpt(value: string, text: string): string {
+  if (value.length <= EXCERPT) return value;
+  const at = value.toLowerCase().indexOf(text.replaceAll("*", "").toLowerCase());
+  const from = Math.max(0, at - EXCERPT / 3);
+  const to = from + EXCERPT;
+  return `${from > 0 ? "…" : ""}${value.slice(from, to)}${to < value.length ? "…" : ""}`;
+}
+
+function ofValue(title: string, text: string): Guess {
+  return {
+    title,
+    path: "/variables",
+    filter: { value: ofVariable(`*= ${text}`).value },
+    isExact: !hasWildcards(text),
+    hit: (item) => ({
+      title: `${item.name} = ${excerpt(item.value ?? "", text)}`,
+      about: inInstance(item),
+      address: instanceAt(item),
+    }),
+    all: list("instances", { variable: `*=${text}` }),
+  };
+}
+
+function ofDefinition(title: string, kind: "process" | "decision", text: string): Guess {
+  const like = { $ilike: pattern(text) };
+  return {
+    title,
+    path: `/${kind}-definitions`,
+    filter: { $or: [{ [`${kind}DefinitionId`]: like }, { name: like }], isLatestVersion: true },
+    isExact: !hasWildcards(text),
+    hit: kind === "process" ? definition : decision,
+  };
+}
 
 function ofText(text: string): Guess[] {
-  const part = `*${escaped(text)}*`;
-  const instances = { path: "/process-instances", isExact: true, hit: instance };
+  const part = `*${text}*`;
+  const ofWord = (title: string, name: string, value: string) =>
+    ofWords(title, [{ name, value }], !hasWildcards(value));
+  const like = { $ilike: pattern(text) };
   return [
+    ofDefinition("Processes", "process", text),
+    ofDefinition("Processes with a similar name", "process", part),
+    ofDefinition("Decisions", "decision", text),
+    ofDefinition("Decisions with a similar name", "decision", part),
+    ofWord("Instances with this business id", "business", text),
+    ofWord("Instances with a similar business id", "business", part),
+    ofValue("Variables with this value", text),
+    ofValue("Variables containing this text", part),
+    ofWord("Instances at this element", "at", text),
+    ofWord("Instances at a similar element", "at", part),
     {
-      title: "Processes",
-      path: "/process-definitions",
-      filter: { processDefinitionId: text, isLatestVersion: true },
-      isExact: true,
-      hit: definition,
-    },
-    {
-      title: "Processes with such a name",
-      path: "/process-definitions",
-      filter: { name: { $like: part }, isLatestVersion: true },
+      title: "Finished elements",
+      path: "/element-instances",
+      filter: {
+        $or: [{ elementId: like }, { elementName: { $ilike: pattern(part) } }],
+        state: { $neq: "ACTIVE" },
+        type: { $neq: "PROCESS" },
+      },
       isExact: false,
-      hit: definition,
-    },
-    {
-      title: "Decisions",
-      path: "/decision-definitions",
-      filter: { decisionDefinitionId: text, isLatestVersion: true },
-      isExact: true,
-      hit: decision,
-    },
-    {
-      title: "Decisions with such a name",
-      path: "/decision-definitions",
-      filter: { name: { $like: part }, isLatestVersion: true },
-      isExact: false,
-      hit: decision,
-    },
-    {
-      ...instances,
-      title: "Instances with this business id",
-      filter: { businessId: text },
-      all: list("instances", { business: text }),
-    },
-    {
-      title: "Variables with this value",
-      path: "/variables",
-      filter: { value: { $in: [...jsonTexts(text), ...unquoted(text)] } },
-      isExact: true,
       hit: (item) => ({
-        title: `${item.name} = ${item.value}`,
-        about: `in ${item.processInstanceKey}`,
-        address: instanceAt(item),
+        title: item.elementName || text,
+        about: inInstance(item),
+        address: `${instanceAt(item)}?${new URLSearchParams({ element: item.elementId ?? "" })}`,
       }),
-    },
-    {
-      ...instances,
-      title: "Instances at this element",
-      filter: { elementId: text, elementInstanceState: "ACTIVE" },
-      all: list("instances", { element: text }),
     },
     {
       title: "Instances that wait for a message with this key",
       path: "/message-subscriptions",
-      filter: { correlationKey: text, messageSubscriptionState: "CREATED" },
+      filter: { correlationKey: like, messageSubscriptionState: "CREATED" },
       isExact: true,
       hit: (item) => ({
         title: item.messageName || text,
@@ -223,16 +251,11 @@ function ofText(text: string): Guess[] {
         address: instanceAt(item),
       }),
     },
+    ofWord("Instances with this tag", "tag", text),
     {
-      ...instances,
-      title: "Instances with this tag",
-      filter: { tags: [text] },
-      all: list("instances", { tag: text }),
-    },
-    {
-      title: "Incidents that say so",
+      title: "Incidents with this message",
       path: "/incidents",
-      filter: { errorMessage: { $like: part }, state: "ACTIVE" },
+      filter: { errorMessage: { $ilike: pattern(part) }, state: "ACTIVE" },
       isExact: false,
       hit: (item) => ({
         title: item.errorMessage || "",
@@ -242,12 +265,6 @@ function ofText(text: string): Guess[] {
       all: list("incidents", { error: text }),
     },
   ];
-}
-
-/** `"4711"` with its quotes also stands for the number. */
-function unquoted(text: string): string[] {
-  const inside = text.match(/^"(.*)"$/)?.[1];
-  return inside && /^-?\d+(\.\d+)?$/.test(inside) ? [inside] : [];
 }
 
 /** Where a search leads at once: the only thing that the text is the whole of. */

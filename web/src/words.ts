@@ -1,7 +1,7 @@
 // Filters as words that people read and type, such as `process:order`, `stuck` and `orderId=4711`:
 // how they stand in an address, and what they ask the REST API for. No browser is needed here.
 
-import { condition, isKey, ofVariable } from "./conditions.ts";
+import { condition, hasWildcards, ofVariable, parseVariable, pattern } from "./conditions.ts";
 import { moment, withZone } from "./moments.ts";
 
 /** One condition: `{ name: "process", value: "order" }`. */
@@ -41,6 +41,7 @@ const whole = expected("a whole number")((value) => /^\d{1,9}$/.test(value));
 
 const states: Record<string, Filter> = {
   stuck: { state: "ACTIVE", hasIncident: true },
+  incident: { state: "ACTIVE", hasIncident: true },
   running: { state: "ACTIVE", hasIncident: false },
   active: { state: "ACTIVE" },
   suspended: { state: "SUSPENDED" },
@@ -48,10 +49,37 @@ const states: Record<string, Filter> = {
   cancelled: { state: "TERMINATED" },
 };
 const ended = new Set(["completed", "cancelled"]);
+const synonyms = new Map([
+  ["incidents", "incident"],
+  ["canceled", "cancelled"],
+  ["terminated", "cancelled"],
+]);
 
-const process: Meaning = { name: "process", about: "Id of its process", example: "order" };
+/** The state that a text names, in any case. */
+export function stateOf(text: string): string | undefined {
+  const name = text.toLowerCase();
+  return Object.hasOwn(states, name) ? name : synonyms.get(name);
+}
+
+const process: Meaning = { name: "process", about: "Process id or name", example: "order" };
 const cause: Meaning = { name: "cause", about: "Number of a cause", example: "7c41d09e" };
 const error: Meaning = { name: "error", about: "Part of the message", example: "card is empty" };
+const at: Meaning = {
+  name: "at",
+  about: "Element name or id, in any case",
+  example: "Collect money",
+};
+const text: Meaning = {
+  name: "text",
+  about: "Name, business id, value or error",
+  example: "Eva Novak",
+};
+const business: Meaning = { name: "business", about: "Business id", example: "A-4711" };
+const variable: Meaning = {
+  name: "variable",
+  about: "Variable value or comparison",
+  example: "orderId=4711",
+};
 const from = { example: "2h", fault: time, exact: withZone, isSingle: true };
 const until = { example: "2026-12-24", fault: time, exact: withZone, isSingle: true };
 
@@ -60,7 +88,7 @@ export const instanceWords: readonly Meaning[] = [
   process,
   {
     name: "state",
-    about: "How it is",
+    about: "Instance state",
     example: "stuck",
     values: Object.keys(states),
     fault: (value) =>
@@ -68,18 +96,20 @@ export const instanceWords: readonly Meaning[] = [
         ? undefined
         : `There is no state “${value}”, but ${Object.keys(states).join(", ")}.`,
   },
-  { name: "element", about: "Where it is, or was if it has ended", example: "collect-money" },
-  { name: "variable", about: "A variable and its value", example: "orderId=4711" },
+  { name: "element", about: "Element id", example: "collect-money" },
+  at,
+  variable,
+  text,
   { ...from, name: "after", about: "Started since then" },
   { ...until, name: "before", about: "Started before then" },
   { ...from, name: "since", about: "Has an incident that began since then" },
   { ...until, name: "until", about: "Has an incident that began before then" },
   error,
-  { name: "business", about: "Business id", example: "A-4711" },
+  business,
   { name: "tag", about: "Tag", example: "vip" },
   { name: "version", about: "Version of its process", example: "3", fault: whole },
   { name: "parent", about: "Key of the instance that called it", example: "2251…", fault: key },
-  { name: "key", about: "Its own key", example: "2251…", fault: key },
+  { name: "key", about: "Instance key", example: "2251…", fault: key },
   cause,
   { name: "operation", about: "Changed by this operation", example: "2251…", fault: key },
 ];
@@ -87,8 +117,12 @@ export const instanceWords: readonly Meaning[] = [
 /** The words for incidents. */
 export const incidentWords: readonly Meaning[] = [
   process,
-  { name: "element", about: "Where it happened", example: "collect-money" },
+  { name: "element", about: "Element id", example: "collect-money" },
+  at,
   { ...error, isSingle: true },
+  business,
+  variable,
+  text,
   { ...from, name: "after", about: "Happened since then" },
   { ...until, name: "before", about: "Happened before then" },
   { name: "instance", about: "Key of its instance", example: "2251…", fault: key },
@@ -100,7 +134,7 @@ export function wordsOf(query: URLSearchParams, meanings: readonly Meaning[]): W
   const known = new Set(meanings.map((meaning) => meaning.name));
   return [...query]
     .filter(([name, value]) => known.has(name) && value !== "")
-    .map(([name, value]) => ({ name, value }));
+    .map(([name, value]) => ({ name, value: (name === "state" && stateOf(value)) || value }));
 }
 
 /** What an address may have besides words. */
@@ -117,7 +151,7 @@ export function faultIn(query: URLSearchParams, meanings: readonly Meaning[]): s
       return `The address has “${name}” several times, but only one can hold.`;
     }
     if (!meaning && !others.has(name)) return `The address has “${name}”, which no filter knows.`;
-    const word = meaning && value ? checked(meaning, value) : undefined;
+    const word = meaning && checked(meaning, value);
     if (typeof word === "string") return word;
   }
   return undefined;
@@ -153,32 +187,13 @@ export function typed({ name, value }: Word): string {
   return `${name}:${value}`;
 }
 
-/** What somebody has typed, as a word, or why it cannot be one. */
-export function read(text: string, meanings: readonly Meaning[]): Word | string {
-  const given = text.trim();
-  const meaning = (name: string) => meanings.find((known) => known.name === name);
-  const colon = given.match(/^(\w+):\s*(.*)$/s);
-  const named = colon && meaning(colon[1]?.toLowerCase() ?? "");
-  if (named) return checked(named, colon[2] ?? "");
-  if (/^[^\s=]+\s*=/.test(given) && meaning("variable")) {
-    const [name, ...value] = given.split("=");
-    return { name: "variable", value: `${name?.trim()}=${value.join("=").trim()}` };
-  }
-  const state = meaning("state");
-  if (state?.values?.includes(given.toLowerCase()))
-    return { name: "state", value: given.toLowerCase() };
-  if (isKey(given)) return { name: meaning("key") ? "key" : "instance", value: given };
-  if (/\s/.test(given)) return { name: "error", value: given };
-  return checked(process, given);
-}
-
-function checked(meaning: Meaning, given: string): Word | string {
-  const value = meaning.name === "state" ? given.toLowerCase() : given;
+/** The word with this value, or the reason why it is invalid. */
+export function checked(meaning: Meaning, given: string): Word | string {
+  const value = (meaning.name === "state" && stateOf(given)) || given;
   if (!value)
     return `What should ${meaning.name} be? For example ${meaning.name}:${meaning.example}`;
-  if (meaning.name === "variable" && !/^[^=]+=/.test(value)) {
-    return "A variable needs a name, = and a value, such as orderId=4711.";
-  }
+  const parsed = meaning === variable && parseVariable(value);
+  if (typeof parsed === "string") return parsed;
   const fault = meaning.fault?.(value);
   return fault ?? { name: meaning.name, value: meaning.exact?.(value) ?? value };
 }
@@ -186,47 +201,73 @@ function checked(meaning: Meaning, given: string): Word | string {
 const valuesOf = (words: readonly Word[], name: string) =>
   words.filter((word) => word.name === name).map((word) => word.value);
 
-/** Values of which one has to fit. */
-function anyOf(values: string[]): unknown {
-  return values.length === 1 ? condition(values[0] ?? "") : { $in: values };
+const anyCase = (value: string) => ({ $ilike: pattern(value) });
+
+/** The alternatives for a field that has one of these ids, which may contain wildcards. */
+function ids(field: string, values: string[]): Filter[] {
+  if (values.length > 1 && !values.some(hasWildcards)) return [{ [field]: { $in: values } }];
+  return values.map((value) => ({ [field]: condition(value) }));
+}
+
+/** A filter in which one alternative of each list holds. An empty list is a word not given. */
+function allOf(lists: Filter[][]): Filter {
+  const choices = lists.filter((list) => list.length > 1).map(($or) => ({ $or }));
+  const single = lists.filter((list) => list.length === 1).flat();
+  return Object.assign({}, ...single, choices.length > 1 ? { $and: choices } : choices[0]);
+}
+
+/** The alternatives for the words that instances and incidents share. */
+function common(words: readonly Word[], ofElement: Filter): Filter[][] {
+  const given = (name: string) => valuesOf(words, name);
+  const elements = [
+    ...ids("elementId", given("element")),
+    ...given("at").flatMap((name) => [
+      { elementId: anyCase(name) },
+      { elementName: anyCase(name) },
+    ]),
+  ];
+  const anywhere = (value: string): Filter[] => [
+    { processDefinitionId: anyCase(value) },
+    { processDefinitionName: anyCase(`*${value}*`) },
+    { businessId: anyCase(value) },
+    { errorMessage: anyCase(`*${value}*`) },
+    { elementId: anyCase(value), ...ofElement },
+    { elementName: anyCase(`*${value}*`), ...ofElement },
+    { variables: [{ path: "*", value: { $matches: pattern(value) } }] },
+  ];
+  return [
+    ids("processDefinitionId", given("process")),
+    elements.map((element) => ({ ...element, ...ofElement })),
+    given("error").map((part) => ({ errorMessage: anyCase(`*${part}*`) })),
+    given("business").map((id) => ({ businessId: anyCase(id) })),
+    given("variable").length > 0 ? [{ variables: given("variable").map(ofVariable) }] : [],
+    ...given("text").map(anywhere),
+  ];
 }
 
 /** The filter of a search for process instances. */
 export function instanceFilter(words: readonly Word[], now: Date): Filter {
-  const filter: Filter = {};
   const given = (name: string) => valuesOf(words, name);
-  const set = (name: string, field: string) => {
-    if (given(name).length > 0) filter[field] = anyOf(given(name));
-  };
-  // Words of one name are alternatives.
-  const alternatives: Filter[][] = [];
-  const processes = given("process");
-  if (processes.length > 1 && processes.some((id) => /[*?]/.test(id))) {
-    alternatives.push(processes.map((id) => ({ processDefinitionId: condition(id) })));
-  } else set("process", "processDefinitionId");
   const asked = given("state").flatMap((name): Filter[] => (states[name] ? [states[name]] : []));
-  if (asked.length === 1) Object.assign(filter, asked[0]);
-  else if (asked.length > 1) alternatives.push(asked);
-  if (alternatives.length > 0) filter.$or = product(alternatives);
-
-  set("element", "elementId");
-  const hasEnded = given("state").length > 0 && given("state").every((name) => ended.has(name));
-  if (filter.elementId && !hasEnded) {
-    filter.elementInstanceState = "ACTIVE";
-    const ofIncidents = ["cause", "error", "since", "until"].flatMap(given);
-    if (ofIncidents.length > 0 || filter.hasIncident === true)
-      filter.hasElementInstanceIncident = true;
-  }
-  set("cause", "incidentCause");
-  if (given("error").length > 0) filter.errorMessage = phrases(given("error"));
-  set("business", "businessId");
-  set("parent", "parentProcessInstanceKey");
-  set("key", "processInstanceKey");
-  set("operation", "batchOperationKey");
+  const hasEnded = asked.length > 0 && given("state").every((name) => ended.has(name));
+  const isIncident =
+    ["cause", "error", "since", "until"].flatMap(given).length > 0 ||
+    (asked.length > 0 && asked.every((state) => state.hasIncident));
+  const current = {
+    elementInstanceState: "ACTIVE",
+    ...(isIncident && { hasElementInstanceIncident: true }),
+  };
+  const filter = allOf([
+    ...common(words, hasEnded ? {} : current),
+    asked,
+    ids("incidentCause", given("cause")),
+    ids("parentProcessInstanceKey", given("parent")),
+    ids("processInstanceKey", given("key")),
+    ids("batchOperationKey", given("operation")),
+  ]);
   const versions = given("version").map(Number);
   if (versions.length > 0) filter.processDefinitionVersion = { $in: versions };
   if (given("tag").length > 0) filter.tags = given("tag");
-  if (given("variable").length > 0) filter.variables = given("variable").map(ofVariable);
   setTimes(filter, "startDate", words, now);
   setTimes(filter, "incidentCreationTime", words, now, ["since", "until"]);
   return filter;
@@ -234,26 +275,14 @@ export function instanceFilter(words: readonly Word[], now: Date): Filter {
 
 /** The filter of a search for incidents that are open. */
 export function incidentFilter(words: readonly Word[], now: Date): Filter {
-  const filter: Filter = { state: "ACTIVE" };
-  const fields = {
-    process: "processDefinitionId",
-    element: "elementId",
-    cause: "cause",
-    instance: "processInstanceKey",
-  };
-  for (const [name, field] of Object.entries(fields)) {
-    const values = valuesOf(words, name);
-    if (values.length > 0) filter[field] = anyOf(values);
-  }
-  const parts = valuesOf(words, "error");
-  // Here the whole message is compared, so a part of it needs wildcards.
-  if (parts[0]) filter.errorMessage = { $like: /[*?]/.test(parts[0]) ? parts[0] : `*${parts[0]}*` };
+  const filter = allOf([
+    [{ state: "ACTIVE" }],
+    ...common(words, {}),
+    ids("cause", valuesOf(words, "cause")),
+    ids("processInstanceKey", valuesOf(words, "instance")),
+  ]);
   setTimes(filter, "creationTime", words, now);
   return filter;
-}
-
-function phrases(values: string[]): unknown {
-  return values.length === 1 ? values[0] : { $in: values };
 }
 
 function setTimes(
@@ -267,14 +296,6 @@ function setTimes(
   const $gte = from && moment(from, now)?.toISOString();
   const $lt = until && moment(until, now)?.toISOString();
   if ($gte || $lt) filter[field] = { ...($gte && { $gte }), ...($lt && { $lt }) };
-}
-
-/** One of each list, in all combinations. */
-function product(lists: Filter[][]): Filter[] {
-  return lists.reduce<Filter[]>(
-    (all, list) => all.flatMap((one) => list.map((other) => ({ ...one, ...other }))),
-    [{}],
-  );
 }
 
 /** The words for the instances that have these incidents. */

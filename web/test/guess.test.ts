@@ -16,9 +16,9 @@ test("a key can be that of anything", () => {
 
 test("a value is found as a number and as a text", () => {
   const values = (text: string) => guessed(text, "/variables")?.filter.value;
-  assert.deepEqual(values("4711"), { $in: ["4711", '"4711"'] });
-  assert.deepEqual(values('"4711"'), { $in: ['"4711"', "4711"] });
-  assert.deepEqual(values("honey"), { $in: ['"honey"'] });
+  assert.deepEqual(values("4711"), { $matches: "4711" });
+  assert.deepEqual(values('"4711"'), { $matches: "4711" });
+  assert.deepEqual(values("honey"), { $matches: "honey" });
 });
 
 test("a name with a value is a variable and nothing else", () => {
@@ -32,10 +32,10 @@ test("a decision is found by id, name and key", () => {
   const found = guesses("discount").filter(({ path }) => path === "/decision-definitions");
   assert.deepEqual(
     found.map(({ filter }) => filter),
-    [
-      { decisionDefinitionId: "discount", isLatestVersion: true },
-      { name: { $like: "*discount*" }, isLatestVersion: true },
-    ],
+    ["discount", "*discount*"].map(($ilike) => ({
+      $or: [{ decisionDefinitionId: { $ilike } }, { name: { $ilike } }],
+      isLatestVersion: true,
+    })),
   );
   const ofKey = guessed("2251799813685249", "/decision-definitions");
   assert.deepEqual(ofKey?.filter, { decisionDefinitionKey: "2251799813685249" });
@@ -70,8 +70,10 @@ test("a deployment and a form say where to go on", () => {
   assert.ok(!deployed?.isExact && !form?.isExact);
 });
 
-test("stars in a text are looked for as they are", () => {
-  assert.deepEqual(guessed("2 * 3", "/incidents")?.filter.errorMessage, { $like: "*2 \\* 3*" });
+test("a star is a wildcard, and a backslash is literal", () => {
+  assert.deepEqual(guessed("C:\\*.txt", "/incidents")?.filter.errorMessage, {
+    $ilike: "*C:\\\\*.txt*",
+  });
 });
 
 test("one exact hit is where the search leads", () => {

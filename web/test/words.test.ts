@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { offersFor } from "../src/offers.ts";
+import { read, readLine } from "../src/parse-words.ts";
 import {
   faultIn,
   incidentFilter,
@@ -9,7 +10,6 @@ import {
   instancesOf,
   instanceWords,
   joined,
-  read,
   typed,
   type Word,
   withWords,
@@ -17,10 +17,11 @@ import {
 } from "../src/words.ts";
 
 const now = new Date("2026-12-24T18:00:00Z");
+const deployed = { process: [{ value: "order", about: "Order completed" }, { value: "invoice" }] };
 
 /** The filter of what somebody has typed. */
 function filterOf(...texts: string[]): Record<string, unknown> {
-  const words = texts.map((text) => read(text, instanceWords));
+  const words = texts.flatMap<Word | string>((text) => readLine(text, instanceWords, deployed));
   assert.deepEqual(
     words.filter((word) => typeof word === "string"),
     [],
@@ -32,13 +33,13 @@ test("typed words say what they mean", () => {
   for (const [text, name, value] of [
     ["stuck", "state", "stuck"],
     ["Completed", "state", "completed"],
-    ["order", "process", "order"],
+    ["order", "text", "order"],
     ["process: order", "process", "order"],
-    ["4711", "process", "4711"],
+    ["4711", "text", "4711"],
     ["2251799813685249", "key", "2251799813685249"],
     ["orderId=4711", "variable", "orderId=4711"],
     ["orderId = a = b", "variable", "orderId=a = b"],
-    ["card is empty", "error", "card is empty"],
+    ["card is empty", "text", "card is empty"],
     ["error:a:b", "error", "a:b"],
   ]) {
     assert.deepEqual(read(text ?? "", instanceWords), { name, value }, text);
@@ -46,7 +47,7 @@ test("typed words say what they mean", () => {
 });
 
 test("a word that cannot be used is refused with the reason", () => {
-  for (const text of ["after:soon", "state:happy", "parent:x", "version:two", "element:"]) {
+  for (const text of ["after:soon", "state:happy", "parent:x", "version:two", "element:", "a>b"]) {
     assert.equal(typeof read(text, instanceWords), "string", text);
   }
 });
@@ -75,7 +76,7 @@ test("an address keeps all words, and what else it has", () => {
 test("an address with a condition that nobody knows is refused", () => {
   const fault = (query: string) => faultIn(new URLSearchParams(query), instanceWords);
   assert.equal(fault("process=order&state=stuck&after=2h&sort=startDate&columns=key"), undefined);
-  for (const query of ["state=happy", "proces=order", "after=soon", "variable=x"]) {
+  for (const query of ["state=happy", "proces=order", "after=soon", "variable=x", "key="]) {
     assert.equal(typeof fault(query), "string", query);
   }
 });
@@ -89,8 +90,8 @@ test("words become a filter of the API", () => {
     tags: ["vip"],
   });
   assert.deepEqual(filterOf("orderId=4711", "name=a*").variables, [
-    { name: "orderId", value: { $in: ["4711", '"4711"'] } },
-    { name: "name", value: { $like: '"a*"' } },
+    { path: "orderId", value: { $in: ["4711", '"4711"'] } },
+    { path: "name", value: { $matches: "a*" } },
   ]);
   assert.deepEqual(filterOf("after:2h", "before:2026-12-24T17:00Z").startDate, {
     $gte: "2026-12-24T16:00:00.000Z",
@@ -100,11 +101,9 @@ test("words become a filter of the API", () => {
 
 test("words of one name are alternatives", () => {
   assert.deepEqual(filterOf("order", "invoice").processDefinitionId, { $in: ["order", "invoice"] });
-  assert.deepEqual(filterOf("ord*", "invoice", "stuck", "completed").$or, [
-    { processDefinitionId: { $like: "ord*" }, state: "ACTIVE", hasIncident: true },
-    { processDefinitionId: { $like: "ord*" }, state: "COMPLETED" },
-    { processDefinitionId: "invoice", state: "ACTIVE", hasIncident: true },
-    { processDefinitionId: "invoice", state: "COMPLETED" },
+  assert.deepEqual(filterOf("process:ord*", "invoice", "stuck", "completed").$and, [
+    { $or: [{ processDefinitionId: { $like: "ord*" } }, { processDefinitionId: "invoice" }] },
+    { $or: [{ state: "ACTIVE", hasIncident: true }, { state: "COMPLETED" }] },
   ]);
 });
 
@@ -115,7 +114,7 @@ test("an element means where an instance is, not where it was", () => {
 });
 
 test("from incidents to their instances the filter stays", () => {
-  const words = ["order", "element:pay", "after:2h", "2251799813685249"].map(
+  const words = ["process:order", "element:pay", "after:2h", "2251799813685249"].map(
     (text) => read(text, incidentWords) as Word,
   );
   assert.deepEqual(incidentFilter(words, now), {
@@ -146,11 +145,11 @@ test("while typing, values that exist are offered", () => {
 });
 
 test("of words that can hold only once, the last one counts", () => {
-  const words = ["vip", "after:2h"].map((text) => read(text, instanceWords) as Word);
+  const words = ["process:vip", "after:2h"].map((text) => read(text, instanceWords) as Word);
   const more = (text: string) =>
     joined(words, read(text, instanceWords) as Word, instanceWords).map(typed);
   assert.deepEqual(more("after:3h"), ["process:vip", "after:3h"]);
-  assert.deepEqual(more("order"), ["process:vip", "after:2h", "process:order"]);
+  assert.deepEqual(more("process:order"), ["process:vip", "after:2h", "process:order"]);
   assert.match(faultIn(new URLSearchParams("after=2h&after=3h"), instanceWords) ?? "", /only one/);
 });
 
@@ -170,5 +169,28 @@ test("a typed date means the same moment in other time zones", () => {
   } finally {
     if (before === undefined) delete process.env.TZ;
     else process.env.TZ = before;
+  }
+});
+
+test("a line is split into its words", () => {
+  for (const [line, expected] of [
+    ["Order stuck", "process:order|stuck"],
+    ["canceled order invoice", "cancelled|process:order|process:invoice"],
+    ["order completed", "process:order"],
+    ["order element:pay stuck", "process:order|element:pay|stuck"],
+    ["element:Fetch credit score tag: vip", "at:Fetch credit score|tag:vip"],
+    ["order LN-4010", "process:order|text:LN-4010"],
+    ["order was closed", "text:order was closed"],
+    ['"it was cancelled"', "text:it was cancelled"],
+    ["error:it was cancelled", "error:it was cancelled"],
+    ["amount >= 5000 order", "amount>=5000|process:order"],
+    ["customer.name=Eva Novak n!=1 incident", "customer.name=Eva Novak|n!=1|incident"],
+    ["status = completed", "status=completed"],
+    ['note="a b=c stuck" order', 'note="a b=c stuck"|process:order'],
+    ['a={"b": "c", "d": "e" }', 'a={"b": "c", "d": "e" }'],
+    ["https://a.example/?b=c", "text:https://a.example/?b=c"],
+  ] as const) {
+    const words = readLine(line, instanceWords, deployed);
+    assert.equal(typeof words === "string" ? words : words.map(typed).join("|"), expected);
   }
 });

@@ -1,20 +1,26 @@
 // A filter of words that can be typed, changed and taken away. The address holds them.
 
-import { useId, useRef, useState } from "preact/hooks";
+import { useEffect, useId, useRef, useState } from "preact/hooks";
 import { type Known, type Offer, offersFor } from "../offers.ts";
+import { readLine } from "../parse-words.ts";
 import { address, go, usePlace } from "../router.ts";
-import { joined, type Meaning, read, typed, type Word, withWords, wordsOf } from "../words.ts";
+import { joined, type Meaning, typed, type Word, withWords, wordsOf } from "../words.ts";
 import { Empty, Title } from "./parts.tsx";
 
 /** The filter of a list. `known` has values that exist, such as the ids of processes. */
 export function Filter(props: { meanings: readonly Meaning[]; known?: Known; example: string }) {
-  const { meanings } = props;
+  const { meanings, known } = props;
   const place = usePlace();
   const words = wordsOf(place.query, meanings);
   const [text, setText] = useState("");
   const [fault, setFault] = useState("");
   const input = useRef<HTMLInputElement>(null);
   const id = useId();
+  /** The word that was taken back for editing; unchanged, it is not parsed again. */
+  const edited = useRef<Word | undefined>(undefined);
+  /** Lines that were entered before the processes had loaded, with their provisional words. */
+  const early = useRef<{ line: string; words: readonly Word[] }[]>([]);
+  const isLoaded = (known?.process?.length ?? 0) > 0;
 
   const show = (next: readonly Word[]) => {
     go(address(place.path, withWords(place.query, next, meanings)), { replace: true });
@@ -23,11 +29,27 @@ export function Filter(props: { meanings: readonly Meaning[]; known?: Known; exa
   /** These words with what was typed, or `undefined` if that is no word. */
   const withTyped = (given: string, others: readonly Word[]): readonly Word[] | undefined => {
     if (!given.trim()) return others;
-    const word = read(given, meanings);
-    if (typeof word !== "string") return joined(others, word, meanings);
-    setFault(word);
-    return undefined;
+    const isUnchanged = edited.current && given === typed(edited.current);
+    const more =
+      isUnchanged && edited.current ? [edited.current] : readLine(given, meanings, known);
+    if (typeof more === "string") {
+      setFault(more);
+      return undefined;
+    }
+    if (!isLoaded) early.current.push({ line: given, words: more });
+    return more.reduce((all, word) => joined(all, word, meanings), others);
   };
+  useEffect(() => {
+    if (!isLoaded) return;
+    let next: readonly Word[] = wordsOf(new URLSearchParams(location.search), meanings);
+    const lines = early.current.splice(0);
+    for (const { line, words: provisional } of lines) {
+      const texts = new Set(provisional.map(typed));
+      const others = next.filter((word) => !texts.has(typed(word)));
+      if (others.length + texts.size === next.length) next = withTyped(line, others) ?? next;
+    }
+    if (lines.length > 0) show(next);
+  }, [isLoaded]);
   const add = (given: string): boolean => {
     const next = withTyped(given, words);
     if (!next) return false;
@@ -42,6 +64,7 @@ export function Filter(props: { meanings: readonly Meaning[]; known?: Known; exa
     const next = withTyped(text, others);
     if (!word || !next) return;
     show(next);
+    edited.current = word;
     setText(typed(word));
     input.current?.focus();
   };
@@ -51,7 +74,7 @@ export function Filter(props: { meanings: readonly Meaning[]; known?: Known; exa
       <ul aria-label="Filter">
         {words.map((word, index) => (
           <li key={`${word.name}=${word.value}`} data-name={word.name}>
-            <button type="button" class="word" onClick={() => edit(index)} title="Change it">
+            <button type="button" class="word" onClick={() => edit(index)} title="Edit">
               <Shown word={word} />
             </button>
             <button

@@ -1,50 +1,88 @@
 // The search box's page: everything that a text can mean.
 
-import { useEffect } from "preact/hooks";
-import { type Page, search } from "../api/client.ts";
+import { useEffect, useState } from "preact/hooks";
+import { search } from "../api/client.ts";
 import type { View } from "../app.tsx";
-import { destination, type Guess, guesses, type Hit } from "../guess.ts";
+import { destination, type Guess, guesses, type Hit, type Item } from "../guess.ts";
 import { useLoaded } from "../live.ts";
+import { readLine } from "../parse-words.ts";
 import { go } from "../router.ts";
 import { Empty, Failure, number, Title } from "../ui/parts.tsx";
+import { instanceWords } from "../words.ts";
 
 /** Hits that are shown of each meaning. */
 const SHOWN = 6;
+/** Hits that "Show more" adds. */
+const MORE = 50;
 
 interface Found {
   guess: Guess;
   hits: Hit[];
   total: number;
   isMore: boolean;
+  /** The cursor after a full page. */
+  next?: string | undefined;
   error?: Error;
 }
 
-async function look(guess: Guess, signal: AbortSignal): Promise<Found> {
+/** Adds the process name and the business id of their instances to items. */
+async function withInstances(items: Item[], signal?: AbortSignal): Promise<Item[]> {
+  const lacking = items.filter((item) => !("processDefinitionName" in item));
+  const $in = lacking.flatMap((item) => item.processInstanceKey ?? []);
+  if ($in.length === 0) return items;
+  const found = await search<Item>(
+    "/process-instances",
+    { filter: { processInstanceKey: { $in } } },
+    signal,
+  );
+  const instances = new Map(found.items.map((item) => [item.processInstanceKey, item]));
+  return items.map((item) => ({ ...instances.get(item.processInstanceKey), ...item }));
+}
+
+async function look(guess: Guess, signal?: AbortSignal, after?: string): Promise<Found> {
   const { path, filter } = guess;
   try {
-    const query = { filter, page: { limit: SHOWN } };
-    const found: Page<Record<string, string | null>> = await search(path, query, signal);
-    const { totalItems: total, hasMoreTotalItems: isMore } = found.page;
-    return { guess, hits: found.items.map(guess.hit), total, isMore };
+    const page = after ? { after, limit: MORE } : { limit: SHOWN };
+    const found = await search<Item>(path, { filter, page }, signal);
+    const { totalItems: total, hasMoreTotalItems: isMore, endCursor } = found.page;
+    const hits = (await withInstances(found.items, signal)).map(guess.hit);
+    const next = (hits.length === page.limit && endCursor) || undefined;
+    return { guess, hits, total, isMore, next };
   } catch (error) {
     // One search that is refused does not hide what the others have found.
-    if (signal.aborted || !(error instanceof Error)) throw error;
+    if (signal?.aborted || !(error instanceof Error)) throw error;
     return { guess, hits: [], total: 0, isMore: false, error };
   }
 }
 
+/** Runs the quick searches first, and skips the others once the destination is clear. */
+async function lookAll(text: string, signal: AbortSignal): Promise<Found[]> {
+  const stageOf = (guess: Guess) => (guess.isByKey ? 0 : guess.isExact ? 1 : 2);
+  const found: Found[] = [];
+  for (let stage = 0; stage < 3 && !destination(found); stage++) {
+    const some = guesses(text).filter((guess) => stageOf(guess) === stage);
+    found.push(...(await Promise.all(some.map((guess) => look(guess, signal)))));
+  }
+  return found;
+}
+
+/** Leaves out empty results, and partial matches that only repeat the exact ones. */
+function distinct(all: Found[]): Found[] {
+  const content = ({ hits, total }: Found) => JSON.stringify([hits, total]);
+  const exact = new Set(all.filter(({ guess }) => guess.isExact).map(content));
+  return all.filter(
+    (one) => one.hits.length > 0 && (one.guess.isExact || !exact.has(content(one))),
+  );
+}
+
 const Search: View = ({ place }) => {
   const text = place.query.get("q") ?? "";
-  const { data, error } = useLoaded(
-    (signal) => Promise.all(guesses(text).map((guess) => look(guess, signal))),
-    [text],
-    { live: false },
-  );
+  const { data, error } = useLoaded((signal) => lookAll(text, signal), [text], { live: false });
   const to = data && destination(data);
   useEffect(() => {
     if (to) go(to, { replace: true });
   }, [to]);
-  const found = (data ?? []).filter(({ hits }) => hits.length > 0);
+  const found = distinct(data ?? []);
   const failed = data?.find((one) => one.error)?.error;
   return (
     <>
@@ -54,16 +92,24 @@ const Search: View = ({ place }) => {
       {!to && found.length > 0 && (
         <div class="found">
           {found.map((one) => (
-            <Section key={one.guess.title} {...one} />
+            <Section key={`${one.guess.title} ${text}`} {...one} />
           ))}
         </div>
       )}
-      {(text === "" || (data && found.length === 0)) && <Nothing text={text} />}
+      {(text === "" || (data && !failed && found.length === 0)) && <Nothing text={text} />}
     </>
   );
 };
 
-function Section({ guess, hits, total, isMore }: Found) {
+function Section(first: Found) {
+  const [shown, setShown] = useState(first);
+  const { guess, hits, total, isMore, next, error } = shown;
+  const showMore = async () => {
+    const more = await look(guess, undefined, next);
+    setShown(
+      more.error ? { ...shown, error: more.error } : { ...more, hits: [...hits, ...more.hits] },
+    );
+  };
   return (
     <section class="panel" aria-label={guess.title}>
       <header>
@@ -72,7 +118,7 @@ function Section({ guess, hits, total, isMore }: Found) {
           {number(total)}
           {isMore && "+"}
         </span>
-        {guess.all && total > hits.length && <a href={guess.all}>Show all</a>}
+        {guess.all && <a href={guess.all}>Show all</a>}
       </header>
       <ul class="hits">
         {hits.map((hit, index) => (
@@ -81,18 +127,29 @@ function Section({ guess, hits, total, isMore }: Found) {
             <span class="muted">{hit.about}</span>
           </li>
         ))}
+        {next && (isMore || total > hits.length) && (
+          <li>
+            <button type="button" onClick={showMore}>
+              Show more
+            </button>
+          </li>
+        )}
       </ul>
+      <Failure error={error} />
     </section>
   );
 }
 
 function Nothing({ text }: { text: string }) {
+  const fault = readLine(text, instanceWords);
   return (
     <section class="panel">
-      <Empty title={text ? "Nothing has this key, id or value." : "What are you looking for?"}>
+      <Empty title={text ? "No results." : "What are you looking for?"}>
+        {typeof fault === "string" && <p>{fault}</p>}
         <p>
-          Type any key, the name or id of a process or a decision, the id of an element, a business
-          id, a part of an error, or a variable with its value, such as <code>orderId=4711</code>.
+          Search for a key, a business id, a value, part of an error message, or the name or id of a
+          process, decision or element. Variables take conditions such as{" "}
+          <code>customer.name=Eva*</code> and <code>amount&gt;5000</code>.
         </p>
       </Empty>
     </section>
