@@ -49,6 +49,7 @@ const LEVELS: &[&[&str]] = &[
 const WITHIN_A_LEVEL: &[(&str, &str)] = &[
     ("bpmn", "feel"),
     ("dmn", "feel"),
+    ("query", "feel"),
     ("bpmn", "xml"),
     ("dmn", "xml"),
     ("state", "protocol"),

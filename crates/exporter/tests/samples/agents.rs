@@ -26,6 +26,8 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         content: text(r#"[{"contentType":"TEXT","text":"Refunded."}]"#),
         metrics: text(r#"{"inputTokens":7}"#),
         produced_at: 1_000,
+        tool_calls: text(r#"[{"toolCallId":"1","toolName":"refund"}]"#),
+        configuration: configuration.clone(),
         ..AgentHistory::default()
     };
     let agent = AgentInstance {
@@ -36,6 +38,10 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         process_instance_key: 3,
         process_definition_key: 2,
         status: text("THINKING"),
+        usage: AgentUsage {
+            input_tokens: 7,
+            ..AgentUsage::default()
+        },
         configuration,
         ..AgentInstance::default()
     };

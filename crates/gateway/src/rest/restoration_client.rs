@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use skep_admin::instances::Requester;
 use skep_protocol::{Actor, ActorKind, FeatureLevel, Key, OperationReference};
-use skep_query::{Entity, SearchRequest, join_pages};
+use skep_query::{Entity, SearchRequest};
 use tokio::time::{Instant, sleep};
 
 use super::problem::Problem;
@@ -75,8 +75,8 @@ impl RestorationClient {
     /// One page of a search, as JSON.
     pub async fn search(&self, entity: Entity, query: &[u8]) -> Result<String, (u16, String)> {
         let request = SearchRequest::read(entity, query).map_err(refusal)?;
-        let (found, info) = self.indexes.requested(&request).await.map_err(refusal)?;
-        Ok(join_pages(found, &request.order.sort, info))
+        let page = self.indexes.page(&request, |_| {}).await.map_err(refusal)?;
+        Ok(request.response(&page))
     }
 
     /// Restores an instance, and returns its new key unless this is a dry run.

@@ -14,15 +14,15 @@ mod harness;
 #[allow(dead_code, reason = "the engine's tests use the rest")]
 #[path = "../../../engine/tests/conformance/helpers.rs"]
 mod helpers;
+#[allow(dead_code, reason = "the API's tests use the rest")]
+#[path = "../api/model/rest.rs"]
+mod rest;
 #[allow(dead_code, reason = "the engine's tests use the rest")]
 #[path = "../../../engine/tests/conformance/random/steps.rs"]
 mod steps;
 #[allow(dead_code, reason = "the engine's tests use the rest")]
 #[path = "../../../engine/tests/conformance/random/workers.rs"]
 mod workers;
-#[allow(dead_code, reason = "the API's tests use the rest")]
-#[path = "../api/model/rest.rs"]
-mod rest;
 
 mod operations;
 mod oracle;
