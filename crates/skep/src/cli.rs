@@ -128,7 +128,9 @@ Each argument is one filter word:
   a variable   NAME=VALUE or NAME.FIELD=VALUE; also !=, <, <=, > and >=, in quotes
   FIELD:VALUE  process, version, state, element or at, business, tag, key, parent, operation,
                variable, text, error, cause, after and before (start), since and until (incident)
-  other text   an instance key, the id or name of a process, or text to search for";
+  other text   an instance key, the id or name of a process, or text to search for
+
+Letter case is ignored. With --json, NAME=VALUE without wildcards matches exactly.";
 
 const TASKS_HELP: &str = "\
 Examples:

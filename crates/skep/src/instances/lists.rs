@@ -22,8 +22,12 @@ fn view(found: Found, head: &[&str], row: impl Fn(&Value) -> Vec<String>, nothin
 /// `skep instances`.
 pub async fn instances(arguments: &InstancesArguments) -> Result<(), Failure> {
     let api = Api::connect(&arguments.rest).await?;
+    let matching = match arguments.shown.json {
+        true => Matching::Scripted,
+        false => Matching::Loose,
+    };
     let query = json!({
-        "filter": all_of(conditions(&api, &arguments.filter, Matching::Loose).await?),
+        "filter": all_of(conditions(&api, &arguments.filter, matching).await?),
         "sort": [{"field": "startDate", "order": "DESC"}],
         "page": {"limit": arguments.limit.limit},
     });

@@ -25,6 +25,8 @@ const OPERATORS: [(&str, &str); 7] = [
 pub enum Matching {
     /// For lists: in any letter case, and inside objects.
     Loose,
+    /// For lists that programs read: the same, but `NAME=VALUE` keeps its released, exact meaning.
+    Scripted,
     /// For commands that change instances.
     Exact,
 }
@@ -125,6 +127,11 @@ fn variable(word: &str, matching: Matching) -> Result<Word, String> {
     } else {
         value
     };
+    let matching = match matching {
+        Matching::Scripted if name.contains('.') || word.contains(['*', '?']) => Matching::Loose,
+        Matching::Scripted => Matching::Exact,
+        other => other,
+    };
     let is_json = serde_json::from_str::<IgnoredAny>(value).is_ok();
     let quoted = json!(value).to_string();
     let condition = match operator {
@@ -160,7 +167,7 @@ fn containing(text: &str) -> Value {
 /// The condition for a whole text field.
 pub fn text(value: &str, matching: Matching) -> Value {
     match matching {
-        Matching::Loose => json!({"$ilike": pattern(value)}),
+        Matching::Loose | Matching::Scripted => json!({"$ilike": pattern(value)}),
         Matching::Exact => condition(value),
     }
 }
@@ -196,6 +203,14 @@ mod tests {
             let expected = json!({"variables": [{"path": "a", "value": value}]});
             assert_eq!(parse(word, Matching::Loose), Ok(Word::Required(expected)));
         }
+    }
+
+    #[test]
+    fn programs_get_exact_matches_of_a_variable() {
+        let scripted = |word| parse(word, Matching::Scripted);
+        assert_eq!(scripted("id=aB"), parse("id=aB", Matching::Exact));
+        assert_ne!(scripted("id=aB"), parse("id=aB", Matching::Loose));
+        assert_eq!(scripted("a.id=aB"), parse("a.id=aB", Matching::Loose));
     }
 
     #[test]
