@@ -78,7 +78,7 @@ export function draw(
     {
       ...size(),
       ms: 1,
-      padding: [8, 16, 0, 0],
+      padding: [8, 34, 0, 0],
       legend: { show: false },
       cursor: { y: false, points: { show: false }, drag: { x: false, y: false } },
       scales: {
