@@ -149,6 +149,9 @@ pub const ITEMS_BYTES_MAX: usize = 8 << 20;
 /// proportional to the length of the list.
 pub const LIST_READINGS_MAX: usize = 128;
 
+/// Events that show the progress of a long output collection. Each has the whole collection.
+pub const OUTPUT_EVENTS_MAX: u32 = 10;
+
 /// Tags of a process instance, as in Zeebe. Its elements, records and jobs have copies.
 pub const TAGS_MAX: usize = 10;
 

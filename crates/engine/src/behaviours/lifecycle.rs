@@ -243,6 +243,10 @@ pub(crate) fn end(
     instance: &ElementInstance,
     intent: ProcessInstanceIntent,
 ) -> Result<()> {
+    let has_lists = instance.is_body() || ad_hoc::model(instance).is_some();
+    if has_lists && intent == ProcessInstanceIntent::ElementTerminated {
+        repetitions::record_collections(p, instance)?;
+    }
     p.event(instance.key, intent, instance.value());
     let now = p.existing_instance(instance.key)?;
     assert_eq!(
@@ -257,7 +261,7 @@ pub(crate) fn end(
     if now.has_variables {
         variables::delete_scope(p.txn, now.key)?;
     }
-    if now.is_body() || ad_hoc::model(&now).is_some() {
+    if has_lists {
         lists::delete_scope(p.txn, now.key)?;
     }
     if now.has_triggers {

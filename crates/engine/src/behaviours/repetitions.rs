@@ -8,8 +8,8 @@
 //! - A body starts its repetitions a few at a time, each time by another command, whatever the
 //!   length of the list. A scheduled command counts as a token of the body.
 //! - The cost of an item does not depend on the number of items. So a long output collection is
-//!   stored in pages and joined when it is read, and its event is written once, when the body
-//!   completes.
+//!   stored in pages and joined when it is read, and its event is written a fixed number of times
+//!   and when the body ends.
 //! - Once the completion condition is true, no more repetitions start, and the body completes when
 //!   all running ones have ended.
 
@@ -382,7 +382,22 @@ fn set_in_pages(
         conditions::note(body, name, false, bytes, &mut changes);
     }
     tables::variables::set_item(p.txn, list, pages, index, output)?;
+    let interval = body.repetition.total.div_ceil(limits::OUTPUT_EVENTS_MAX);
+    if (body.repetition.completed + 1).is_multiple_of(interval) {
+        record_collections(p, body)?;
+    }
     conditions::changed(p, body, changes)?;
+    Ok(())
+}
+
+/// Writes the events of a scope's paged collections, whose single changes have none.
+pub(crate) fn record_collections(p: &mut Processing, scope: &ElementInstance) -> Result<()> {
+    for (name, variable) in tables::variables::of_scope(p.txn, scope.key)? {
+        if variable.pages.is_some() {
+            let (key, intent) = (Key(variable.key), VariableIntent::Updated);
+            variables::write_down(p, scope, key, intent, name, variable.value);
+        }
+    }
     Ok(())
 }
 

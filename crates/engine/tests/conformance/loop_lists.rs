@@ -113,17 +113,39 @@ fn outputs_of_many_repetitions_are_collected_in_list_order() {
         harness.variables(instance)[1],
         format!("results={expected}")
     );
+    let recorded = recorded_results(&harness);
+    assert_eq!(
+        recorded.len(),
+        10,
+        "after each of nine tenths, and at the end"
+    );
+    assert_eq!(recorded[0].matches("null").count(), 90);
+    assert_eq!(recorded[9], expected);
+    harness.work("after", "{}");
+    harness.assert_clean();
+}
+
+fn recorded_results(harness: &Harness) -> Vec<String> {
     let updates = harness.events(VariableIntent::Updated).into_iter();
     let lists = updates.filter_map(|record| match &record.value {
-        RecordValue::Variable(variable) if variable.name == "results" => Some(&*variable.value),
+        RecordValue::Variable(variable) if variable.name == "results" => {
+            Some(variable.value.clone())
+        }
         _ => None,
     });
+    lists.collect()
+}
+
+#[test]
+fn cancelled_loop_records_the_results_so_far() {
+    let mut harness = with_after(repeated(true, WITH_OUTPUT));
+    let instance = harness.create("p", &format!("{{\"items\":{:?}}}", [0; 40]));
+    harness.work("work", r#"{"result":7}"#);
+    harness.cancel(instance).unwrap();
     assert_eq!(
-        lists.collect::<Vec<_>>(),
-        [expected],
-        "written down once, when it is complete"
+        recorded_results(&harness),
+        [format!("[7{}]", ",null".repeat(39))]
     );
-    harness.work("after", "{}");
     harness.assert_clean();
 }
 
