@@ -168,9 +168,8 @@ pub fn condition_of_json(typed: &str) -> Value {
         return json!({"$like": text.replace('\\', "\\\\")});
     }
     match serde_json::from_str::<Value>(typed) {
-        // Numbers are compared as they are written.
-        Ok(Value::Number(_)) => json!({"$in": [typed.trim(), text]}),
-        Ok(value) => json!({"$in": [value.to_string(), text]}),
+        // Writing the parsed value again would round long numbers.
+        Ok(_) => json!({"$in": [skep_query::json::compact_json(typed.trim()), text]}),
         Err(_) => json!(text),
     }
 }

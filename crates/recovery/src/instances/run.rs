@@ -9,7 +9,8 @@ use skep_admin::instances::{
 };
 use skep_engine::past::{self, PastInstance, Underway};
 use skep_protocol::{Key, values};
-use skep_query::{Entity, Pattern};
+use skep_query::json::JsonTest;
+use skep_query::{Entity, Pattern, Test};
 use skep_state::{Read, StateError};
 
 use super::Restorer;
@@ -215,15 +216,13 @@ impl Run<'_> {
 /// Whether a typed value matches JSON. `4711` is both a number and a text.
 fn is_value(typed: &str, json: &str) -> bool {
     let text = Value::from(typed).to_string();
-    if typed == "*" || text == json {
-        return true;
-    }
-    if typed.contains(['*', '?']) {
+    let test = match typed {
+        "*" => Test::Exists,
         // In a pattern, a backslash makes the next character an ordinary one.
-        return Pattern::new(&text.replace('\\', "\\\\")).matches(json);
-    }
-    let typed: Option<Value> = serde_json::from_str(typed).ok();
-    typed.is_some_and(|typed| serde_json::from_str::<Value>(json).is_ok_and(|json| json == typed))
+        _ if typed.contains(['*', '?']) => Test::Like(Pattern::new(&text.replace('\\', "\\\\"))),
+        _ => Test::OneOf(vec![typed.trim().into(), text.as_str().into()]),
+    };
+    JsonTest::of(&test).is_some_and(|test| test.passes(json))
 }
 
 #[cfg(test)]
@@ -239,11 +238,21 @@ mod tests {
             ("hon*", "\"honey\""),
             ("*", "null"),
             ("true", "true"),
+            ("Müller", r#""M\u00fcller""#),
+            ("M?ll*", r#""M\u00fcller""#),
+            ("R&D", r#""R\u0026D""#),
+            ("100", "1e2"),
+            (r#"{"a":2,"b":1}"#, r#"{"b":1.0,"a":2}"#),
             (r#"{"a": 1}"#, r#"{"a":1}"#),
         ] {
             assert!(is_value(typed, json), "{typed} is {json}");
         }
-        for (typed, json) in [("4711", "47110"), ("hon", "\"honey\""), ("true", "false")] {
+        for (typed, json) in [
+            ("4711", "47110"),
+            ("hon", "\"honey\""),
+            ("true", "false"),
+            ("0.10000000000000000001", "0.1"),
+        ] {
             assert!(!is_value(typed, json), "{typed} is not {json}");
         }
     }
