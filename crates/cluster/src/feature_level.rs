@@ -48,6 +48,12 @@ impl Reports {
         }
     }
 
+    /// The highest level that all known brokers support.
+    pub fn supported(&self) -> FeatureLevel {
+        let oldest = self.0.values().map(|report| report.supported).min();
+        oldest.into_iter().fold(self.current(), Ord::max)
+    }
+
     /// The level that leaders raise their partitions to. `connected` counts the brokers whose
     /// report is current: one that is down may return with another release.
     pub fn target(&self, cluster_size: usize, connected: usize) -> FeatureLevel {

@@ -204,6 +204,10 @@ fn unanswered(error: RequestError) -> BrokerError {
 }
 
 impl Brokers for Router {
+    fn supported_level(&self) -> FeatureLevel {
+        self.view.supported_level()
+    }
+
     fn feature_level(&self) -> FeatureLevel {
         self.view.feature_level()
     }

@@ -175,6 +175,11 @@ impl ClusterView {
         FeatureLevel(self.feature_level.load(Ordering::Acquire))
     }
 
+    /// The highest level that all known brokers support.
+    pub fn supported_level(&self) -> FeatureLevel {
+        self.known().features.supported()
+    }
+
     /// The level to which this broker raises the partitions that it leads.
     pub fn target_feature_level(&self) -> FeatureLevel {
         FeatureLevel(self.target_feature_level.load(Ordering::Acquire))

@@ -14,6 +14,11 @@ pub trait Brokers: Send + Sync + 'static {
     /// [`crate::feature_gate`] decides.
     fn feature_level(&self) -> FeatureLevel;
 
+    /// The highest level that all brokers support, even if the cluster is held at a lower one.
+    fn supported_level(&self) -> FeatureLevel {
+        self.feature_level()
+    }
+
     /// Sends a command to the leader of a partition and waits for its answer: the resulting event,
     /// or the rejection.
     ///

@@ -60,7 +60,8 @@ fn with_called(callers: Condition) -> Condition {
     Condition::Any(vec![callers, called])
 }
 
-fn in_state(states: &[&str]) -> Condition {
+/// The rows in one of these states.
+pub fn in_state(states: &[&str]) -> Condition {
     let states = states.iter().map(|state| Value::from(*state));
     Condition::Field("state".to_owned(), Test::OneOf(states.collect()))
 }

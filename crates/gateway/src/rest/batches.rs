@@ -1,10 +1,12 @@
 //! Batch operations: one command for everything that a filter finds. And the deletion of history.
 
+mod checks;
+
 use serde_json::{Value, json};
+use skep_protocol::BatchOperationLifecycleManagementIntent;
 use skep_protocol::values::{
     BatchOperationCreation, BatchOperationType, HistoryDeletion, MappingInstruction,
 };
-use skep_protocol::{BatchOperationLifecycleManagementIntent, FeatureLevel};
 use skep_query::{Condition, Entity, Search, SearchRequest};
 
 use super::asked::Asked;
@@ -14,8 +16,7 @@ use super::instances::{Mapping, Reference};
 use super::jobs::{JobChanges, changed};
 use super::problem::Problem;
 use super::shape::{Document, Key, answers, requests};
-use crate::commands::{batches, feature_gate};
-use crate::failure::Failure;
+use crate::commands::batches;
 
 /// A longer filter is not kept for display: the engine reads the operation again for each item.
 const STORED_FILTER_BYTES_MAX: usize = 16 << 10;
@@ -72,7 +73,8 @@ async fn create(
     rest: BatchOperationCreation,
 ) -> Created {
     let terms = asked.referred(reference)?;
-    let search = search_of(asked, entity, filter)?;
+    let search = SearchRequest::for_batch(entity, &filter.text())?.search()?;
+    checks::check(asked, &search.condition, kind, &rest.move_instructions).await?;
     if is_wanted(&asked.query, &[DRY_RUN])? {
         let preview = batch_dry_runs::preview(asked, search.condition, kind, rest, terms).await?;
         return Ok(Begun::Tried(preview));
@@ -102,18 +104,6 @@ fn stored_filter(search: &Search, filter: &Document) -> String {
         stored["filter"] = serde_json::from_str::<Value>(&filter).unwrap_or_default();
     }
     stored.to_string()
-}
-
-/// The search for the items. Nobody changes everything by mistake: a filter has to say something.
-fn search_of(asked: &Asked, entity: Entity, filter: &Document) -> Result<Search, Problem> {
-    let search = SearchRequest::for_batch(entity, &filter.text())?.search()?;
-    // Leaders of an earlier release cannot read such a filter, so only some partitions would act.
-    if search.condition.has_extended_tests() {
-        let level = asked.gateway.brokers.feature_level();
-        let feature = || "A batch operation with this filter".to_owned();
-        feature_gate::require(level, FeatureLevel::TIMELINES, feature).map_err(Failure::from)?;
-    }
-    Ok(search)
 }
 
 fn mapping(instructions: Vec<Mapping>) -> Vec<MappingInstruction> {

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use skep_query::json::JsonTest;
+use skep_query::json::{HIDDEN_VALUE, JsonTest};
 use skep_query::{
     Class, Column, Condition, Entity, Field, Kind, Pattern, Relation, Schema, Test, Value, enums,
 };
@@ -68,17 +68,35 @@ pub fn resolve(
     condition: &Condition,
     joined: &mut Vec<Joined>,
 ) -> Result<Node, IndexError> {
+    resolve_within(of, condition, false, joined)
+}
+
+/// `is_negated` says whether an odd number of negations encloses the condition.
+fn resolve_within(
+    of: Entity,
+    condition: &Condition,
+    is_negated: bool,
+    joined: &mut Vec<Joined>,
+) -> Result<Node, IndexError> {
     let mut each = |conditions: &[Condition]| {
-        let nodes = conditions.iter().map(|one| resolve(of, one, joined));
+        let nodes = conditions
+            .iter()
+            .map(|one| resolve_within(of, one, is_negated, joined));
         nodes.collect::<Result<Vec<_>, _>>()
     };
     Ok(match condition {
         Condition::All(conditions) => all(each(conditions)?),
         Condition::Any(conditions) => any(each(conditions)?),
-        Condition::Not(condition) => not(resolve(of, condition, joined)?),
+        Condition::Not(condition) => not(resolve_within(of, condition, !is_negated, joined)?),
         Condition::Field(name, test) => {
             let column = column(of.schema(), name)?;
-            field(column, of.schema().field(column), test)?
+            let node = field(column, of.schema().field(column), test)?;
+            // Like NULL in SQL, an unknown value satisfies neither a test nor its negation.
+            match unknown(of.schema(), column, test) {
+                None => node,
+                Some(unknown) if is_negated => Node::Any(vec![node, unknown]),
+                Some(unknown) => Node::All(vec![node, not(unknown)]),
+            }
         }
         Condition::Related(relation, condition) => {
             let Relation {
@@ -94,7 +112,7 @@ pub fn resolve(
                 let detail = "Only rows with the same key can be related.";
                 return Err(IndexError::Refused(detail.to_owned()));
             }
-            let condition = resolve(other, condition, joined)?;
+            let condition = resolve_within(other, condition, is_negated, joined)?;
             joined.push(Joined {
                 entity: other,
                 theirs,
@@ -103,6 +121,21 @@ pub fn resolve(
             Node::Related(ours, joined.len() - 1)
         }
     })
+}
+
+/// The rows for which the result of a test is unknown, because their value is hidden. A test for
+/// the placeholder itself has a result.
+fn unknown(schema: &Schema, column: Column, test: &Test) -> Option<Node> {
+    let flag = schema.column("isHidden")?;
+    let placeholder = Test::OneOf(vec![HIDDEN_VALUE.into()]);
+    if schema.field(column).name != "value" || *test == Test::Exists || *test == placeholder {
+        return None;
+    }
+    // Rows of earlier versions have the placeholder without the flag.
+    Some(Node::All(vec![
+        Node::Text(column, Rc::new(TextTest::new(&placeholder)?)),
+        not(Node::Number(flag, Rc::new(Ranges::of(vec![0])))),
+    ]))
 }
 
 /// All hold: what costs least is tested first.

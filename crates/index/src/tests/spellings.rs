@@ -129,3 +129,37 @@ fn patterns_paths_and_comparisons_ignore_spelling() {
         (json!({"businessId": {"$ilike": "lÖN-nR12"}}), vec![12]),
     ]);
 }
+
+#[test]
+fn hidden_values_satisfy_no_test_and_no_negation() {
+    let (_directory, mut storage) = new(Settings::default());
+    storage.change(|rows| {
+        // Hidden, hidden by an earlier version, and a value that only looks hidden.
+        for (key, flag) in [(1, Some(1)), (2, None), (3, Some(0))] {
+            rows.insert(Entity::ProcessInstance, key);
+            let mut row = rows.insert(Entity::Variable, key);
+            row.set(VariableColumn::ProcessInstanceKey, key)
+                .set_text(VariableColumn::Name, "x")
+                .set_text(VariableColumn::Value, "\"***\"");
+            if let Some(flag) = flag {
+                row.set(VariableColumn::IsHidden, flag);
+            }
+        }
+    });
+    for _ in ["memory", "part"] {
+        for (path, value, expected) in [
+            ("x", json!({"$exists": true}), &[1, 2, 3][..]),
+            ("x", json!({"$neq": "1"}), &[3]),
+            ("x", json!({"$like": "\"*"}), &[3]),
+            ("x.y", json!({"$exists": false}), &[3]),
+            ("*", json!({"$notMatches": "a"}), &[3]),
+            ("*", json!({"$matches": "???"}), &[3]),
+        ] {
+            let filter = json!({"variables": [{"path": path, "value": value}]}).to_string();
+            let request = SearchRequest::for_batch(Entity::ProcessInstance, &filter).unwrap();
+            let found = ask(&storage, request.search().unwrap()).unwrap();
+            assert_eq!(keys(&found), expected, "{filter}");
+        }
+        storage.flush().unwrap();
+    }
+}
