@@ -151,8 +151,8 @@ Examples:
   skep cancel order customer=17 --since 1d
 
 It takes the filter words of 'skep instances', but does not search: plain text is a process id, and
-values must match exactly. It asks before it cancels more than one instance. A called instance can
-be cancelled only with its root instance.";
+values must match exactly. An unknown word beside a process is an error. It asks before it cancels
+more than one instance. A called instance can be cancelled only with its root instance.";
 
 const DEV_HELP: &str = "\
 Examples:

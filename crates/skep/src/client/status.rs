@@ -83,7 +83,6 @@ fn broker_json(broker: &proto::BrokerInfo) -> Value {
     json!({
         "nodeId": broker.node_id,
         "host": broker.host,
-        "internalPort": broker.port,
         "partitions": partitions.collect::<Value>(),
     })
 }

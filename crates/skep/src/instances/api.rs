@@ -149,6 +149,21 @@ impl Api {
         parsed(&self.command(Method::POST, path, query).await??)
     }
 
+    /// Whether the gateway and all partitions know the operators that release 6db3a4c5 lacks.
+    pub async fn has_extended_search(&self) -> Result<bool, Failure> {
+        let path = "/process-instances/search";
+        let query = |operator: &str| json!({"filter": {"processDefinitionId": {operator: ""}}});
+        if self
+            .command(Method::POST, path, &query("$ilike"))
+            .await?
+            .is_ok()
+        {
+            return Ok(true);
+        }
+        // An old broker behind a new gateway looks unavailable, but answers the old operator.
+        self.search(path, &query("$eq")).await.map(|_| false)
+    }
+
     /// The items that match `filter` and have one of `keys` in `field`, by that key.
     pub async fn by_key(
         &self,

@@ -6,6 +6,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use serde_json::value::RawValue;
 
 use super::filter::{Since, is_key, since};
+use super::words::KEY_DIGITS;
 use crate::cli::{CredentialArguments, TlsArguments, duration};
 
 /// Whom to ask.
@@ -96,7 +97,10 @@ impl InstanceFilter {
     /// The keys, if the instances are named by nothing else.
     pub fn keys(&self) -> Option<&[String]> {
         let has_others = self.state.is_some() || self.incident || self.since.is_some();
-        let is_named = !self.words.is_empty() && self.words.iter().all(|word| is_key(word));
+        // Beside other words, a short number narrows the list, so it cannot be one more key.
+        let is_instance =
+            |word: &String| is_key(word) && (word.len() >= KEY_DIGITS || self.words.len() == 1);
+        let is_named = !self.words.is_empty() && self.words.iter().all(is_instance);
         (is_named && !has_others).then_some(&self.words)
     }
 }

@@ -1,10 +1,16 @@
 //! Causes of incidents as the gateway counts them, and the incidents themselves as far as their
 //! repair needs them.
 
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde_json::{Value, json};
-use skep_query::cause::common;
+use skep_query::cause::Template;
 
 use super::api::{field, text_of};
+
+/// Different messages that are counted for one cause.
+const MESSAGES_MAX: usize = 1_000;
 
 /// Incidents with the same cause.
 pub struct Cause {
@@ -26,6 +32,44 @@ pub struct Cause {
     element_names: Vec<String>,
     processes: Vec<String>,
     elements: Vec<String>,
+}
+
+/// A summary of some incidents of one cause.
+#[derive(Default)]
+pub struct Subset {
+    count: u64,
+    since: String,
+    last_seen: String,
+    template: Option<Template>,
+    messages: BTreeMap<String, u64>,
+    processes: BTreeSet<String>,
+    elements: BTreeSet<String>,
+}
+
+impl Subset {
+    /// Adds an incident as the API answers it.
+    pub fn add(&mut self, incident: &Value) {
+        let (message, time) = (
+            text_of(incident, "errorMessage"),
+            text_of(incident, "creationTime"),
+        );
+        if self.count == 0 || time < self.since {
+            self.since.clone_from(&time);
+        }
+        if time > self.last_seen {
+            self.last_seen = time;
+        }
+        self.count += 1;
+        self.template
+            .get_or_insert_with(|| Template::new(&message))
+            .merge(&message);
+        if self.messages.len() < MESSAGES_MAX || self.messages.contains_key(&message) {
+            *self.messages.entry(message).or_default() += 1;
+        }
+        self.processes
+            .insert(text_of(incident, "processDefinitionId"));
+        self.elements.insert(text_of(incident, "elementId"));
+    }
 }
 
 /// An incident that can be retried.
@@ -75,14 +119,26 @@ impl Cause {
         }
     }
 
-    /// Whether somebody means it by this: its number, or a part of its message.
-    pub fn is_meant_by(&self, typed: &str) -> bool {
-        let part = common(typed).to_lowercase();
-        // Numbers are left out of messages, so a number alone would be a part of many.
-        let is_part = part.contains(char::is_alphabetic);
-        let is_quoted = self.message.to_lowercase().contains(&typed.to_lowercase());
-        self.number == typed
-            || is_part && (is_quoted || common(&self.message).to_lowercase().contains(&part))
+    /// Describes only some of its incidents.
+    pub fn narrow(&mut self, subset: Subset) {
+        if subset.count == self.count {
+            return;
+        }
+        if !subset.processes.iter().eq(&self.processes) {
+            self.process_names.clear();
+        }
+        if !subset.elements.iter().eq(&self.elements) {
+            self.element_names.clear();
+        }
+        self.processes = Vec::from_iter(subset.processes);
+        self.elements = Vec::from_iter(subset.elements);
+        (self.count, self.since, self.last_seen) = (subset.count, subset.since, subset.last_seen);
+        self.message = subset.template.map(|one| one.text()).unwrap_or_default();
+        let mut messages = Vec::from_iter(subset.messages);
+        messages.sort_by_key(|(_, count)| Reverse(*count));
+        messages.truncate(self.variants.len());
+        let variant = |(message, count)| json!({"message": message, "incidentCount": count});
+        self.variants = messages.into_iter().map(variant).collect();
     }
 
     /// The first of the processes, and how many others there are.
@@ -134,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cause_is_meant_by_its_number_or_a_part_of_its_text() {
+    fn a_cause_names_its_first_element_and_counts_the_others() {
         let cause = Cause::new(&json!({
             "cause": "64124076", "message": "order # is closed", "errorType": "JOB_NO_RETRIES",
             "incidentCount": 2, "firstCreationTime": "2026-01-02T00:00:00.000Z",
@@ -144,10 +200,5 @@ mod tests {
             (cause.processes(), cause.elements()),
             ("order".to_owned(), "pay +2".to_owned())
         );
-        assert!(cause.is_meant_by("64124076") && cause.is_meant_by("Order 17 is"));
-        // The number of another cause, an order alone, another text, and nothing.
-        for typed in ["0123abcd", "17", "card", ""] {
-            assert!(!cause.is_meant_by(typed), "{typed}");
-        }
     }
 }

@@ -10,8 +10,7 @@ use serde_json::{Value, json};
 
 use super::api::{Api, Refusal, field, text_of};
 use super::arguments::{CancelArguments, SetArguments};
-use super::selection::{all_of, conditions};
-use super::words::Matching;
+use super::selection::{all_of, to_change};
 use super::{consent, hidden};
 use crate::failure::{Code, Failure};
 use crate::{output, table, text};
@@ -75,6 +74,7 @@ pub async fn cancel(arguments: &CancelArguments) -> Result<(), Failure> {
     skipped.map_or(Ok(()), |text| Err(Failure::new(Code::Refused, text)))
 }
 
+#[derive(Default)]
 struct Selected {
     /// The instances to cancel. Those that they have called end with them.
     keys: Vec<String>,
@@ -84,8 +84,16 @@ struct Selected {
 
 /// The running instances that the filter finds.
 async fn matching(api: &Api, arguments: &CancelArguments) -> Result<Selected, Failure> {
-    let mut filters = conditions(api, &arguments.filter, Matching::Exact).await?;
-    filters.push(json!({"state": {"$in": ["ACTIVE", "SUSPENDED"]}}));
+    const RUNNING: [&str; 2] = ["ACTIVE", "SUSPENDED"];
+    let mut filters = to_change(api, &arguments.filter).await?;
+    // Earlier releases take only one condition on the state.
+    match filters.iter().find_map(|filter| field(filter, "state")) {
+        None => filters.push(json!({"state": {"$in": RUNNING}})),
+        Some(state) if RUNNING.contains(&state) => {}
+        Some(_) => return Ok(Selected::default()),
+    }
+    let filter = all_of(filters);
+    check_variables(api, &filter).await?;
     let (mut keys, mut called) = (Vec::new(), BTreeMap::<String, usize>::new());
     let mut is_complete = true;
     let take = |page: Vec<Value>| {
@@ -101,7 +109,7 @@ async fn matching(api: &Api, arguments: &CancelArguments) -> Result<Selected, Fa
         is_complete = keys.len().max(called.len()) <= INSTANCES_MAX;
         is_complete
     };
-    api.each_page("/process-instances/search", &all_of(filters), take)
+    api.each_page("/process-instances/search", &filter, take)
         .await?;
     for key in &keys {
         called.remove(key);
@@ -114,6 +122,25 @@ async fn matching(api: &Api, arguments: &CancelArguments) -> Result<Selected, Fa
         )),
     };
     Ok(Selected { keys, skipped })
+}
+
+/// Lets the gateway refuse values that it cannot compare reliably, such as hidden ones.
+async fn check_variables(api: &Api, filter: &Value) -> Result<(), Failure> {
+    let Some(variables) = filter["variables"].as_array() else {
+        return Ok(());
+    };
+    // During an upgrade, a path rules out a batch operation, but upgraded replicas answer the search.
+    let has_path = variables.iter().any(|one| one["path"].is_string());
+    let dry_run = "/process-instances/cancellation?dryRun=true";
+    match api
+        .command(Method::POST, dry_run, &json!({"filter": filter}))
+        .await?
+    {
+        Err(refusal) if !has_path || refusal.status != StatusCode::SERVICE_UNAVAILABLE => {
+            Err(refusal.into())
+        }
+        _ => Ok(()),
+    }
 }
 
 async fn cancel_all(api: &Api, keys: &[String]) -> Result<(), Failure> {

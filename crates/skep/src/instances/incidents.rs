@@ -6,16 +6,14 @@ use serde_json::{Value, json};
 
 use super::api::{Api, PAGE, Total, text_of};
 use super::arguments::{IncidentFilter, IncidentsArguments, IncidentsCommand};
-use super::cause::{Cause, Stuck};
+use super::cause::Cause;
+use super::cause_filter::{is_number, select};
 use super::filter::condition;
 use super::retry::retry;
 use super::view::{View, age, headline, listed, short, show};
 use crate::failure::{Code, Failure};
 use crate::table::table;
 use crate::text::{counted, line};
-
-/// The most incidents that one command retries.
-const INCIDENTS_MAX: usize = 1_000_000;
 
 /// `skep incidents`, with or without a command of its own.
 pub async fn incidents(arguments: &IncidentsArguments) -> Result<(), Failure> {
@@ -26,7 +24,12 @@ pub async fn incidents(arguments: &IncidentsArguments) -> Result<(), Failure> {
     note_waiting_callers(&api, &arguments.filter).await?;
     show(&arguments.shown, async || {
         let filter = open(&api, &arguments.filter).await?;
-        let causes = causes(&api, &filter, &arguments.cause).await?;
+        let (mut causes, typed) = (causes(&api, &filter).await?, &arguments.cause);
+        if typed.iter().all(|typed| is_number(&causes, typed)) {
+            causes.retain(|cause| typed.is_empty() || typed.contains(&cause.number));
+        } else {
+            select(&api, filter, typed, &mut causes).await?;
+        }
         let json = causes.iter().map(Cause::to_json).collect();
         let mut text = overview(&causes);
         if !arguments.cause.is_empty() {
@@ -62,8 +65,8 @@ pub async fn note_waiting_callers(api: &Api, given: &IncidentFilter) -> Result<(
     Ok(())
 }
 
-/// The causes of the matching incidents, the most frequent one first: the typed ones, or all.
-pub async fn causes(api: &Api, filter: &Value, typed: &[String]) -> Result<Vec<Cause>, Failure> {
+/// The causes of the matching incidents, the most frequent one first.
+pub async fn causes(api: &Api, filter: &Value) -> Result<Vec<Cause>, Failure> {
     let mut causes = Vec::new();
     let take = |page: Vec<Value>| {
         causes.extend(page.iter().map(Cause::new));
@@ -71,25 +74,7 @@ pub async fn causes(api: &Api, filter: &Value, typed: &[String]) -> Result<Vec<C
     };
     let path = "/incidents/statistics/by-cause";
     api.each_page(path, filter, take).await?;
-    causes.retain(|cause| typed.is_empty() || typed.iter().any(|typed| cause.is_meant_by(typed)));
     Ok(causes)
-}
-
-/// The open incidents with one of these causes.
-pub async fn with_causes(
-    api: &Api,
-    mut query: Value,
-    causes: &[Cause],
-) -> Result<Vec<Stuck>, Failure> {
-    let numbers: Vec<&str> = causes.iter().map(|cause| cause.number.as_str()).collect();
-    query["cause"] = json!({ "$in": numbers });
-    let mut incidents = Vec::new();
-    let take = |page: Vec<Value>| {
-        incidents.extend(page.iter().map(Stuck::new));
-        incidents.len() < INCIDENTS_MAX
-    };
-    api.each_page("/incidents/search", &query, take).await?;
-    Ok(incidents)
 }
 
 /// The filter for the open incidents that the options select.

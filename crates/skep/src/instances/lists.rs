@@ -6,7 +6,7 @@ use super::api::{Api, Found, field, text_of};
 use super::arguments::{InstancesArguments, JobsArguments, VariablesArguments};
 use super::filter::condition;
 use super::incidents::waiting_callers;
-use super::selection::{all_of, conditions};
+use super::selection::{all_of, to_list};
 use super::view::{View, listed, short, show};
 use super::words::Matching;
 use crate::failure::Failure;
@@ -27,7 +27,7 @@ pub async fn instances(arguments: &InstancesArguments) -> Result<(), Failure> {
         false => Matching::Loose,
     };
     let query = json!({
-        "filter": all_of(conditions(&api, &arguments.filter, matching).await?),
+        "filter": all_of(to_list(&api, &arguments.filter, matching).await?),
         "sort": [{"field": "startDate", "order": "DESC"}],
         "page": {"limit": arguments.limit.limit},
     });

@@ -11,6 +11,7 @@
 mod api;
 mod arguments;
 mod cause;
+mod cause_filter;
 mod change;
 mod consent;
 mod filter;

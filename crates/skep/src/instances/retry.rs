@@ -10,31 +10,27 @@ use skep_query::cause::common;
 use super::api::{Api, Refusal};
 use super::arguments::RetryArguments;
 use super::cause::Stuck;
+use super::cause_filter::select;
 use super::change::IN_FLIGHT;
 use super::consent;
-use super::incidents::{causes, note_waiting_callers, open, overview, with_causes};
+use super::incidents::{causes, note_waiting_callers, open, overview};
 use super::outcome::{Outcome, watch};
 use crate::failure::{Code, Failure};
 use crate::output;
-use crate::text::{counted, line};
+use crate::text::counted;
 
 /// `skep incidents retry`.
 pub async fn retry(arguments: &RetryArguments) -> Result<(), Failure> {
     let api = Api::connect(&arguments.rest).await?;
     note_waiting_callers(&api, &arguments.filter).await?;
     let filter = open(&api, &arguments.filter).await?;
-    let chosen = causes(&api, &filter, &arguments.cause).await?;
+    let mut chosen = causes(&api, &filter).await?;
+    let incidents = select(&api, filter, &arguments.cause, &mut chosen).await?;
     if chosen.is_empty() {
         let text = "no open incident matches; 'skep incidents' lists the causes";
         return Err(Failure::new(Code::NotFound, text));
     }
-    for typed in &arguments.cause {
-        if !chosen.iter().any(|cause| cause.is_meant_by(typed)) {
-            eprintln!("warning: no open incident has the cause '{}'", line(typed));
-        }
-    }
     output::print(format_args!("{}\n", overview(&chosen)))?;
-    let incidents = with_causes(&api, filter, &chosen).await?;
     let question = format!("Retry {}?", counted(incidents.len(), "incident"));
     if !consent::given(&arguments.consent, &question)? {
         return output::print_line(format_args!("Nothing was changed"));

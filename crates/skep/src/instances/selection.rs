@@ -3,6 +3,7 @@
 //! **Invariants**
 //! - No condition replaces another one on the same field.
 //! - The id of a deployed process means that process, even if it is also a filter word.
+//! - A command changes only instances that the list shows for the same words.
 
 use std::collections::BTreeMap;
 
@@ -10,23 +11,97 @@ use serde_json::{Map, Value, json};
 
 use super::api::{Api, PAGE, text_of};
 use super::arguments::InstanceFilter;
-use super::filter::condition;
-use super::words::{self, Matching, Word};
+use super::filter::{condition, is_key};
+use super::words::{self, KEY_DIGITS, Matching, Word};
 use crate::failure::{Code, Failure};
 use crate::text::line;
 
 const PROCESS: &str = "processDefinitionId";
 
-/// The conditions that the arguments stand for; see [`all_of`].
-pub async fn conditions(
+/// The conditions of a list; see [`all_of`].
+pub async fn to_list(
     api: &Api,
     given: &InstanceFilter,
     matching: Matching,
 ) -> Result<Vec<Value>, Failure> {
+    let matching = supported(api, given, matching).await?;
+    Ok(conditions(
+        given,
+        resolve_all(api, given, matching).await?,
+        matching,
+    ))
+}
+
+/// The conditions of a command that changes instances: exact matches among those of the list.
+pub async fn to_change(api: &Api, given: &InstanceFilter) -> Result<Vec<Value>, Failure> {
+    let matching = supported(api, given, Matching::Exact).await?;
+    let words = resolve_all(api, given, matching).await?;
+    check_processes(&words)?;
+    let mut all = conditions(given, words, matching);
+    if matching == Matching::Exact {
+        let words = resolve_all(api, given, Matching::Loose).await?;
+        let mut listed = conditions(given, words, Matching::Loose);
+        listed.retain(|condition| !all.contains(condition));
+        all.extend(listed);
+    }
+    Ok(all)
+}
+
+/// An unknown process selects nothing. As an alternative to another one it would be ignored.
+fn check_processes(words: &[(&str, Word)]) -> Result<(), Failure> {
+    let Some((unknown, _)) = words.iter().find(|(_, word)| *word == Word::Text) else {
+        return Ok(());
+    };
+    let text = format!(
+        "'{}' is neither a process id nor a filter word. For a business id, write business:ID",
+        line(unknown)
+    );
+    let processes = words.iter().filter(|(_, word)| {
+        matches!(
+            word,
+            Word::Text | Word::Process(_) | Word::Alternative(PROCESS, _)
+        )
+    });
+    if processes.count() > 1 {
+        return Err(Failure::new(Code::Usage, text));
+    }
+    eprintln!("note: {text}");
+    Ok(())
+}
+
+async fn supported(
+    api: &Api,
+    given: &InstanceFilter,
+    wanted: Matching,
+) -> Result<Matching, Failure> {
+    // Keys need only their own partitions, which may be available while others are not.
+    let is_key = |word: &String| is_key(word) && word.len() >= KEY_DIGITS;
+    if given.words.iter().all(is_key) || api.has_extended_search().await? {
+        return Ok(wanted);
+    }
+    eprintln!(
+        "note: a broker is of an earlier release, so ids, names and values match only as written"
+    );
+    Ok(Matching::Compatible)
+}
+
+async fn resolve_all<'a>(
+    api: &Api,
+    given: &'a InstanceFilter,
+    matching: Matching,
+) -> Result<Vec<(&'a str, Word)>, Failure> {
+    let mut words = Vec::new();
+    for word in &given.words {
+        words.push((word.as_str(), resolve(api, word, matching).await?));
+    }
+    Ok(words)
+}
+
+fn conditions(given: &InstanceFilter, words: Vec<(&str, Word)>, matching: Matching) -> Vec<Value> {
     let (mut required, mut elements) = (Vec::new(), Vec::new());
     let mut groups: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
-    for word in &given.words {
-        match resolve(api, word, matching).await? {
+    for (word, meaning) in words {
+        match meaning {
             Word::Required(filter) => required.push(filter),
             Word::Alternative(group, filter) => groups.entry(group).or_default().push(filter),
             Word::Process(id) => groups
@@ -34,6 +109,10 @@ pub async fn conditions(
                 .or_default()
                 .push(json!({PROCESS: condition(&id)})),
             Word::Element(element) => elements.push(words::text(&element, matching)),
+            Word::Text if matching.is_exact() => groups
+                .entry(PROCESS)
+                .or_default()
+                .push(json!({PROCESS: condition(word)})),
             Word::Text => required.push(words::anywhere(word)),
         }
     }
@@ -54,7 +133,7 @@ pub async fn conditions(
             .into_iter()
             .map(|(field, filters)| any_of(field, filters)),
     );
-    Ok(required)
+    required
 }
 
 /// Parses a word; plain text that names a deployed process becomes a condition for it.
@@ -71,17 +150,7 @@ async fn resolve(api: &Api, word: &str, matching: Matching) -> Result<Word, Fail
         _ if word.chars().all(char::is_alphabetic) => process(api, word, Matching::Exact).await?,
         _ => None,
     };
-    Ok(match found {
-        Some(condition) => words::field(PROCESS, condition),
-        None if parsed == Word::Text && matching == Matching::Exact => {
-            eprintln!(
-                "note: no process has the id '{0}'. For a business id, write business:{0}",
-                line(word)
-            );
-            Word::Process(word.to_owned())
-        }
-        None => parsed,
-    })
+    Ok(found.map_or(parsed, |condition| words::field(PROCESS, condition)))
 }
 
 /// The condition for the deployed processes that a text names, if there are any.
@@ -89,7 +158,7 @@ async fn process(api: &Api, name: &str, matching: Matching) -> Result<Option<Val
     let is_id = !deployed(api, json!({PROCESS: condition(name)}))
         .await?
         .is_empty();
-    if is_id || matching == Matching::Exact {
+    if is_id || matching.is_exact() {
         return Ok(is_id.then(|| condition(name)));
     }
     let text = words::text(name, matching);
@@ -158,7 +227,13 @@ fn any_of(field: &str, mut filters: Vec<Value>) -> Value {
 /// for a repeated field.
 pub fn all_of(filters: impl IntoIterator<Item = Value>) -> Value {
     let (mut merged, mut repeated) = (Map::new(), Vec::new());
-    for filter in filters {
+    for mut filter in filters {
+        if let Some(Value::Array(known)) = merged.get_mut("variables")
+            && let Some(fields) = filter.as_object_mut()
+            && let Some(Value::Array(more)) = fields.remove("variables")
+        {
+            known.extend(more);
+        }
         match filter {
             Value::Object(fields) if !fields.keys().any(|field| merged.contains_key(field)) => {
                 merged.extend(fields)

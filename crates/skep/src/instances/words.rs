@@ -8,7 +8,7 @@ use super::arguments::key;
 use super::filter::{condition, is_key, since};
 
 /// The digits of the smallest key. A search also looks for shorter numbers in variables.
-const KEY_DIGITS: usize = 16;
+pub const KEY_DIGITS: usize = 16;
 /// An operator precedes those that are its prefixes.
 const OPERATORS: [(&str, &str); 7] = [
     ("!=", "$notIn"),
@@ -29,6 +29,15 @@ pub enum Matching {
     Scripted,
     /// For commands that change instances.
     Exact,
+    /// For brokers of release 6db3a4c5: exact, and a dot is part of a variable's name.
+    Compatible,
+}
+
+impl Matching {
+    /// Whether plain text is a process id, and not text to search for.
+    pub fn is_exact(self) -> bool {
+        matches!(self, Matching::Exact | Matching::Compatible)
+    }
 }
 
 /// The meaning of one argument.
@@ -59,7 +68,7 @@ pub fn parse(word: &str, matching: Matching) -> Result<Word, String> {
     if word.contains(['=', '<', '>']) {
         return variable(word, matching);
     }
-    if is_key(word) && (matching == Matching::Exact || word.len() >= KEY_DIGITS) {
+    if is_key(word) && (matching.is_exact() || word.len() >= KEY_DIGITS) {
         return Ok(field("processInstanceKey", json!(word)));
     }
     Ok(state(word).unwrap_or(Word::Text))
@@ -135,6 +144,10 @@ fn variable(word: &str, matching: Matching) -> Result<Word, String> {
     let is_json = serde_json::from_str::<IgnoredAny>(value).is_ok();
     let quoted = json!(value).to_string();
     let condition = match operator {
+        "$eq" if matching == Matching::Compatible => condition_of_json(value),
+        _ if matching == Matching::Compatible => {
+            return Err("a broker of an earlier release supports only NAME=VALUE".to_owned());
+        }
         "$eq" if is_json => json!({"$in": [value.trim(), quoted]}),
         "$eq" if matching == Matching::Exact || matches!(value, "" | "*") => {
             condition_of_json(value)
@@ -148,7 +161,8 @@ fn variable(word: &str, matching: Matching) -> Result<Word, String> {
         _ if serde_json::from_str::<f64>(value).is_ok() => json!({operator: value.trim()}),
         _ => return Err("expected a number to compare with, such as 5000 or 19.9".to_owned()),
     };
-    let is_path = matching == Matching::Loose || name.contains('.');
+    let is_path =
+        matching == Matching::Loose || (matching == Matching::Exact && name.contains('.'));
     let by = if is_path { "path" } else { "name" };
     Ok(Word::Required(
         json!({"variables": [{by: name.trim(), "value": condition}]}),
@@ -168,7 +182,7 @@ fn containing(text: &str) -> Value {
 pub fn text(value: &str, matching: Matching) -> Value {
     match matching {
         Matching::Loose | Matching::Scripted => json!({"$ilike": pattern(value)}),
-        Matching::Exact => condition(value),
+        Matching::Exact | Matching::Compatible => condition(value),
     }
 }
 

@@ -121,6 +121,8 @@ fn status_names_skeps_version_and_the_clients_address() {
     let json: serde_json::Value = serde_json::from_str(&place.skep(&["status", "--json"])).unwrap();
     assert_eq!([&json["version"], &json["gateway"]], [version, address]);
     assert_eq!(json["brokers"][0]["partitions"][1]["partitionId"], 2);
+    // The topology's port is a constant on which nothing listens.
+    assert!(json["brokers"][0].get("internalPort").is_none());
 }
 
 #[test]

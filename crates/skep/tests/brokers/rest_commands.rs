@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
 mod loans;
+mod selections;
 
 use crate::common::{Place, Running, SKEP, repository, request};
 use serde_json::{Value, json};

@@ -17,7 +17,7 @@ fn site() -> Site {
 
 impl Site {
     /// Starts a loan whose called instance has an incident.
-    fn blocked_loan(&self) -> String {
+    pub(super) fn blocked_loan(&self) -> String {
         let key = self.start("loan", json!({"kind": "failing", "amount": 900}));
         let wanted = json!({"type": "failing", "timeout": 60_000, "maxJobsToActivate": 1});
         let jobs = self.post("/jobs/activation", &wanted);
@@ -36,13 +36,13 @@ impl Site {
     }
 
     #[track_caller]
-    fn prints(&self, arguments: &[&str], expected: &str) {
+    pub(super) fn prints(&self, arguments: &[&str], expected: &str) {
         let text = self.skep(arguments);
         assert!(text.contains(expected), "{text}");
     }
 
     #[track_caller]
-    fn refuses(&self, arguments: &[&str], code: i32, expected: &str) {
+    pub(super) fn refuses(&self, arguments: &[&str], code: i32, expected: &str) {
         let (actual, text) = self.place.fails(arguments);
         assert!(
             actual == code && text.contains(expected),
