@@ -147,6 +147,9 @@ pub struct BackupOverview {
     pub relation: Relation,
     /// Whether it is known to be damaged.
     pub damaged: bool,
+    /// The time of the last purge before it, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub purged_at_ms: Option<u64>,
 }
 
 /// A period of a timeline that can be restored.

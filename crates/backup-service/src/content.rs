@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use skep_backup::{Content, ContentError};
+use skep_engine::tables::purge;
 use skep_governor::give_way;
 use skep_partition::BOOKKEEPING_PREFIXES;
 use skep_state::{KeyRange, Snapshot};
@@ -38,6 +39,12 @@ pub fn is_bookkeeping(key: &[u8]) -> bool {
 }
 
 impl Content for SnapshotContent {
+    fn purged_at_ms(&self) -> Result<Option<u64>, ContentError> {
+        purge::purged_at_ms(&*self.pairs).map_err(|error| ContentError {
+            detail: error.to_string(),
+        })
+    }
+
     fn scan(
         &self,
         from: &[u8],

@@ -18,6 +18,11 @@ pub trait Content: Send + Sync + 'static {
         from: &[u8],
         visit: &mut dyn FnMut(&[u8], &[u8]) -> Visit,
     ) -> Result<(), ContentError>;
+
+    /// When the partition was last purged, in milliseconds since 1970. Reads at most one pair.
+    fn purged_at_ms(&self) -> Result<Option<u64>, ContentError> {
+        Ok(None)
+    }
 }
 
 /// The content cannot be read.

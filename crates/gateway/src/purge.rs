@@ -72,7 +72,7 @@ impl Purges {
         }
         self.automatic_backups.map_or(Ok(()), |key| {
             Err(RequestError::Conflict(format!(
-                "A purge is refused while {key} is set: the empty state would become the latest restore point, and retention could delete the earlier ones. Remove the setting, or run 'skep dev --test'"
+                "A purge is refused while {key} is set: the empty state would become the latest restore point. Run tests on a separate broker, such as 'skep dev --test'"
             )))
         })
     }

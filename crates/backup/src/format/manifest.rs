@@ -108,6 +108,9 @@ pub struct PartitionManifest {
     /// The checkpoint's place in the log, if the uploader knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log: Option<LogOfCheckpoint>,
+    /// When the state was last purged, if ever.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub purged_at_ms: Option<u64>,
 }
 
 /// The index in a partition's manifest.

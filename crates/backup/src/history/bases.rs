@@ -39,6 +39,9 @@ pub(crate) struct BaseBackup {
     pub(crate) time_ms: u64,
     /// The position of that checkpoint.
     pub(crate) position: u64,
+    /// When the state was last purged, if ever.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) purged_at_ms: Option<u64>,
     /// Whether its state is known to be damaged.
     #[serde(skip)]
     pub(crate) damaged: bool,
@@ -167,6 +170,7 @@ async fn describe(
         begun_ms,
         time_ms: begun_ms,
         position: position.unwrap_or(0),
+        purged_at_ms: None,
         damaged: status.verified.is_some_and(|verified| {
             !verified.sound || Bug::IndexDamageBlocks.is_planted() && verified.index_damaged
         }),
@@ -175,6 +179,7 @@ async fn describe(
         cached.filter(|one| (one.begun_ms, one.position) == (begun_ms, base.position))
     {
         (base.log, base.time_ms) = (cached.log.clone(), cached.time_ms);
+        base.purged_at_ms = cached.purged_at_ms;
         return Ok((base, false));
     }
     // Release fd00b61 recorded neither this size nor the log.
@@ -184,6 +189,7 @@ async fn describe(
     match PartitionManifest::read(store, base.id, PartitionId(1), retry).await {
         Ok(Some((manifest, _))) => {
             base.time_ms = manifest.restored_time_ms();
+            base.purged_at_ms = manifest.purged_at_ms;
             base.log = manifest.log.map(|log| log.timeline);
         }
         Err(error) if !error.is_of_one_document() => return Err(error),

@@ -61,6 +61,7 @@ impl Facts {
                 backup_id: base.id.0,
                 timeline,
                 time_ms: base.time_ms,
+                purged_at_ms: base.purged_at_ms,
                 relation: relation(timeline, lineage.contains(&base.id)),
                 damaged: base.damaged || matches!(self.checkpoints.get(&base.id), Some(Err(_))),
             });

@@ -208,7 +208,7 @@ impl<'a> Planner<'a> {
         let overview = self.overview(u64::MAX).await?;
         let listed = overview.backups.iter().find(|one| one.backup_id == id.0);
         let moment = Moment::of(base);
-        let mut notes = Vec::new();
+        let mut notes = Vec::from_iter(self.facts.purge_before(id));
         // Trouble with other objects must not prevent the restore of an intact backup.
         if let Ok(Choice {
             timeline, route, ..

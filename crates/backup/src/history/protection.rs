@@ -39,7 +39,10 @@ impl Facts {
         let Some(current) = history.current() else {
             return Ok(Expiry::default());
         };
-        let lineage = bases.lineage(history, current);
+        let mut lineage = bases.lineage(history, current);
+        // A purge abandons the work of all earlier backups.
+        let purged_at_ms = lineage.iter().find_map(|base| base.purged_at_ms);
+        lineage.retain(|base| base.purged_at_ms == purged_at_ms);
         let lineage: BTreeSet<BackupId> = lineage.iter().map(|base| base.id).collect();
         let is_own = |one: &&BackupStatus| {
             one.state != BackupState::Completed
@@ -163,6 +166,16 @@ pub(crate) fn needed_archive(
         spans.insert(span(&timeline.log, oldest, None));
         if timeline.log == oldest.log_in(history) {
             break;
+        }
+    }
+    // Only the archive has the work between a purge and the backup before it.
+    let usable = Vec::from_iter(lineage.iter().filter(|base| !base.damaged));
+    for (later, earlier) in usable.iter().zip(usable.iter().skip(1)) {
+        if let Some(purged_ms) = later.purged_at_ms
+            && later.purged_at_ms != earlier.purged_at_ms
+        {
+            let until = CutId(purged_ms.cast_signed());
+            spans.insert(span(earlier.log_in(history), earlier, Some(until)));
         }
     }
     let lineage: BTreeSet<BackupId> = lineage.iter().map(|base| base.id).collect();

@@ -225,6 +225,7 @@ async fn upload_within(
         new_bytes: Some(stats.bytes_uploaded + stats.index_bytes_uploaded),
         index: has_index.then(|| chunk_store.index.stored(pieces)),
         log: request.log.clone(),
+        purged_at_ms: request.content.purged_at_ms()?,
     };
     Ok(UploadDraft {
         manifest,

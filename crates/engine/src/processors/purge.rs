@@ -17,7 +17,7 @@ use crate::definitions::Definitions;
 use crate::processing::{Processing, Result};
 use crate::remembered::Remembered;
 use crate::tables::purge::{self, Progress};
-use crate::tables::{awaited_results, channels, global_listeners, prefix};
+use crate::tables::{awaited_results, channels, global_listeners, keys, prefix};
 
 /// Evaluates a PURGE command.
 pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
@@ -103,11 +103,13 @@ fn receive_marker(p: &mut Processing, marker: &values::Purge, own: &Progress) ->
 }
 
 fn begin(p: &mut Processing, value: &values::Purge, completed: u64) -> Result<()> {
+    let counter = keys::given(p.txn)?.max(p.context.key_floor);
     let progress = Progress {
         change_id: value.change_id,
         started_at: value.started_at,
         completed,
         cursor: None,
+        last_key: Key::new(p.config.partition, counter).0,
     };
     p.event(Key::NONE, PurgeIntent::Purging, value_of(&progress));
     for other in distribution::others(p) {

@@ -13,7 +13,7 @@ use prost::Message;
 use skep_protocol::values::{DOCUMENT_TRANSFER_BYTES, StoredDocument};
 use skep_state::{Read, TableKey, Txn};
 
-use super::{corrupt, delete, due_entries, entries_with_prefix, prefix, put, read};
+use super::{corrupt, delete, due_entries, entries_with_prefix, prefix, purge, put, read};
 use crate::result::Result;
 
 /// Size of a stored piece; part of the format. Pieces are small because the store reads whole
@@ -183,9 +183,11 @@ pub(crate) fn due(state: &dyn Read, now: i64, limit: usize) -> Result<(Vec<Strin
     })
 }
 
-/// Whether a client has deleted the imported document with this id and hash.
+/// Whether a client has deleted the imported document with this id and hash. A purge deletes all
+/// of them, including those whose import had not begun.
 pub(crate) fn has_tombstone(state: &dyn Read, document: &StoredDocument) -> Result<bool> {
-    Ok(state.get(key(TOMBSTONE, document).as_bytes())?.is_some())
+    Ok(purge::purged_at_ms(state)?.is_some()
+        || state.get(key(TOMBSTONE, document).as_bytes())?.is_some())
 }
 
 /// Prevents further imports of the document with this id and hash.

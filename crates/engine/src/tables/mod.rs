@@ -38,7 +38,7 @@ pub(crate) mod messages;
 pub(crate) mod plain_resources;
 pub(crate) mod process_message_subscriptions;
 pub(crate) mod processes;
-pub(crate) mod purge;
+pub mod purge;
 pub mod returned;
 pub(crate) mod signal_subscriptions;
 pub mod suspensions;

@@ -3,6 +3,7 @@
 //! **Invariant**: a table is purged unless it is listed here, so a new one cannot be forgotten.
 
 use prost::Message;
+use skep_protocol::Key;
 use skep_protocol::values::{GlobalListener, GlobalListenerSource};
 use skep_state::{Read, StateError, TableKey, Txn, Visit};
 
@@ -33,9 +34,18 @@ pub(crate) struct Progress {
     /// The key at which the deletion resumes; `None` at its beginning.
     #[prost(bytes = "vec", optional, tag = "4")]
     pub cursor: Option<Vec<u8>>,
+    /// The last key that was assigned before it.
+    #[prost(int64, tag = "5")]
+    pub last_key: i64,
 }
 
 impl Progress {
+    /// Whether this partition assigned the key before the purge.
+    pub fn covers(&self, key: Key) -> bool {
+        // A partition that a restore has added has the progress of partition 1.
+        key.partition() == Key(self.last_key).partition() && key.0 <= self.last_key
+    }
+
     /// Whether the state is partly deleted.
     pub fn is_running(&self) -> bool {
         self.completed < self.change_id
@@ -44,6 +54,15 @@ impl Progress {
 
 pub(crate) fn get(state: &dyn Read) -> Result<Progress, StateError> {
     Ok(read(state, &TableKey::new(prefix::PURGE))?.unwrap_or_default())
+}
+
+/// When the latest purge began, in epoch milliseconds; `None` if there was none.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn purged_at_ms(state: &dyn Read) -> Result<Option<u64>, StateError> {
+    let progress = get(state)?;
+    Ok((progress.change_id > 0).then_some(progress.started_at.unsigned_abs()))
 }
 
 pub(crate) fn set(txn: &mut dyn Txn, progress: &Progress) {

@@ -1,8 +1,8 @@
 //! Purges of several partitions, with an unreliable network.
 
 use skep_protocol::{
-    Command, DeploymentIntent, JobBatchIntent, Key, ProcessInstanceCreationIntent, PurgeIntent,
-    values,
+    Command, DeploymentIntent, DocumentIntent, JobBatchIntent, Key, ProcessInstanceCreationIntent,
+    PurgeIntent, values,
 };
 use skep_state::{TableKey, Txn};
 
@@ -33,7 +33,7 @@ fn creation(order: u32) -> Command {
     Command::new(Key::NONE, ProcessInstanceCreationIntent::Create, creation)
 }
 
-fn begin_purge(world: &mut World) {
+pub(super) fn begin_purge(world: &mut World) {
     let command = Command::new(Key::NONE, PurgeIntent::Purge, values::Purge::default());
     world.client(1, command).unwrap();
 }
@@ -124,4 +124,35 @@ fn large_purge_blocks_commands_until_it_is_completed() {
     world.settle();
     assert_eq!(total(&world, prefix::VARIABLES), 0);
     world.client(2, creation(1)).unwrap();
+}
+
+#[test]
+fn document_directory_is_not_imported_after_a_purge() {
+    use DocumentIntent::{Append, Create, Delete, Find, Import};
+    let send = |world: &mut World, intent: DocumentIntent, id: &str| {
+        let file = values::StoredDocument {
+            document_id: id.to_owned(),
+            upload_id: id.to_owned(),
+            is_imported: true,
+            ..Default::default()
+        };
+        world
+            .client(1, Command::new(Key::NONE, intent, file))
+            .is_ok()
+    };
+    let mut world = World::new(1, 7);
+    for id in ["imported", "deleted"] {
+        assert_eq!(
+            [Append, Import, Find].map(|intent| send(&mut world, intent, id)),
+            [true; 3]
+        );
+    }
+    assert!(send(&mut world, Delete, "deleted"));
+    begin_purge(&mut world);
+    for id in ["imported", "deleted", "pending"] {
+        let mut send = |intent| send(&mut world, intent, id);
+        assert!(send(Append) && send(Import), "{id}");
+        assert!(!send(Find) && !send(Delete), "{id}");
+        assert!(send(Append) && send(Create) && send(Find), "{id}");
+    }
 }

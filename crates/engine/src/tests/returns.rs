@@ -231,3 +231,16 @@ fn work_in_the_batch_of_the_end_is_kept() {
     batch.records[1].key = Key(1);
     assert_eq!(found(&batch), ["pay false"]);
 }
+
+#[test]
+fn an_instance_created_after_a_purge_can_be_restored() {
+    let mut world = World::new(PARTITIONS, 7);
+    super::purge::begin_purge(&mut world);
+    world.settle();
+    deploy(&mut world, WAIT);
+    let instance = create(&mut world, 1, &key());
+    world.settle();
+    let past = taken(&world, instance);
+    cancel(&mut world, instance);
+    assert!(bring_back(&mut world, &past) > instance);
+}

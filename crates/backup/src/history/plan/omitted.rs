@@ -3,6 +3,7 @@
 use super::{Facts, Need, Route, candidate};
 use crate::history::record::Recorded;
 use crate::history::timeline::Timeline;
+use crate::ids::BackupId;
 use crate::inventory::status::BackupState;
 use crate::journal::moment::shown;
 use crate::limits::{ALTERNATIVES_MAX, CLOCK_JUMP_MS};
@@ -56,8 +57,24 @@ impl Facts {
                 backup.state.as_str()
             ));
         }
+        notes.extend(self.purge_before(route.base));
         notes.extend(self.other_timelines(timeline, route)?);
         Ok(notes)
+    }
+
+    /// Names the last backup with data that was purged before backup `id`.
+    pub(crate) fn purge_before(&self, id: BackupId) -> Option<String> {
+        let Recorded { history, bases, .. } = &self.recorded;
+        let base = bases.get(id)?;
+        let purged = shown(base.purged_at_ms?);
+        let lineage = bases.lineage(history, history.first_of(base.log_in(history))?);
+        let mut earlier = lineage.iter().skip_while(|one| one.id != id);
+        let last = earlier
+            .find(|one| !one.damaged && one.purged_at_ms != base.purged_at_ms)?
+            .id;
+        Some(format!(
+            "All data was purged at {purged}, before backup {id}. For the data before the purge, use --backupId={last}"
+        ))
     }
 
     fn other_timelines(&self, timeline: &Timeline, route: &Route) -> Result<Vec<String>, Need> {

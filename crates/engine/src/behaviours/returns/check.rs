@@ -23,7 +23,7 @@ use crate::past::{PastElement, PastInstance};
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::{self, ElementState};
 use crate::tables::variables::Length;
-use crate::tables::{lists, processes, returned};
+use crate::tables::{lists, processes, purge, returned};
 
 /// Why an instance does not come back.
 #[derive(Debug)]
@@ -55,6 +55,11 @@ pub(super) fn check(p: &mut Processing, past: &PastInstance) -> Result<Checked<V
             distribution::partition_of(key)
         );
         return Ok(refuse(RejectionType::InvalidArgument, key, reason));
+    }
+    // Version numbers begin anew after a purge, so the definitions would collide with later ones.
+    if purge::get(p.txn)?.covers(key) {
+        let reason = "a purge has deleted it with all deployments. Restore the whole cluster instead ('skep restore cluster')";
+        return Ok(refuse(RejectionType::InvalidState, key, reason));
     }
     if element_instances::get(p.txn, key)?.is_some() {
         return Ok(refuse(RejectionType::InvalidState, key, "it still runs"));

@@ -116,6 +116,16 @@ fn events(history: &Overview, timeline: &TimelineOverview) -> Vec<Event> {
         };
         add(one.time_ms, one.time_ms, mark, backup(history, one));
     }
+    // A purge belongs to the timeline of the first backup after it.
+    let mut purges = std::collections::BTreeSet::new();
+    for one in &history.backups {
+        if let Some(at) = one.purged_at_ms
+            && purges.insert(at)
+            && one.timeline == number
+        {
+            add(at, at, Mark::Period, "PURGE of all data".to_owned());
+        }
+    }
     for range in history.ranges.iter().filter(|one| one.timeline == number) {
         let text = format!("restorable until {}", time(range.to_ms));
         add(range.from_ms, range.to_ms, Mark::Range, text);
