@@ -105,6 +105,8 @@ macro_rules! operations {
 operations! {
     /// Starts a backup, which continues after the response.
     Write take_backup(TakeBackup { id: u64 }) -> ();
+    /// Starts a backup with the next free id, and returns it. Needs scheduled or continuous backups.
+    Write take_next_backup(TakeNextBackup {}) -> u64;
     /// Gets a backup. An unknown id has the state `DoesNotExist`.
     Read get_backup(GetBackup { id: u64 }) -> backups::Backup;
     /// Lists the backups whose ids begin with these digits, by ascending id.

@@ -75,6 +75,13 @@ impl Users {
         None
     }
 
+    /// Whether `base64(name:password)` has the name of a user.
+    pub(crate) fn has_name(&self, encoded: &[u8]) -> bool {
+        let given = BASE64_STANDARD.decode(encoded).unwrap_or_default();
+        let name = given.split(|byte| *byte == b':').next();
+        self.0.iter().any(|one| Some(one.name.as_bytes()) == name)
+    }
+
     /// Checks `base64(name:password)`.
     pub(crate) fn check(&self, encoded: &[u8]) -> Result<(), Denied> {
         if encoded.len() > CREDENTIALS_BYTES_MAX.div_ceil(3) * 4 {

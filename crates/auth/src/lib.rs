@@ -47,6 +47,10 @@ use crate::code_flow::CodeFlow;
 use crate::oidc::Provider;
 use crate::peer::Wrong;
 
+/// Marks a request with an operator's valid credentials, which take the place of a client's.
+#[derive(Debug, Clone, Copy)]
+pub struct Operator;
+
 /// Authenticates requests.
 pub struct Authenticator {
     kind: Kind,
@@ -161,6 +165,14 @@ impl Authenticator {
             Kind::Basic(users) => users.check(after(header, "Basic ")?),
             Kind::Oidc(provider, _) => provider.check(after(header, "Bearer ")?),
         })
+    }
+
+    /// Whether the header names a user of Basic authentication. The password is not checked.
+    pub fn has_user(&self, header: &[u8]) -> bool {
+        match &self.kind {
+            Kind::Basic(users) => after(header, "Basic ").is_ok_and(|given| users.has_name(given)),
+            Kind::Oidc(..) => false,
+        }
     }
 
     /// The `WWW-Authenticate` header of an answer with status 401 (RFC 9110, section 11.6.1).

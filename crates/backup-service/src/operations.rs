@@ -16,4 +16,4 @@ pub use node::{BackupNode, CheckpointAnswer, KnownBackup, LatestCheckpoint};
 pub use reset::reset;
 pub use responses::{get_backup, latest_checkpoints, list_backups};
 pub use status::all as all_backups;
-pub use take::{HOW_TO_LOWER_IDS, TakeError, take};
+pub use take::{HOW_TO_LOWER_IDS, TakeError, take, take_next};

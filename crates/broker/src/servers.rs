@@ -14,7 +14,7 @@ use skep_config::{
     SecretStoreConfig, ServerPort, TlsConfig,
 };
 use skep_gateway::{CallStats, Client, GatewayConfig, LongPollingConfig, SecretStore, rest_routes};
-use skep_management::{Api, Endpoint, Exposure, Protection};
+use skep_management::{Api, Endpoint, Exposure, Protection, RestPort};
 use skep_system::shutdown;
 use skep_tls::{Acceptor, Identity, Listener, Protocol, Sockets};
 use skep_transport::Security;
@@ -358,17 +358,20 @@ async fn serve_rest(
     )?;
     let (tls, clients) = (rest.tls.as_ref(), config.authentication.as_ref());
     report::port("REST API", bound, tls, clients);
-    if clients.is_none() && !tls.is_some_and(|tls| tls.is_mutual()) {
+    let ip = management.address.ip();
+    let authorities = |tls: Option<&TlsConfig>| tls?.client_authorities.clone();
+    let port = RestPort {
+        bypasses_mtls: authorities(management.tls.as_ref())
+            .is_some_and(|required| Some(required) != authorities(tls)),
+        bypasses_address: !ip.is_unspecified() && ip != bound.ip(),
+    };
+    if port.bypasses_address && clients.is_none() && !tls.is_some_and(TlsConfig::is_mutual) {
         report::open_rest(management, bound);
     }
-    let ip = management.address.ip();
-    let is_private = management.tls.as_ref().is_some_and(TlsConfig::is_mutual)
-        || !ip.is_unspecified() && ip != bound.ip();
     let listener = listener.filtered(Api::guard_of_rest(
         allowed_hosts(&management.allowed_hosts, (bound, tls), clients.is_some()),
         protection(management).await?,
-        clients.is_some(),
-        is_private,
+        port,
     ));
     let stopped = shutdown::requested(stopped.clone());
     servers.push(tokio::spawn(async move {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::names::{relaxed, variable_of};
 use crate::patterns::EXPORTERS;
 use crate::source::ExporterValues;
-use crate::source::search_exporters::feeds_searches;
+use crate::source::search_exporters::is_skipped;
 use crate::{ConfigError, Source, units};
 
 /// The only exporter class.
@@ -51,7 +51,7 @@ impl ExporterConfig {
         let mut all = Vec::new();
         for prefix in EXPORTERS {
             for (id, values) in source.exporters(prefix)? {
-                if !feeds_searches(&values) {
+                if !is_skipped(source, &values) {
                     all.push(one(&format!("{prefix}{id}"), &id, &values)?);
                 }
             }

@@ -128,8 +128,23 @@ pub(crate) fn management(
     };
     if source.is_chosen("server.port")? && !source.is_chosen("management.server.port")? {
         config.assign_server_port(server(source, "server")?, gateway);
+    } else if let Some(rest) = gateway.and_then(|gateway| gateway.rest.as_ref())
+        && rest.chosen
+        && collide(rest.address, address)
+    {
+        return Err(ConfigError::Incomplete(format!(
+            "server.port and management.server.port are both {}: choose different ports, or remove management.server.port to serve both APIs on one",
+            address.port()
+        )));
     }
     Ok(config)
+}
+
+/// Whether two listeners cannot both be bound.
+fn collide(a: SocketAddr, b: SocketAddr) -> bool {
+    let covers =
+        |a: IpAddr, b: IpAddr| a == b || a.is_unspecified() && (a.is_ipv6() || b.is_ipv4());
+    a.port() != 0 && a.port() == b.port() && (covers(a.ip(), b.ip()) || covers(b.ip(), a.ip()))
 }
 
 impl ManagementConfig {

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use skep_admin::{
     Admin, BackupState, DeleteBackup, GetBackup, GetBackupHistory, GetBackupSchedule,
     GetRecoveryStatus, GetStoreKey, ListBackups, RequestError, ResetBackupState, TakeBackup,
-    TakeStoreOver,
+    TakeNextBackup, TakeStoreOver,
 };
 
 use crate::responses::{failed, json_response, message, no_content, ok};
@@ -62,22 +62,36 @@ pub async fn take_by_body(State(admin): State<Arc<dyn Admin>>, body: Bytes) -> R
         Ok(Value::Object(fields)) => match fields.get("backupId") {
             Some(Value::Number(number)) => parse_id(&number.to_string()),
             Some(Value::String(text)) => parse_id(text),
+            None | Some(Value::Null) => return take_next(&*admin).await,
             _ => None,
         },
+        _ if body.is_empty() => return take_next(&*admin).await,
         _ => None,
     };
     let Some(id) = id else {
         return message(StatusCode::BAD_REQUEST, ID_NEEDED);
     };
     match admin.call(TakeBackup { id }).await {
-        Ok(()) => message(
-            StatusCode::ACCEPTED,
-            &format!(
-                "A backup with id {id} has been scheduled. Use GET actuator/backups/{id} to monitor the status."
-            ),
-        ),
+        Ok(()) => message(StatusCode::ACCEPTED, &scheduled(id)),
         Err(error) => failed(&error),
     }
+}
+
+async fn take_next(admin: &dyn Admin) -> Response {
+    match admin.call(TakeNextBackup {}).await {
+        Ok(id) => json_response(
+            StatusCode::ACCEPTED,
+            &json!({"backupId": id, "message": scheduled(id)}),
+        ),
+        Err(RequestError::Invalid(_)) => message(StatusCode::BAD_REQUEST, ID_NEEDED),
+        Err(error) => failed(&error),
+    }
+}
+
+fn scheduled(id: u64) -> String {
+    format!(
+        "A backup with id {id} has been scheduled. Use GET actuator/backups/{id} to monitor the status."
+    )
 }
 
 /// `GET /actuator/backups/{id}`, as in 8.1, with the newer fields in addition. An id that ends in

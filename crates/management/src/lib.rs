@@ -33,5 +33,5 @@ pub use link::{Answered, Asked, Link};
 pub use loggers::{Level, LoggerLevels, Loggers, NotSet};
 pub use node::{Health, Node};
 pub use remote::remote_admin;
-pub use routes::guard::Protection;
+pub use routes::guard::{Protection, RestPort};
 pub use routes::{Api, serve};

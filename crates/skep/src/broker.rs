@@ -115,6 +115,10 @@ pub async fn run_configured(
             .await?;
     }
     let mut interrupts = Interrupts::listen()?;
+    if config.controls_clock {
+        // Closing the terminal must not leave a temporary directory behind.
+        interrupts.include_hangup()?;
+    }
     let broker = tokio::select! {
         broker = Broker::start(config.clone(), levels) => broker?,
         signal = interrupts.next() => {

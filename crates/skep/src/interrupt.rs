@@ -1,5 +1,6 @@
-//! SIGTERM and SIGINT.
+//! SIGTERM, SIGINT and SIGHUP.
 
+use std::io::IsTerminal;
 use std::time::Duration;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -11,26 +12,31 @@ use crate::failure::{Code, Failure};
 /// the child's whole group.
 const ONE_REQUEST: Duration = Duration::from_millis(500);
 
-/// The two signals that ask a process to stop.
+/// The signals that ask a process to stop.
 pub struct Interrupts {
     terminate: Signal,
     interrupt: Signal,
+    hangup: Option<Signal>,
     latest: Option<Instant>,
 }
 
 impl Interrupts {
     /// Handles the signals from now on; otherwise they would end the process at once.
     pub fn listen() -> Result<Interrupts, Failure> {
-        let listen = |kind| {
-            signal(kind).map_err(|error| {
-                Failure::new(Code::Internal, format!("listen for signals: {error}"))
-            })
-        };
         Ok(Interrupts {
             terminate: listen(SignalKind::terminate())?,
             interrupt: listen(SignalKind::interrupt())?,
+            hangup: None,
             latest: None,
         })
+    }
+
+    /// Also handles SIGHUP, unless the process was started to ignore it, as by `nohup`.
+    pub fn include_hangup(&mut self) -> Result<(), Failure> {
+        if !ignores_hangup() {
+            self.hangup = Some(listen(SignalKind::hangup())?);
+        }
+        Ok(())
     }
 
     /// Waits for the next request to stop and returns its signal.
@@ -39,12 +45,29 @@ impl Interrupts {
             let name = tokio::select! {
                 _ = self.terminate.recv() => "SIGTERM",
                 _ = self.interrupt.recv() => "SIGINT",
+                Some(()) = async { self.hangup.as_mut()?.recv().await } => "SIGHUP",
             };
             let now = Instant::now();
             if is_another_request(self.latest.replace(now), now) {
                 return name;
             }
         }
+    }
+}
+
+fn listen(kind: SignalKind) -> Result<Signal, Failure> {
+    signal(kind)
+        .map_err(|error| Failure::new(Code::Internal, format!("listen for signals: {error}")))
+}
+
+fn ignores_hangup() -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    match mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()) {
+        // SIGHUP is the lowest bit.
+        Some(mask) => mask & 1 != 0,
+        // Without /proc: `nohup` never leaves the output on a terminal.
+        None => !std::io::stdout().is_terminal(),
     }
 }
 

@@ -124,10 +124,10 @@ async fn converse(
 ) {
     let answer = service_fn(move |mut request: hyper::Request<Incoming>| {
         request.extensions_mut().extend(client.clone());
-        let (head, body) = request.map(WholeBody::new).into_parts();
+        let (mut head, body) = request.map(WholeBody::new).into_parts();
         let refusal = filter
             .as_ref()
-            .and_then(|filter| filter.refusal(&head, from));
+            .and_then(|filter| filter.refusal(&mut head, from));
         let mut router = router.clone();
         async move {
             match refusal {

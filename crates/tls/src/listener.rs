@@ -66,7 +66,8 @@ const LIMITS: Limits = Limits {
 /// Checks every HTTP/1.1 request of a listener before it is routed.
 pub trait RequestFilter: Send + Sync {
     /// The response to a request that is refused; `None` lets it pass.
-    fn refusal(&self, head: &Parts, from: SocketAddr) -> Option<Response>;
+    /// It may add extensions for the handler.
+    fn refusal(&self, head: &mut Parts, from: SocketAddr) -> Option<Response>;
 }
 
 /// Accepts connections, with or without TLS, up to a maximum number at a time.

@@ -14,6 +14,9 @@ use crate::operations::node::BackupNode;
 /// races between clients get exactly Zeebe's text.
 const SUSPICIOUS_GAP: u64 = 10;
 
+/// How often an id is generated anew because the scheduler or another request has taken it.
+const ID_RETRIES_MAX: u32 = 10;
+
 /// How to recover from an id that was too high.
 pub const HOW_TO_LOWER_IDS: &str = "To return to lower ids, delete the backups whose ids are too high, then run 'skep backup reset-state' (DELETE /actuator/backupRuntime/state)";
 
@@ -130,6 +133,32 @@ pub async fn take(
             requested: id.0,
             latest: highest,
         })
+    }
+}
+
+/// Takes a backup with the next free id.
+pub async fn take_next(node: &dyn BackupNode, time_limit: Duration) -> Result<BackupId, TakeError> {
+    let mut retries = 0;
+    loop {
+        let existing = highest_existing(node).await?;
+        let highest = Checkpoints::read(node).await?.highest().max(existing);
+        let free = match highest < BackupId::MAX.0 {
+            true => node.first_unreserved(BackupId(highest + 1)).await?,
+            false => None,
+        };
+        let id = free.ok_or_else(|| {
+            RequestError::Conflict(format!(
+                "No backup id above {highest} is free. {HOW_TO_LOWER_IDS}"
+            ))
+        })?;
+        match take(node, id, time_limit).await {
+            Err(TakeError::Stale { .. } | TakeError::Foreign { .. })
+                if retries < ID_RETRIES_MAX =>
+            {
+                retries += 1
+            }
+            taken => return taken.map(|()| id),
+        }
     }
 }
 

@@ -28,6 +28,7 @@ pub struct AdminService {
     node: Arc<ManagedNode>,
     /// Timeout of the backup store if there is an answer without it.
     store_timeout: Duration,
+    generates_backup_ids: bool,
     purges: Purges,
 }
 
@@ -41,6 +42,7 @@ impl AdminService {
         AdminService {
             node: Arc::clone(node),
             store_timeout: request_timeout / 2,
+            generates_backup_ids: config.backup.automatic_backups().is_some(),
             purges: Purges {
                 is_test_mode: config.controls_clock,
                 automatic_backups: config.backup.automatic_backups(),
@@ -59,6 +61,17 @@ impl Service for AdminService {
         let taken = operations::take(&*self.node, BackupId(request.id), self.store_timeout).await;
         self.node.metrics.kept.note_store_change();
         Ok(taken?)
+    }
+
+    async fn take_next_backup(&self, _: admin::TakeNextBackup) -> Reply<u64> {
+        if !self.generates_backup_ids {
+            let text =
+                "No backupId provided. It is generated only with scheduled or continuous backups";
+            return Err(RequestError::Invalid(text.to_owned()));
+        }
+        let taken = operations::take_next(&*self.node, self.store_timeout).await;
+        self.node.metrics.kept.note_store_change();
+        Ok(taken?.0)
     }
 
     async fn get_backup(&self, request: admin::GetBackup) -> Reply<admin::Backup> {

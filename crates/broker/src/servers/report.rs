@@ -46,11 +46,11 @@ pub fn management(
     }
 }
 
-/// Warns if a REST API without authentication offers what the management API restricts.
+/// Warns if a REST API without authentication offers what only the management address protects.
 pub fn open_rest(config: &ManagementConfig, address: SocketAddr) {
     let is_restricted = config.tls.as_ref().is_some_and(TlsConfig::is_mutual)
         || config.endpoints.access("backups") != Access::Unrestricted;
-    if is_restricted && config.authentication.is_none() {
-        warn!(%address, "the management API restricts backups, but any client of the REST API can take and delete them. Set management.server.authentication.mode=BASIC");
+    if !is_restricted && config.authentication.is_none() {
+        warn!(%address, "management.server.address does not apply to the REST API, where any client can take and delete backups. Set management.server.authentication.mode=BASIC");
     }
 }

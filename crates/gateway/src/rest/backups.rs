@@ -5,7 +5,7 @@ use axum::response::{IntoResponse, Response};
 use serde_json::Value;
 use skep_admin::{
     Backup, BackupPart, BackupState, Checkpoint, DeleteBackup, GetBackup, GetBackupState,
-    ListBackups, ResetBackupState,
+    ListBackups, ResetBackupState, TakeNextBackup,
 };
 
 use super::admin::call;
@@ -17,7 +17,8 @@ use super::shape::{Key, Schemas, Shape, answers, requests};
 requests! {
     /// A backup to take.
     TakeBackup {
-        /// Its id, which is higher than those of all earlier backups.
+        /// Its id, which is higher than those of all earlier backups. Optional with scheduled or
+        /// continuous backups.
         backup_id: Option<Key>,
     }
 }
@@ -108,12 +109,14 @@ fn not_positive(id: i64) -> Problem {
 /// Takes a backup. It goes on after the answer.
 pub async fn take(asked: Asked, request: TakeBackup) -> Result<Accepted<TakenBackup>, Problem> {
     let backup_id = match request.backup_id {
-        Some(Key(id @ 1..)) => id,
+        Some(Key(given @ 1..)) => {
+            let id = given.unsigned_abs();
+            call(&asked, skep_admin::TakeBackup { id }).await?;
+            given
+        }
         Some(Key(id)) => return Err(not_positive(id)),
-        None => return Err(Problem::invalid_argument("No backupId provided.")),
+        None => call(&asked, TakeNextBackup {}).await?.cast_signed(),
     };
-    let id = backup_id.unsigned_abs();
-    call(&asked, skep_admin::TakeBackup { id }).await?;
     Ok(Accepted(TakenBackup { backup_id }))
 }
 

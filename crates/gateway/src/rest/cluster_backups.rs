@@ -39,16 +39,6 @@ answers! {
     TenantBackupsState { physical_tenant_id: &'static str, state: BackupsState }
 }
 
-/// Refuses a request for another physical tenant.
-fn checked(asked: Asked) -> Result<Asked, Problem> {
-    match asked.query(TENANT).filter(|id| id != PHYSICAL_TENANT) {
-        None => Ok(asked),
-        Some(id) => Err(Problem::not_found(format!(
-            "There is no physical tenant '{id}', only '{PHYSICAL_TENANT}'"
-        ))),
-    }
-}
-
 fn wrap(backup: RuntimeBackup) -> ClusterBackup {
     ClusterBackup {
         backup_id: backup.backup_id,
@@ -65,7 +55,7 @@ fn wrap(backup: RuntimeBackup) -> ClusterBackup {
 
 /// Takes a backup.
 pub async fn take(asked: Asked, sent: TakeBackup) -> Result<Accepted<ClusterTakenBackup>, Problem> {
-    let Accepted(taken) = backups::take(checked(asked)?, sent).await?;
+    let Accepted(taken) = backups::take(asked, sent).await?;
     let physical_tenants = vec![TenantTakenBackup {
         physical_tenant_id: PHYSICAL_TENANT,
         backup_id: taken.backup_id,
@@ -77,23 +67,23 @@ pub async fn take(asked: Asked, sent: TakeBackup) -> Result<Accepted<ClusterTake
 
 /// Lists backups, the newest first.
 pub async fn list(asked: Asked, (): ()) -> Result<Json<Vec<ClusterBackup>>, Problem> {
-    let Json(all) = backups::list(checked(asked)?, ()).await?;
+    let Json(all) = backups::list(asked, ()).await?;
     Ok(Json(all.into_iter().map(wrap).collect()))
 }
 
 /// Gets a backup.
 pub async fn get(asked: Asked, (): ()) -> Result<Json<ClusterBackup>, Problem> {
-    Ok(Json(wrap(backups::get(checked(asked)?, ()).await?.0)))
+    Ok(Json(wrap(backups::get(asked, ()).await?.0)))
 }
 
 /// Deletes a backup.
 pub async fn delete(asked: Asked, (): ()) -> Result<(), Problem> {
-    backups::delete(checked(asked)?, ()).await
+    backups::delete(asked, ()).await
 }
 
 /// Gets the backup state.
 pub async fn state(asked: Asked, (): ()) -> Result<Json<ClusterBackupsState>, Problem> {
-    let Json(state) = backups::state(checked(asked)?, ()).await?;
+    let Json(state) = backups::state(asked, ()).await?;
     let physical_tenants = vec![TenantBackupsState {
         physical_tenant_id: PHYSICAL_TENANT,
         state,
@@ -103,5 +93,5 @@ pub async fn state(asked: Asked, (): ()) -> Result<Json<ClusterBackupsState>, Pr
 
 /// Resets the backup state.
 pub async fn reset_state(asked: Asked, (): ()) -> Result<(), Problem> {
-    backups::reset_state(checked(asked)?, ()).await
+    backups::reset_state(asked, ()).await
 }

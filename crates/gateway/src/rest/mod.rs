@@ -66,7 +66,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, on};
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use skep_auth::{Authenticator, Denied};
+use skep_auth::{Authenticator, Denied, Operator};
 use skep_tls::Listener;
 use tokio::time::{Instant, timeout};
 use tracing::warn;
@@ -231,7 +231,8 @@ async fn serve(
     let route = place.and_then(|place| table().get(place));
     let config = &served.gateway.config;
     let answered = async {
-        if !route.is_some_and(|route| route.is_open) {
+        let is_operator = head.extensions.get::<Operator>().is_some();
+        if !is_operator && !route.is_some_and(|route| route.is_open) {
             if let Some(console) = &console {
                 visit = console.resume(&mut head).await?;
             }

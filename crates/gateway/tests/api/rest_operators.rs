@@ -139,7 +139,6 @@ async fn wrong_requests_for_backups_reach_no_broker() {
     let script = Script::of(&[]);
     let rest = rest(&script, None).await;
     for (method, below, body, detail) in [
-        ("POST", "", "{}", "No backupId"),
         ("POST", "", r#"{"backupId": 0}"#, "above 0"),
         ("GET", "?prefix=a", "", "12*"),
         ("GET", "/x", "", "whole number"),

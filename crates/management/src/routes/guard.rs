@@ -12,7 +12,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
 use serde_json::json;
-use skep_auth::{AllowedHosts, Authenticator, Denied, Peer, is_cross_site};
+use skep_auth::{AllowedHosts, Authenticator, Denied, Operator, Peer, is_cross_site};
 use skep_tls::RequestFilter;
 
 use crate::endpoints::{Endpoint, Exposure, ROUTES};
@@ -59,9 +59,12 @@ struct Guard {
     rest: Option<RestPort>,
 }
 
-struct RestPort {
-    authenticates_clients: bool,
-    is_management_private: bool,
+/// How the REST API's own port compares with the management port.
+pub struct RestPort {
+    /// Whether it admits clients without the certificate that operators need.
+    pub bypasses_mtls: bool,
+    /// Whether it listens on an address on which the management API does not.
+    pub bypasses_address: bool,
 }
 
 impl Api {
@@ -74,35 +77,33 @@ impl Api {
         })
     }
 
-    /// The filter for the REST API's own port. The management API is private if its address or its
-    /// client certificates keep out hosts that can reach this port.
+    /// The filter for the REST API's own port.
     pub fn guard_of_rest(
         hosts: Option<AllowedHosts>,
         protection: Protection,
-        authenticates_clients: bool,
-        is_management_private: bool,
+        port: RestPort,
     ) -> Arc<dyn RequestFilter> {
-        let rest = Some(RestPort {
-            authenticates_clients,
-            is_management_private,
-        });
         Arc::new(Guard {
             hosts,
             protection,
-            rest,
+            rest: Some(port),
         })
     }
 }
 
 impl RequestFilter for Guard {
-    fn refusal(&self, head: &Parts, from: SocketAddr) -> Option<Response> {
+    fn refusal(&self, head: &mut Parts, from: SocketAddr) -> Option<Response> {
         if self
             .hosts
             .as_ref()
             .is_some_and(|hosts| !hosts.admit(&head.headers))
         {
             let text = "The Host header is not allowed (DNS rebinding protection). Use localhost or an IP address, or add the name to server.allowedHosts";
-            return Some(refuse(StatusCode::FORBIDDEN, text));
+            return Some(refuse(head, StatusCode::FORBIDDEN, text));
+        }
+        if let Some(id) = other_tenant(head) {
+            let text = format!("There is no physical tenant '{id}', only 'default'");
+            return Some(refuse(head, StatusCode::NOT_FOUND, &text));
         }
         let path = head.uri.path();
         let of_rest = find(&OF_REST, path);
@@ -115,13 +116,13 @@ impl RequestFilter for Guard {
             .or_else(|| find(&OF_PROCESS, path));
         if (own.is_some() || path.starts_with("/actuator")) && is_forged(head) {
             let text = "The management API refuses cross-site browser requests (CSRF protection)";
-            return Some(refuse(StatusCode::FORBIDDEN, text));
+            return Some(refuse(head, StatusCode::FORBIDDEN, text));
         }
         if matches!(own, Some(Endpoint::Health | Endpoint::Prometheus)) {
             return None;
         }
         self.unauthenticated(head, from)
-            .or_else(|| self.restricted(own.or(of_rest)?, &head.method))
+            .or_else(|| self.restricted(own.or(of_rest)?, head))
     }
 }
 
@@ -130,43 +131,50 @@ impl Guard {
         &self,
         port: &RestPort,
         endpoint: Endpoint,
-        head: &Parts,
+        head: &mut Parts,
         from: SocketAddr,
     ) -> Option<Response> {
-        match endpoint {
-            _ if head.method.is_safe() => None,
-            // Test mode is what allows a change of the clock.
-            Endpoint::Clock => None,
-            Endpoint::Backups if port.authenticates_clients => None,
-            // An open REST API must not be a way to delete backups, or to block them by a high id.
-            Endpoint::Backups => self.unauthenticated(head, from),
-            _ if port.is_management_private => {
-                let text = format!(
-                    "The management API is restricted by its address or by client certificates. Use /actuator/{} on the management port",
-                    endpoint.name()
-                );
-                Some(refuse(StatusCode::FORBIDDEN, &text))
-            }
-            _ => self
-                .unauthenticated(head, from)
-                .or_else(|| self.restricted(endpoint, &head.method)),
+        let changes = !head.method.is_safe();
+        // Released set-ups use these two over REST beside a management port on another address.
+        let is_bound = !matches!(endpoint, Endpoint::Backups | Endpoint::Clock);
+        if changes && (port.bypasses_mtls || port.bypasses_address && is_bound) {
+            let text = format!(
+                "The management API is restricted by its address or by client certificates. Use /actuator/{} on the management port",
+                endpoint.name()
+            );
+            return Some(refuse(head, StatusCode::FORBIDDEN, &text));
         }
+        // Clients may read, which must not count as a failed login of an operator.
+        if let Some(operators) = &self.protection.operators
+            && (changes || credentials(head).is_some_and(|given| operators.has_user(given)))
+        {
+            match self.unauthenticated(head, from) {
+                None => {
+                    head.extensions.insert(Operator);
+                }
+                refusal if changes => return refusal,
+                Some(_) => {}
+            }
+        }
+        self.restricted(endpoint, head)
     }
 
     fn unauthenticated(&self, head: &Parts, from: SocketAddr) -> Option<Response> {
         let operators = self.protection.operators.as_ref()?;
-        let given = head
-            .headers
-            .get(header::AUTHORIZATION)
-            .map(HeaderValue::as_bytes);
-        let denied = operators.check(given, &Peer::new(from.ip())).err()?;
+        let denied = operators
+            .check(credentials(head), &Peer::new(from.ip()))
+            .err()?;
         if denied == Denied::TooOften {
-            return Some(refuse(StatusCode::TOO_MANY_REQUESTS, &denied.to_string()));
+            return Some(refuse(
+                head,
+                StatusCode::TOO_MANY_REQUESTS,
+                &denied.to_string(),
+            ));
         }
         let text = format!(
             "{denied}. This request needs a user of management.server.authentication.basic.users"
         );
-        let mut response = refuse(StatusCode::UNAUTHORIZED, &text);
+        let mut response = refuse(head, StatusCode::UNAUTHORIZED, &text);
         let challenge = HeaderValue::from_static(operators.challenge());
         response
             .headers_mut()
@@ -174,19 +182,28 @@ impl Guard {
         Some(response)
     }
 
-    fn restricted(&self, endpoint: Endpoint, method: &Method) -> Option<Response> {
+    fn restricted(&self, endpoint: Endpoint, head: &Parts) -> Option<Response> {
+        let name = endpoint.name();
         if !self.protection.exposure.has(endpoint) {
-            return Some(refuse(
-                StatusCode::NOT_FOUND,
-                "There is nothing at this path",
-            ));
+            let text = match self.rest {
+                Some(_) => &format!(
+                    "The endpoint is disabled; see management.endpoints.web.exposure and management.endpoint.{name}"
+                ),
+                None => "There is nothing at this path",
+            };
+            return Some(refuse(head, StatusCode::NOT_FOUND, text));
         }
-        (self.protection.read_only.contains(&endpoint) && !method.is_safe()).then(|| {
-            let name = endpoint.name();
+        (self.protection.read_only.contains(&endpoint) && !head.method.is_safe()).then(|| {
             let text = format!("The endpoint is read-only; see management.endpoint.{name}.access");
-            refuse(StatusCode::METHOD_NOT_ALLOWED, &text)
+            refuse(head, StatusCode::METHOD_NOT_ALLOWED, &text)
         })
     }
+}
+
+fn credentials(head: &Parts) -> Option<&[u8]> {
+    head.headers
+        .get(header::AUTHORIZATION)
+        .map(HeaderValue::as_bytes)
 }
 
 /// Following a link, say from a dashboard, changes nothing and shows the other site nothing.
@@ -196,6 +213,14 @@ fn is_forged(head: &Parts) -> bool {
     is_cross_site(&head.headers) && !is_link
 }
 
+/// The physical tenant that a request selects, unless it is the only one.
+fn other_tenant(head: &Parts) -> Option<&str> {
+    let pairs = head.uri.query()?.split('&');
+    pairs
+        .filter_map(|pair| pair.strip_prefix("physicalTenantId="))
+        .find(|id| *id != "default")
+}
+
 fn find(paths: &[(&str, Endpoint)], path: &str) -> Option<Endpoint> {
     paths.iter().find_map(|(prefix, endpoint)| {
         let rest = path.strip_prefix(prefix)?;
@@ -203,9 +228,17 @@ fn find(paths: &[(&str, Endpoint)], path: &str) -> Option<Endpoint> {
     })
 }
 
-/// Clients of the management API read `message`, those of the REST API `title` and `detail`.
-fn refuse(status: StatusCode, text: &str) -> Response {
-    let title = status.canonical_reason();
-    let body = json!({"message": text, "status": status.as_u16(), "title": title, "detail": text});
-    json_response(status, &body)
+/// Clients of the management API read `message`; those of the REST API expect a problem document.
+fn refuse(head: &Parts, status: StatusCode, text: &str) -> Response {
+    let (title, path) = (status.canonical_reason(), head.uri.path());
+    let body = json!({
+        "message": text, "type": "about:blank", "status": status.as_u16(), "title": title,
+        "detail": text, "instance": path,
+    });
+    let mut response = json_response(status, &body);
+    if path.contains("/v2/") {
+        let problem = HeaderValue::from_static("application/problem+json");
+        response.headers_mut().insert(header::CONTENT_TYPE, problem);
+    }
+    response
 }

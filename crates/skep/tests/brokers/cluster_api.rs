@@ -30,6 +30,20 @@ fn exporting_and_rebalancing_reach_all_brokers() {
         call(port, line, "", 204);
         assert_eq!(call(port, "GET /v2/exporting", "", 200)["status"], status);
     }
+    for path in [
+        "/cluster/v2/exporting/pause",
+        "/cluster/v2/rebalance",
+        "/v2/exporting/pause",
+    ] {
+        call(port, &format!("POST {path}?physicalTenantId=x"), "", 404);
+    }
+    let exporting = call(
+        port,
+        "GET /cluster/v2/exporting?physicalTenantId=default",
+        "",
+        200,
+    );
+    assert_eq!(exporting["status"], "EXPORTING");
     call(port, "POST /v2/exporting/pause?soft=yes", "", 400);
     call(
         port,
@@ -128,13 +142,45 @@ fn rest_port_has_the_protection_of_the_management_api() {
         ] {
             call(port, &format!("POST {path}"), "", status);
         }
-        if status == 401 {
-            call(port, "DELETE /cluster/v2/backups/runtime/7", "", status);
+        if status != 403 {
+            for line in [
+                "DELETE /cluster/v2/backups/runtime/7",
+                "DELETE /v2/backups/runtime/7",
+                "PUT /v2/clock",
+                "POST /v2/clock/add",
+            ] {
+                call(port, line, "", status);
+            }
         }
-        assert_eq!(
-            call(port, "GET /v2/exporting", "", 200)["status"],
-            "EXPORTING"
-        );
+        if status == 404 {
+            call(port, "GET /v2/exporting", "", status);
+        } else {
+            assert_eq!(
+                call(port, "GET /v2/exporting", "", 200)["status"],
+                "EXPORTING"
+            );
+        }
+    }
+}
+
+#[test]
+fn backup_ids_are_generated_only_with_automatic_backups() {
+    let mut place = Place::new(2);
+    let port = place.serve_rest();
+    let broker = place.start();
+    let refused = call(port, "POST /v2/backups/runtime", "{}", 400);
+    assert!(refused.to_string().contains("No backupId"));
+    place.take_backup(7);
+    broker.kill();
+    place.set("ZEEBE_BROKER_DATA_BACKUP_SCHEDULE", "P300D");
+    let _broker = place.start();
+    let management = place.variable("MANAGEMENT_SERVER_PORT").parse().unwrap();
+    for (port, line, body, id) in [
+        (port, "POST /v2/backups/runtime", "", 8),
+        (management, "POST /actuator/backupRuntime", "{}", 9),
+    ] {
+        assert_eq!(call(port, line, body, 202)["backupId"], id);
+        place.skep(&["backup", "wait", &id.to_string()]);
     }
 }
 

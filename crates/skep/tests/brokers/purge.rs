@@ -180,6 +180,10 @@ fn purge_needs_test_mode_and_leaves_backups_restorable() {
     broker.kill();
     let broker = place.start();
     assert_purged(&place, port, 1);
+    let restore = ["restore", "instances", "--process=work", "--at=1", "--yes"];
+    let text = text_of(&place.command(SKEP).args(restore).output().unwrap());
+    assert!(text.contains("a purge has deleted it"), "{text}");
+    assert_purged(&place, port, 1);
     broker.kill();
 
     place.lose_data();
@@ -194,6 +198,49 @@ fn purge_needs_test_mode_and_leaves_backups_restorable() {
         );
         await_count(port, "process-instances", |count| count == 3);
     }
+}
+
+#[test]
+fn retention_keeps_the_backups_from_before_a_purge() {
+    let mut place = Place::new(2);
+    let port = place.serve_rest();
+    place.set("ZEEBE_CLOCK_CONTROLLED", "true");
+    place.set("ZEEBE_BROKER_DATA_BACKUP_RETENTION_COUNT", "1");
+    place.set("ZEEBE_BROKER_DATA_BACKUP_RETENTION_MANUAL", "true");
+    let broker = place.start();
+    fill(&place, port, "work.bpmn");
+    place.take_backup(1);
+    body(place.ask("POST", PURGE, ""));
+    place.take_backup(2);
+    place.take_backup(3);
+    place.skep(&["backup", "clean"]);
+    let found = [1, 2, 3].map(|id| place.get(&format!("/actuator/backupRuntime/{id}")).0);
+    assert_eq!(found, [200, 404, 200]);
+    let text = place.skep(&["backup", "timeline"]);
+    assert_eq!(text.matches("PURGE of all data").count(), 1, "{text}");
+    let text = place.skep(&["restore", "cluster", "--backupId=latest", "--dry-run"]);
+    assert!(
+        text.contains("before the purge, use --backupId=1"),
+        "{text}"
+    );
+    broker.kill();
+    place.lose_data();
+    place.skep(&["restore", "--backupId=1"]);
+    let _broker = place.start();
+    await_count(port, "process-instances", |count| count == 3);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn dev_test_deletes_its_directory_after_sighup() {
+    let mut place = Place::without_store(1);
+    let temporary = tempfile::tempdir().unwrap();
+    place.set("TMPDIR", temporary.path().to_str().unwrap());
+    // The tests themselves may run under nohup.
+    let arguments = ["--default-signal=HUP", SKEP, "dev", "--test"];
+    let broker = Running::spawn(place.command("env").args(arguments));
+    assert_eq!(broker.signal("HUP"), Some(0));
+    assert_eq!(temporary.path().read_dir().unwrap().count(), 0);
 }
 
 #[test]
@@ -268,6 +315,10 @@ fn broker_starts_with_the_environment_of_container_mode() {
     let (_, topology) = request(port, "GET", "/v2/topology", "");
     assert!(topology.contains(r#""partitionId":1,"role":"leader","health":"healthy""#));
     assert_eq!(place.ask("POST", PURGE, "").0, 202);
+    broker.kill();
+    place.set("ZEEBE_CLOCK_CONTROLLED", "false");
+    let (code, text) = place.fails(&["broker"]);
+    assert!(code == 2 && text.contains("RdbmsExporter"), "{text}");
 }
 
 #[test]

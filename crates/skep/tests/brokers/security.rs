@@ -128,7 +128,9 @@ fn command_line_works_with_tls_and_authentication() {
     ] {
         place.set(name, value);
     }
+    let rest = place.serve_rest();
     let broker = place.start();
+    assert_eq!(request(rest, "DELETE", "/v2/backups/runtime/1", "").0, 403);
     let (code, text) = place.fails(&["status"]);
     assert_eq!(code, 4, "{text}");
     let (code, text) = place.fails(&["status", "--insecure=false"]);

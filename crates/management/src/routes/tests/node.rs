@@ -152,6 +152,7 @@ impl Fake {
             Request::ResetBackupState(_) => operations::reset(self)
                 .await
                 .map(Response::ResetBackupState),
+            Request::TakeNextBackup(_) => Err(RequestError::Invalid("no schedule".to_owned())),
             other => self.scripted(other),
         }
     }

@@ -233,3 +233,43 @@ fn a_shared_port_bypasses_no_exclusion_and_no_authentication() {
     );
     expect((HOST, 9600), &[("GET /actuator/loggers", LOCAL, 200)]);
 }
+
+#[test]
+fn rest_port_tells_operators_from_clients() {
+    /// `u:y`.
+    const CLIENT: &str = "host: localhost|authorization: Basic dTp5";
+    /// `admin:y`.
+    const WRONG: &str = "host: localhost|authorization: Basic YWRtaW46eQ==";
+    let mut place = Place::new(1);
+    let rest = ("127.0.0.1", place.serve_rest());
+    require_credentials(&mut place);
+    place.set("CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME", "u");
+    place.set("CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD", "y");
+    place.set("MANAGEMENT_ENDPOINT_BACKUPS_ACCESS", "read-only");
+    let _broker = place.start();
+    // More than the failed logins that are allowed.
+    expect(rest, &[("GET /v2/exporting", CLIENT, 200); 15]);
+    expect(
+        rest,
+        &[
+            ("POST /v2/exporting/pause", CLIENT, 401),
+            ("POST /v2/exporting/pause", OPERATOR, 204),
+            ("POST /cluster/v2/rebalance", OPERATOR, 202),
+            ("GET /v2/exporting", OPERATOR, 200),
+            ("GET /v2/exporting", WRONG, 401),
+            ("GET /v2/exporting", LOCAL, 401),
+            ("GET /v2/topology", OPERATOR, 401),
+            ("DELETE /v2/backups/runtime/1", CLIENT, 401),
+            ("DELETE /cluster/v2/backups/runtime/1", OPERATOR, 405),
+        ],
+    );
+}
+
+#[test]
+fn equal_http_ports_exit_with_code_2() {
+    let mut place = Place::without_store(1);
+    let port = place.serve_rest();
+    place.set("MANAGEMENT_SERVER_PORT", &port.to_string());
+    let (code, text) = place.fails(&["broker"]);
+    assert!(code == 2 && text.contains("different ports"), "{text}");
+}
