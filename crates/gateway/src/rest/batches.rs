@@ -99,9 +99,16 @@ async fn create(
 
 /// The search, with the filter as the client wrote it, which the index shows.
 fn stored_filter(search: &Search, filter: &Document) -> String {
-    let (mut stored, filter) = (json!(search), filter.text());
-    if filter.len() <= STORED_FILTER_BYTES_MAX {
-        stored["filter"] = serde_json::from_str::<Value>(&filter).unwrap_or_default();
+    let (mut stored, text) = (json!(search), filter.text());
+    let mut filter: Value = serde_json::from_str(&text).unwrap_or_default();
+    if text.len() > STORED_FILTER_BYTES_MAX
+        && let Some(Value::Object(operators)) = filter.get_mut("processInstanceKey")
+        && let Some(Value::Array(keys)) = operators.remove("$in")
+    {
+        operators.insert("$count".to_owned(), keys.len().into());
+    }
+    if filter.to_string().len() <= STORED_FILTER_BYTES_MAX {
+        stored["filter"] = filter;
     }
     stored.to_string()
 }

@@ -98,7 +98,7 @@ async fn resolve_all<'a>(
 }
 
 fn conditions(given: &InstanceFilter, words: Vec<(&str, Word)>, matching: Matching) -> Vec<Value> {
-    let (mut required, mut elements) = (Vec::new(), Vec::new());
+    let (mut required, mut elements, mut texts) = (Vec::new(), Vec::new(), Vec::new());
     let mut groups: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
     for (word, meaning) in words {
         match meaning {
@@ -113,7 +113,8 @@ fn conditions(given: &InstanceFilter, words: Vec<(&str, Word)>, matching: Matchi
                 .entry(PROCESS)
                 .or_default()
                 .push(json!({PROCESS: condition(word)})),
-            Word::Text => required.push(words::anywhere(word)),
+            Word::Text => texts.push(word.to_owned()),
+            Word::Search(text) => texts.push(text),
         }
     }
     required.extend(given.state.map(|state| json!({"state": state.name()})));
@@ -125,9 +126,14 @@ fn conditions(given: &InstanceFilter, words: Vec<(&str, Word)>, matching: Matchi
             .map(|since| json!({"startDate": {"$gte": since.0}})),
     );
     let all: Vec<&Value> = required.iter().chain(groups.values().flatten()).collect();
-    if !elements.is_empty() {
-        groups.insert("element", at_elements(&elements, &all));
+    let scopes = element_scopes(&all);
+    for element in &elements {
+        groups
+            .entry("element")
+            .or_default()
+            .extend(words::at_element(element, element, &scopes));
     }
+    required.extend(texts.iter().map(|text| words::anywhere(text, &scopes)));
     required.extend(
         groups
             .into_iter()
@@ -178,16 +184,14 @@ async fn deployed(api: &Api, mut filter: Value) -> Result<Vec<String>, Failure> 
         .collect())
 }
 
-/// As in the console: the element is active unless only ended instances are selected, and it has
-/// the incident if the other conditions ask for one.
-fn at_elements(elements: &[Value], others: &[&Value]) -> Vec<Value> {
-    let states: Vec<&Value> = others
-        .iter()
-        .copied()
-        .filter(|other| other["state"].is_string())
-        .collect();
-    let all_states =
-        |test: fn(&Value) -> bool| !states.is_empty() && states.iter().copied().all(test);
+/// What being at an element means for each selected state. As in the console, the element is active
+/// unless the instance has ended, and it has the incident if the other conditions ask for one.
+fn element_scopes(others: &[&Value]) -> Vec<Value> {
+    let states = others.iter().filter(|other| other["state"].is_string());
+    let mut scopes: Vec<Value> = states.copied().cloned().collect();
+    if scopes.is_empty() {
+        scopes.push(json!({}));
+    }
     let needs_incident = |other: &&Value| {
         let fields = [
             "hasIncident",
@@ -197,17 +201,15 @@ fn at_elements(elements: &[Value], others: &[&Value]) -> Vec<Value> {
         ];
         other["state"].is_null() && fields.iter().any(|field| !other[field].is_null())
     };
-    let mut common = json!({});
-    if !all_states(|one| one["state"] == "COMPLETED" || one["state"] == "TERMINATED") {
-        common["elementInstanceState"] = json!("ACTIVE");
-        if all_states(|one| one["hasIncident"] == true) || others.iter().any(needs_incident) {
-            common["hasElementInstanceIncident"] = json!(true);
+    for scope in &mut scopes {
+        if scope["state"] != "COMPLETED" && scope["state"] != "TERMINATED" {
+            scope["elementInstanceState"] = json!("ACTIVE");
+            if scope["hasIncident"] == true || others.iter().any(needs_incident) {
+                scope["hasElementInstanceIncident"] = json!(true);
+            }
         }
     }
-    let by_id_or_name = |element| {
-        ["elementId", "elementName"].map(|field| all_of([common.clone(), json!({field: element})]))
-    };
-    elements.iter().flat_map(by_id_or_name).collect()
+    scopes
 }
 
 fn any_of(field: &str, mut filters: Vec<Value>) -> Value {

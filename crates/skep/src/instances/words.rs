@@ -51,6 +51,8 @@ pub enum Word {
     Process(String),
     /// The id or name of an element.
     Element(String),
+    /// Text to search for.
+    Search(String),
     /// A process, or text to search for.
     Text,
 }
@@ -93,7 +95,15 @@ fn named(name: &str, value: &str, matching: Matching) -> Result<Option<Word>, St
         "state" => state(value)
             .ok_or("expected active, running, incident, suspended, completed or canceled")?,
         "element" | "at" => Word::Element(value.to_owned()),
-        "text" => Word::Required(anywhere(value)),
+        "waiting" => Word::Alternative(
+            "element",
+            json!({
+                "elementId": text(value, matching),
+                "elementInstanceState": "ACTIVE",
+                "hasElementInstanceIncident": false,
+            }),
+        ),
+        "text" => Word::Search(value.to_owned()),
         "variable" => variable(value, matching)?,
         "error" => field("errorMessage", containing(value)),
         "cause" => field("incidentCause", json!(value)),
@@ -186,18 +196,34 @@ pub fn text(value: &str, matching: Matching) -> Value {
     }
 }
 
-/// Finds text wherever a person may have seen it.
-pub fn anywhere(value: &str) -> Value {
+/// Finds text wherever a person may have seen it. An element must match one of `scopes`.
+pub fn anywhere(value: &str, scopes: &[Value]) -> Value {
     let (whole, part) = (text(value, Matching::Loose), containing(value));
-    json!({"$or": [
-        {"processDefinitionId": whole},
-        {"processDefinitionName": part},
-        {"businessId": whole},
-        {"errorMessage": part},
-        {"elementId": whole, "elementInstanceState": "ACTIVE"},
-        {"elementName": part, "elementInstanceState": "ACTIVE"},
-        {"variables": [{"path": "*", "value": {"$matches": pattern(value)}}]},
-    ]})
+    // An id matches whole values only, so that `LN-1` does not select `LN-10`.
+    let is_id =
+        value.bytes().any(|byte| byte.is_ascii_digit()) && !value.contains(char::is_whitespace);
+    let in_values = if is_id { &whole } else { &part };
+    let mut any = vec![
+        json!({"processDefinitionId": whole}),
+        json!({"processDefinitionName": part}),
+        json!({"businessId": whole}),
+        json!({"errorMessage": part}),
+        json!({"variables": [{"path": "*", "value": {"$matches": in_values["$ilike"]}}]}),
+    ];
+    any.extend(at_element(&whole, &part, scopes));
+    json!({"$or": any})
+}
+
+/// The alternatives for an element with this id or name in one of the scopes.
+pub fn at_element(id: &Value, name: &Value, scopes: &[Value]) -> Vec<Value> {
+    let by_id_or_name = |scope: &Value| {
+        [("elementId", id), ("elementName", name)].map(|(field, condition)| {
+            let mut filter = scope.clone();
+            filter[field] = condition.clone();
+            filter
+        })
+    };
+    scopes.iter().flat_map(by_id_or_name).collect()
 }
 
 #[cfg(test)]

@@ -204,3 +204,41 @@ fn batches_that_an_old_broker_gets_wrong_are_refused() {
 fn upgraded_brokers_take_all_batches_at_level_2() {
     batches_with_leader(SKEP, 200);
 }
+
+#[test]
+fn several_states_select_the_union_of_each() {
+    let site = Site::new();
+    site.stuck("oven", &["no gas"]);
+    let ended = site.start("work", json!({"kind": "k", "id": "LN-10"}));
+    site.skep(&["cancel", &ended]);
+    site.start("work", json!({"kind": "k", "name": "Eva Novak"}));
+    for (words, count) in [
+        (&["at:old-work", "incident", "canceled"][..], 2),
+        (&["old-work", "active", "canceled"], 3),
+        (&["waiting:old-work"], 1),
+        (&["novak"], 1),
+        (&["LN-1"], 0),
+    ] {
+        assert_eq!(
+            site.json(&[&["instances"], words].concat()).len(),
+            count,
+            "{words:?}"
+        );
+    }
+}
+
+#[test]
+fn a_long_list_of_keys_is_recorded_as_its_length() {
+    let site = Site::new();
+    let keys = Value::from_iter((0..1_000).map(|n| ((1_u64 << 51) + n).to_string()));
+    let filter = |keys| json!({"state": "ACTIVE", "processInstanceKey": keys});
+    site.post(
+        "/process-instances/cancellation",
+        &json!({"filter": filter(json!({"$in": keys}))}),
+    );
+    let found = site.post("/batch-operations/search", &json!({}));
+    assert_eq!(
+        found["items"][0]["filter"],
+        filter(json!({"$count": 1_000}))
+    );
+}
