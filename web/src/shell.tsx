@@ -152,6 +152,8 @@ function User() {
   }, []);
   if (!name) return null;
   const leave = async () => {
+    // Drafts of tasks must not stay behind for the next user.
+    sessionStorage.clear();
     await fetch("/sign-out", { method: "POST", headers: { "X-Skep-Request": "1" } });
     location.assign("/sign-in");
   };
