@@ -3,23 +3,45 @@
 
 import "@bpmn-io/form-js-viewer/dist/assets/form-js.css";
 import "./form.css";
-import { FilePicker, Form, Numberfield } from "@bpmn-io/form-js-viewer";
+import { FilePicker, Form } from "@bpmn-io/form-js-viewer";
 import { adapt, type Component } from "./form/components.ts";
+import { strictDates } from "./form/dates.ts";
 import { documentAddress } from "./form/documents.ts";
 import { afterEffects } from "./form/effects.ts";
+import { restoreLongNumbers } from "./form/long-numbers.ts";
+import { strictNumbers } from "./form/numbers.ts";
+import {
+  type FieldInstance,
+  fieldsOf,
+  type Listen,
+  overrideValidation,
+  service,
+} from "./form/services.ts";
 import { escapedTemplates } from "./form/templates.ts";
-import { isEqual, member, type Submission, type Variables } from "./form/values.ts";
+import {
+  isEqual,
+  member,
+  type Path,
+  type Submission,
+  setAt,
+  type Variables,
+  valueAt,
+  withoutRow,
+} from "./form/values.ts";
 
 /** The variables that the user has edited, before and after, and the chosen files. */
 export interface FormDraft {
   initial: Variables;
   current: Variables;
+  removed: Path[];
   files?: Map<string, File[]>;
 }
 
 export interface FormOptions {
   schema: unknown;
   data: Variables;
+  /** The same, but with long numbers rounded instead of as strings. */
+  rounded: Variables;
   /** The variables that exist, but whose values are unknown. */
   hidden: readonly string[];
   isReadOnly: boolean;
@@ -39,39 +61,7 @@ export interface ShownForm {
   close: () => void;
 }
 
-type Path = (string | number)[];
-
-interface FieldInstance {
-  id: string;
-  valuePath: Path;
-}
-
-/** The services of form-js that are used here. */
-interface Services {
-  fileRegistry: { getAllFiles(): Map<string, File[]>; setFiles(key: string, files: File[]): void };
-  formFieldRegistry: { get(id: string): Component & { serializeToString?: boolean } };
-  formFieldInstanceRegistry: { getAllKeyed(): FieldInstance[] };
-  validator: { validateFieldInstance(field: FieldInstance, value: unknown): string[] };
-}
-
-const service = <Name extends keyof Services>(form: Form, name: Name) =>
-  form.get(name) as Services[Name];
 const dataOf = (form: Form) => structuredClone(form._getState().data) as Variables;
-const valueAt = (data: unknown, path: Path) => path.reduce(member, data);
-
-function setAt(data: Variables, path: Path, value: unknown): void {
-  const parent = valueAt(data, path.slice(0, -1));
-  if (parent) (parent as Variables)[path.at(-1) ?? ""] = value;
-}
-
-// A number field would round a long number, so it keeps the digits as a string until submission.
-const sanitizeNumber = Numberfield.config.sanitizeValue;
-Numberfield.config.sanitizeValue = (options) => {
-  const { value } = options;
-  const isLong =
-    typeof value === "string" && value.length > 15 && /^-?(0|[1-9]\d*)(\.\d+)?$/.test(value);
-  return isLong && String(Number(value)) !== value ? value : sanitizeNumber(options);
-};
 
 // A file picker cannot show stored documents, and would clear them as if the user had.
 Object.assign(FilePicker.config, { sanitizeValue: () => null });
@@ -81,6 +71,8 @@ const CHOICES = ["select", "radio", "checklist", "taglist"];
 const DATE_FIELD = ".fjs-form-field-datetime";
 /** The longest chain of expressions that a submission waits for. */
 const EFFECT_ROUNDS_MAX = 50;
+/** Above the priority of the listeners of form-js. */
+const FIRST = 2000;
 
 export async function showForm(container: HTMLElement, options: FormOptions): Promise<ShownForm> {
   const { schema, placeholders, uncomputed } = adapt(options.schema as Component, options.hidden);
@@ -95,17 +87,9 @@ export async function showForm(container: HTMLElement, options: FormOptions): Pr
     ],
   } as never);
   const closed = new AbortController();
-  const listen = (type: string, listener: (event: Event) => void) =>
+  const listen: Listen = (type, listener) =>
     container.addEventListener(type, listener, { capture: true, signal: closed.signal });
-  // The ids of the date inputs that the user has operated, and "" for any other element.
-  const touched = new Set<string>();
-  for (const type of ["pointerdown", "click", "keydown", "beforeinput"]) {
-    listen(type, (event) => {
-      const isPassing = event instanceof KeyboardEvent && event.key !== "Enter";
-      const date = isPassing ? null : (event.target as Element).closest(DATE_FIELD);
-      touched.add(date?.querySelector("input")?.id ?? "");
-    });
-  }
+  const isAutomatic = detectAutomaticUpdates(form, listen);
   listen("submit", (event) => {
     event.preventDefault();
     event.stopPropagation();
@@ -116,20 +100,45 @@ export async function showForm(container: HTMLElement, options: FormOptions): Pr
     // `readonly` has no effect on checkboxes and radio buttons.
     if (options.isReadOnly && event.target instanceof HTMLInputElement) event.preventDefault();
   });
+  // A hidden file picker keeps its files, as other fields keep their input.
+  form.on("conditionChecker.remove", FIRST, (() => false) as never);
+  strictNumbers(form);
   // The import is synchronous, so the draft is in place before the first rendering.
   const imported = form.importSchema(schema, { ...placeholders, ...options.data });
   const initial = { ...dataOf(form), ...structuredClone(options.draft?.initial) };
   if (options.draft) restoreDraft(form, options.draft);
   acceptHiddenValues(form, options.hidden, initial);
-  trackEdits(form, options, initial, touched);
+  strictDates(form, listen);
+  const removed = trackRemovedRows(form, initial, options.draft);
+  trackEdits(form, options, { initial, removed }, isAutomatic);
+  let reported = "";
   await imported;
   return {
     submit: async () => {
       await settle(form);
       if (closed.signal.aborted) return undefined;
-      const state = submit(form, options, initial);
+      const { data, errors, files } = form.submit();
       // form-js marks a date without its time as an error, but would submit it as null.
-      return container.querySelector(`${DATE_FIELD} .fjs-form-field-error`) ? undefined : state;
+      await afterEffects();
+      if (closed.signal.aborted || Object.keys(errors).length > 0) return undefined;
+      if (container.querySelector(`${DATE_FIELD} .fjs-form-field-error`)) return undefined;
+      const submitted: Variables = JSON.parse(JSON.stringify(data));
+      const inexact = restoreLongNumbers(form, options, submitted).join(", ");
+      if (inexact && inexact !== reported) {
+        reported = inexact;
+        throw new Error(
+          `These fields cannot be calculated, because a number has more than 15 digits: ${inexact}. Submit again to continue without setting them.`,
+        );
+      }
+      const selections = fieldsOf(form, "checklist", "taglist").map((field) => field.valuePath);
+      return {
+        initial,
+        current: dataOf(form),
+        submitted,
+        removed: inVisibleLists(form, removed),
+        selections,
+        files,
+      };
     },
     uncomputed,
     close: () => {
@@ -146,38 +155,91 @@ function restoreDraft(form: Form, draft: FormDraft): void {
 
 /** The empty field of a hidden variable stands for its stored value, so it is valid. */
 function acceptHiddenValues(form: Form, hidden: readonly string[], initial: Variables): void {
-  const validator = service(form, "validator");
-  const validate = validator.validateFieldInstance.bind(validator);
-  validator.validateFieldInstance = (field, value) => {
+  overrideValidation(form, (field, value) => {
     const path = field.valuePath;
     const isKept = hidden.includes(String(path[0])) && isEqual(value, valueAt(initial, path));
-    return isKept ? [] : validate(field, value);
-  };
+    return isKept ? [] : undefined;
+  });
+}
+
+interface Update {
+  field: Component;
+  fieldInstance: FieldInstance;
+  value: unknown;
+}
+
+/** Returns a test of whether a field has changed its value without the user. */
+function detectAutomaticUpdates(form: Form, listen: Listen): (update: Update) => boolean {
+  const operatedDates = new Set<string>();
+  // The fields that have appeared since the user's last action.
+  const appeared = new Set<string>();
+  form.on("formFieldInstance.added", (({ instanceId }: FieldInstance) => {
+    appeared.add(instanceId);
+  }) as never);
+  for (const type of ["pointerdown", "click", "keydown", "beforeinput"]) {
+    listen(type, (event) => {
+      const target = event.target as Element;
+      appeared.clear();
+      const isPassing = event instanceof KeyboardEvent && event.key !== "Enter";
+      const date = target.closest(DATE_FIELD)?.querySelector("input");
+      if (date && !isPassing) operatedDates.add(date.id);
+    });
+  }
+  return ({ field, fieldInstance: { id, instanceId } }) =>
+    // A date is reformatted when it appears, and its time is rounded when the focus passes.
+    field.type === "datetime"
+      ? ![...operatedDates].some((input) => input.includes(`-${id}`))
+      : CHOICES.includes(field.type) && appeared.has(instanceId);
+}
+
+/** Returns the growing list of removed rows, and removes them from `initial` too. */
+function trackRemovedRows(form: Form, initial: Variables, draft: FormDraft | undefined): Path[] {
+  const removed = [...(draft?.removed ?? [])];
+  // A read-only list announces a removal too, but no update follows.
+  let announced: Path | undefined;
+  form.on("repeatRenderManager.remove", ((row: { dataPath: Path; index: number }) => {
+    announced = [...row.dataPath, row.index];
+    queueMicrotask(() => {
+      announced = undefined;
+    });
+  }) as never);
+  form.on("field.updated", (() => {
+    if (!announced) return;
+    removed.push(announced);
+    Object.assign(initial, withoutRow(initial, announced));
+    announced = undefined;
+  }) as never);
+  form.on("reset", (() => {
+    for (const [name = ""] of removed.splice(0))
+      initial[name] = structuredClone(member(form._getState().initialData, name));
+  }) as never);
+  return removed;
+}
+
+/** Like other input, a removal does not count in a list that a condition hides. */
+function inVisibleLists(form: Form, removed: Path[]): Path[] {
+  const visible = service(form, "formFieldInstanceRegistry").getAll();
+  return removed.filter((row) => {
+    const list = row.slice(0, row.findIndex(Number.isInteger));
+    return visible.some(({ valuePath }) => isEqual(valuePath, list));
+  });
 }
 
 /** Reports the user's edits, and adds to `initial` what the fields change by themselves. */
 function trackEdits(
   form: Form,
   options: FormOptions,
-  initial: Variables,
-  touched: ReadonlySet<string>,
+  { initial, removed }: Pick<FormDraft, "initial" | "removed">,
+  isAutomatic: (update: Update) => boolean,
 ): void {
   const edited = new Set(Object.keys(options.draft?.current ?? {}));
-  const isAutomatic = (type: string, { id, valuePath }: FieldInstance) => {
-    const name = String(valuePath[0]);
-    // A value from a draft, or in a row that has shifted, is not the initial one.
-    const isInRow = valuePath.some((step) => typeof step === "number");
-    if (isInRow ? edited.has(name) : member(options.draft?.current, name) !== undefined)
-      return false;
-    // A date is reformatted when it appears, and its time is rounded when the focus passes.
-    if (type === "datetime") return ![...touched].some((input) => input.includes(`-${id}`));
-    return touched.size === 0 && CHOICES.includes(type);
-  };
-  const onUpdate = (update: { field: Component; fieldInstance: FieldInstance; value: unknown }) => {
+  const hasLostRows = (name: string) => removed.some((path) => path[0] === name);
+  const onUpdate = (update: Update) => {
     const { type } = update.field;
-    const path = update.fieldInstance.valuePath;
+    const { valuePath: path, value: previous } = update.fieldInstance;
     const name = String(path[0]);
-    if (isAutomatic(type, update.fieldInstance)) {
+    if (hasLostRows(name)) edited.add(name);
+    if (isAutomatic(update) && (!edited.has(name) || isEqual(previous, valueAt(initial, path)))) {
       setAt(initial, path, update.value);
     } else if (type !== "expression" && !isEqual(update.value, valueAt(initial, path))) {
       edited.add(name);
@@ -189,11 +251,15 @@ function trackEdits(
   form.on("changed", (() => {
     if (edited.size === 0) return;
     const current = dataOf(form);
-    const names = [...edited].filter((name) => !isEqual(initial[name], current[name]));
+    const names = [...edited].filter(
+      (name) => hasLostRows(name) || !isEqual(initial[name], current[name]),
+    );
     const pick = (all: Variables) => Object.fromEntries(names.map((name) => [name, all[name]]));
     const files = service(form, "fileRegistry").getAllFiles();
     options.onEdit(
-      names.length > 0 ? { initial: pick(initial), current: pick(current), files } : undefined,
+      names.length > 0
+        ? { initial: pick(initial), current: pick(current), removed, files }
+        : undefined,
     );
   }) as never);
 }
@@ -204,17 +270,4 @@ async function settle(form: Form): Promise<void> {
     await afterEffects();
     if (isEqual(before, dataOf(form))) return;
   }
-}
-
-function submit(form: Form, options: FormOptions, initial: Variables) {
-  const { data: submitted, errors, files } = form.submit();
-  if (Object.keys(errors).length > 0) return undefined;
-  for (const { id, valuePath } of service(form, "formFieldInstanceRegistry").getAllKeyed()) {
-    const field = service(form, "formFieldRegistry").get(id);
-    const value = valueAt(submitted, valuePath);
-    if (field.type === "number" && !field.serializeToString && typeof value === "string") {
-      setAt(submitted, valuePath, options.exactNumber(value));
-    }
-  }
-  return { initial, current: dataOf(form), submitted, files };
 }

@@ -1,10 +1,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changes, formVariables, type Variables } from "../src/form/values.ts";
+import { variablesUsed } from "../src/form/components.ts";
+import { parseDate, parseNumber, parseTime } from "../src/form/parse.ts";
+import {
+  changes,
+  formVariables,
+  type Path,
+  type Variables,
+  withoutRow,
+} from "../src/form/values.ts";
 import { pathsIn } from "../src/views/decisions/inputs.ts";
 
-const sent = (stored: Variables, initial: Variables, current: Variables, submitted = current) =>
-  changes(stored, formVariables(stored, [], { initial, current, submitted }));
+function sent(
+  stored: Variables,
+  shown: Variables,
+  current: Variables,
+  submitted = current,
+  removed: Path[] = [],
+) {
+  const initial = removed.reduce<unknown>(withoutRow, shown) as Variables;
+  return changes(stored, formVariables(stored, [], { initial, current, submitted, removed }));
+}
 
 test("an untouched field only sets a variable that has no value", () => {
   const shown = { zip: "1", note: "", tags: [], approved: false, fresh: "default" };
@@ -20,7 +36,7 @@ test("input in a field that a condition hides is not sent", () => {
 test("a cleared field and an emptied list are sent", () => {
   const stored = { a: "x", tags: ["x"], rows: [{ n: 1 }] };
   const current = { a: "", tags: [], rows: [] };
-  assert.deepEqual(sent(stored, stored, current, { a: "", tags: [] }), current);
+  assert.deepEqual(sent(stored, stored, current, { a: "", tags: [] }, [["rows", 0]]), current);
 });
 
 test("a new row inherits nothing from a removed one", () => {
@@ -31,7 +47,10 @@ test("a new row inherits nothing from a removed one", () => {
     ],
   };
   const current = { rows: [{ id: 2, n: 1 }, { n: 1 }] };
-  assert.deepEqual(sent(stored, stored, current, { rows: [{ n: 1 }, { n: 1 }] }), current);
+  assert.deepEqual(
+    sent(stored, stored, current, { rows: [{ n: 1 }, { n: 1 }] }, [["rows", 0]]),
+    current,
+  );
 });
 
 test("a selected object replaces the previous one", () => {
@@ -48,4 +67,54 @@ test("the inputs of a decision are the variables in its expressions", () => {
   ]);
   assert.deepEqual(pathsIn("some x in lines satisfies x.n in [1..limit]"), ["lines", "limit"]);
   assert.deepEqual(pathsIn("date and time(start).year"), ["start"]);
+});
+
+test("rows of nested lists keep their own values", () => {
+  const data = (...lists: unknown[][]) => ({
+    a: lists.map((list) => ({ b: list.map((n) => ({ n })) })),
+  });
+  const current = data([null, null]);
+  const removed = [
+    ["a", 1, "b", 0],
+    ["a", 0],
+  ];
+  assert.deepEqual(
+    sent(data([1], [2, 3]), data([null], [null, null]), current, current, removed),
+    data([3, null]),
+  );
+});
+
+test("a form uses the variables of its fields, templates and expressions", () => {
+  const components = [
+    { key: "a.x" },
+    { text: "x {{b}}" },
+    { content: '="x" + c' },
+    { valuesKey: "d" },
+  ];
+  assert.deepEqual(variablesUsed({ components }, [..."abcdx"]), [..."abcd"]);
+});
+
+test("typed numbers, dates and times are not guessed", () => {
+  const numbers = {
+    "19,90": "19.90",
+    "1.250,5": "1250.5",
+    "1,000,000": "1000000",
+    "-.5": "-0.5",
+    "0,125": "0.125",
+    "1.125": "1.125",
+  };
+  for (const [text, json] of Object.entries(numbers)) assert.equal(parseNumber(text, "."), json);
+  for (const text of ["5,000", "1,2,3", "5k", "0x10", "-", "1 2"])
+    assert.equal(parseNumber(text, "."), undefined, text);
+  assert.equal(parseNumber("5.000", ","), undefined);
+  for (const text of ["2026-12-24", "12/24/2026"])
+    assert.deepEqual(parseDate(text, "n/j/Y"), new Date(2026, 11, 24));
+  for (const text of ["24/12/2026", "02/30/2026", "1/2/26", "1.2.2026", "1/2"])
+    assert.equal(parseDate(text, "n/j/Y"), undefined, text);
+  assert.deepEqual(
+    ["12 am", "3:30 PM", "15:30"].map((text) => parseTime(text, false)),
+    [0, 930, 930],
+  );
+  for (const text of ["24:00", "13 pm", "3:30", "10:30 p", "10:30Z", "10"])
+    assert.equal(parseTime(text, false), undefined, text);
 });

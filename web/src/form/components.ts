@@ -10,6 +10,13 @@ export interface Component {
   allowAddRemove?: boolean;
   expression?: string;
   dataSource?: string;
+  valuesKey?: string;
+  serializeToString?: boolean;
+  subtype?: string;
+  disallowPassedDates?: boolean;
+  use24h?: boolean;
+  timeInterval?: number;
+  timeSerializingFormat?: string;
   validate?: { required?: boolean };
   components?: Component[];
 }
@@ -35,12 +42,39 @@ export function adapt(original: Component, hidden: readonly string[]): Adapted {
   const unbound = hidden.filter((name) => !all.some(({ path }) => path[0] === name));
   return {
     schema,
-    placeholders: Object.fromEntries(unbound.map((name) => [name, "***"])),
+    placeholders: Object.fromEntries(unbound.map((name) => [name, "(hidden value)"])),
     uncomputed: disableExpressions(
       all.map(({ component }) => component),
       hidden,
     ),
   };
+}
+
+/** The FEEL in the expressions and templates of a form. */
+function expressionsIn(value: unknown): string[] {
+  if (typeof value !== "string") return Object.values(value ?? {}).flatMap(expressionsIn);
+  if (value.startsWith("=")) return [value];
+  return value
+    .split("{{")
+    .slice(1)
+    .map((part) => part.split("}}")[0] ?? "");
+}
+
+/** Those of `names` that occur in the expressions, templates or option sources of a form. */
+export function variablesRead(schema: unknown, names: readonly string[]): string[] {
+  const words = (text: string) => ` ${text.replace(/[^\p{L}\p{N}_]+/gu, " ")} `;
+  const sources = flatten(schema as Component, []).map(({ component }) => component.valuesKey);
+  const code = expressionsIn(schema).map((text) => text.replace(/"(?:[^"\\]|\\.)*"/g, " "));
+  const all = words([...code, ...sources].join(" "));
+  return names.filter((name) => all.includes(words(name).replace(/ +/g, " ")));
+}
+
+/** Those of `names` that a form shows or sets. A task without a form shows all variables. */
+export function variablesUsed(schema: unknown, names: string[]): string[] {
+  if (!schema) return names;
+  const bound = flatten(schema as Component, []).map(({ path }) => path[0]);
+  const used = new Set([...bound, ...variablesRead(schema, names)]);
+  return names.filter((name) => used.has(name));
 }
 
 function flatten(

@@ -2,7 +2,7 @@
 
 import { call, callForText, type Page, type Search } from "../api/client.ts";
 import { read } from "../json.ts";
-import type { Variables } from "./values.ts";
+import { member, type Variables } from "./values.ts";
 
 export interface Variable {
   name: string;
@@ -16,6 +16,29 @@ export interface FormInput {
   data: Variables;
   hidden: string[];
 }
+
+/** For each variable, a checksum of its value, or of the time at which a hidden one was set. */
+export type Versions = Record<string, number>;
+
+/** FNV-1a. */
+function checksum(text: string): number {
+  let sum = 0x811c9dc5;
+  for (let at = 0; at < text.length; at++) sum = Math.imul(sum ^ text.charCodeAt(at), 0x01000193);
+  return sum;
+}
+
+export const versionsOf = (variables: Variable[]): Versions =>
+  Object.fromEntries(
+    variables.map(({ name, value, isHidden, setAt }) => [
+      name,
+      checksum(isHidden ? `${setAt}` : value),
+    ]),
+  );
+
+export const changedVariables = (before: Versions, after: Versions) =>
+  Object.keys({ ...before, ...after }).filter(
+    (name) => member(before, name) !== member(after, name),
+  );
 
 export function formInput(variables: Variable[]): FormInput {
   const visible = variables.filter((variable) => !variable.isHidden);

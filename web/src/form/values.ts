@@ -2,16 +2,23 @@
 // exact value. form-js alone would drop members that have no field, and convert the others to the
 // types of their fields.
 
+import { plain } from "../json.ts";
+
 export type Variables = Record<string, unknown>;
+export type Path = (string | number)[];
 
 /** The state of a valid form. */
 export interface Submission {
-  /** All data as the form showed it before any input. */
+  /** All data as the form showed it before any input, without the removed rows. */
   initial: Variables;
   /** All data after the input. */
   current: Variables;
   /** The part of `current` that belongs to visible, enabled fields. */
   submitted: Variables;
+  /** The rows that the user has removed, in that order. */
+  removed?: Path[];
+  /** The checklists and tag lists in `submitted`. */
+  selections?: Path[];
 }
 
 export const isRecord = (value: unknown): value is Variables =>
@@ -26,19 +33,54 @@ export const member = (value: unknown, name: string | number): unknown =>
     ? (value as Variables)[name]
     : undefined;
 
+export const valueAt = (data: unknown, path: Path) => path.reduce(member, data);
+
+export function setAt(data: Variables, path: Path, value: unknown): void {
+  const parent = valueAt(data, path.slice(0, -1));
+  if (typeof parent === "object" && parent) (parent as Variables)[path.at(-1) ?? ""] = value;
+}
+
+/** A copy of `value` without the row at a path. */
+export function withoutRow(value: unknown, [step, ...rest]: Path): unknown {
+  if (typeof step === "string")
+    return { ...(isRecord(value) && value), [step]: withoutRow(member(value, step), rest) };
+  const rows: unknown[] = Array.isArray(value) ? value : [];
+  if (rest.length === 0) return rows.filter((_, index) => index !== step);
+  return rows.map((row, index) => (index === step ? withoutRow(row, rest) : row));
+}
+
 /** The variables of a form. A hidden variable is among them only if the user has replaced it. */
 export function formVariables(
   stored: Variables,
   hidden: readonly string[],
-  { initial, current, submitted }: Submission,
+  { initial, current, submitted, removed = [], selections = [] }: Submission,
 ): Variables {
+  // New rows are appended, so each remaining row now has the same index everywhere.
+  const remaining = removed.reduce<unknown>(withoutRow, stored);
   const entries = Object.entries(current).flatMap(([name, now]) => {
-    const [before, shown, sent] = [stored, initial, submitted].map((all) => member(all, name));
+    const [before, shown, sent] = [remaining, initial, submitted].map((all) => member(all, name));
     if (hidden.includes(name) && isEqual(shown, now)) return [];
     const value = merge(before, shown, now, sent);
-    return sent === undefined && isEqual(value, before) ? [] : [[name, value]];
+    return sent === undefined && isEqual(value, member(stored, name)) ? [] : [[name, value]];
   });
-  return Object.fromEntries(entries);
+  const variables = structuredClone(Object.fromEntries(entries));
+  for (const path of selections) {
+    const [before, shown, sent] = [remaining, initial, submitted].map((all) => valueAt(all, path));
+    if (Array.isArray(before) && Array.isArray(shown) && Array.isArray(sent))
+      setAt(variables, path, mergeSelection(before, shown, sent));
+  }
+  return variables;
+}
+
+/** A stored value that was not shown cannot have been deselected. */
+function mergeSelection(stored: unknown[], shown: unknown[], selected: unknown[]): unknown[] {
+  const has = (list: unknown[], value: unknown) =>
+    list.some((one) => isEqual(plain(one), plain(value)));
+  if (isEqual(shown, selected)) return stored;
+  return [
+    ...selected.map((value) => stored.find((one) => isEqual(plain(one), value)) ?? value),
+    ...stored.filter((value) => !has(shown, value) && !has(selected, value)),
+  ];
 }
 
 /** The variables that are new or differ from the stored ones. */
@@ -58,9 +100,10 @@ function merge(stored: unknown, initial: unknown, current: unknown, submitted: u
   }
   if (isRows(initial) && isRows(current) && initial.length + current.length > 0) {
     if (isUnchanged && stored != null && !isRows(stored)) return stored;
-    // A list that a condition hides is not submitted, but neither is one without rows.
-    if (submitted === undefined && current.length >= initial.length) return stored;
-    return mergeRows(stored, initial, current, submitted);
+    if (submitted === undefined) return stored;
+    return current.map((row, index) =>
+      mergeMembers(member(stored, index), initial[index], row, member(submitted, index)),
+    );
   }
   if (submitted === undefined) return stored;
   // An unchecked box is an answer, even where the variable is null.
@@ -83,41 +126,6 @@ function mergeMembers(stored: unknown, initial: unknown, current: Variables, sub
 
 const isRows = (value: unknown): value is Variables[] =>
   Array.isArray(value) && value.every(isRecord);
-
-/** Removing a row shifts the later ones, so a row is matched by its content. */
-function mergeRows(
-  stored: unknown,
-  initial: Variables[],
-  current: Variables[],
-  submitted: unknown,
-) {
-  return current.map((row, index) => {
-    const sent = member(submitted, index);
-    const from = isEqual(row, initial[index]) ? index : closestRow(initial, row, sent);
-    return mergeMembers(member(stored, from), initial[from], row, sent);
-  });
-}
-
-/** The index of the row that has most in common with `row`, or -1 if `row` is new. */
-function closestRow(rows: Variables[], row: Variables, submitted: unknown): number {
-  const scores = rows.map((other) => similarity(other, row, submitted));
-  const best = scores.reduce((one, other) => Math.max(one, other), 0);
-  return best > 0 ? scores.indexOf(best) : -1;
-}
-
-/** A member without a field cannot be edited, so it identifies a row better than any field. */
-const UNEDITABLE_WEIGHT = 1000;
-
-function similarity(initial: unknown, current: unknown, submitted: unknown): number {
-  if (typeof current !== "object" || current === null) {
-    if (initial !== current) return 0;
-    return submitted === undefined ? UNEDITABLE_WEIGHT : 1;
-  }
-  return Object.entries(current).reduce(
-    (sum, [name, value]) => sum + similarity(member(initial, name), value, member(submitted, name)),
-    0,
-  );
-}
 
 /** A copy of `value` with each string in it replaced. */
 export function mapStrings(

@@ -2,9 +2,10 @@
 
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { variablesRead } from "../form/components.ts";
 import { formVariables, type Variables } from "../form/values.ts";
 import type { FormDraft, ShownForm } from "../form.ts";
-import { plain, read } from "../json.ts";
+import { plain, read, write } from "../json.ts";
 import { loadPart } from "./part.ts";
 import { Failure } from "./parts.tsx";
 
@@ -41,6 +42,7 @@ export function Form(props: {
       form = await part.showForm(box.current, {
         schema,
         data: plain(data) as Variables,
+        rounded: JSON.parse(write(data)),
         hidden,
         isReadOnly,
         draft,
@@ -66,9 +68,16 @@ export function Form(props: {
   useEffect(() => {
     if (shown) props.onReady?.();
   }, [shown]);
+  const unknown = shown && props.hidden?.length ? variablesRead(props.schema, props.hidden) : [];
   return (
     <>
       <Failure error={error} />
+      {unknown.length > 0 && (
+        <p class="notice">
+          The texts and conditions of this form cannot read these hidden variables, so it may be
+          incomplete: {unknown.join(", ")}
+        </p>
+      )}
       {shown && shown.uncomputed.length > 0 && !props.isReadOnly && (
         <p class="notice">
           These fields depend on hidden variables and will not be set: {shown.uncomputed.join(", ")}

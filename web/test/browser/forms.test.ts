@@ -284,3 +284,161 @@ test("a start form uploads files, and copies no hidden variable", async () => {
     await page.getByRole("heading", { name: /Running/, level: 1 }).waitFor();
   });
 });
+
+const options = (...values: string[]) => ({
+  values: values.map((value) => ({ label: value, value })),
+});
+const sent = async (page: Page) => JSON.parse((await complete(page)) ?? "").variables;
+
+test("rows keep their own values, and a new row inherits none", async () => {
+  const components = [
+    field("number", "units"),
+    field("select", "kind", options("a")),
+    field("textfield", "account", { conditional: { hide: "=true" } }),
+  ];
+  const list = {
+    type: "dynamiclist",
+    path: "items",
+    isRepeating: true,
+    allowAddRemove: true,
+    components,
+  };
+  const items = [1, 2].map((n) => ({ units: 1, kind: `old ${n}`, account: n }));
+  await withForm([list], { items }, async (page) => {
+    await button(page, "Remove list item 1").press("Enter");
+    await button(page, "Discard draft").waitFor();
+    await page.reload();
+    await button(page, "Add new").click();
+    await page.getByLabel("units").nth(1).fill("1");
+    assert.deepEqual(await sent(page), { items: [items[1], { units: 1, kind: null }] });
+  });
+});
+
+test("a typed number is the amount or an error", async () => {
+  const components = [field("number", "price"), field("number", "units", { decimalDigits: 0 })];
+  await withForm(components, {}, async (page) => {
+    const units = page.getByLabel("units");
+    await page.getByLabel("price").pressSequentially("1,250.50");
+    for (const [text, error] of [
+      ["5,000", "without thousands separators"],
+      ["1.5", "to be an integer"],
+    ] as const) {
+      await units.clear();
+      await units.pressSequentially(text);
+      await button(page, "Complete task").click();
+      await hasFocus(units);
+      await page.getByText(error).waitFor();
+      assert.equal(await units.inputValue(), text);
+    }
+    await units.fill("5000");
+    for (const key of ["ArrowUp", "ArrowUp", "ArrowUp", "ArrowDown"]) await units.press(key);
+    assert.deepEqual(await sent(page), { price: 1250.5, units: 5002 });
+  });
+});
+
+test("a typed date or time is read exactly or is an error", async () => {
+  const at = field("datetime", "at", { ...dateAndTime, timeSerializingFormat: "utc_normalized" });
+  await withForm(
+    [at],
+    { at: "2030-01-01T09:00Z" },
+    async (page) => {
+      const [day, time] = [page.locator(".flatpickr-input"), page.getByLabel("Time")];
+      for (const [input, text, error] of [
+        [time, "25:00", "Enter a valid time"],
+        [time, "10:07", "steps of 15 minutes"],
+        [day, "30/02/2031", "Enter a valid date"],
+        [day, "1850-01-01", "before 1900"],
+      ] as const) {
+        await input.fill(text);
+        await page.keyboard.press("Control+Enter");
+        await page.getByText(error).waitFor();
+        await hasFocus(day);
+        assert.equal(await input.inputValue(), text);
+      }
+      await picture(page, "form-date");
+      await day.fill("2031-12-24");
+      await time.fill("7 pm");
+      await time.blur();
+      assert.deepEqual(await sent(page), { at: "2031-12-24T18:00Z" });
+    },
+    { width: 390, colours: "dark" },
+  );
+});
+
+test("changes of the variables that a form shows or sets are named", async () => {
+  const components = [
+    { type: "text", text: "Approve {{amount}}" },
+    field("number", "fee"),
+    field("textfield", "hiddenPin"),
+  ];
+  await withForm(components, { amount: 100, fee: 1, hiddenPin: "1" }, async (page, instance) => {
+    const set = (variables: object) =>
+      api("PUT", `/element-instances/${instance}/variables`, { variables });
+    await page.getByLabel("fee").fill("2");
+    await set({ amount: 200, fee: 9 });
+    await page.reload();
+    await page.getByText("again: fee (you entered 2)").waitFor();
+    await page.getByText("since your draft: amount").waitFor();
+    assert.equal(await page.getByLabel("fee").inputValue(), "9");
+    await set({ amount: 99999, hiddenPin: "2", unrelated: 1 });
+    await button(page, "Complete task").click();
+    await page.getByText("while it was open: amount, hiddenPin.").waitFor();
+    await page.getByText("Approve 99999").waitFor();
+    await picture(page, "form-conflict");
+    assert.deepEqual(await sent(page), {});
+  });
+});
+
+test("selections keep stored values that are not among their options", async () => {
+  const components = [
+    field("checklist", "checks", options("red", "blue")),
+    field("taglist", "tags", {
+      valuesExpression: '=["a"]',
+      conditional: { hide: "=count(checks) < 2" },
+    }),
+  ];
+  await withForm(components, { checks: ["red", "old"], tags: ["a", "old"] }, async (page) => {
+    await page.getByLabel("blue").check();
+    await button(page, "Remove tag").nth(1).waitFor({ state: "detached" });
+    await button(page, "Remove tag").click();
+    assert.deepEqual(await sent(page), { checks: ["red", "blue", "old"], tags: ["old"] });
+  });
+});
+
+test("files survive a condition, and a reload names the lost ones", async () => {
+  const components = [
+    field("checkbox", "omit"),
+    field("filepicker", "scan", { conditional: { hide: "=omit" } }),
+  ];
+  await withForm(components, {}, async (page) => {
+    await page.locator("input[type=file]").setInputFiles(file("a.pdf"));
+    await page.reload();
+    await page.getByText("Add these again: a.pdf").waitFor();
+    await page.locator("input[type=file]").setInputFiles(file("b.pdf"));
+    await page.getByLabel("omit").check();
+    await button(page, "Browse").waitFor({ state: "detached" });
+    await page.getByLabel("omit").uncheck();
+    assert.equal((await sent(page)).scan[0].metadata.fileName, "b.pdf");
+  });
+});
+
+test("expressions copy long numbers, and say what they cannot read", async () => {
+  const expressions = { copy: "=id", nested: "={n: [id]}", text: "=string(id)", twice: "=id * 2" };
+  const components = [
+    ...Object.entries(expressions).map(([key, expression]) =>
+      field("expression", key, { expression, computeOn: "change" }),
+    ),
+    { type: "text", text: "Pay to {{hiddenIban}}" },
+  ];
+  const id = "9007199254740993";
+  await withForm(components, { id: read(id), hiddenIban: "DE02" }, async (page) => {
+    await page.getByText("Pay to (hidden value)").waitFor();
+    await page.getByText("may be incomplete: hiddenIban").waitFor();
+    await button(page, "Complete task").click();
+    await page.getByText("more than 15 digits: twice.").waitFor();
+    assert.equal(
+      await complete(page),
+      `{"variables":{"copy":${id},"nested":{"n":[${id}]},"text":"${id}"}}`,
+    );
+  });
+});

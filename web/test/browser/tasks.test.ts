@@ -278,3 +278,73 @@ test("on a phone, the task takes the place of the list", async () => {
   };
   await withPage(`/tasks?process=${id}`, use, { width: 390, colours: "dark" });
 });
+
+test("the next task ignores a repeated completion, and gets early typing", async () => {
+  const id = await deployTask(note);
+  for (const name of ["LN-1", "LN-2", "LN-3"]) await start(id, {}, name);
+  await withPage(`/tasks?process=${id}`, async (page) => {
+    const input = page.getByLabel("note");
+    // The guard never expires, however slow the machine is.
+    await page.evaluate(() => {
+      const schedule = window.setTimeout;
+      const setTimeout = (run: () => void, delay: number) => delay === 1000 || schedule(run, delay);
+      Object.assign(window, { setTimeout });
+    });
+    await rows(page).first().click();
+    await input.press("Control+Enter");
+    await page.getByText("Completed: Review").waitFor();
+    await hasFocus(input);
+    await page.keyboard.press("Control+Enter");
+    await button(page, "Complete task").click({ force: true });
+    await input.fill("second");
+    await page.route(
+      "**/completion",
+      (route) => page.keyboard.type("a/b c").then(() => route.continue()),
+      { times: 1 },
+    );
+    assert.equal(await complete(page), '{"variables":{"note":"second"}}');
+    await page.getByRole("heading", { name: "1 task" }).waitFor();
+    await hasFocus(input);
+    assert.equal(await complete(page), '{"variables":{"note":"a/b c"}}');
+  });
+});
+
+test("a draft belongs to its user and ends at sign-out", async () => {
+  const { userTaskKey } = await taskOf(await start(await deployTask(note)));
+  await withPage("/tasks", async (page) => {
+    const noteOf = async (username: string) => {
+      await page.route("**/authentication/me", (route) =>
+        route.fulfill({ json: { username, canLogout: true } }),
+      );
+      await page.goto(`/tasks/${userTaskKey}`);
+      return page.getByLabel("note").inputValue();
+    };
+    await noteOf("ann");
+    await page.getByLabel("note").fill("private");
+    assert.equal(await noteOf("bob"), "");
+    assert.equal(await noteOf("ann"), "private");
+    await page.route("**/sign-in", (route) =>
+      route.fulfill({ contentType: "text/html", body: "" }),
+    );
+    await button(page, "Sign out").click();
+    await page.waitForURL("**/sign-in");
+    assert.equal(await noteOf("ann"), "");
+    await complete(page);
+  });
+});
+
+test("a completed task that is open again returns to the inbox", async () => {
+  const id = await deployTask(note);
+  await start(id, {}, "LN-1");
+  await withPage(`/tasks?process=${id}`, async (page) => {
+    await rows(page).click();
+    await page.getByLabel("note").waitFor();
+    // As after a restore, the broker does not know of the acknowledged completion.
+    await page.route("**/completion", (route) => route.fulfill({ status: 204 }));
+    await complete(page);
+    await page.getByText("Select a task").waitFor();
+    await start(id, {}, "LN-2");
+    await rows(page).getByText("LN-2").waitFor();
+    await rows(page).getByText("LN-1").waitFor();
+  });
+});

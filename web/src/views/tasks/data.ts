@@ -8,9 +8,12 @@ import {
   type FormInput,
   formInput,
   searchUpTo,
+  type Versions,
+  versionsOf,
 } from "../../form/sources.ts";
 import type { Variables } from "../../form/values.ts";
 import { type Criteria, comparator, filterOf, isKey, matches, searchesOf } from "./criteria.ts";
+import { openDrafts } from "./drafts.ts";
 import { JOBS_MAX, jobTask, jobTasks } from "./jobs.ts";
 import { isAssignedToOther, type Task } from "./task.ts";
 
@@ -40,6 +43,7 @@ export async function loadInbox(
 ): Promise<Inbox> {
   if (criteria.show === "mine" && !criteria.user)
     return { tasks: [], total: 0, isMore: false, isPartial: false };
+  await openDrafts();
   const [jobs, ...pages] = await Promise.all([
     matchingJobs(criteria, signal),
     ...searchesOf(criteria).map((query) =>
@@ -112,6 +116,7 @@ async function markSuspended(tasks: Task[], signal: AbortSignal): Promise<Task[]
 
 export interface Content extends FormInput {
   schema: unknown;
+  versions: Versions;
   /** Why the task's form could not be loaded. */
   formError?: Error;
 }
@@ -126,13 +131,15 @@ export async function loadContent(task: Task, signal: AbortSignal): Promise<Cont
       (formError: Error) => ({ schema: undefined, formError }),
     ),
     loadVariables(task, signal),
+    openDrafts(),
   ]);
   return { ...form, ...variables };
 }
 
-export async function loadVariables(task: Task, signal?: AbortSignal): Promise<FormInput> {
+export async function loadVariables(task: Task, signal?: AbortSignal) {
   const scope = task.isJobBased ? `/element-instances/${task.elementInstanceKey}` : pathOf(task);
-  return formInput(await allVariables(`${scope}/effective-variables`, {}, signal));
+  const variables = await allVariables(`${scope}/effective-variables`, {}, signal);
+  return { ...formInput(variables), versions: versionsOf(variables) };
 }
 
 const pathOf = (task: Task) => `${task.isJobBased ? "/jobs" : TASKS}/${task.userTaskKey}`;

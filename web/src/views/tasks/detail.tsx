@@ -2,7 +2,9 @@
 
 import type { RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { variablesUsed } from "../../form/components.ts";
 import { afterEffects } from "../../form/effects.ts";
+import { changedVariables } from "../../form/sources.ts";
 import { withDocuments } from "../../form/upload.ts";
 import { changes } from "../../form/values.ts";
 import { useLoaded } from "../../live.ts";
@@ -15,12 +17,15 @@ import { type Draft, discardDraft, draftOf, saveDraft } from "./drafts.ts";
 import { Editor } from "./editor.tsx";
 import { Due, FollowUp, TaskState } from "./labels.tsx";
 import { canComplete, caseOf, isEnded, nameOf, processOf, type Task } from "./task.ts";
+import { discardTypeAhead, flushTypeAhead, startTypeAhead } from "./type-ahead.ts";
 
 interface Properties {
   taskKey: string;
   user: string;
   /** Changes whenever a row is activated, which moves the focus here. */
   openings: number;
+  /** Whether the completion of another task has opened this one. */
+  isSuccessor: boolean;
   /** The tasks before and after one in the list. */
   around: (task: Task) => { before: Task[]; after: Task[] };
   /** Opens another task, or returns to the list. */
@@ -29,6 +34,9 @@ interface Properties {
   /** Called when a draft is created or discarded. */
   onDraft: () => void;
 }
+
+/** For this many milliseconds, a repeated key or click does not complete a form that just appeared. */
+const REPEAT_GUARD = 1000;
 
 const FIELD =
   ":is(input, textarea, .fjs-filepicker-button, .fjs-select-display[tabindex]):not(:disabled, [readonly], [type=file], [type=hidden])";
@@ -126,14 +134,19 @@ function Facts({ task }: { task: Task }) {
 
 type WorkProperties = Properties & { task: Task; panel: RefObject<HTMLElement | null> };
 
-function useCompletion(props: WorkProperties, content: Content | undefined, reload: () => void) {
+function useCompletion(
+  props: WorkProperties,
+  content: Content | undefined,
+  onConflict: () => void,
+) {
   const { task, user, panel } = props;
   const values = useRef<Values>(async () => undefined);
   const [error, setError] = useState<Error>();
   const [isBusy, setBusy] = useState(false);
   const latest = useRef(props);
   latest.current = props;
-  const run = async ({ schema, data, hidden }: Content) => {
+  const hasWarned = useRef(false);
+  const run = async ({ schema, data, versions }: Content) => {
     // Date and time fields accept typed text only when they lose the focus.
     panel.current?.focus({ preventScroll: true });
     const input = await values.current?.();
@@ -141,13 +154,15 @@ function useCompletion(props: WorkProperties, content: Content | undefined, relo
     const variables = schema ? changes(data, input.variables) : input.variables;
     const uploaded = await withDocuments(variables, input.files);
     const now = await loadVariables(task);
-    const changed = [
-      ...Object.keys(changes(data, now.data)),
-      ...now.hidden.filter((name) => !hidden.includes(name)),
-    ];
-    const conflicts = changed.filter((name) => Object.hasOwn(variables, name));
+    const changed = changedVariables(versions, now.versions);
+    // Without a form all variables are shown, and a busy one must not block the task forever.
+    const conflicts =
+      !schema && hasWarned.current
+        ? changed.filter((name) => Object.hasOwn(variables, name))
+        : variablesUsed(schema, changed);
     if (conflicts.length > 0) {
-      reload();
+      hasWarned.current = true;
+      onConflict();
       throw new Error(
         `The task was not completed, because these variables changed while it was open: ${conflicts.join(", ")}. Review them and try again.`,
       );
@@ -162,7 +177,9 @@ function useCompletion(props: WorkProperties, content: Content | undefined, relo
     if (isBusy || !content) return;
     setBusy(true);
     setError(undefined);
+    startTypeAhead();
     if (await run(content).catch(setError)) return;
+    discardTypeAhead();
     setBusy(false);
     await afterEffects();
     panel.current
@@ -183,7 +200,12 @@ function Work(props: WorkProperties) {
   const { data: content, ...loading } = useLoaded((signal) => loadContent(task, signal), version, {
     live: false,
   });
-  const { values, submit, isBusy, error } = useCompletion(props, content, reload);
+  const [isGuarded, setGuarded] = useState(props.isSuccessor);
+  const { values, isBusy, error, ...completion } = useCompletion(props, content, () => {
+    setGuarded(true);
+    reload();
+  });
+  const submit = () => isGuarded || completion.submit();
   const draft = isReadOnly ? undefined : draftOf(task);
   const edit = (edited: Draft | undefined) => {
     if (edited && content) saveDraft(task, edited, content);
@@ -201,10 +223,12 @@ function Work(props: WorkProperties) {
   const onReady = () => {
     const focused = document.activeElement;
     if (focused === panel.current || focused === document.body) focusTask(panel.current);
+    if (!isBusy) flushTypeAhead();
+    if (isGuarded) setTimeout(() => setGuarded(false), REPEAT_GUARD);
   };
   return (
     <>
-      <div class="inside work" inert={isBusy && !isReadOnly}>
+      <div class="inside work" inert={isBusy && !isReadOnly} onInput={() => setGuarded(false)}>
         <Assignment task={task} user={user} isReadOnly={isReadOnly} onClaimed={onClaimed} />
         <Failure error={loading.error} />
         {loading.error && (
@@ -224,7 +248,13 @@ function Work(props: WorkProperties) {
         <Failure error={error} />
         {content && !isReadOnly && (
           <p class="finish task-actions">
-            <button type="button" class="primary" onClick={submit} disabled={isBusy}>
+            <button
+              type="button"
+              class="primary"
+              onClick={submit}
+              disabled={isBusy}
+              aria-disabled={isGuarded}
+            >
               {isBusy ? "Completing…" : "Complete task"}
             </button>
             <kbd>Ctrl + Enter</kbd>

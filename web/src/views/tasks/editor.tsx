@@ -21,18 +21,24 @@ interface Properties {
   onReady: () => void;
 }
 
+const notice = (text: string, names: string[]) =>
+  names.length > 0 && <p class="notice">{`${text}: ${names.join(", ")}`}</p>;
+
 export function Editor(props: Properties) {
   const { schema, data, hidden, formError } = props.content;
-  const [draft] = useState(() => applicable(props.draft, data));
+  const [draft] = useState(() => applicable(props.draft, props.content));
   const documents = new Map(documentsIn(data).map((one) => [one.documentId, one]));
   return (
     <>
       <Failure error={formError} />
-      {draft.outdated.length > 0 && (
-        <p class="notice">
-          These variables have changed since your draft, so enter your changes to them again:{" "}
-          {draft.outdated.join(", ")}
-        </p>
+      {notice(
+        "These variables have changed since your draft, so enter your changes to them again",
+        draft.outdated,
+      )}
+      {notice("Review these variables, which have changed since your draft", draft.changed)}
+      {notice(
+        "Files and hidden values are not kept when the page is reloaded. Add these again",
+        draft.lost,
       )}
       {schema ? (
         <Form

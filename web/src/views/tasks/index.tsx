@@ -1,6 +1,6 @@
 // The task inbox: a list beside the open task, or one of the two on a narrow screen.
 
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
 import { address, go, refine } from "../../router.ts";
@@ -12,6 +12,7 @@ import { Detail } from "./detail.tsx";
 import { Filters, Sorting } from "./filters.tsx";
 import { TaskList } from "./list.tsx";
 import { canComplete, caseOf, fields, nameOf, type Task } from "./task.ts";
+import { discardTypeAhead } from "./type-ahead.ts";
 import { useUser } from "./user.ts";
 
 /** The list grows by this many rows. */
@@ -25,7 +26,10 @@ function useInbox(criteria: Criteria) {
   const size = useRef({ id, limit: PAGE });
   if (size.current.id !== id) size.current = { id, limit: PAGE };
   const { data, error, reload } = useLoaded(
-    (signal) => loadInbox(criteria, size.current.limit, signal),
+    async (signal) => ({
+      requestedAt: performance.now(),
+      ...(await loadInbox(criteria, size.current.limit, signal)),
+    }),
     [id],
     { pause: PAUSE },
   );
@@ -47,12 +51,23 @@ const Tasks: View = ({ place }) => {
   const criteria = criteriaOf(place.query, user.name);
   const selected = place.path[1];
   const { inbox, error, loadMore } = useInbox(criteria);
-  // The list may still have the tasks that were completed a moment ago.
-  const [completed, setCompleted] = useState<Task[]>([]);
-  const tasks = (inbox?.tasks ?? []).filter(
-    (task) =>
-      criteria.show === "done" || !completed.some((done) => done.userTaskKey === task.userTaskKey),
+  // A list that was requested before a completion still has the task. A later one is right even if
+  // it has the task, which a restore can reopen.
+  const [completed, setCompleted] = useState<(Task & { at: number })[]>([]);
+  const stale = completed.filter(
+    ({ at }) => criteria.show !== "done" && at > (inbox?.requestedAt ?? 0),
   );
+  const tasks = (inbox?.tasks ?? []).filter(
+    (task) => !stale.some((done) => done.userTaskKey === task.userTaskKey),
+  );
+  // The task that a completion has opened, until the user leaves it.
+  const successor = useRef<string | undefined>(undefined);
+  useLayoutEffect(() => {
+    if (selected && selected === successor.current) return;
+    successor.current = undefined;
+    discardTypeAhead();
+  }, [selected]);
+  useEffect(() => discardTypeAhead, []);
   const [openings, setOpenings] = useState(0);
   const [, redraw] = useState({});
   const list = useRef<HTMLElement>(null);
@@ -79,8 +94,10 @@ const Tasks: View = ({ place }) => {
   };
   const advance = (task: Task) => {
     const { before, after } = around(task);
-    setCompleted([task, ...completed.slice(0, PAGE)]);
-    open([...after, ...before].find((other) => canComplete(other, user.name)));
+    const next = [...after, ...before].find((other) => canComplete(other, user.name));
+    setCompleted([{ ...task, at: performance.now() }, ...completed.slice(0, PAGE)]);
+    successor.current = next?.userTaskKey;
+    open(next);
   };
   return (
     <div class="tasks" data-open={selected ? "" : undefined}>
@@ -123,6 +140,7 @@ const Tasks: View = ({ place }) => {
           taskKey={selected}
           user={user.name}
           openings={openings}
+          isSuccessor={selected === successor.current}
           around={around}
           open={open}
           onCompleted={advance}
