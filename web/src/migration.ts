@@ -62,24 +62,21 @@ export function propose(
   const all = sources.map(
     (source): Proposal => ({ source, role: roleOf(source, active), candidates: [] }),
   );
-  const needed = new Set(
-    all.flatMap(({ source, role }) => (role === "other" ? [] : [source.id, source.owner])),
-  );
   const mapWithin = (from: string | undefined, to: string | undefined) => {
     const siblings = all.filter(({ source }) => source.owner === from);
     const available = targets.filter((target) => target.owner === to);
     for (const one of siblings) {
       one.candidates = available.filter((target) => isAlike(target, one.source));
     }
-    match(siblings, choices, needed);
+    match(siblings, choices);
     for (const { source, target } of siblings) if (target) mapWithin(source.id, target.id);
   };
   mapWithin(undefined, undefined);
   return all;
 }
 
-/** Assigns the user's choices, then targets by id, by name and by type, each at most once. */
-function match(siblings: Proposal[], choices: Choices, needed: ReadonlySet<unknown>): void {
+/** Assigns the user's choices, then targets by id, name and event definition, each at most once. */
+function match(siblings: Proposal[], choices: Choices): void {
   const open = new Set(siblings);
   for (const one of siblings) {
     const choice = choices.get(one.source.id);
@@ -103,12 +100,14 @@ function match(siblings: Proposal[], choices: Choices, needed: ReadonlySet<unkno
   };
   pass("same id", (source, target) => source.id === target.id);
   pass("same name", (source, target) => source.name === target.name);
-  // A guess, so it is made only where the dialog shows the result.
+  // The type alone is no evidence: an added element need not replace a removed one.
+  const waiting = new Set(
+    siblings.filter((one) => one.role === "waiting").map((one) => one.source),
+  );
   pass(
-    "only one of its type",
+    "same event definition",
     (source, target) =>
-      needed.has(source.id) &&
-      (source.trigger === "timer" || source.definition === target.definition),
+      waiting.has(source) && !!source.definition && source.definition === target.definition,
   );
 }
 

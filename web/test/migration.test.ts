@@ -19,7 +19,7 @@ const event = (id: string, owner: string, trigger = "timer", definition = "PT6H"
 });
 const targetsOf = (proposals: Proposal[]) => proposals.map(({ target }) => target?.id);
 
-test("elements are mapped by id, then name, then type", () => {
+test("elements are mapped by id, then name, never by type alone", () => {
   const sources = [
     task("pay"),
     task("old", "Ship"),
@@ -34,7 +34,7 @@ test("elements are mapped by id, then name, then type", () => {
     task("c", "Twice"),
   ];
   const proposals = propose(sources, targets, new Set(["pay", "ask", "a"]));
-  assert.deepEqual(targetsOf(proposals), ["pay", "new", "who", undefined]);
+  assert.deepEqual(targetsOf(proposals), ["pay", "new", undefined, undefined]);
   assert.equal(instructions(proposals), undefined);
   const inactive = propose(sources, targets, new Set(["pay"]));
   assert.deepEqual(targetsOf(inactive), ["pay", "new", undefined, undefined]);
@@ -65,7 +65,7 @@ test("a lost or outdated subscription is pointed out", () => {
   ];
   const targets = [
     task("a"),
-    event("u", "a", "timer", "PT1H"),
+    event("t", "a", "timer", "PT1H"),
     event("s", "a", "message", "revoked"),
   ];
   assert.deepEqual(propose(sources, targets, new Set(["a"])).map(effectOf), [
@@ -87,4 +87,18 @@ test("tokens move only to elements that can be activated", () => {
     "endEvent",
   ];
   assert.deepEqual(types.filter(canActivate), ["Task", "endEvent"]);
+});
+
+test("an added element is not taken for a removed one", () => {
+  const sources = [task("check"), task("ship"), event("late", "ship")];
+  const targets = (timer: string) =>
+    targetsOf(
+      propose(
+        sources,
+        [task("ship"), task("refund"), event("remind", "ship", "timer", timer)],
+        new Set(["check", "ship"]),
+      ),
+    );
+  assert.deepEqual(targets("PT1H"), [undefined, "ship", undefined]);
+  assert.deepEqual(targets("PT6H"), [undefined, "ship", "remind"]);
 });

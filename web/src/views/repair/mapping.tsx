@@ -89,7 +89,12 @@ export function MappingTable(props: {
   choose: (source: string, target: string) => void;
 }) {
   const [isOpen, setOpen] = useState(false);
-  const isRelevant = (one: Proposal) => one.role !== "other" || !!effectOf(one);
+  // An event can be mapped only after its owner.
+  const owners = new Set(props.proposals.filter(effectOf).map((one) => one.source.owner));
+  const isRelevant = (one: Proposal) =>
+    one.role !== "other" ||
+    !!effectOf(one) ||
+    (owners.has(one.source.id) && one.target?.id !== one.source.id);
   const others = props.proposals.filter((one) => !isRelevant(one));
   const row = (one: Proposal) => (
     <MappingRow
