@@ -118,6 +118,8 @@ export function Dialog(props: {
             type="submit"
             class={props.isDanger ? "primary danger" : "primary"}
             disabled={isBusy || props.isReady === false}
+            // A double click must not answer a question that its first click raises.
+            onClick={(event) => event.detail > 1 && event.preventDefault()}
           >
             {isBusy ? "Working…" : props.action}
           </button>

@@ -1,7 +1,7 @@
 // Variables and how they are changed.
 
 import { useState } from "preact/hooks";
-import { call, search } from "../../api/client.ts";
+import { call, type Page, search } from "../../api/client.ts";
 import { useLoaded } from "../../live.ts";
 import { Head } from "../../ui/head.tsx";
 import { Dialog, Empty, Failure, LongText } from "../../ui/parts.tsx";
@@ -172,33 +172,49 @@ function Value({ variable, isOpen }: { variable: Variable; isOpen: boolean }) {
   return <LongText text={indented(whole.data ?? variable.value)} />;
 }
 
+/** The variable of this name in a scope, with its whole value. */
+async function lookUp(scopeKey: string | undefined, name: string, signal?: AbortSignal) {
+  const body = { filter: { scopeKey, name } };
+  const path = "/variables/search?truncateValues=false";
+  return (await call<Page<Variable>>("POST", path, { body, signal })).items[0];
+}
+
+/** Differs after every change. Of a hidden variable, only the time of the change is known. */
+const revisionOf = (variable?: Variable) => (variable?.isHidden ? variable.setAt : variable?.value);
+
 /** Changes a variable, or sets a new one. */
 function Edit({ variable, close }: { variable: Partial<Variable>; close: () => void }) {
   const whole = useLoaded(
-    async (signal) => {
-      // The placeholder of a hidden value must never be saved as the value.
-      if (!variable.variableKey || variable.isHidden) return "";
-      const path = `/variables/${variable.variableKey}`;
-      return indented((await call<Variable>("GET", path, { signal })).value);
-    },
+    async (signal) =>
+      variable.name ? lookUp(variable.scopeKey, variable.name, signal) : undefined,
     [variable.variableKey],
     { live: false },
   );
   const [name, setName] = useState(variable.name ?? "");
   const [typed, setTyped] = useState<string>();
-  const text = typed ?? whole.data ?? "";
+  const [found, setFound] = useState<{ current: Variable; isAccepted: boolean }>();
+  const conflict = found?.current.name === name ? found : undefined;
+  // The placeholder of a hidden value must never be saved as the value.
+  const text = typed ?? (whole.data && !whole.data.isHidden ? indented(whole.data.value) : "");
   const checked = check(text);
   const path = `/element-instances/${variable.scopeKey}/variables`;
   const body = { variables: { [name]: checked.value }, local: true };
   const isReady = name !== "" && typed !== undefined && checked.problem === undefined;
   const submit = async () => {
+    // The API has no conditional update, so this is checked as late as possible.
+    const current = await lookUp(variable.scopeKey, name);
+    if (current && revisionOf(current) !== revisionOf(conflict?.current ?? whole.data)) {
+      setFound({ current, isAccepted: false });
+      const reason = variable.name ? "was changed while you were editing it" : "already exists";
+      throw new Error(`Not saved: ${name} ${reason}.`);
+    }
     await call("PUT", path, { body });
   };
   return (
     <Dialog
       title={variable.name ? `Edit ${variable.name}` : "Add variable"}
       action="Save"
-      isReady={isReady}
+      isReady={isReady && (!conflict || conflict.isAccepted)}
       submit={submit}
       close={close}
     >
@@ -216,13 +232,31 @@ function Edit({ variable, close }: { variable: Partial<Variable>; close: () => v
         Value, as JSON
         <textarea
           value={text}
-          disabled={whole.data === undefined}
+          disabled={!!variable.name && !whole.data}
           spellcheck={false}
           aria-invalid={!!checked.problem}
           onInput={(event) => setTyped(event.currentTarget.value)}
         />
         {text && checked.problem && <small class="wrong">{checked.problem}</small>}
       </label>
+      {conflict && (
+        <div>
+          <h3>Current value</h3>
+          <LongText
+            text={conflict.current.isHidden ? "Hidden" : indented(conflict.current.value)}
+          />
+          <label class="inline">
+            <input
+              type="checkbox"
+              checked={conflict.isAccepted}
+              onChange={(event) =>
+                setFound({ ...conflict, isAccepted: event.currentTarget.checked })
+              }
+            />
+            Overwrite it
+          </label>
+        </div>
+      )}
       {isReady && <Preview method="PUT" path={path} body={body} />}
     </Dialog>
   );

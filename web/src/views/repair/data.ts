@@ -7,6 +7,7 @@ import { expected, grouped } from "../../outcome.ts";
 import { both, narrowed, type Repair, repairable } from "../../repair.ts";
 import { INSTANCES, type Instance } from "../instances/data.ts";
 import { elementsOf } from "./model.ts";
+import { pinned } from "./pinned.ts";
 
 type Filter = Record<string, unknown>;
 
@@ -33,13 +34,13 @@ export interface Affected extends Total {
 
 /** A request that starts a batch operation, and the number of its instances. */
 export interface Batch extends Total {
-  body: object;
+  body: { filter: Filter; migrationPlan?: object; moveInstructions?: object };
 }
 
 /** Versions that a dialog lists, and that one migration or modification handles. */
 const VERSIONS_MAX = 20;
 
-export async function matching(filter: Filter, signal: AbortSignal) {
+export async function matching(filter: Filter, signal?: AbortSignal) {
   return { ...(await count(INSTANCES, filter, signal)), filter };
 }
 
@@ -54,17 +55,18 @@ export async function affected(
     state: "SUSPENDED",
     ...(repair === "retry" && { hasIncident: true }),
   });
-  const [total, all, suspended, versions] = await Promise.all([
+  const [total, applicable, all, suspended] = await Promise.all([
+    pinned(filter, signal),
     matching(filter, signal),
     matching(given, signal),
     needsResume ? matching(resumable, signal) : undefined,
-    versionsIn(filter, signal),
   ]);
+  const versions = await versionsIn(total.filter, signal);
   return {
     ...total,
     versions: versions.slice(0, VERSIONS_MAX),
     isPart: versions.length > VERSIONS_MAX,
-    skipped: all.isMore ? 0 : Math.max(0, all.count - total.count),
+    skipped: all.isMore ? 0 : Math.max(0, all.count - applicable.count),
     suspended,
   };
 }
@@ -94,7 +96,7 @@ async function versionsIn(given: Filter, signal: AbortSignal): Promise<Version[]
 /** The instances with a token at one of these elements. */
 export function activeAt(filter: Filter, elements: string[], signal: AbortSignal) {
   const there = { elementId: { $in: elements }, elementInstanceState: "ACTIVE" };
-  return matching(both(filter, there), signal);
+  return pinned(both(filter, there), signal);
 }
 
 const paths: Record<Repair, string> = {

@@ -6,8 +6,9 @@ import { useLoaded } from "../../live.ts";
 import type { Repair } from "../../repair.ts";
 import { go } from "../../router.ts";
 import { counted, Dialog, Failure, number } from "../../ui/parts.tsx";
-import { type Affected, affected, type Batch, begin } from "./data.ts";
+import { type Affected, affected, type Batch, begin, matching } from "./data.ts";
 import { Plan } from "./elements.tsx";
+import { PINNED_MAX } from "./pinned.ts";
 import { hasPreview, Preview } from "./preview.tsx";
 
 type Filter = Record<string, unknown>;
@@ -77,14 +78,29 @@ function Confirmation({ repair, filter, close, resume }: Properties & { resume: 
   const batches = hasAny && !needsPlan ? [{ ...data, body: { filter: data.filter } }] : planned;
   // If one batch is rejected, a second attempt must not repeat those before it.
   const started = useRef(new Map<Batch, string>()).current;
+  const [recounted, setRecounted] = useState(new Map<Filter, number>());
+  const countOf = (batch: Batch) => recounted.get(batch.body.filter) ?? batch.count;
+  const rejectGrowth = async () => {
+    const grown: [Filter, number][] = [];
+    for (const batch of batches.filter((one) => !started.has(one))) {
+      const now = await matching(batch.body.filter);
+      if (now.count > countOf(batch)) grown.push([now.filter, now.count]);
+    }
+    if (grown.length === 0) return;
+    setRecounted(new Map([...recounted, ...grown]));
+    throw new Error(
+      `More instances match now. Confirm the new number, or narrow the filter to at most ${number(PINNED_MAX)} instances.`,
+    );
+  };
   const submit = async () => {
+    await rejectGrowth();
     for (const batch of batches) {
       if (!started.has(batch)) started.set(batch, await begin(repair, batch));
     }
     const [key, second] = started.values();
     go(second ? "/operations" : `/operations/${key}`);
   };
-  const count = batches.reduce((sum, batch) => sum + batch.count, 0);
+  const count = batches.reduce((sum, batch) => sum + countOf(batch), 0);
   const isMore = batches.some((batch) => batch.isMore);
   const title = `${action} ${count > 0 ? amount({ count, isMore }) : "instances"}`;
   return (
@@ -98,9 +114,9 @@ function Confirmation({ repair, filter, close, resume }: Properties & { resume: 
     >
       <Failure error={error} />
       {!data && !error && <p class="muted">Counting…</p>}
-      {hasAny && <p>{about}</p>}
+      {hasAny && <p>{about} Instances started since this count are not included.</p>}
       {data && <Skipped {...data} scope={scope} resume={resume} />}
-      {hasAny && <Versions {...data} />}
+      {hasAny && recounted.size === 0 && <Versions {...data} />}
       {data?.isPart && (
         <p class="notice">
           Instances of further versions are {needsPlan ? "skipped" : "included, but not listed"}.
