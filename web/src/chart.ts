@@ -86,7 +86,14 @@ export function draw(
         y: { range: (_plot, _min, max) => [0, Math.max(4, max * 1.1)] },
       },
       axes: [
-        { ...axis, size: 26, space: 80, grid: { show: false }, values: (_, at) => at.map(tick) },
+        {
+          ...axis,
+          size: 32,
+          gap: 12,
+          space: 80,
+          grid: { show: false },
+          values: (_, at) => at.map(tick),
+        },
         {
           ...axis,
           size: 44,

@@ -105,7 +105,7 @@ export async function draw(
     onSelect(selected);
   });
 
-  const camera = new Camera(canvas, container, isOverview);
+  const camera = new Camera(canvas, container);
   viewer.on("canvas.viewbox.changing", () => camera.moved());
   // A low priority, so that this runs after bpmn-js has positioned the new plane.
   viewer.on("root.set", 1, () => camera.planeChanged());

@@ -48,7 +48,7 @@ const states: Record<string, Filter> = {
   completed: { state: "COMPLETED" },
   cancelled: { state: "TERMINATED" },
 };
-const ended = new Set(["completed", "cancelled"]);
+const ended = new Set<unknown>(["COMPLETED", "TERMINATED"]);
 const synonyms = new Map([
   ["incidents", "incident"],
   ["canceled", "cancelled"],
@@ -110,6 +110,7 @@ export const instanceWords: readonly Meaning[] = [
   { name: "version", about: "Version of its process", example: "3", fault: whole },
   { name: "parent", about: "Key of the instance that called it", example: "2251…", fault: key },
   { name: "key", about: "Instance key", example: "2251…", fault: key },
+  { name: "waiting", about: "Element id, without an incident there", example: "collect-money" },
   cause,
   { name: "operation", about: "Changed by this operation", example: "2251…", fault: key },
 ];
@@ -201,6 +202,9 @@ export function checked(meaning: Meaning, given: string): Word | string {
 const valuesOf = (words: readonly Word[], name: string) =>
   words.filter((word) => word.name === name).map((word) => word.value);
 
+/** An id matches whole values only, so that `LN-1` does not select `LN-10`. */
+const isId = (value: string) => /\d/.test(value) && !/\s/.test(value);
+
 const anyCase = (value: string) => ({ $ilike: pattern(value) });
 
 /** The alternatives for a field that has one of these ids, which may contain wildcards. */
@@ -217,10 +221,16 @@ function allOf(lists: Filter[][]): Filter {
 }
 
 /** The alternatives for the words that instances and incidents share. */
-function common(words: readonly Word[], ofElement: Filter): Filter[][] {
+function common(words: readonly Word[], ofElement: Filter[]): Filter[][] {
+  const located = (element: Filter) => ofElement.map((one) => ({ ...one, ...element }));
   const given = (name: string) => valuesOf(words, name);
   const elements = [
     ...ids("elementId", given("element")),
+    ...ids("elementId", given("waiting")).map((id) => ({
+      ...id,
+      elementInstanceState: "ACTIVE",
+      hasElementInstanceIncident: false,
+    })),
     ...given("at").flatMap((name) => [
       { elementId: anyCase(name) },
       { elementName: anyCase(name) },
@@ -231,13 +241,15 @@ function common(words: readonly Word[], ofElement: Filter): Filter[][] {
     { processDefinitionName: anyCase(`*${value}*`) },
     { businessId: anyCase(value) },
     { errorMessage: anyCase(`*${value}*`) },
-    { elementId: anyCase(value), ...ofElement },
-    { elementName: anyCase(`*${value}*`), ...ofElement },
-    { variables: [{ path: "*", value: { $matches: pattern(value) } }] },
+    ...located({ elementId: anyCase(value) }),
+    ...located({ elementName: anyCase(`*${value}*`) }),
+    {
+      variables: [{ path: "*", value: { $matches: pattern(isId(value) ? value : `*${value}*`) } }],
+    },
   ];
   return [
     ids("processDefinitionId", given("process")),
-    elements.map((element) => ({ ...element, ...ofElement })),
+    elements.flatMap(located),
     given("error").map((part) => ({ errorMessage: anyCase(`*${part}*`) })),
     given("business").map((id) => ({ businessId: anyCase(id) })),
     given("variable").length > 0 ? [{ variables: given("variable").map(ofVariable) }] : [],
@@ -249,16 +261,18 @@ function common(words: readonly Word[], ofElement: Filter): Filter[][] {
 export function instanceFilter(words: readonly Word[], now: Date): Filter {
   const given = (name: string) => valuesOf(words, name);
   const asked = given("state").flatMap((name): Filter[] => (states[name] ? [states[name]] : []));
-  const hasEnded = asked.length > 0 && given("state").every((name) => ended.has(name));
-  const isIncident =
-    ["cause", "error", "since", "until"].flatMap(given).length > 0 ||
-    (asked.length > 0 && asked.every((state) => state.hasIncident));
-  const current = {
-    elementInstanceState: "ACTIVE",
-    ...(isIncident && { hasElementInstanceIncident: true }),
-  };
+  const isIncident = ["cause", "error", "since", "until"].flatMap(given).length > 0;
+  // An element has its own meaning for each state, so that several states give the union of each.
+  const ofElement = (state: Filter): Filter =>
+    ended.has(state.state)
+      ? state
+      : {
+          ...state,
+          elementInstanceState: "ACTIVE",
+          ...((isIncident || state.hasIncident === true) && { hasElementInstanceIncident: true }),
+        };
   const filter = allOf([
-    ...common(words, hasEnded ? {} : current),
+    ...common(words, (asked.length > 0 ? asked : [{}]).map(ofElement)),
     asked,
     ids("incidentCause", given("cause")),
     ids("parentProcessInstanceKey", given("parent")),
@@ -277,7 +291,7 @@ export function instanceFilter(words: readonly Word[], now: Date): Filter {
 export function incidentFilter(words: readonly Word[], now: Date): Filter {
   const filter = allOf([
     [{ state: "ACTIVE" }],
-    ...common(words, {}),
+    ...common(words, [{}]),
     ids("cause", valuesOf(words, "cause")),
     ids("processInstanceKey", valuesOf(words, "instance")),
   ]);

@@ -33,15 +33,27 @@ test("what an operation has counted itself is shown whole", () => {
 test("every condition of an operation's filter is described", () => {
   const filter = {
     processInstanceKey: { $in: ["1", "2", "3", "4", "5"] },
+    elementId: { $in: ["1", "2", "3", "4", "5"] },
     $or: [{ hasIncident: true }, { hasIncident: false, businessId: { $exists: false } }],
     $and: [{ variables: [{ path: "amount", value: { $gt: 5, $lte: 9 } }] }],
   };
   assert.deepEqual(describeFilter(filter).split(" · "), [
-    "key in (1, 2, 3 and 2 more)",
+    "5 selected by key",
+    "element in (1, 2, 3 and 2 more)",
     "(has incident) or (has incident = false, business id is not set)",
     "amount > 5",
     "amount ≤ 9",
   ]);
   assert.equal(describeFilter({}), "All instances");
   assert.equal(describeFilter(null), "Not recorded");
+});
+
+test("a negated or hidden condition is not described as equality", () => {
+  const described = (value: unknown) => describeFilter({ variables: [{ path: "a", value }] });
+  assert.deepEqual(['"***"', { $neq: true }, { $notMatches: "x*" }].map(described), [
+    "a (condition hidden)",
+    "a ≠ true",
+    "a does not match x*",
+  ]);
+  assert.equal(describeFilter({ processInstanceKey: { $count: 900 } }), "900 selected by key");
 });

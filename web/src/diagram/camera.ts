@@ -32,9 +32,6 @@ export interface Canvas {
   setRootElement: (root: Shape) => void;
 }
 
-/** An overview gives up readable labels to show more of the model. */
-const OVERVIEW_SCALE = 0.45;
-
 function boundsOf(shape: Shape): Box {
   // An expanded subprocess can be larger than the frame. Its badges are at the upper right.
   if (shape.children?.length) return { x: shape.x + shape.width, y: shape.y, width: 0, height: 0 };
@@ -45,17 +42,16 @@ function boundsOf(shape: Shape): Box {
 export class Camera {
   readonly #canvas: Canvas;
   readonly #container: HTMLElement;
-  #minScale: number;
+  #minScale = READABLE_SCALE;
   #target: Shape | undefined;
   /** Whether the user has chosen the view. */
   #isManual = false;
   /** Whether the camera itself is changing the view. */
   #isMoving = false;
 
-  constructor(canvas: Canvas, container: HTMLElement, isOverview: boolean) {
+  constructor(canvas: Canvas, container: HTMLElement) {
     this.#canvas = canvas;
     this.#container = container;
-    this.#minScale = isOverview ? OVERVIEW_SCALE : READABLE_SCALE;
   }
 
   /** Must be called whenever the canvas pans or zooms. */

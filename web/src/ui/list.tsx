@@ -120,6 +120,7 @@ export function List<T>(props: Properties<T>) {
           Show new items
         </button>
       )}
+      <SortMenu {...props} />
       <table
         class="cards"
         aria-rowcount={total ?? -1}
@@ -228,6 +229,34 @@ function ChooseAll<T>(props: Selection<T> & { items: T[]; itemKey: (item: T) => 
         onClick={() => props.change(new Set(isAll ? [] : all))}
       />
     </th>
+  );
+}
+
+/** Sorts the list on a phone, where it has no column headings. */
+function SortMenu<T>({ columns, sorting, onSort }: Properties<T>) {
+  const choices = columns.flatMap(({ field, title }) =>
+    field ? (["DESC", "ASC"] as const).map((order) => ({ field, order, title })) : [],
+  );
+  if (!onSort || choices.length === 0) return null;
+  return (
+    <label class="sort-menu">
+      Sort by
+      <select
+        value={choices.findIndex(
+          (one) => one.field === sorting?.field && one.order === sorting.order,
+        )}
+        onChange={(event) => {
+          const choice = choices[event.currentTarget.selectedIndex];
+          if (choice) onSort({ field: choice.field, order: choice.order });
+        }}
+      >
+        {choices.map(({ title, order }, index) => (
+          <option key={index} value={index}>
+            {title} {order === "ASC" ? arrows.ascending : arrows.descending}
+          </option>
+        ))}
+      </select>
+    </label>
   );
 }
 

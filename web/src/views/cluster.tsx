@@ -28,6 +28,7 @@ export interface Broker {
   nodeId: number;
   isConnected: boolean;
   host: string | null;
+  /** Reported for compatibility with Zeebe; nothing listens there. */
   port: number | null;
   release: string | null;
   startedAt: string | null;
@@ -126,11 +127,7 @@ function BrokerPanel({ broker }: { broker: Broker }) {
       <header>
         <h2 id={heading}>Broker {broker.nodeId}</h2>
         {!broker.isConnected && <State kind="stuck">Not reachable</State>}
-        {broker.host && (
-          <code>
-            {broker.host}:{broker.port}
-          </code>
-        )}
+        {broker.host && <code>{broker.host}</code>}
         {broker.release && <span class="muted">Skep {broker.release}</span>}
         {broker.startedAt && (
           <span class="muted">

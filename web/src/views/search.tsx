@@ -7,6 +7,7 @@ import { destination, type Guess, guesses, type Hit, type Item } from "../guess.
 import { useLoaded } from "../live.ts";
 import { readLine } from "../parse-words.ts";
 import { go } from "../router.ts";
+import { HiddenVariables } from "../ui/hidden-variables.tsx";
 import { Empty, Failure, number, Title } from "../ui/parts.tsx";
 import { instanceWords } from "../words.ts";
 
@@ -83,11 +84,13 @@ const Search: View = ({ place }) => {
     if (to) go(to, { replace: true });
   }, [to]);
   const found = distinct(data ?? []);
+  const words = readLine(text, instanceWords);
   const failed = data?.find((one) => one.error)?.error;
   return (
     <>
       <Title name={`Search: ${text}`}>{text || "Search"}</Title>
       <Failure error={error ?? failed} />
+      {typeof words !== "string" && <HiddenVariables words={words} />}
       {!data && !error && text && <p class="muted">Searching…</p>}
       {!to && found.length > 0 && (
         <div class="found">

@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { test } from "node:test";
 import { picture, withPage } from "./page.ts";
 
@@ -18,5 +19,6 @@ test("the cluster tells how it is", async () => {
   await withPage("/cluster", async (page) => {
     await page.getByText("Cluster is healthy").waitFor();
     await page.getByRole("region", { name: "Broker 0" }).getByText("leader").first().waitFor();
+    assert.equal(await page.getByText(":26501").count(), 0, "nothing listens on this port");
   });
 });

@@ -6,6 +6,7 @@ import { useLoaded } from "../../live.ts";
 import type { Field } from "../../table.ts";
 import { Export } from "../../ui/export.tsx";
 import { Filter, Refused } from "../../ui/filter.tsx";
+import { HiddenVariables } from "../../ui/hidden-variables.tsx";
 import { counted, Empty, Failure, Title } from "../../ui/parts.tsx";
 import { faultIn, incidentFilter, incidentWords, wordsOf } from "../../words.ts";
 import { IncidentChart } from "../charts/incidents.tsx";
@@ -72,6 +73,7 @@ const Incidents: View = ({ place }) => {
         <header>
           <Filter meanings={incidentWords} known={known} example="order or element:collect-money" />
         </header>
+        <HiddenVariables words={words} />
         <Failure error={error} />
         {data && total > 0 && <Causes items={data.items} words={words} now={now} />}
         {data && total === 0 && (

@@ -7,6 +7,7 @@ import type { View } from "../../app.tsx";
 import { refine } from "../../router.ts";
 import { Export } from "../../ui/export.tsx";
 import { Filter, Refused } from "../../ui/filter.tsx";
+import { HiddenVariables } from "../../ui/hidden-variables.tsx";
 import { List, type Sorting } from "../../ui/list.tsx";
 import { Empty, number, Title } from "../../ui/parts.tsx";
 import { faultIn, instanceFilter, instanceWords, type Word, wordsOf } from "../../words.ts";
@@ -78,6 +79,7 @@ const Instances: View = ({ place }) => {
             example="order, incident or orderId=4711"
           />
         </header>
+        <HiddenVariables words={words} />
         <header class="tools">
           <Scope
             words={words}

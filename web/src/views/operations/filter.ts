@@ -9,8 +9,8 @@ const labels = new Map([
   ["elementId", "element"],
   ["incidentCause", "cause"],
   ["$ilike", "like"],
-  ["$matches", "="],
-  ["$notMatches", "≠"],
+  ["$matches", "matches"],
+  ["$notMatches", "does not match"],
   ["$eq", "="],
   ["$neq", "≠"],
   ["$gt", ">"],
@@ -21,6 +21,8 @@ const labels = new Map([
 
 /** Values of a list that are spelled out. */
 const LISTED = 3;
+/** The index replaces the whole condition on a hidden variable, including its operator. */
+const HIDDEN = '"***"';
 
 const label = (name: string) =>
   labels.get(name) ?? name.replace("$", "").replace(/[A-Z]/g, " $&").toLowerCase();
@@ -34,18 +36,29 @@ function text(value: unknown): string {
 }
 
 function comparisons(name: string, condition: unknown): string[] {
+  if (condition === HIDDEN) return [`${name} (condition hidden)`];
   return Object.entries(isObject(condition) ? condition : { $eq: condition }).map(
     ([operator, value]) => {
       if (operator === "$exists") return `${name} is ${value ? "set" : "not set"}`;
-      return value === true ? name : `${name} ${label(operator)} ${text(value)}`;
+      return value === true && operator === "$eq"
+        ? name
+        : `${name} ${label(operator)} ${text(value)}`;
     },
   );
+}
+
+/** The length of a list of keys. Of a long list, the index records only that. */
+function keyCount(condition: unknown): number {
+  if (!isObject(condition) || Object.keys(condition).length > 1) return 0;
+  return Array.isArray(condition.$in) ? condition.$in.length : Number(condition.$count ?? 0);
 }
 
 /** The conditions of a filter, such as `process = order`. */
 function conditionsOf(filter: Record<string, unknown>): string[] {
   return Object.entries(filter).flatMap(([field, condition]) => {
     if (condition === null) return [];
+    const selected = field === "processInstanceKey" && keyCount(condition);
+    if (selected) return `${selected.toLocaleString()} selected by key`;
     if (!Array.isArray(condition) || !condition.every(isObject))
       return comparisons(label(field), condition);
     if (field === "variables")

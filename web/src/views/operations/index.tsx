@@ -9,6 +9,7 @@ import { type Column, List } from "../../ui/list.tsx";
 import { Empty, number, Title } from "../../ui/parts.tsx";
 import { Ago } from "../../ui/time.tsx";
 import { failuresOf, nameOf, OPERATIONS, type Operation } from "./data.ts";
+import { Description } from "./description.tsx";
 import { describeFilter } from "./filter.ts";
 import { OneOperation } from "./operation.tsx";
 import { OperationState, Progress } from "./state.tsx";
@@ -30,8 +31,13 @@ const columns: (Column<Operation> & Field<Operation>)[] = [
     ),
     value: (item) => nameOf(item.batchOperationType),
   },
-  textColumn("Process", (item) => item.processDefinitionIds?.join(", ")),
-  { ...textColumn("Filter", (item) => describeFilter(item.filter)), isMinor: true },
+  { ...textColumn("Process", (item) => item.processDefinitionIds?.join(", ")), width: "130px" },
+  {
+    title: "Filter",
+    isMinor: true,
+    cell: (item) => <Description operation={item} />,
+    value: (item) => describeFilter(item.filter),
+  },
   {
     title: "State",
     width: "180px",

@@ -23,7 +23,7 @@ import {
   SEEN_MAX,
   withCounts,
 } from "./data.ts";
-import { describeFilter } from "./filter.ts";
+import { Description } from "./description.tsx";
 import { OperationState, Progress } from "./state.tsx";
 
 /** Time between two looks, and what each item adds: many cost the cluster more. */
@@ -209,7 +209,9 @@ function Facts({ operation }: { operation: Operation }) {
         <dt>Process</dt>
         <dd>{operation.processDefinitionIds?.join(", ") || "–"}</dd>
         <dt>Filter</dt>
-        <dd>{describeFilter(operation.filter)}</dd>
+        <dd>
+          <Description operation={operation} />
+        </dd>
         {operation.plan && <Target {...operation.plan} />}
         <dt>Processed</dt>
         <dd>

@@ -20,13 +20,18 @@ export function Tokens({ counts, scope, ...shared }: Shared & { counts: Counts[]
     .sort((one, other) => other.incidents - one.incidents || other.active - one.active)
     .map(({ elementId: element, active, incidents, suspended = 0 }) => ({
       element,
-      cells: Object.entries({ active, stuck: incidents, suspended }).map(([state, value]) => (
-        <Count key={state} value={value} scope={{ ...scope, element }} state={state} />
-      )),
+      cells: [
+        // Not the state `running`: an instance can have an incident in another branch.
+        <Count key="active" value={active} scope={{ ...scope, waiting: element }} state="active" />,
+        ...Object.entries({ stuck: incidents, suspended }).map(([state, value]) => (
+          <Count key={state} value={value} scope={{ ...scope, element }} state={state} />
+        )),
+      ],
     }));
   return (
     <Table
       title="Active elements"
+      note="Tokens; an instance can have several."
       empty="This version has no active elements."
       headings={openHeadings}
       rows={rows}
@@ -35,9 +40,15 @@ export function Tokens({ counts, scope, ...shared }: Shared & { counts: Counts[]
   );
 }
 
-const statisticHeadings = ["Executions", "Average", "Median", "p95", "Oldest active"].map(
-  (name): Heading => ({ name, kind: "number" }),
-);
+const statisticHeadings = [
+  "Executions",
+  "Completed",
+  "Median duration",
+  "p95 duration",
+  "Active",
+  "Median age",
+  "Oldest",
+].map((name): Heading => ({ name, kind: "number" }));
 
 export function Statistics({
   statistics,
@@ -47,17 +58,20 @@ export function Statistics({
   const time = (ms: number | undefined) => (ms === undefined ? "–" : duration(ms));
   const rows = [...statistics]
     .sort((one, other) => metric.value(other) - metric.value(one))
-    .map(({ elementId, count, meanMs, completed, active }) => ({
+    .map(({ elementId, count, completed, active }) => ({
       element: elementId,
       cells: [
         number(count),
-        ...[meanMs, completed?.p50Ms, completed?.p95Ms, active?.maxMs].map(time),
+        number(completed?.count ?? 0),
+        ...[completed?.p50Ms, completed?.p95Ms].map(time),
+        number(active?.count ?? 0),
+        ...[active?.p50Ms, active?.maxMs].map(time),
       ],
     }));
   return (
     <Table
       title="Element statistics"
-      note="The average covers all executions; median and p95 cover completed ones."
+      note="Durations of completed executions, and ages of active ones."
       empty="This version has no instances."
       headings={statisticHeadings}
       rows={rows}

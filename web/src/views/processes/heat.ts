@@ -26,14 +26,14 @@ export const metrics: Metric[] = [
   {
     id: "count",
     label: "Executions",
-    caption: "Executions per element",
+    caption: "executions",
     value: (of) => of.count,
     format: (value) => value.toLocaleString(),
   },
   {
     id: "time",
     label: "Waiting time",
-    caption: "Average time per execution",
+    caption: "average, including active executions",
     value: (of) => Math.round(of.meanMs),
     format: duration,
   },

@@ -57,7 +57,7 @@ export function Overview(props: {
           selected={selected}
           onSelect={(element) => refine({ element })}
           onModel={props.onModel}
-          label="Process diagram. The table below has the same numbers."
+          label="Process diagram. The table below has the numbers of each element."
         >
           <Overlays metric={metric} highest={heat?.highest ?? 0} />
         </Diagram>
@@ -95,7 +95,7 @@ function Overlays({ metric, highest }: { metric: Metric | undefined; highest: nu
       </div>
       {metric && highest > 0 && (
         <small class="heat-scale">
-          {metric.caption}: 0 <i /> {metric.format(highest)}
+          0 <i /> {metric.format(highest)} <span>({metric.caption})</span>
         </small>
       )}
     </>
