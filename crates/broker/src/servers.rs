@@ -161,7 +161,8 @@ async fn listen_to_operators(
 }
 
 async fn protection(config: &ManagementConfig) -> Result<Protection, AuthError> {
-    let is_read_only = |one: &Endpoint| config.endpoints.access(one.name()) == Access::ReadOnly;
+    let is_read_only =
+        |one: &Endpoint| config.endpoints.access_if_included(one.name()) == Access::ReadOnly;
     Ok(Protection {
         operators: authenticator(config.authentication.as_ref()).await?,
         exposure: exposure(config),
@@ -172,6 +173,13 @@ async fn protection(config: &ManagementConfig) -> Result<Protection, AuthError> 
 /// The enabled endpoints of the management API.
 pub fn exposure(config: &ManagementConfig) -> Exposure {
     Exposure::of(|endpoint| config.endpoints.access(endpoint.name()) != Access::None)
+}
+
+fn rest_exposure(config: &ManagementConfig) -> Exposure {
+    Exposure::of(|endpoint| match endpoint.is_for_clients() {
+        true => config.endpoints.access_if_included(endpoint.name()) != Access::None,
+        false => config.endpoints.access(endpoint.name()) != Access::None,
+    })
 }
 
 /// Serves the management API. If only `server.port` is configured, it is served on that port and on
@@ -364,13 +372,17 @@ async fn serve_rest(
         bypasses_mtls: authorities(management.tls.as_ref())
             .is_some_and(|required| Some(required) != authorities(tls)),
         bypasses_address: !ip.is_unspecified() && ip != bound.ip(),
+        is_open: clients.is_none() && !tls.is_some_and(TlsConfig::is_mutual),
     };
-    if port.bypasses_address && clients.is_none() && !tls.is_some_and(TlsConfig::is_mutual) {
+    if port.is_open && (port.bypasses_address || !exposure(management).has(Endpoint::Backups)) {
         report::open_rest(management, bound);
     }
     let listener = listener.filtered(Api::guard_of_rest(
         allowed_hosts(&management.allowed_hosts, (bound, tls), clients.is_some()),
-        protection(management).await?,
+        Protection {
+            exposure: rest_exposure(management),
+            ..protection(management).await?
+        },
         port,
     ));
     let stopped = shutdown::requested(stopped.clone());

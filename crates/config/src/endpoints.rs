@@ -49,6 +49,7 @@ impl Access {
 #[derive(Debug, Clone)]
 pub struct EndpointsConfig {
     access: BTreeMap<&'static str, Access>,
+    included: Vec<String>,
     /// Whether health responses list the node's problems.
     pub health_details: bool,
 }
@@ -56,6 +57,18 @@ pub struct EndpointsConfig {
 impl EndpointsConfig {
     /// What the endpoint with this name permits.
     pub fn access(&self, endpoint: &str) -> Access {
+        match self
+            .included
+            .iter()
+            .any(|one| one == "*" || one == endpoint)
+        {
+            true => self.access_if_included(endpoint),
+            false => Access::None,
+        }
+    }
+
+    /// The same without regard to the list of included endpoints.
+    pub fn access_if_included(&self, endpoint: &str) -> Access {
         self.access.get(endpoint).copied().unwrap_or(Access::None)
     }
 
@@ -70,8 +83,7 @@ impl EndpointsConfig {
         let included = source.list("management.endpoints.web.exposure.include")?;
         let (excluded, individual) = (excluded(source)?, individual(source)?);
         let access = ENDPOINTS.map(|name| {
-            let is_exposed =
-                included.iter().any(|one| one == "*" || one == name) && !excluded.contains(&name);
+            let is_exposed = !excluded.contains(&name);
             let access = individual.get(name).copied().unwrap_or(default).min(max);
             (name, if is_exposed { access } else { Access::None })
         });
@@ -83,6 +95,7 @@ impl EndpointsConfig {
             _ => return Err(source.wrong(key, &details, "always, never or when-authorized")),
         };
         Ok(EndpointsConfig {
+            included,
             access: access.into(),
             health_details,
         })

@@ -35,6 +35,12 @@ pub enum Endpoint {
 }
 
 impl Endpoint {
+    /// Whether released versions offer its operations to clients of the REST API. Settings that
+    /// those versions applied to the management port alone must not lock such clients out.
+    pub const fn is_for_clients(self) -> bool {
+        matches!(self, Endpoint::Backups | Endpoint::Clock)
+    }
+
     /// All of them.
     pub const ALL: [Endpoint; 9] = [
         Endpoint::Backups,

@@ -46,11 +46,11 @@ pub fn management(
     }
 }
 
-/// Warns if a REST API without authentication offers what only the management address protects.
+/// Warns if a REST API without authentication offers backups that the management port hides.
 pub fn open_rest(config: &ManagementConfig, address: SocketAddr) {
     let is_restricted = config.tls.as_ref().is_some_and(TlsConfig::is_mutual)
-        || config.endpoints.access("backups") != Access::Unrestricted;
+        || config.endpoints.access_if_included("backups") != Access::Unrestricted;
     if !is_restricted && config.authentication.is_none() {
-        warn!(%address, "management.server.address does not apply to the REST API, where any client can take and delete backups. Set management.server.authentication.mode=BASIC");
+        warn!(%address, "the management port's address and list of included endpoints do not apply to the REST API, where any client can take and delete backups. Set management.server.authentication.mode=BASIC");
     }
 }

@@ -65,6 +65,8 @@ pub struct RestPort {
     pub bypasses_mtls: bool,
     /// Whether it listens on an address on which the management API does not.
     pub bypasses_address: bool,
+    /// Whether its clients need neither credentials nor a certificate.
+    pub is_open: bool,
 }
 
 impl Api {
@@ -135,9 +137,11 @@ impl Guard {
         from: SocketAddr,
     ) -> Option<Response> {
         let changes = !head.method.is_safe();
-        // Released set-ups use these two over REST beside a management port on another address.
-        let is_bound = !matches!(endpoint, Endpoint::Backups | Endpoint::Clock);
-        if changes && (port.bypasses_mtls || port.bypasses_address && is_bound) {
+        let is_bypass = match endpoint.is_for_clients() {
+            true => port.bypasses_mtls && port.is_open,
+            false => port.bypasses_mtls || port.bypasses_address,
+        };
+        if changes && is_bypass {
             let text = format!(
                 "The management API is restricted by its address or by client certificates. Use /actuator/{} on the management port",
                 endpoint.name()

@@ -126,7 +126,10 @@ fn rest_port_has_the_protection_of_the_management_api() {
             401,
         ),
         ("SERVER_ADDRESS=127.0.0.2", 403),
-        ("ENDPOINTS_WEB_EXPOSURE_INCLUDE=health", 404),
+        (
+            "ENDPOINTS_WEB_EXPOSURE_EXCLUDE=backups,clock,exporting,rebalance",
+            404,
+        ),
         ("ENDPOINTS_ACCESS_DEFAULT=read-only", 405),
     ] {
         let mut place = Place::without_store(1);
@@ -161,6 +164,18 @@ fn rest_port_has_the_protection_of_the_management_api() {
             );
         }
     }
+}
+
+#[test]
+fn list_of_included_endpoints_keeps_released_rest_routes() {
+    let mut place = Place::new(1);
+    let port = place.serve_rest();
+    place.set("MANAGEMENT_ENDPOINTS_WEB_EXPOSURE_INCLUDE", "health");
+    let mut broker = place.start();
+    broker.line("any client can take and delete backups");
+    call(port, "POST /v2/backups/runtime", r#"{"backupId": 1}"#, 202);
+    call(port, "POST /v2/exporting/pause", "", 404);
+    assert_eq!(place.get("/actuator/backups").0, 404);
 }
 
 #[test]

@@ -128,9 +128,21 @@ fn command_line_works_with_tls_and_authentication() {
     ] {
         place.set(name, value);
     }
+    let mut open = Place::new(1);
+    let mtls = place
+        .variables
+        .iter()
+        .filter(|(name, _)| name.starts_with("MANAGEMENT_SERVER_SSL"));
+    open.variables.extend(mtls.cloned());
+    let rest = open.serve_rest();
+    let broker = open.start();
+    assert_eq!(request(rest, "DELETE", "/v2/backups/runtime/1", "").0, 403);
+    broker.kill();
+    // Clients with credentials keep their backups, but get no operation of operators.
     let rest = place.serve_rest();
     let broker = place.start();
-    assert_eq!(request(rest, "DELETE", "/v2/backups/runtime/1", "").0, 403);
+    assert_eq!(request(rest, "DELETE", "/v2/backups/runtime/1", "").0, 401);
+    assert_eq!(request(rest, "POST", "/v2/exporting/pause", "").0, 403);
     let (code, text) = place.fails(&["status"]);
     assert_eq!(code, 4, "{text}");
     let (code, text) = place.fails(&["status", "--insecure=false"]);
