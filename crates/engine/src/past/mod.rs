@@ -124,6 +124,9 @@ pub(crate) struct PastElement {
     /// For a process instance: its agent instances.
     #[prost(message, repeated, tag = "20")]
     pub agents: Vec<values::AgentInstance>,
+    /// For a process instance: whether it was suspended.
+    #[prost(bool, tag = "21")]
+    pub is_suspended: bool,
 }
 
 /// A variable, without the items of a list stored in pages.

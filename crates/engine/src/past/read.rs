@@ -71,7 +71,7 @@ impl Underway {
         Ok(underway)
     }
 
-    /// A suspended instance is resumed when it is restored.
+    /// What waits for the resumption of an instance. A restore reopens it, then suspends again.
     fn add_suspended(&mut self, state: &dyn Read, instance: Key) -> Result<(), StateError> {
         suspensions::visit_of(state, instance, |waits| match waits {
             Waits::Command(command) => self.add(command),
@@ -292,6 +292,9 @@ fn element(state: &dyn Read, key: Key) -> Result<PastElement, StateError> {
         started_for: started_for.map_or_else(String::new, |started| started.correlation_key),
         conditions: keyed(conditional_subscriptions::of(state, key)?),
         task_transition,
+        is_suspended: instance.flow_scope_key < 0
+            && suspensions::get(state, key)?
+                .is_some_and(|one| one.phase() == suspensions::Phase::Suspended),
         agents: match instance.has_agents {
             true => Agents(key).all(state)?,
             false => Vec::new(),

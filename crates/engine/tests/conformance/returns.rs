@@ -11,7 +11,7 @@ use skep_protocol::{
 };
 
 use crate::harness::Harness;
-use crate::helpers::{answered, created, delete, latest, refusal, suspend};
+use crate::helpers::{answered, created, delete, latest, refusal, resume, suspend};
 use crate::random::blocks::{block, processes};
 use crate::random::steps::{Step, apply, resume_all, step};
 use crate::random::{cases, run_to_the_end};
@@ -363,7 +363,7 @@ fn stored() -> (Harness, PastInstance) {
 }
 
 #[test]
-fn a_suspended_instance_goes_on_when_it_comes_back() {
+fn a_suspended_instance_comes_back_suspended() {
     let process = ProcessBuilder::new("p")
         .start()
         .parallel_gateway("fork")
@@ -378,9 +378,12 @@ fn a_suspended_instance_goes_on_when_it_comes_back() {
     let (mut harness, instance) = created(&process, r#"{"key":"k"}"#);
     suspend(&mut harness, instance).unwrap();
     harness.advance(2_000);
-    there_and_back(&mut harness, instance);
-    assert_eq!(harness.count("timer COMPLETED"), 1);
+    let restored = there_and_back(&mut harness, instance);
     harness.publish("go", "k", "{}");
+    assert!(!harness.happened("timer COMPLETED") && !harness.happened("message COMPLETED"));
+    assert!(harness.activate("work", 1).is_empty());
+    resume(&mut harness, restored).unwrap();
+    assert_eq!(harness.count("timer COMPLETED"), 1);
     harness.work("work", "{}");
     // Until the message has expired.
     harness.advance(1_001);

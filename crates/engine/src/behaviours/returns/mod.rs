@@ -9,7 +9,7 @@
 //!   stays unchanged, so no other instance receives them a second time.
 //! - What was about to happen at that moment happens now: steps are evaluated, messages that were on
 //!   their way arrive, timers that are due fire. Jobs that a worker had are available again. One that
-//!   was suspended goes on, too.
+//!   was suspended is suspended again.
 //! - Numbers and marks that follow from other data are not taken over, but derived again.
 //! - An instance that was called comes back with its caller, or alone, and then returns nothing.
 //! - If a change of a user task was waiting for listeners, all of them run again. The client that
@@ -33,7 +33,7 @@ use skep_protocol::values::JobListenerEventType;
 use self::check::Refused;
 use self::keys::Keys;
 use crate::behaviours::{
-    agents, business_ids, channel, conditions, events, jobs as job_behaviour, messages,
+    agents, business_ids, channel, conditions, events, jobs as job_behaviour, messages, suspension,
     task_listeners,
 };
 use crate::instances::ElementInstance;
@@ -75,6 +75,8 @@ pub(crate) fn bring_back(
     }
     let messages = std::mem::take(&mut past.messages);
     let top = past.key();
+    let suspended = past.elements.iter().filter(|element| element.is_suspended);
+    let suspended: Vec<Key> = suspended.map(|element| Key(element.key)).collect();
     let mut subscriptions = Vec::new();
     for mut element in std::mem::take(&mut past.elements) {
         let instance = p.existing_instance(Key(element.key))?;
@@ -93,6 +95,13 @@ pub(crate) fn bring_back(
     for message in &messages {
         let element = Key(message.element_instance_key);
         events::trigger(p, element, &message.element_id, &message.variables)?;
+    }
+    for key in suspended {
+        let instance = p.existing_instance(key)?;
+        if instance.is_process() && instance.state != ElementState::Terminating {
+            suspension::suspend(p, &instance)?;
+            p.event(key, ProcessInstanceIntent::Suspended, instance.value());
+        }
     }
     steps.into_iter().for_each(|step| p.follow_up(step));
     p.existing_instance(top).map(Ok)
