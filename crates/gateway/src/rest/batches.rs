@@ -1,5 +1,6 @@
 //! Batch operations: one command for everything that a filter finds. And the deletion of history.
 
+mod body;
 mod checks;
 
 use serde_json::{Value, json};
@@ -9,6 +10,7 @@ use skep_protocol::values::{
 };
 use skep_query::{Condition, Entity, Search, SearchRequest};
 
+use self::body::Filtered;
 use super::asked::Asked;
 use super::batch_dry_runs::{self, Begun};
 use super::dry_runs::{DRY_RUN, is_wanted};
@@ -127,7 +129,7 @@ fn mapping(instructions: Vec<Mapping>) -> Vec<MappingInstruction> {
 macro_rules! plain {
     ($( $(#[$doc:meta])+ $name:ident: $entity:ident $kind:ident; )+) => { $(
         $(#[$doc])+
-        pub async fn $name(asked: Asked, sent: Batch) -> Created {
+        pub async fn $name(asked: Asked, Filtered(sent): Filtered<Batch>) -> Created {
             let items = (Entity::$entity, &sent.filter);
             let rest = BatchOperationCreation::default();
             create(&asked, items, sent.operation_reference, BatchOperationType::$kind, rest).await
@@ -151,7 +153,7 @@ plain! {
 }
 
 /// Migrates process instances.
-pub async fn migrate(asked: Asked, sent: BatchMigration) -> Created {
+pub async fn migrate(asked: Asked, Filtered(sent): Filtered<BatchMigration>) -> Created {
     let plan = sent.migration_plan.unwrap_or_default();
     if plan.target_process_definition_key == Key::default() {
         return Err(Problem::invalid_argument(
@@ -169,7 +171,7 @@ pub async fn migrate(asked: Asked, sent: BatchMigration) -> Created {
 }
 
 /// Moves tokens of process instances.
-pub async fn modify(asked: Asked, sent: BatchModification) -> Created {
+pub async fn modify(asked: Asked, Filtered(sent): Filtered<BatchModification>) -> Created {
     if sent.move_instructions.is_empty() {
         return Err(Problem::invalid_argument("No moveInstructions provided."));
     }
@@ -183,7 +185,7 @@ pub async fn modify(asked: Asked, sent: BatchModification) -> Created {
 }
 
 /// Changes jobs.
-pub async fn update_jobs(asked: Asked, sent: BatchJobUpdate) -> Created {
+pub async fn update_jobs(asked: Asked, Filtered(sent): Filtered<BatchJobUpdate>) -> Created {
     let rest = BatchOperationCreation {
         job_changes: Some(Box::new(changed(sent.changeset.unwrap_or_default())?)),
         ..Default::default()

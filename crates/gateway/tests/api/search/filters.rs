@@ -83,6 +83,27 @@ async fn batch_operations_refuse_empty_conditions() {
 }
 
 #[tokio::test]
+async fn batch_operations_refuse_conditions_beside_the_filter() {
+    let (_, rest) = five().await;
+    for (name, value, expected) in [
+        ("variables", json!([{"name": "x", "value": "1"}]), 400),
+        ("page", json!({"limit": 1}), 400),
+        ("endDate", json!({"$lt": "2020-01-01T00:00:00Z"}), 400),
+        ("hasRetriesLeft", json!(true), 400),
+        ("tenantId", json!("acme"), 400),
+        ("tenantId", json!("<default>"), 200),
+        ("operationReference", json!(7), 200),
+        ("ofANewerClient", json!(1), 200),
+    ] {
+        let body = json!({"filter": {ID: "none"}, name: value}).to_string();
+        let path = format!("/{INSTANCES}/cancellation?dryRun=true");
+        let (status, text) = rest.call("POST", &path, &body).await;
+        assert_eq!(status, expected, "{name}: {text}");
+        assert!(status == 200 || text.contains(&format!("'{name}' is outside")));
+    }
+}
+
+#[tokio::test]
 async fn statistics_refuse_unknown_filters() {
     let (_, rest) = five().await;
     let jobs = json!({"from": "2025-01-01T00:00Z", "to": "2025-01-01T01:00Z", "jobType": "a"});

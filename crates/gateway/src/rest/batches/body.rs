@@ -1,0 +1,54 @@
+//! The body of a batch operation. Commands ignore unknown properties, but ignoring a condition
+//! that stands beside `filter` would change too many items.
+
+use axum::body::Bytes;
+use axum::http::HeaderMap;
+use serde_json::{Map, Value, json};
+use skep_query::{Entity, SearchRequest};
+
+use crate::rest::asked::Content;
+use crate::rest::problem::Problem;
+use crate::rest::shape::Schemas;
+
+/// A request whose only restriction is its `filter`.
+pub struct Filtered<T>(pub T);
+
+impl<T: Content> Content for Filtered<T> {
+    fn describe(schemas: &mut Schemas) -> Option<(&'static str, Value)> {
+        T::describe(schemas)
+    }
+
+    fn read(headers: &HeaderMap, body: Bytes) -> Result<Self, Problem> {
+        let request = T::read(headers, body.clone())?;
+        let properties: Map<String, Value> = serde_json::from_slice(&body).unwrap_or_default();
+        match properties
+            .iter()
+            .find(|(name, value)| restricts(name, value))
+        {
+            None => Ok(Filtered(request)),
+            Some((name, _)) => Err(Problem::invalid_argument(format!(
+                "The property '{name}' is outside 'filter', so nothing was changed. A batch operation takes all items of its filter: move the condition there, or remove it."
+            ))),
+        }
+    }
+}
+
+fn restricts(name: &str, value: &Value) -> bool {
+    match name {
+        _ if value.is_null() => false,
+        "filter" => false,
+        "tenantId" => value != "<default>",
+        "page" | "limit" | "variables" | "$or" | "$and" => true,
+        _ => {
+            let search = Map::from_iter([("filter".to_owned(), json!({name: value}))]);
+            let entities = [
+                Entity::ProcessInstance,
+                Entity::DecisionInstance,
+                Entity::Job,
+            ];
+            entities.into_iter().any(|entity| {
+                entity.schema().column(name).is_some() || SearchRequest::of(entity, &search).is_ok()
+            })
+        }
+    }
+}
