@@ -157,13 +157,13 @@ impl<C: Cluster> Keeper<C> {
         };
         if let Some(cleanup) = &self.settings.cleanup {
             let last = *self.cleaned_at_ms.get_or_insert(now_ms);
-            let due = cleanup.next_after(last.min(now_ms), &self.settings.zone);
+            let mut due = cleanup.next_after(last.min(now_ms), &self.settings.zone);
             if due <= now_ms {
+                due = cleanup.next_after(now_ms, &self.settings.zone);
                 self.clean_up(&seen, now_ms).await?;
                 self.cleaned_at_ms = Some(now_ms);
-            } else {
-                next = next.min(due);
             }
+            next = next.min(due);
         }
         Ok(next)
     }

@@ -507,3 +507,15 @@ async fn cron_times_are_met_to_the_second() {
     let next = test.look().await.unwrap();
     assert_eq!(next, MIDNIGHT_MS + 3 * HOUR_MS + 30 * MINUTE_MS);
 }
+
+#[tokio::test]
+async fn a_cleanup_schedules_the_next_one() {
+    let mut test = Test::hourly();
+    test.settings.schedule = None;
+    test.take_over();
+    for hour in 1..=3 {
+        let next = test.look().await.unwrap();
+        assert_eq!(next, MIDNIGHT_MS + hour * HOUR_MS);
+        test.cluster.world().now_ms = next;
+    }
+}
