@@ -208,8 +208,11 @@ impl<'a> Planner<'a> {
         let overview = self.overview(u64::MAX).await?;
         let listed = overview.backups.iter().find(|one| one.backup_id == id.0);
         let moment = Moment::of(base);
-        let mut notes = Vec::from_iter(self.facts.purge_before(id));
         // Trouble with other objects must not prevent the restore of an intact backup.
+        let purge = self.solve(&|facts| facts.purge_before(id)).await;
+        let mut notes = Vec::from_iter(purge.unwrap_or_else(|error| {
+            Some(format!("All data was purged before backup {id}. Earlier restore points cannot be read: {error}"))
+        }));
         if let Ok(Choice {
             timeline, route, ..
         }) = self.choose(Wanted::Newest.into()).await

@@ -12,7 +12,10 @@ use skep_blob::BlobRef;
 use skep_blob::testkit::{Op, RecordingBlobStore};
 use skep_protocol::{CutId, Index};
 
-use crate::journal::{CLUSTER, Log, at, back_up, cluster, origin, read, restored, store};
+use crate::journal::{
+    CLUSTER, Log, at, back_up, back_up_pairs, cluster, origin, read, restored, store,
+};
+use crate::support::PURGED;
 
 async fn begin(store: &BlobRef, timeline: Timeline) {
     let retry = RetryPolicy::never();
@@ -176,6 +179,75 @@ async fn retention_keeps_the_last_backup_before_a_partition_went_back() {
         }
         assert_eq!(expiry(&store).await, expected);
     }
+}
+
+const HOUR_MS: u64 = 3_600_000;
+
+/// Hourly work with backups at 2, 20 and 60 h. The archive has a gap from 5 to 20 h, and the
+/// cluster is purged at 10 h.
+async fn purged() -> BlobRef {
+    let (memory, store) = store();
+    begin(&store, Timeline::new(Cause::Start, CLUSTER, 1)).await;
+    let mut logs = [Log::new(1), Log::new(2)];
+    logs.iter_mut().for_each(|log| log.lead(1));
+    for hour in 1..=61 {
+        memory.advance(Duration::from_millis(HOUR_MS));
+        for log in &mut logs {
+            let time = (hour * HOUR_MS) as i64;
+            log.work(time, time);
+            if !(6..20).contains(&hour) {
+                log.store(&store, CLUSTER, &[(hour, hour + 1)]).await;
+            }
+        }
+        if hour == 2 {
+            back_up(&store, hour, CLUSTER, logs.each_ref(), [hour; 2]).await;
+        } else if hour == 20 || hour == 60 {
+            let pairs = [(PURGED.to_vec(), (10 * HOUR_MS).to_be_bytes().to_vec())];
+            back_up_pairs(
+                &store,
+                hour,
+                CLUSTER,
+                logs.each_ref(),
+                [hour; 2],
+                pairs.into(),
+            )
+            .await;
+        }
+    }
+    store
+}
+
+#[tokio::test]
+async fn a_restore_names_the_other_side_of_a_purge() {
+    let store = purged().await;
+    let mut planner = planner(&store).await;
+    for plan in [
+        planner.newest().await,
+        planner.plan_backup(BackupId(20)).await,
+    ] {
+        let notes = plan.unwrap().notes;
+        let hint = "before the purge, use --timeline=1 --to=1970-01-01T05:00:00Z";
+        assert!(notes[0].ends_with(hint), "{notes:?}");
+    }
+    for (hour, warns) in [(9, false), (11, true)] {
+        let plan = planner.plan(at(hour * HOUR_MS).into()).await.unwrap();
+        let notes = plan.notes.join("\n");
+        assert_eq!(plan.moment.time_ms, 5 * HOUR_MS);
+        assert_eq!(notes.contains("purged data back"), warns, "{notes}");
+        assert!(notes.contains("next restore point is backup 20"), "{notes}");
+    }
+}
+
+#[tokio::test]
+async fn retention_keeps_the_archive_up_to_a_purge() {
+    let (store, now_ms) = (purged().await, 62 * HOUR_MS);
+    assert_eq!(expiry(&store).await, [vec![20], vec![2]]);
+    let trimmed = trim(&*store, now_ms, now_ms, &RetryPolicy::never()).await;
+    assert!(trimmed.unwrap().segments > 2);
+    assert_eq!(
+        point(&store, at(9 * HOUR_MS), None).await,
+        Ok((1, 5 * HOUR_MS))
+    );
 }
 
 /// The rules for logs of release 6db3a4c5 rely on clocks.

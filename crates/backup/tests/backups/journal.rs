@@ -141,10 +141,21 @@ impl Log {
 
 /// Backs up both partitions right behind these entries.
 pub async fn back_up(store: &BlobRef, id: u64, timeline: &str, logs: [&Log; 2], at: [u64; 2]) {
+    back_up_pairs(store, id, timeline, logs, at, support::pairs(1, 2)).await;
+}
+
+pub async fn back_up_pairs(
+    store: &BlobRef,
+    id: u64,
+    timeline: &str,
+    logs: [&Log; 2],
+    at: [u64; 2],
+    pairs: support::Pairs,
+) {
+    let content = support::content(pairs);
     for (log, index) in logs.into_iter().zip(at) {
         let place = log.place(index + 1);
-        let request =
-            support::request(id, log.partition.0, &support::content(support::pairs(1, 2)));
+        let request = support::request(id, log.partition.0, &content);
         let request = UploadRequest {
             identity: PartitionIdentity {
                 checkpoint_position: place.position.0 as u64,

@@ -110,7 +110,7 @@ impl DataDirectory {
             notes: found
                 .place
                 .and_then(|place| place.gap)
-                .map(|gap| format!("Nothing later can be restored: {gap}"))
+                .map(|gap| format!("The restore stops early: {gap}"))
                 .into_iter()
                 .chain(found.notes)
                 .collect(),

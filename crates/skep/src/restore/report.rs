@@ -108,7 +108,7 @@ fn name(restored: &Restored, zone: &TimeZone) -> String {
 fn after(place: &Place, has_notes: bool) -> String {
     let lost = place.newest_ms.saturating_sub(place.time_ms);
     let reason = place.gap.as_deref().map_or_else(String::new, |gap| {
-        format!(" Nothing later can be restored: {gap}.")
+        format!(" The restore stops early: {gap}.")
     });
     match lost {
         0 if place.gap.is_some() => format!(".{reason}"),

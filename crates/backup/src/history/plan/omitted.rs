@@ -1,6 +1,8 @@
 //! Names the work in a store that a restore point leaves out. Pure.
 
-use super::{Facts, Need, Route, candidate};
+use std::time::{Duration, UNIX_EPOCH};
+
+use super::{Facts, Need, Route, Target, Until, Wanted, candidate};
 use crate::history::record::Recorded;
 use crate::history::timeline::Timeline;
 use crate::ids::BackupId;
@@ -57,24 +59,64 @@ impl Facts {
                 backup.state.as_str()
             ));
         }
-        notes.extend(self.purge_before(route.base));
+        let newer = || lineage.iter().take_while(|base| base.id != route.base);
+        if route.gap.is_some()
+            && let Some(next) = newer()
+                .filter(|one| !one.damaged && one.time_ms > time_ms)
+                .last()
+        {
+            notes.push(format!(
+                "The next restore point is backup {}, at {}",
+                next.id,
+                shown(next.time_ms)
+            ));
+        }
+        let mut purges = newer().filter_map(|base| base.purged_at_ms);
+        if let Some(purged_ms) = purges.find(|at| route.time_ms < *at && *at <= time_ms) {
+            notes.push(format!(
+                "All data was purged at {}. This restore point is earlier, so it brings the purged data back",
+                shown(purged_ms)
+            ));
+        }
+        notes.extend(self.purge_before(route.base)?);
         notes.extend(self.other_timelines(timeline, route)?);
         Ok(notes)
     }
 
-    /// Names the last backup with data that was purged before backup `id`.
-    pub(crate) fn purge_before(&self, id: BackupId) -> Option<String> {
+    /// Names the last restore point with data that was purged before backup `id`.
+    pub(crate) fn purge_before(&self, id: BackupId) -> Result<Option<String>, Need> {
         let Recorded { history, bases, .. } = &self.recorded;
-        let base = bases.get(id)?;
-        let purged = shown(base.purged_at_ms?);
-        let lineage = bases.lineage(history, history.first_of(base.log_in(history))?);
+        let purge = bases.get(id).and_then(|base| {
+            Some((
+                base.purged_at_ms?,
+                history.of(base.log_in(history), base.time_ms)?,
+            ))
+        });
+        let Some((purged_ms, timeline)) = purge else {
+            return Ok(None);
+        };
+        let lineage = bases.lineage(history, timeline);
         let mut earlier = lineage.iter().skip_while(|one| one.id != id);
-        let last = earlier
-            .find(|one| !one.damaged && one.purged_at_ms != base.purged_at_ms)?
-            .id;
-        Some(format!(
-            "All data was purged at {purged}, before backup {id}. For the data before the purge, use --backupId={last}"
-        ))
+        let Some(last) = earlier.find(|one| !one.damaged && one.purged_at_ms != Some(purged_ms))
+        else {
+            return Ok(None);
+        };
+        let before = Target {
+            wanted: Wanted::Before(UNIX_EPOCH + Duration::from_millis(purged_ms.saturating_sub(1))),
+            timeline: Some(timeline.number),
+        };
+        let mut arguments = format!("--backupId={}", last.id);
+        if let Ok(Some((timeline, time_ms))) = self.locate(before)
+            && let Some(route) = self.route(&timeline.log, Until::time(time_ms), None, 0)?
+            && route.cut.is_some()
+            && (last.time_ms..purged_ms).contains(&route.time_ms)
+        {
+            arguments = candidate(timeline, &route);
+        }
+        Ok(Some(format!(
+            "All data was purged at {}, before backup {id}. For the data before the purge, use {arguments}",
+            shown(purged_ms)
+        )))
     }
 
     fn other_timelines(&self, timeline: &Timeline, route: &Route) -> Result<Vec<String>, Need> {

@@ -16,7 +16,17 @@ pub type Pairs = BTreeMap<Vec<u8>, Vec<u8>>;
 
 pub struct MapContent(pub Pairs);
 
+/// The key of the time of the last purge.
+pub const PURGED: &[u8] = b"purged";
+
 impl Content for MapContent {
+    fn purged_at_ms(&self) -> Result<Option<u64>, ContentError> {
+        Ok(self
+            .0
+            .get(PURGED)
+            .map(|at| u64::from_be_bytes(at[..].try_into().unwrap())))
+    }
+
     fn scan(
         &self,
         from: &[u8],
