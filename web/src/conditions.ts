@@ -1,5 +1,6 @@
 // Conditions of the REST API for what people type.
 
+import { parseNumber } from "./form/parse.ts";
 import { read, write } from "./json.ts";
 
 /** Shorter numbers are ids or values rather than keys. */
@@ -41,11 +42,27 @@ export interface VariableCondition {
   operand: string;
 }
 
-/** Parses a condition on a variable; a string is the reason why it is invalid. */
-export function parseVariable(text: string): VariableCondition | string {
+/**
+ * Parses a condition on a variable; a string is the reason why it is invalid. Typed text has the
+ * `decimal` separator of its locale. In URLs, numbers are always JSON.
+ */
+export function parseVariable(text: string, decimal?: "." | ","): VariableCondition | string {
   const parts = text.match(/^([^=<>]+?)(!=|[<>=]=?)(.*)$/s)?.map((part) => part.trim());
-  const [, path, operator, operand = ""] = parts ?? [];
+  const [, path, operator, given = ""] = parts ?? [];
   if (!path || !operator) return "A variable needs a name, = and a value, such as orderId=4711.";
+  let operand = given;
+  const isLocal =
+    given.includes(",") || (decimal === "," && /^-?[1-9]\d{0,2}(\.\d{3})+$/.test(given));
+  if (decimal && isLocal && (parseNumber(given, ".") ?? parseNumber(given, ","))) {
+    // With a fourth decimal, nobody takes the point for a thousands separator.
+    const number = parseNumber(given, decimal)?.replace(/\.\d{3}$/, (digits) => `${digits}0`);
+    if (!number || !COMPARISONS[operator]) {
+      const numbers = number ?? `${given.replace(/[.,]/, "")} or ${given.replace(",", ".")}0`;
+      const quoted = COMPARISONS[operator] ? "" : `, or "${given}" with quotes for text`;
+      return `${given} is ambiguous. Enter ${numbers}${quoted}.`;
+    }
+    operand = number;
+  }
   if (COMPARISONS[operator] && !/^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d{1,9})?$/i.test(operand)) {
     return `Only numbers can be compared with ${operator}, as in ${path}${operator}5000.`;
   }

@@ -9,7 +9,7 @@ import { strictDates } from "./form/dates.ts";
 import { documentAddress } from "./form/documents.ts";
 import { afterEffects } from "./form/effects.ts";
 import { restoreLongNumbers } from "./form/long-numbers.ts";
-import { strictNumbers } from "./form/numbers.ts";
+import { INVALID, strictNumbers } from "./form/numbers.ts";
 import {
   type FieldInstance,
   fieldsOf,
@@ -42,6 +42,8 @@ export interface FormOptions {
   data: Variables;
   /** The same, but with long numbers rounded instead of as strings. */
   rounded: Variables;
+  /** The same, but with long decimals as strings too. */
+  exact: Variables;
   /** The variables that exist, but whose values are unknown. */
   hidden: readonly string[];
   isReadOnly: boolean;
@@ -56,6 +58,8 @@ export interface FormOptions {
 export interface ShownForm {
   /** The form's state, or `undefined` if a field is invalid, which the form then marks. */
   submit: () => Promise<(Submission & { files: Map<string, File[]> }) | undefined>;
+  /** The state without validation. Files and unreadable numbers are left out. */
+  peek: () => Promise<Submission>;
   /** The expression fields that depend on a hidden variable. */
   uncomputed: string[];
   close: () => void;
@@ -113,6 +117,13 @@ export async function showForm(container: HTMLElement, options: FormOptions): Pr
   trackEdits(form, options, { initial, removed }, isAutomatic);
   let reported = "";
   await imported;
+  const stateOf = (submitted: Variables): Submission => ({
+    initial,
+    current: dataOf(form),
+    submitted,
+    removed: inVisibleLists(form, removed),
+    selections: fieldsOf(form, "checklist", "taglist").map((field) => field.valuePath),
+  });
   return {
     submit: async () => {
       await settle(form);
@@ -130,15 +141,17 @@ export async function showForm(container: HTMLElement, options: FormOptions): Pr
           `These fields cannot be calculated, because a number has more than 15 digits: ${inexact}. Submit again to continue without setting them.`,
         );
       }
-      const selections = fieldsOf(form, "checklist", "taglist").map((field) => field.valuePath);
-      return {
-        initial,
-        current: dataOf(form),
-        submitted,
-        removed: inVisibleLists(form, removed),
-        selections,
-        files,
-      };
+      return { ...stateOf(submitted), files };
+    },
+    peek: async () => {
+      await settle(form);
+      const submitted: Variables = JSON.parse(JSON.stringify(form._getSubmitData()));
+      for (const { field, valuePath } of fieldsOf(form, "number", "filepicker")) {
+        if (field.type === "filepicker" || valueAt(submitted, valuePath) === INVALID)
+          setAt(submitted, valuePath, undefined);
+      }
+      restoreLongNumbers(form, options, submitted);
+      return stateOf(submitted);
     },
     uncomputed,
     close: () => {

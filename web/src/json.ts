@@ -21,18 +21,20 @@ export function write(value: unknown, indent = 0): string {
 }
 
 /** The number of `read` as others take it: as a text if it would lose digits. */
-function plainOf(value: string): number | string {
-  const digits = value.slice(KEPT.length);
+function plainOf(digits: string): number | string {
   const isExact = /[.eE]/.test(digits) || Number.isSafeInteger(Number(digits));
   return isExact ? Number(digits) : digits;
 }
 
 /** A value of `read` for code that knows only JavaScript's own values. */
-export function plain(value: unknown): unknown {
-  if (typeof value === "string") return value.startsWith(KEPT) ? plainOf(value) : value;
-  if (Array.isArray(value)) return value.map(plain);
+export function plain(value: unknown, convert = plainOf): unknown {
+  if (typeof value === "string")
+    return value.startsWith(KEPT) ? convert(value.slice(KEPT.length)) : value;
+  if (Array.isArray(value)) return value.map((item) => plain(item, convert));
   if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, plain(member)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, member]) => [name, plain(member, convert)]),
+  );
 }
 
 /** A text without its quotes, as a spreadsheet shows it; other JSON as it is. */

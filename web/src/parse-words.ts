@@ -1,6 +1,7 @@
 // Parses a typed line into filter words: `loan stuck amount>5000` has three of them.
 
 import { isKey, parseVariable } from "./conditions.ts";
+import { DECIMAL } from "./form/parse.ts";
 import type { Known } from "./offers.ts";
 import { checked, type Meaning, stateOf, type Word } from "./words.ts";
 
@@ -29,7 +30,7 @@ export function read(text: string, meanings: readonly Meaning[]): Word | string 
   const prefix = prefixOf(given, meanings);
   const value = prefix ? given.slice(prefix.name.length + 1).trim() : given;
   if (prefix ? prefix.name === "variable" : VARIABLE.test(given)) {
-    const parsed = parseVariable(value);
+    const parsed = parseVariable(value, DECIMAL);
     if (typeof parsed === "string") return parsed;
     return { name: "variable", value: parsed.path + parsed.operator + parsed.operand };
   }

@@ -2,8 +2,9 @@
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { leaderlessPartitions } from "./api/leaders.ts";
 import { signedInUser } from "./api/me.ts";
-import { useFreshness } from "./live.ts";
+import { useFreshness, useLoaded } from "./live.ts";
 import { go, usePlace } from "./router.ts";
 import { duration } from "./ui/time.tsx";
 
@@ -27,6 +28,9 @@ const groups = [
   ],
 ] as const;
 
+/** Milliseconds between checks for leaders: losing one writes no record. */
+const LEADERS_EVERY = 5000;
+
 function Icon({ path }: { path: string }) {
   return (
     <svg class="icon" viewBox="0 0 16 16" aria-hidden="true">
@@ -38,6 +42,12 @@ function Icon({ path }: { path: string }) {
 export function Shell({ children }: { children: ComponentChildren }) {
   const place = usePlace();
   const here = place.path[0] ?? "";
+  const isSigningIn = here === "sign-in";
+  const { data: leaderless = [] } = useLoaded(
+    async (signal) => (isSigningIn ? [] : leaderlessPartitions(signal)),
+    [isSigningIn],
+    { live: false, every: LEADERS_EVERY },
+  );
   // The sidebar is a popover on narrow screens; on wide ones the style sheet always shows it.
   const side = useRef<HTMLElement>(null);
   useLayoutEffect(() => {
@@ -78,9 +88,16 @@ export function Shell({ children }: { children: ComponentChildren }) {
             <Icon path="M2 3.5h12M2 8h12M2 12.5h12" />
           </button>
           <SearchBox />
-          <Live />
+          <Live lacksLeader={leaderless.length > 0} />
         </header>
         <main id="main" tabIndex={-1}>
+          {leaderless.length > 0 && (
+            <p class="notice" role="alert">
+              No leader for {leaderless.length > 1 ? "partitions" : "partition"}{" "}
+              {leaderless.join(", ")}. This page may be outdated or incomplete, and changes may
+              fail. See <a href="/cluster">Cluster</a>.
+            </p>
+          )}
           {children}
         </main>
       </div>
@@ -130,15 +147,15 @@ function SearchBox() {
   );
 }
 
-function Live() {
+function Live({ lacksLeader }: { lacksLeader: boolean }) {
   const { state, behind } = useFreshness();
   const text = {
-    live: "Live",
+    live: lacksLeader ? "No leader" : "Live",
     old: `Data is ${duration(behind)} old`,
     off: "Not connected",
   }[state];
   return (
-    <span class="live" data-state={state} role="status">
+    <span class="live" data-state={lacksLeader ? "off" : state} role="status">
       {text}
     </span>
   );

@@ -80,6 +80,7 @@ test("no work is at risk only if the continuous backup has everything", () => {
 test("a damaged backup is named once, with its repair", () => {
   const backups = [{ backupId: "7", sound: false, indexDamaged: false }];
   const problem = "Backup 7 is damaged. Run 'skep backup verify 7 --repair'.";
-  assert.deepEqual(backupProblems(status, backups), [problem]);
-  assert.deepEqual(backupProblems({ ...status, problem }, backups), [problem]);
+  const advice = "If the repair finds no copy, take a new backup and delete the damaged one.";
+  assert.deepEqual(backupProblems(status, backups), [problem, advice]);
+  assert.deepEqual(backupProblems({ ...status, problem }, backups), [problem, advice]);
 });

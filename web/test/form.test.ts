@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseVariable } from "../src/conditions.ts";
 import { variablesUsed } from "../src/form/components.ts";
 import { parseDate, parseNumber, parseTime } from "../src/form/parse.ts";
 import {
@@ -117,4 +118,17 @@ test("typed numbers, dates and times are not guessed", () => {
   );
   for (const text of ["24:00", "13 pm", "3:30", "10:30 p", "10:30Z", "10"])
     assert.equal(parseTime(text, false), undefined, text);
+});
+
+test("typed filters refuse ambiguous numbers, and URLs have one meaning", () => {
+  const operand = (text: string, decimal?: "." | ",") => {
+    const parsed = parseVariable(text, decimal);
+    return typeof parsed === "string" ? parsed : parsed.operand;
+  };
+  assert.equal(operand("a>5.000", ","), "5.000 is ambiguous. Enter 5000 or 5.0000.");
+  assert.match(operand("a>5,000", "."), /ambiguous/);
+  assert.match(operand("a=1250,50", ","), /Enter 1250.50, or "1250,50"/);
+  assert.equal(operand("a>1.250,50", ","), "1250.50");
+  assert.equal(operand("a=1,2,3", ","), "1,2,3");
+  assert.equal(operand("a>5.000"), "5.000");
 });

@@ -39,6 +39,8 @@ interface Options {
   signal?: AbortSignal | undefined;
   /** Whoever makes many changes notes them at the end, so that the page does not load for each. */
   isOneOfMany?: boolean;
+  /** Status 401 is left to the caller, instead of opening the sign-in page. */
+  staysOnPage?: boolean;
 }
 
 /** Sends a request to a path below `/v2`, and gives the JSON of its answer. */
@@ -103,7 +105,11 @@ async function send(method: string, path: string, options: Options): Promise<Res
     if (!options.isOneOfMany && !isQuestion(method, path)) noteChange();
     return response;
   }
-  if (response.status === 401 && !location.pathname.startsWith("/sign-in")) {
+  if (
+    response.status === 401 &&
+    !options.staysOnPage &&
+    !location.pathname.startsWith("/sign-in")
+  ) {
     const then = location.pathname + location.search;
     go(`/sign-in?then=${encodeURIComponent(then)}`, { replace: true });
   }

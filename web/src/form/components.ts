@@ -77,6 +77,17 @@ export function variablesUsed(schema: unknown, names: string[]): string[] {
   return names.filter((name) => used.has(name));
 }
 
+/** Those of `names` that no enabled field of a form sets. */
+export function variablesWithoutField(schema: unknown, names: string[]): string[] {
+  const fields = flatten(schema as Component, []).filter(
+    ({ component }) => component.key && component.disabled !== true,
+  );
+  return names.filter((name) => !fields.some(({ path }) => path[0] === name));
+}
+
+export const hasFilePicker = (schema: unknown) =>
+  flatten(schema as Component, []).some(({ component }) => component.type === "filepicker");
+
 function flatten(
   component: Component,
   parent: string[],

@@ -20,12 +20,65 @@ function mismatches(
   );
 }
 
-/** Restores the long numbers in `submitted`. Removes and names the results that calculate with one. */
+/** Restores the long numbers in `submitted`. Removes and names the results that would be wrong. */
 export function restoreLongNumbers(
   form: Form,
   options: FormOptions,
   submitted: Variables,
 ): string[] {
+  return [
+    ...restoreStrings(form, options, submitted),
+    ...restoreDecimals(form, options, submitted),
+  ];
+}
+
+/** The result of an expression field after replacing values in its context. */
+function evaluate(
+  form: Form,
+  { field, expressionContextInfo }: ReturnType<typeof fieldsOf>[number],
+  replace: (name: string, value: unknown) => unknown,
+): unknown {
+  const context = buildExpressionContext(
+    JSON.parse(JSON.stringify(expressionContextInfo), replace),
+  );
+  const result = service(form, "expressionLanguage").evaluate(field.expression ?? "", context);
+  return JSON.parse(JSON.stringify(result) ?? "null");
+}
+
+/**
+ * Stored decimals are rounded within form-js, so that conditions and calculations work. Evaluating
+ * with their digits instead reveals the copies.
+ */
+function restoreDecimals(form: Form, options: FormOptions, submitted: Variables): string[] {
+  const known = new Map<string, string>();
+  const ambiguous = new Set<string>();
+  const add = (path: Path, digits = "") => {
+    const key = `${path.at(-1)}:${Number(digits)}`;
+    if ((known.get(key) ?? digits) !== digits) ambiguous.add(digits);
+    known.set(key, digits);
+  };
+  for (const { path, digits } of mismatches(options.exact, options.data, [])) add(path, digits);
+  if (known.size === 0) return [];
+  const expand = (name: string, value: unknown) =>
+    (typeof value === "number" && known.get(`${name}:${value}`)) || value;
+  return fieldsOf(form, "expression").flatMap((instance) => {
+    const { valuePath } = instance;
+    const exact = evaluate(form, instance, expand);
+    for (const { path, digits } of mismatches(exact, valueAt(submitted, valuePath), valuePath)) {
+      if (!digits) continue;
+      if (ambiguous.has(digits)) {
+        setAt(submitted, valuePath, undefined);
+        return [valuePath.join(".")];
+      }
+      add(path, digits);
+      setAt(submitted, path, options.exactNumber(digits));
+    }
+    return [];
+  });
+}
+
+/** Long integers and typed numbers are strings, with which an expression cannot calculate. */
+function restoreStrings(form: Form, options: FormOptions, submitted: Variables): string[] {
   // By name and digits, since a context has the same row under several paths.
   const known = new Set(
     mismatches(options.data, options.rounded, []).map(
@@ -43,12 +96,9 @@ export function restoreLongNumbers(
   if (known.size === 0) return [];
   const round = (name: string, value: unknown) =>
     typeof value === "string" && known.has(`${name}:${value}`) ? Number(value) : value;
-  return fieldsOf(form, "expression").flatMap(({ field, valuePath, expressionContextInfo }) => {
-    const context = buildExpressionContext(
-      JSON.parse(JSON.stringify(expressionContextInfo), round),
-    );
-    const result = service(form, "expressionLanguage").evaluate(field.expression ?? "", context);
-    const rounded: unknown = JSON.parse(JSON.stringify(result) ?? "null");
+  return fieldsOf(form, "expression").flatMap((instance) => {
+    const { valuePath } = instance;
+    const rounded = evaluate(form, instance, round);
     for (const { path, digits } of mismatches(valueAt(submitted, valuePath), rounded, valuePath)) {
       if (!digits) {
         setAt(submitted, valuePath, undefined);

@@ -2,12 +2,11 @@
 // takes every comma for a decimal point.
 
 import { type Form, Numberfield } from "@bpmn-io/form-js-viewer";
-import { parseNumber } from "./parse.ts";
+import { DECIMAL, parseNumber } from "./parse.ts";
 import { type FieldProperties, overrideValidation, service } from "./services.ts";
 
-const DECIMAL = (0.5).toLocaleString().includes(",") ? "," : ".";
 /** The value of a field whose text is not a number. */
-const INVALID = "NaN";
+export const INVALID = "NaN";
 
 // A number field would round a long number, so it keeps the digits as a string until submission.
 const sanitizeNumber = Numberfield.config.sanitizeValue;

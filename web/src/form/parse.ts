@@ -1,5 +1,8 @@
 // Strict parsers for typed numbers, dates and times.
 
+/** The decimal separator of the browser's language. */
+export const DECIMAL = (0.5).toLocaleString().includes(",") ? "," : ".";
+
 const NUMBERS = {
   ".": /^([+-]?)(\d*|[1-9]\d{0,2}(?:[,\s'’]\d{3})+)(?:\.(\d*))?(e[+-]?\d\d?)?$/i,
   ",": /^([+-]?)(\d*|[1-9]\d{0,2}(?:[.\s'’]\d{3})+)(?:,(\d*))?(e[+-]?\d\d?)?$/i,

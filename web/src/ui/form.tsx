@@ -10,9 +10,9 @@ import { loadPart } from "./part.ts";
 import { Failure } from "./parts.tsx";
 
 /** Reads the input: its variables and chosen files, or `undefined` while it is invalid. */
-export type Values = () => Promise<
-  { variables: Variables; files?: Map<string, File[]> } | undefined
->;
+export type Values = (options?: {
+  skipValidation: boolean;
+}) => Promise<{ variables: Variables; files?: Map<string, File[]> } | undefined>;
 
 /** Shows a form of form-js. `values` is set to its reader; its own buttons call `submit`. */
 export function Form(props: {
@@ -43,6 +43,7 @@ export function Form(props: {
         schema,
         data: plain(data) as Variables,
         rounded: JSON.parse(write(data)),
+        exact: plain(data, (digits) => (digits.length > 15 ? digits : Number(digits))) as Variables,
         hidden,
         isReadOnly,
         draft,
@@ -51,7 +52,9 @@ export function Form(props: {
         onSubmit: () => latest.current.submit(),
       });
       if (isOver) return form.close();
-      values.current = async () => {
+      values.current = async (options) => {
+        if (form && options?.skipValidation)
+          return { variables: formVariables(data, hidden, await form.peek()) };
         const state = await form?.submit();
         return state && { variables: formVariables(data, hidden, state), files: state.files };
       };

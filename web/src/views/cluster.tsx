@@ -216,7 +216,8 @@ function records(count: number | null): string {
 function Health({ replica }: { replica: Replica }) {
   if (replica.health === "dead") return <State kind="stuck">Dead</State>;
   if (replica.health === "unhealthy") return <State kind="waiting">Unhealthy</State>;
-  if (replica.takesCommands === false) return <State kind="waiting">Rejects commands</State>;
+  if (replica.role === "leader" && replica.takesCommands === false)
+    return <State kind="waiting">Rejects commands</State>;
   return <State kind="done">Healthy</State>;
 }
 

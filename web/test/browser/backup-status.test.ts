@@ -63,6 +63,7 @@ test("a damaged backup is offered for repair, not for a restore", async () => {
     const entry = page.locator("details", { hasText: "Backup 2" });
     await entry.getByText("skep backup verify 2 --repair").waitFor();
     assert.match(await entry.innerText(), /Damaged/);
+    await entry.getByText("skep backup delete 2").waitFor();
     assert.doesNotMatch(await entry.innerText(), /Complete|skep restore/);
     assert.match(await figure(page, "Work at risk").innerText(), /The last 3 h/);
     for (const path of ["/", "/cluster"]) {
@@ -103,5 +104,18 @@ test("a healthy verdict is withdrawn when the broker is unreachable", async () =
     await verdict.waitFor();
     await page.route("**/v2/**", (route) => route.abort());
     await verdict.waitFor({ state: "detached" });
+  });
+});
+
+test("a backup without operator credentials is reported as not taken", async () => {
+  await withPage("/deploy", async (page) => {
+    await script(page, {});
+    await page.route("**/v2/backups/runtime", (route) =>
+      route.request().method() === "POST" ? route.fulfill({ status: 401 }) : route.fallback(),
+    );
+    await page.goto("/backups");
+    await page.getByRole("button", { name: "Take a backup" }).click();
+    await page.getByRole("button", { name: "Start backup" }).click();
+    await page.getByText("No backup was taken. Operator credentials").waitFor();
   });
 });

@@ -55,7 +55,7 @@ test("a process shows where its instances are", async () => {
       .click();
     await page.getByRole("heading", { name: /nstances/ }).waitFor();
     const { searchParams } = new URL(page.url());
-    assert.equal(searchParams.get("element"), "spread-a");
+    assert.equal(searchParams.get("waiting"), "spread-a");
   });
 });
 

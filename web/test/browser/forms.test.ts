@@ -262,16 +262,23 @@ test("a start form uploads files, and copies no hidden variable", async () => {
     field("filepicker", "scans"),
   ];
   await deploy({ "start.form": schema(id, components), "start.bpmn": model });
-  const earlier = await start(id, { hiddenIban: "DE02", city: "Ulm" });
+  const earlier = await start(id, { hiddenIban: "DE02", city: "Ulm", extra: 1 });
   await withPage(`/processes/${id}`, async (page) => {
     await button(page, "Start an instance").click();
     await page.getByLabel("Copy variables from").selectOption(earlier);
     await page.getByText("Hidden variables are not copied: hiddenIban").waitFor();
+    await page.getByText("are sent too: extra").waitFor();
+    await page.getByLabel("city").fill("Bonn");
+    await deploy({ "start.bpmn": model.replaceAll("-work", "-other") });
+    await page.getByText("A newer version is deployed.").waitFor();
     await button(page, "Use JSON").click();
     assert.deepEqual(JSON.parse(await page.getByLabel("Variables, as JSON").inputValue()), {
-      city: "Ulm",
+      city: "Bonn",
+      extra: 1,
     });
+    await page.getByLabel("Variables, as JSON").fill('{"city":"Kiel","extra":2}');
     await button(page, "Use the form").click();
+    await page.getByRole("textbox", { name: "city", exact: true }).waitFor();
     await page.locator("input[type=file]").setInputFiles(file("a.pdf"));
     await page.getByLabel("Business ID (optional)").fill(id);
     const request = page.waitForRequest("**/v2/process-instances");
@@ -279,8 +286,9 @@ test("a start form uploads files, and copies no hidden variable", async () => {
     const { variables, businessId } = (await request).postDataJSON();
     assert.deepEqual(
       [variables.hiddenIban, variables.city, variables.scans[0].metadata.fileName, businessId],
-      ["", "Ulm", "a.pdf", id],
+      [undefined, "Kiel", "a.pdf", id],
     );
+    assert.equal(variables.extra, 2);
     await page.getByRole("heading", { name: /Running/, level: 1 }).waitFor();
   });
 });
@@ -441,4 +449,22 @@ test("expressions copy long numbers, and say what they cannot read", async () =>
       `{"variables":{"copy":${id},"nested":{"n":[${id}]},"text":"${id}"}}`,
     );
   });
+});
+
+test("expressions copy long decimals, and still compare them", async () => {
+  const components = Object.entries({ copy: "=rate", again: "=copy", low: "=rate < 1" }).map(
+    ([key, expression]) => field("expression", key, { expression, computeOn: "change" }),
+  );
+  const rate = "0.12345678901234567890123";
+  await withForm(
+    [...components, { type: "text", text: "Rates" }],
+    { rate: read(rate) },
+    async (page) => {
+      await page.getByText("Rates").waitFor();
+      assert.equal(
+        await complete(page),
+        `{"variables":{"copy":${rate},"again":${rate},"low":true}}`,
+      );
+    },
+  );
 });

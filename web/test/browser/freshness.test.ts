@@ -35,3 +35,19 @@ test("the page says when its data is old, or nobody answers", async () => {
     server.closeAllConnections();
   }
 });
+
+test("a partition without a leader is announced, and its follower is healthy", async () => {
+  await withPage("/", async (page) => {
+    const partitions = [
+      { partitionId: 1, role: "follower", health: "healthy", takesCommands: false },
+    ];
+    const brokers = [{ nodeId: 0, isConnected: true, partitions }];
+    await page.route("**/v2/topology", (route) =>
+      route.fulfill({ json: { partitionsCount: 2, brokers } }),
+    );
+    await page.route("**/v2/brokers", (route) => route.fulfill({ json: { items: brokers } }));
+    await page.getByRole("status").getByText("No leader").waitFor();
+    await page.getByText("No leader for partitions 1, 2.").getByRole("link").click();
+    await page.getByRole("cell", { name: "Healthy" }).waitFor();
+  });
+});

@@ -51,6 +51,9 @@ export function recoveryStatus(signal: AbortSignal): Promise<Recovery> {
 
 export const repairCommand = (id: string) => `skep backup verify ${id} --repair`;
 
+const IF_UNREPAIRABLE =
+  "If the repair finds no copy, take a new backup and delete the damaged one.";
+
 /** The status's problem, and damage to other backups. */
 export function backupProblems(
   status: Pick<Recovery, "problem" | "restorable" | "needsBackup"> | undefined,
@@ -65,11 +68,11 @@ export function backupProblems(
   const [first, ...others] = backups
     .filter((backup) => backup.sound === false || backup.indexDamaged)
     .filter((backup) => !problem?.includes(repairCommand(backup.backupId)));
-  if (!first) return found;
+  if (!first) return problem?.includes("--repair") ? [...found, IF_UNREPAIRABLE] : found;
   const part = first.sound === false ? "Backup" : "The search index in backup";
   const verb = others.length > 0 ? `and ${others.length} more are` : "is";
   const id = first.backupId;
-  return [...found, `${part} ${id} ${verb} damaged. Run '${repairCommand(id)}'.`];
+  return [...found, `${part} ${id} ${verb} damaged. Run '${repairCommand(id)}'.`, IF_UNREPAIRABLE];
 }
 
 /** The current backup problems; undefined until they are known. */

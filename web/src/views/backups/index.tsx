@@ -1,7 +1,7 @@
 // The Backups page: the recovery status, the timelines and the list of backups.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { call } from "../../api/client.ts";
+import { call, Problem } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
 import { moment } from "../../moments.ts";
@@ -193,6 +193,11 @@ function Repair({ id, isRestorable }: { id: string; isRestorable: boolean }) {
         This command repairs it, if the store or the cluster still has the content:
       </p>
       <Command text={repairCommand(id)} />
+      <p>
+        If the repair finds no copy, put the objects that it names back from an off-site copy and
+        verify again. Otherwise take a new backup, and then delete this one with{" "}
+        <code>skep backup delete {id}</code>.
+      </p>
     </div>
   );
 }
@@ -232,7 +237,14 @@ function took({ createdAt, lastUpdatedAt, state }: Part): string {
 function Take({ last, close, done }: { last: bigint; close: () => void; done: () => void }) {
   const [id, setId] = useState(String(last + 1n));
   const submit = async () => {
-    await call("POST", "/backups/runtime", { body: { backupId: id } });
+    await call("POST", "/backups/runtime", { body: { backupId: id }, staysOnPage: true }).catch(
+      (error: unknown) => {
+        if (!(error instanceof Problem) || error.status !== 401) throw error;
+        throw new Error(
+          "No backup was taken. Operator credentials (those of the management API) are required.",
+        );
+      },
+    );
     done();
   };
   return (

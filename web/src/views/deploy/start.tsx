@@ -4,13 +4,13 @@ import { useRef, useState } from "preact/hooks";
 import { call, search } from "../../api/client.ts";
 import { allVariables, type FormInput, formInput, startForm } from "../../form/sources.ts";
 import { withDocuments } from "../../form/upload.ts";
-import { write } from "../../json.ts";
 import { useLoaded } from "../../live.ts";
 import { address, go } from "../../router.ts";
-import { Form, JsonField, type Values } from "../../ui/form.tsx";
+import type { Values } from "../../ui/form.tsx";
 import { Failure } from "../../ui/parts.tsx";
 import type { Instance } from "../instance/data.ts";
 import { firstValues } from "./earlier.ts";
+import { StartVariables } from "./variables.tsx";
 
 /** Earlier instances that are offered. */
 const EARLIER = 20;
@@ -21,7 +21,6 @@ export function Start({ definition, process }: { definition: string; process: st
   const [isBusy, setBusy] = useState(false);
   const [like, setLike] = useState("");
   const [businessId, setBusinessId] = useState("");
-  const [isPlain, setPlain] = useState(false);
   const content = useLoaded(
     async (signal) => {
       const schema = await startForm(definition, process, signal).catch(setError);
@@ -65,7 +64,6 @@ export function Start({ definition, process }: { definition: string; process: st
   if (!content.data) return <Failure error={content.error} />;
   const { data, hidden = [] } = initial.data ?? {};
   const { schema, earlier } = content.data;
-  const isForm = schema !== undefined && !isPlain;
   return (
     <div class="work">
       {earlier.length > 0 && (
@@ -85,11 +83,14 @@ export function Start({ definition, process }: { definition: string; process: st
       {hidden.length > 0 && (
         <p class="notice">Hidden variables are not copied: {hidden.join(", ")}</p>
       )}
-      {data && isForm && (
-        <Form key={like} schema={schema} data={data} values={values} submit={start} />
-      )}
-      {data && !isForm && (
-        <JsonField key={like} label="Variables, as JSON" initial={write(data, 2)} values={values} />
+      {initial.data && (
+        <StartVariables
+          key={like}
+          schema={schema}
+          initial={initial.data}
+          values={values}
+          submit={start}
+        />
       )}
       <label class="field">
         Business ID (optional)
@@ -100,11 +101,6 @@ export function Start({ definition, process }: { definition: string; process: st
         <button type="button" class="primary" disabled={isBusy || !data} onClick={() => start()}>
           {isBusy ? "Starting…" : "Start an instance"}
         </button>
-        {schema !== undefined && (
-          <button type="button" class="plain" onClick={() => setPlain(!isPlain)}>
-            {isPlain ? "Use the form" : "Use JSON"}
-          </button>
-        )}
       </div>
     </div>
   );

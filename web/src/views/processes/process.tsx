@@ -74,6 +74,11 @@ function Version({ definition, versions, running, query }: Properties) {
   const [isStarting, setStarting] = useState(false);
   const scope = { process: id, version: String(version) };
   const xml = useLoaded(() => xmlOf(key), [key], { live: false });
+  const openStart = () => {
+    // Otherwise a deployment would replace the version, and with it the form and its input.
+    refine({ version: String(version) });
+    setStarting(true);
+  };
   const actions = (
     <>
       <label class="inline">
@@ -93,7 +98,7 @@ function Version({ definition, versions, running, query }: Properties) {
           ))}
         </select>
       </label>
-      <button type="button" class="primary" onClick={() => setStarting(true)}>
+      <button type="button" class="primary" onClick={openStart}>
         Start an instance
       </button>
     </>
@@ -112,6 +117,7 @@ function Version({ definition, versions, running, query }: Properties) {
             </button>
           </header>
           <div class="inside">
+            {definition !== versions[0] && <p class="notice">A newer version is deployed.</p>}
             <Start definition={key} process={id} />
           </div>
         </section>
