@@ -365,6 +365,12 @@ test("a typed date or time is read exactly or is an error", async () => {
       }
       await picture(page, "form-date");
       await day.fill("2031-12-24");
+      await time.focus();
+      // form-js applies a date in effects over several frames, which overwrite a time set meanwhile.
+      for (let frame = 0; frame < 5; frame++)
+        await page.evaluate(
+          () => new Promise((done) => requestAnimationFrame(() => setTimeout(done))),
+        );
       await time.fill("7 pm");
       await time.blur();
       assert.deepEqual(await sent(page), { at: "2031-12-24T18:00Z" });
