@@ -8,6 +8,7 @@ import { adapt, type Component } from "./form/components.ts";
 import { strictDates } from "./form/dates.ts";
 import { documentAddress } from "./form/documents.ts";
 import { afterEffects } from "./form/effects.ts";
+import { chainedExpressions } from "./form/expressions.ts";
 import { restoreLongNumbers } from "./form/long-numbers.ts";
 import { INVALID, strictNumbers } from "./form/numbers.ts";
 import {
@@ -87,6 +88,7 @@ export async function showForm(container: HTMLElement, options: FormOptions): Pr
     properties: { readOnly: options.isReadOnly, textLinkTarget: "_blank" },
     additionalModules: [
       escapedTemplates,
+      chainedExpressions,
       { documentEndpointBuilder: ["value", { buildUrl: documentAddress }] },
     ],
   } as never);

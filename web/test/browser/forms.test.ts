@@ -457,6 +457,18 @@ test("expressions copy long numbers, and say what they cannot read", async () =>
   });
 });
 
+test("an expression that reads other expressions is up to date", async () => {
+  const expressions = { all: "=[net, total]", total: "=net + tax", tax: "=net / 5", n: "=n + 1" };
+  const components = Object.entries(expressions).map(([key, expression]) =>
+    field("expression", key, { expression, computeOn: "change" }),
+  );
+  const variables = { net: 100, tax: 1, n: 1 };
+  await withForm([...components, { type: "text", text: "Sums" }], variables, async (page) => {
+    await page.getByText("Sums").waitFor();
+    assert.deepEqual(await sent(page), { all: [100, 120], total: 120, tax: 20, n: 2 });
+  });
+});
+
 test("expressions copy long decimals, and still compare them", async () => {
   const components = Object.entries({ copy: "=rate", again: "=copy", low: "=rate < 1" }).map(
     ([key, expression]) => field("expression", key, { expression, computeOn: "change" }),
