@@ -67,8 +67,6 @@ async fn activate(
         max_jobs_to_activate: count as i32,
         // 0 would mean the gateway's default.
         request_timeout: wait.as_millis().max(1) as i64,
-        // The variables are not used, and an empty list would fetch all of them for every job.
-        fetch_variable: vec!["skep-work".to_owned()],
         ..Default::default()
     };
     let answered = with_retries(async || {
