@@ -91,8 +91,7 @@ fn killed_restore_blocks_the_broker_until_it_is_repeated() {
 fn concurrent_restore_is_46_and_leaves_the_first_alone() {
     let place = with_backup(2);
     let halfway = halfway(&place);
-    // The first restore still waits for the pipe; the second one would find all chunks.
-    halfway.chunk.put_back();
+    // The pipe stays in place: the first restore may not have opened it yet.
     let (code, text) = place.fails(&["restore", "--backupId=1"]);
     assert_eq!(code, 46, "{text}");
     assert!(text.contains("another restore is running"), "{text}");
@@ -100,5 +99,6 @@ fn concurrent_restore_is_46_and_leaves_the_first_alone() {
     assert!(noted.exists() && place.data().join("restoring-1").exists());
     assert_eq!(halfway.restoring.signal("TERM"), Some(50));
     assert!(!place.data().exists());
+    halfway.chunk.put_back();
     restore_and_go_on(&place);
 }
