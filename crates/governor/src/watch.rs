@@ -4,7 +4,7 @@ use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle, available_parallelism};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use crate::activity::{Activity, Commands};
 use crate::class::Class;
@@ -13,10 +13,6 @@ use crate::controller::{Allowed, Controller, Felt};
 use crate::felt::Threads;
 use crate::limits::{TICK, TICK_AT_REST};
 use crate::turns::{Status, TURNS};
-
-/// If this variable is set, background work rests in every odd second of the clock while there are
-/// commands. Benchmarks compare these seconds with the others.
-const EVEN_SECONDS: &str = "SKEP_BACKGROUND_IN_EVEN_SECONDS";
 
 /// Asks a node for its commands.
 type Ask = Box<dyn Fn() -> Commands + Send>;
@@ -106,18 +102,12 @@ fn allow(allowed: Allowed, commit_delay: Duration) {
     });
 }
 
-fn is_odd_second() -> bool {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    now.is_ok_and(|now| now.as_secs() % 2 == 1)
-}
-
 fn watch(is_stopped: &AtomicBool) {
     let _lift = Lift;
     let processors = available_parallelism().map_or(1, usize::from);
     let mut controller = Controller::new(processors);
     let mut threads = Threads::default();
     let mut activity = Activity::new(Instant::now());
-    let is_compared = std::env::var_os(EVEN_SECONDS).is_some();
     while !is_stopped.load(Ordering::Relaxed) {
         let used = [Class::Usual, Class::Idle].map(|class| (TURNS.take_used(class), class));
         let is_busy = activity.look(Instant::now(), commands);
@@ -135,10 +125,7 @@ fn watch(is_stopped: &AtomicBool) {
                 controller.used(time, class);
             }
             commit_delay = controller.commit_delay();
-            match is_compared && is_busy && is_odd_second() {
-                true => Allowed::Nothing,
-                false => controller.tick(felt, is_busy),
-            }
+            controller.tick(felt, is_busy)
         } else if is_busy {
             // What begins next finds what the break has left of the share.
             Allowed::Share(controller.share())

@@ -17,7 +17,6 @@ use crate::open_loop::OpenLoop;
 use crate::report::Report;
 use crate::rounds::{Rounds, WITHOUT};
 use crate::s3;
-use crate::seconds::EVEN_SECONDS;
 use crate::stolen::Stolen;
 
 /// How long latencies are measured without background work. Within this time, every partition writes
@@ -54,8 +53,6 @@ const USED_FOR_BACKUPS: &str = r#"skep_background_processor_seconds_total{work="
 const USED_FOR_COMPACTION: &str = r#"skep_background_processor_seconds_total{work="compaction"}"#;
 /// How often these are read, and for how long at most.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// The same if the work rests in every other second, which is not its end.
-const LOOK_ACROSS_RESTS: Duration = Duration::from_secs(2);
 const LOOK_WITHIN: Duration = Duration::from_secs(600);
 /// One instance of so many is changed before a compaction.
 const CHANGED: usize = 50;
@@ -72,7 +69,6 @@ struct Loaded<'a> {
     place: &'a Place,
     running: &'a OpenLoop,
     rounds: &'a Rounds,
-    look_every: Duration,
 }
 
 /// Runs the measurement.
@@ -87,11 +83,6 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
     place.set("ZEEBE_BROKER_DATA_BACKUP_VERIFYWITHIN", within);
     if arguments.s3 {
         s3::serve(&mut place)?;
-    }
-    let mut look_every = LOOK_EVERY;
-    if arguments.every_other_second {
-        place.set(EVEN_SECONDS, "true");
-        look_every = LOOK_ACROSS_RESTS;
     }
     let kept = arguments.state.as_deref().filter(|state| state.exists());
     let instances = match kept {
@@ -110,7 +101,6 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
         place: &place,
         running: &running,
         rounds: &rounds,
-        look_every,
     };
     running.enter(rounds.other());
     sleep(WARM_UP).await;
@@ -133,12 +123,7 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
     }
     let outcome = running.end().await?;
     broker.kill()?;
-    if arguments.every_other_second {
-        outcome.seconds.compare(&rounds, &mut report);
-    } else {
-        rounds.compare(&outcome.latencies, &mut report);
-        outcome.alike.compare(&rounds, &mut report);
-    }
+    rounds.compare(&outcome.latencies, &mut report);
     stolen.report_since(&mut report)?;
     report.add("refused", outcome.refused as f64, "instances");
     Ok(report)
@@ -171,7 +156,7 @@ impl Loaded<'_> {
         self.running.enter(self.rounds.phase(round, WITHOUT));
         let begun = Instant::now();
         while begun.elapsed() < WINDOW {
-            sleep(self.look_every).await;
+            sleep(LOOK_EVERY).await;
             self.used(USED_FOR_BACKUPS)?;
         }
         self.running.enter(self.rounds.other());
@@ -258,7 +243,7 @@ impl Loaded<'_> {
     async fn until(&self, metric: &str, grows: bool, within: Duration) -> Result<bool, Failure> {
         let (begun, mut before) = (Instant::now(), self.used(metric)?);
         while begun.elapsed() < within {
-            sleep(self.look_every).await;
+            sleep(LOOK_EVERY).await;
             let now = self.used(metric)?;
             if (now > before) == grows {
                 return Ok(true);

@@ -101,7 +101,6 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
     let outcome = running.end().await?;
     report.add("load", f64::from(arguments.rate), "instances/s");
     rounds.compare(&outcome.latencies, &mut report);
-    outcome.alike.compare(&rounds, &mut report);
     stolen.report_since(&mut report)?;
     report.add("refused", outcome.refused as f64, "instances");
     let (_, most) = broker.memory()?;

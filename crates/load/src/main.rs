@@ -9,7 +9,6 @@
 //! **Absent on purpose**: any knowledge of the broker's internals. It is observed through `/proc`,
 //! its metrics and its files.
 
-mod alike;
 mod backups;
 mod beside;
 mod bring_up;
@@ -29,7 +28,6 @@ mod rest;
 mod restore;
 mod rounds;
 mod s3;
-mod seconds;
 mod shapes;
 mod startup;
 mod stolen;
@@ -262,10 +260,6 @@ struct BesideArguments {
     /// Measure only beside backups that follow one taken without load, which takes minutes less
     #[arg(long, conflicts_with = "verification")]
     next_backups: bool,
-    /// Let background work rest in every other second, and compare these with the others. That
-    /// tells its cost on a noisy machine too, but the work takes twice as long
-    #[arg(long)]
-    every_other_second: bool,
 }
 
 #[derive(Debug, Clone, Args)]

@@ -2,19 +2,17 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::alike::Alike;
 use crate::clients::{Clients, Completed, Workers};
 use crate::content::TASK;
 use crate::failure::Failure;
 use crate::report::{Latencies, latencies};
-use crate::seconds::Seconds;
 
 /// How often due instances are started.
 const TICK: Duration = Duration::from_millis(1);
@@ -35,22 +33,16 @@ pub struct OpenLoop {
     phase: Arc<AtomicU64>,
     stop: Arc<AtomicU64>,
     starter: JoinHandle<Started>,
-    recorder: JoinHandle<Recorded>,
+    recorder: JoinHandle<Vec<Latencies>>,
 }
 
 /// Result of an open loop.
 pub struct Outcome {
     /// Time from planned start to acknowledged completion, by phase.
     pub latencies: Vec<Latencies>,
-    /// The same by how much processor time the machine's host has taken.
-    pub alike: Alike,
-    /// The same by the second of the clock.
-    pub seconds: Seconds,
     /// Instances refused because of backpressure.
     pub refused: u64,
 }
-
-type Recorded = (Vec<Latencies>, Alike, Seconds);
 
 struct Started {
     refused: u64,
@@ -92,7 +84,7 @@ impl OpenLoop {
         self.stop.store(1, Ordering::Relaxed);
         let ended = |_| Failure::Program("a client panicked".to_owned());
         let started = self.starter.await.map_err(ended)?;
-        let (latencies, alike, seconds) = tokio::time::timeout(TAIL, self.recorder)
+        let latencies = tokio::time::timeout(TAIL, self.recorder)
             .await
             .map_err(|_| {
                 let wait = TAIL.as_secs();
@@ -101,8 +93,6 @@ impl OpenLoop {
             .map_err(ended)?;
         Ok(Outcome {
             latencies,
-            alike,
-            seconds,
             refused: started.refused,
         })
     }
@@ -153,12 +143,8 @@ async fn record(
     phases: usize,
     expected: Arc<AtomicU64>,
     workers: Workers,
-) -> Recorded {
+) -> Vec<Latencies> {
     let mut histograms: Vec<_> = (0..phases).map(|_| latencies()).collect();
-    let mut alike = Alike::begin();
-    let mut seconds = Seconds::default();
-    let begun_at = (SystemTime::now() - begun.elapsed()).duration_since(UNIX_EPOCH);
-    let begun_at = begun_at.unwrap_or_default();
     let mut done = 0;
     while done < expected.load(Ordering::Acquire) {
         // The expected number is known only after the last start.
@@ -172,12 +158,9 @@ async fn record(
         {
             let micros = now.saturating_sub(carried.planned);
             histogram.saturating_record(micros);
-            alike.record(carried.phase as usize, micros);
-            let planned = begun_at + Duration::from_micros(carried.planned);
-            seconds.record(carried.phase as usize, planned, micros);
             done += 1;
         }
     }
     drop(workers);
-    (histograms, alike, seconds)
+    histograms
 }

@@ -23,11 +23,6 @@ impl Stolen {
         Stolen::parse(&text).ok_or_else(unknown)
     }
 
-    /// The stolen ticks alone; none where the system does not tell.
-    pub fn ticks() -> u64 {
-        Stolen::now().map_or(0, |now| now.stolen)
-    }
-
     fn parse(text: &str) -> Option<Stolen> {
         let fields = text.split_ascii_whitespace().skip(1).take(KINDS);
         let ticks: Vec<u64> = fields.map_while(|field| field.parse().ok()).collect();
