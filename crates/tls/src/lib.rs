@@ -2,7 +2,7 @@
 //! handshakes that do not block one another.
 //!
 //! Owns: PEM files, their conversion for rustls, accepting connections, handshakes, explanations of
-//! their failures, and HTTP/1.1 on accepted connections.
+//! their failures, HTTP/1.1 on accepted connections, and the polling of a connection's task.
 //!
 //! Invariants:
 //! - A client that does not finish its handshake, or sends nothing after it, delays no other
@@ -28,6 +28,7 @@ mod identity;
 mod listener;
 mod new_connections;
 mod preface;
+mod repoll;
 mod sockets;
 #[cfg(feature = "testkit")]
 pub mod testkit;
@@ -40,4 +41,5 @@ pub use http1::serve_http1;
 pub use identity::{Acceptor, ClientIdentity, Connector, Identity, Protocol, TlsError};
 pub use listener::{Accepted, HANDSHAKE_WITHIN, Listener, RequestFilter};
 pub use new_connections::NewConnections;
+pub use repoll::repolling;
 pub use sockets::Sockets;

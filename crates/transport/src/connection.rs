@@ -1,16 +1,24 @@
 //! An established connection between two nodes: its writer, its reader and its requests.
+//!
+//! One task runs all three, so answers that are ready together cost one wake-up and one write.
 
 use std::collections::HashMap;
+use std::future::poll_fn;
 use std::io;
+use std::panic::AssertUnwindSafe;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use futures::future::{BoxFuture, FutureExt};
+use futures::StreamExt;
+use futures::future::{AbortHandle, Abortable, BoxFuture, CatchUnwind, FutureExt, abortable};
+use futures::stream::FuturesUnordered;
 use skep_protocol::NodeId;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader, BufWriter, Take};
-use tokio::task::{AbortHandle, JoinSet};
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, BufReader, Take};
+use tokio::task::coop::unconstrained;
 use tokio::time::timeout;
 use tracing::debug;
 
@@ -22,6 +30,7 @@ use crate::limits::{
 use crate::node::Handler;
 use crate::outbox::{Outbox, Refused};
 use crate::pending::Pending;
+use crate::writer::Writer;
 use crate::{RequestError, SendError};
 
 /// The shared part of a connection, used for sending.
@@ -83,7 +92,15 @@ impl Connection {
             id,
             payload,
         };
-        self.outbox.push(frame).map_err(|refused| match refused {
+        // From outside the runtime, waking the connection's task costs more than the write. Messages
+        // are queued all the same, since they come in bursts.
+        let sent = match kind {
+            Kind::Request | Kind::Answer if tokio::task::try_id().is_none() => {
+                self.outbox.write_or_push(frame)
+            }
+            _ => self.outbox.push(frame),
+        };
+        sent.map_err(|refused| match refused {
             Refused::Full => SendError::Full(node),
             Refused::Closed => SendError::NotConnected(node),
         })
@@ -136,37 +153,32 @@ impl Connection {
     pub async fn run(
         self: &Arc<Self>,
         reader: impl AsyncRead + Unpin,
-        writer: impl AsyncWrite + Unpin,
+        writer: impl AsyncWrite + Send + 'static,
         handler: &Arc<dyn Handler>,
     ) -> Ended {
-        let ended = tokio::select! {
-            ended = self.write(writer) => ended,
-            ended = self.read(reader, handler) => ended,
+        self.outbox.set_writer(Writer::new(writer));
+        let both = async {
+            tokio::select! {
+                ended = self.write() => ended,
+                ended = self.read(reader, handler) => ended,
+            }
         };
+        let ended = skep_tls::repolling(both).await;
         self.close();
         ended.err().unwrap_or(Ended::Closed)
     }
 
-    async fn write(&self, writer: impl AsyncWrite + Unpin) -> Result<(), Ended> {
-        let mut writer = BufWriter::with_capacity(READ_STEP, writer);
-        let ping = Frame {
-            kind: Kind::Ping,
-            channel: Channel::new(0),
-            id: 0,
-            payload: Bytes::new(),
-        };
-        while !self.outbox.is_closed() {
-            if let Some(frame) = self.outbox.try_next() {
-                put(&mut writer, &frame).await?;
-                continue;
+    async fn write(&self) -> Result<(), Ended> {
+        loop {
+            let writing = poll_fn(|context| self.outbox.poll_write(context));
+            if let Ok(ended) = timeout(PING_INTERVAL, writing).await {
+                return Ok(ended?);
             }
-            writer.flush().await?;
-            if timeout(PING_INTERVAL, self.outbox.filled()).await.is_err() {
-                put(&mut writer, &ping).await?;
-                writer.flush().await?;
+            if self.outbox.was_silent() {
+                // If the outbox is closed, the next round ends.
+                let _ = self.send(Kind::Ping, Channel::new(0), 0, Bytes::new());
             }
         }
-        Err(Ended::Closed)
     }
 
     async fn read(
@@ -178,11 +190,18 @@ impl Connection {
         // Dropped together with the connection, which aborts all requests being served.
         let mut serving = Serving::default();
         loop {
-            let frame = read_frame(&mut reader).await?;
+            let mut next = pin!(read_frame(&mut reader));
+            let frame = poll_fn(|context| {
+                let frame = next.as_mut().poll(context);
+                if frame.is_pending() {
+                    serving.advance(context);
+                }
+                frame
+            });
+            let frame = frame.await?;
             if self.is_closed() {
                 return Err(Ended::Closed);
             }
-            serving.tidy();
             self.take(frame, handler, &mut serving);
         }
     }
@@ -213,12 +232,8 @@ impl Connection {
         if let Some(answer) = served.as_mut().now_or_never() {
             return self.answer(channel, id, answer);
         }
-        let task = serving.tasks.spawn(async move {
-            let answer = served.await;
-            turn.connection.answer(channel, id, answer);
-            id
-        });
-        serving.by_request.insert(id, task);
+        let task = served.map(move |answer| turn.connection.answer(channel, id, answer));
+        serving.add(id, handler.host(channel, task.boxed()));
     }
 
     fn answer(&self, channel: Channel, id: u64, answer: Result<Bytes, String>) {
@@ -253,17 +268,35 @@ impl Drop for Asked {
 /// The peer's requests that wait for something.
 #[derive(Default)]
 struct Serving {
-    tasks: JoinSet<u64>,
+    tasks: FuturesUnordered<Task>,
     by_request: HashMap<u64, AbortHandle>,
 }
 
+/// Gives the id of a request once it is answered or withdrawn, or has panicked.
+struct Task {
+    id: u64,
+    work: Abortable<CatchUnwind<AssertUnwindSafe<BoxFuture<'static, ()>>>>,
+}
+
+impl Future for Task {
+    type Output = u64;
+
+    fn poll(mut self: Pin<&mut Task>, context: &mut Context<'_>) -> Poll<u64> {
+        self.work.poll_unpin(context).map(|_| self.id)
+    }
+}
+
 impl Serving {
-    /// Removes served requests.
-    fn tidy(&mut self) {
-        while let Some(ended) = self.tasks.try_join_next() {
-            if let Ok(id) = ended {
-                self.by_request.remove(&id);
-            }
+    fn add(&mut self, id: u64, work: BoxFuture<'static, ()>) {
+        let (work, abort) = abortable(AssertUnwindSafe(work).catch_unwind());
+        self.tasks.push(Task { id, work });
+        self.by_request.insert(id, abort);
+    }
+
+    /// Polls the requests that were woken. tokio's budget is meant for one, and not for thousands.
+    fn advance(&mut self, context: &mut Context<'_>) {
+        while let Poll::Ready(Some(id)) = unconstrained(self.tasks.next()).poll_unpin(context) {
+            self.by_request.remove(&id);
         }
     }
 
@@ -307,16 +340,20 @@ impl Drop for Turn {
     }
 }
 
-async fn put(writer: &mut (impl AsyncWrite + Unpin), frame: &Frame) -> io::Result<()> {
-    let (head, checksum) = frame.head();
-    writer.write_all(&head).await?;
-    writer.write_all(&frame.payload).await?;
-    writer.write_all(&checksum).await
-}
-
 /// Reads one frame. It may take long as long as bytes keep arriving. Memory is allocated as the
 /// bytes arrive, not by the announced length.
-async fn read_frame(reader: &mut (impl AsyncRead + Unpin)) -> Result<Frame, Ended> {
+async fn read_frame(reader: &mut BufReader<impl AsyncRead + Unpin>) -> Result<Frame, Ended> {
+    if reader.buffer().is_empty() {
+        heard(reader.fill_buf()).await?;
+    }
+    // Most frames are in the buffer as a whole, and need no timer.
+    if let Some((length, rest)) = reader.buffer().split_first_chunk()
+        && let Some(rest) = rest.get(..frame::checked_length(*length)?)
+    {
+        let frame = frame::decode(*length, rest)?;
+        reader.consume(frame.size());
+        return Ok(frame);
+    }
     let mut length = [0; LENGTH];
     heard(reader.read_exact(&mut length)).await?;
     let bytes = frame::checked_length(length)?;
@@ -372,6 +409,8 @@ impl<R: AsyncRead + Unpin> Reading<R> {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
+    use tokio::io::AsyncWriteExt;
+
     use super::*;
 
     #[tokio::test(start_paused = true)]
@@ -385,7 +424,8 @@ mod tests {
         };
         let (head, checksum) = sent.head();
         let bytes = [&head[..], &payload[..], &checksum[..]].concat();
-        let (mut near, mut far) = tokio::io::duplex(1 << 20);
+        let (near, mut far) = tokio::io::duplex(1 << 20);
+        let mut near = BufReader::new(near);
         let slowly = async {
             for piece in bytes.chunks(40_000) {
                 tokio::time::sleep(SILENCE_MAX / 2).await;

@@ -119,14 +119,18 @@ pub(crate) fn checked_length(length: [u8; LENGTH]) -> Result<usize, FrameError> 
     }
 }
 
-/// Decodes a frame from its length field and the bytes after it.
-pub(crate) fn decode(length: [u8; LENGTH], mut rest: Bytes) -> Result<Frame, FrameError> {
+/// Decodes a frame from its length field and the bytes after it. The payload is copied from a
+/// slice, and shared with `Bytes`.
+pub(crate) fn decode(
+    length: [u8; LENGTH],
+    mut rest: impl Buf + AsRef<[u8]>,
+) -> Result<Frame, FrameError> {
     let expected = checked_length(length)?;
-    if rest.len() != expected {
+    if rest.remaining() != expected {
         return Err(FrameError::Length(u32::from_le_bytes(length)));
     }
-    let found = rest.split_off(rest.len() - CHECKSUM).get_u32_le();
-    if crc32c::crc32c_append(crc32c::crc32c(&length), &rest) != found {
+    let (content, mut found) = rest.as_ref().split_at(expected - CHECKSUM);
+    if crc32c::crc32c_append(crc32c::crc32c(&length), content) != found.get_u32_le() {
         return Err(FrameError::Checksum);
     }
     let (kind, channel, id) = (rest.get_u8(), rest.get_u8(), rest.get_u64_le());
@@ -144,7 +148,7 @@ pub(crate) fn decode(length: [u8; LENGTH], mut rest: Bytes) -> Result<Frame, Fra
         kind,
         channel: Channel(channel),
         id,
-        payload: rest,
+        payload: rest.copy_to_bytes(expected - HEAD - CHECKSUM),
     })
 }
 
@@ -187,7 +191,7 @@ mod tests {
         for at in 0..rest.len() {
             let mut damaged = rest.clone();
             damaged[at] ^= 0x10;
-            assert!(decode(length, damaged.into()).is_err(), "byte {at}");
+            assert!(decode(length, &damaged[..]).is_err(), "byte {at}");
         }
         for cut in 0..rest.len() {
             assert!(decode(length, Bytes::copy_from_slice(&rest[..cut])).is_err());
@@ -215,14 +219,14 @@ mod tests {
                 payload: payload.into(),
             };
             let (length, rest) = bytes(&frame);
-            prop_assert_eq!(decode(length, rest.into()), Ok(frame));
+            prop_assert_eq!(decode(length, Bytes::from(rest)), Ok(frame));
         }
 
         #[test]
         fn no_bytes_make_the_decoder_panic(length: [u8; 4], rest: Vec<u8>) {
-            let _ = decode(length, rest.clone().into());
+            let _ = decode(length, &rest[..]);
             let fitting = (rest.len() as u32).to_le_bytes();
-            let _ = decode(fitting, rest.into());
+            let _ = decode(fitting, Bytes::from(rest));
         }
 
         #[test]
@@ -230,7 +234,7 @@ mod tests {
             let mut rest = [&[kind, channel][..], &id, &payload].concat();
             let length = ((rest.len() + CHECKSUM) as u32).to_le_bytes();
             rest.extend(crc32c::crc32c_append(crc32c::crc32c(&length), &rest).to_le_bytes());
-            match decode(length, rest.clone().into()) {
+            match decode(length, &rest[..]) {
                 Ok(frame) => prop_assert_eq!(bytes(&frame), (length, rest)),
                 Err(FrameError::Unknown { code, .. }) => prop_assert!([kind, channel].contains(&code)),
                 Err(error) => prop_assert!(false, "{:?}", error),

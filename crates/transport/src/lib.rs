@@ -33,6 +33,7 @@ mod pending;
 mod security;
 #[cfg(test)]
 mod testkit;
+mod writer;
 
 pub use error::{RequestError, SendError};
 pub use frame::Channel;

@@ -55,7 +55,7 @@ pub const REFUSALS_SAID_MAX: usize = 100;
 /// Timeout for connecting and the handshake.
 pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A connection on which nothing was sent for this long sends a keep-alive.
+/// A connection sends a keep-alive after each such interval in which it has sent nothing else.
 pub const PING_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A connection on which nothing arrived for this long is closed: the node or the network has
@@ -74,8 +74,12 @@ pub const ADDRESSES_MAX: usize = 256;
 /// Memory allocated at once for an announced frame; the rest is allocated as the bytes arrive.
 pub const READ_STEP: usize = 64 << 10;
 
+/// Bytes of frames that are collected for one write. A larger frame is neither copied nor written
+/// by its sender, which it would delay for longer than a wake-up takes.
+pub const WRITE_STEP: usize = 64 << 10;
+
 const _: () = assert!(PAYLOAD_BYTES_MAX < OUTBOX_BYTES_MAX && PAYLOAD_BYTES_MAX < SERVED_BYTES_MAX);
-const _: () = assert!(PING_INTERVAL.as_millis() * 3 < SILENCE_MAX.as_millis());
+const _: () = assert!(PING_INTERVAL.as_millis() * 2 * 3 <= SILENCE_MAX.as_millis());
 const _: () = assert!(HELLO_TEXT_BYTES_MAX * 2 + 64 < HELLO_BYTES_MAX);
 const _: () = assert!(
     NEW_CONNECTIONS_PER_SECOND * (HANDSHAKE_TURN.as_millis() as usize) < HANDSHAKES_MAX * 1_000

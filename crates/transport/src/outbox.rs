@@ -1,13 +1,19 @@
 //! The messages that wait to be sent to one node: a bounded queue for each channel; the channels
 //! take turns.
+//!
+//! The connection's task writes them. While it is idle, a sender may borrow the writer instead.
+//! Whoever returns the writer with work left wakes the task. Nobody writes under the lock.
 
 use std::collections::VecDeque;
+use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Waker};
 
-use tokio::sync::Notify;
+use futures::task::AtomicWaker;
 
-use crate::frame::{Channel, Frame};
-use crate::limits::{OUTBOX_BYTES_MAX, OUTBOX_FRAMES_MAX};
+use crate::frame::{Channel, Frame, Kind};
+use crate::limits::{OUTBOX_BYTES_MAX, OUTBOX_FRAMES_MAX, WRITE_STEP};
+use crate::writer::Writer;
 
 #[derive(Default)]
 struct Queue {
@@ -21,12 +27,22 @@ struct Queues {
     /// The channel whose turn is next.
     next: usize,
     closed: bool,
+    /// `None` while it is in use, and while the connection does not run.
+    writer: Option<Writer>,
+    /// Whether a frame was sent since [`Outbox::was_silent`].
+    has_sent: bool,
+}
+
+impl Queues {
+    fn is_empty(&self) -> bool {
+        self.channels.iter().all(|queue| queue.frames.is_empty())
+    }
 }
 
 #[derive(Default)]
 pub(crate) struct Outbox {
     queues: Mutex<Queues>,
-    filled: Notify,
+    task: AtomicWaker,
 }
 
 /// Why a frame was not queued.
@@ -56,12 +72,12 @@ impl Outbox {
         queue.bytes += size;
         queue.frames.push_back(frame);
         drop(queues);
-        self.filled.notify_one();
+        self.task.wake();
         Ok(())
     }
 
     /// The next frame, if there is one.
-    pub fn try_next(&self) -> Option<Frame> {
+    fn try_next(&self) -> Option<Frame> {
         let mut queues = self.queues();
         let begin = queues.next;
         let turns = (0..Channel::COUNT).map(|step| (begin + step) % Channel::COUNT);
@@ -72,13 +88,64 @@ impl Outbox {
             Some((turn, frame))
         })?;
         queues.next = (turn + 1) % Channel::COUNT;
+        queues.has_sent |= frame.kind != Kind::Ping;
         Some(frame)
     }
 
-    /// Waits until there may be a frame, or the outbox is closed. Dropping the future loses
-    /// nothing.
-    pub async fn filled(&self) {
-        self.filled.notified().await;
+    /// Writes a small frame on this thread if the connection is idle, and queues it otherwise.
+    pub fn write_or_push(&self, frame: Frame) -> Result<(), Refused> {
+        let mut queues = self.queues();
+        let may_write = frame.size() <= WRITE_STEP && queues.is_empty();
+        let Some(mut writer) = queues
+            .writer
+            .take_if(|writer| may_write && writer.is_flushed())
+        else {
+            drop(queues);
+            return self.push(frame);
+        };
+        queues.has_sent = true;
+        drop(queues);
+        let mut frame = Some(frame);
+        // If the socket is full or broken, the writer stays unflushed, and the task tries again.
+        let _ = writer.poll_write(&mut Context::from_waker(Waker::noop()), || frame.take());
+        let is_flushed = writer.is_flushed();
+        self.set_writer(writer);
+        if !is_flushed || !self.queues().is_empty() {
+            self.task.wake();
+        }
+        Ok(())
+    }
+
+    pub fn set_writer(&self, writer: Writer) {
+        let mut queues = self.queues();
+        if !queues.closed {
+            queues.writer = Some(writer);
+        }
+    }
+
+    /// Writes the queued frames. Is ready when the outbox is closed or the stream has failed.
+    pub fn poll_write(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.task.register(context.waker());
+        let mut queues = self.queues();
+        if queues.closed {
+            return Poll::Ready(Ok(()));
+        }
+        let has_frames = !queues.is_empty();
+        if let Some(mut writer) = queues
+            .writer
+            .take_if(|writer| has_frames || !writer.is_flushed())
+        {
+            drop(queues);
+            let _ = writer.poll_write(context, || self.try_next())?;
+            self.set_writer(writer);
+        }
+        Poll::Pending
+    }
+
+    /// Whether no frame waits, and none but keep-alives was sent since the last call.
+    pub fn was_silent(&self) -> bool {
+        let mut queues = self.queues();
+        !std::mem::take(&mut queues.has_sent) && queues.is_empty()
     }
 
     pub fn is_closed(&self) -> bool {
@@ -89,9 +156,10 @@ impl Outbox {
     pub fn close(&self) {
         let mut queues = self.queues();
         queues.closed = true;
+        queues.writer = None;
         queues.channels = Default::default();
         drop(queues);
-        self.filled.notify_one();
+        self.task.wake();
     }
 }
 
@@ -100,9 +168,10 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
     use bytes::Bytes;
+    use futures::FutureExt;
+    use tokio::io::AsyncReadExt;
 
     use super::*;
-    use crate::frame::Kind;
 
     fn frame(channel: u8, id: u64, bytes: usize) -> Frame {
         Frame {
@@ -139,6 +208,52 @@ mod tests {
             outbox.push(frame(2, id, 0)).unwrap();
         }
         assert_eq!(outbox.push(frame(2, 5, 0)), Err(Refused::Full));
+    }
+
+    fn encoded(frame: &Frame) -> Vec<u8> {
+        let (head, checksum) = frame.head();
+        [&head[..], &frame.payload, &checksum].concat()
+    }
+
+    #[test]
+    fn sender_writes_only_if_no_frame_waits() {
+        let (near, mut far) = tokio::io::duplex(1_000);
+        let outbox = Outbox::default();
+        outbox.set_writer(Writer::new(near));
+        outbox.write_or_push(frame(0, 1, 9)).unwrap();
+        outbox.push(frame(0, 2, 9)).unwrap();
+        outbox.write_or_push(frame(0, 3, 9)).unwrap();
+        outbox.close();
+        let mut written = Vec::new();
+        far.read_to_end(&mut written)
+            .now_or_never()
+            .unwrap()
+            .unwrap();
+        assert_eq!(written, encoded(&frame(0, 1, 9)));
+    }
+
+    #[tokio::test]
+    async fn task_finishes_partial_writes_of_senders_in_order() {
+        let (near, mut far) = tokio::io::duplex(100);
+        let outbox = std::sync::Arc::new(Outbox::default());
+        outbox.set_writer(Writer::new(near));
+        let own = outbox.clone();
+        tokio::spawn(std::future::poll_fn(move |context| own.poll_write(context)));
+        for sizes in [
+            &[500][..],
+            &[500],
+            &[9, 500, 9, WRITE_STEP, 9],
+            &[WRITE_STEP],
+        ] {
+            let mut expected = Vec::new();
+            for (id, size) in (0..).zip(sizes) {
+                expected.extend(encoded(&frame(0, id, *size)));
+                outbox.write_or_push(frame(0, id, *size)).unwrap();
+            }
+            let mut written = vec![0; expected.len()];
+            far.read_exact(&mut written).await.unwrap();
+            assert_eq!(written, expected);
+        }
     }
 
     #[test]
