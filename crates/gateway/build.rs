@@ -8,6 +8,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         println!("cargo::rerun-if-changed={proto}");
     }
     tonic_prost_build::configure()
+        .build_server(false)
         .client_mod_attribute(".", "#[cfg(feature = \"client\")]")
         .compile_fds(protox::compile(protos, ["proto"])?)?;
     Ok(())

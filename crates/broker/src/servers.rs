@@ -21,7 +21,7 @@ use skep_transport::Security;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-use tracing::{error, info, warn};
+use tracing::{info, warn};
 
 use crate::BrokerError;
 use crate::certificates::Certificates;
@@ -299,11 +299,8 @@ async fn serve_gateway(
         config.authentication.as_ref(),
     );
     let stopped = shutdown::requested(stopped.clone());
-    servers.push(tokio::spawn(async move {
-        if let Err(error) = skep_gateway::serve(listener, gateway, brokers, stopped).await {
-            error!(%error, "the gateway has failed");
-        }
-    }));
+    let server = skep_gateway::serve(listener, gateway, brokers, stopped);
+    servers.push(tokio::spawn(server));
     Ok(bound)
 }
 

@@ -1,19 +1,24 @@
 //! The standard health service: reports SERVING from the first accepted connection until the
 //! gateway is told to stop.
 
-use std::pin::Pin;
+use std::future::ready;
 use std::sync::Arc;
 
-use futures::{Stream, StreamExt, stream};
+use futures::stream::BoxStream;
+use futures::{StreamExt, stream};
 use tokio::sync::{Semaphore, watch};
 use tonic::{Request, Response, Status};
 
-use crate::limits::HEALTH_WATCHERS_MAX;
+use crate::grpc::{Call, Running};
+use crate::limits::{HEALTH_REQUEST_BYTES_MAX, HEALTH_WATCHERS_MAX};
 use crate::proto::health::health_check_response::ServingStatus;
-use crate::proto::health::{HealthCheckRequest, HealthCheckResponse, health_server};
+use crate::proto::health::{HealthCheckRequest, HealthCheckResponse};
+use crate::rpc;
+
+pub const SERVICE: &str = "grpc.health.v1.Health";
 
 /// The known services; the empty name stands for the whole server.
-const SERVICES: [&str; 2] = ["", "gateway_protocol.Gateway"];
+const SERVICES: [&str; 2] = ["", rpc::SERVICE];
 
 /// The health service.
 #[derive(Debug)]
@@ -46,11 +51,20 @@ fn of_stopped(stopped: bool) -> HealthCheckResponse {
     })
 }
 
-#[tonic::async_trait]
-impl health_server::Health for HealthCalls {
-    type WatchStream = Pin<Box<dyn Stream<Item = Result<HealthCheckResponse, Status>> + Send>>;
+type Statuses = BoxStream<'static, Result<HealthCheckResponse, Status>>;
 
-    async fn check(
+impl HealthCalls {
+    /// Starts a call of this service.
+    pub fn start<'a>(&'a self, call: Call<'a>) -> Running<'a> {
+        let bytes_max = HEALTH_REQUEST_BYTES_MAX;
+        match call.route().1 {
+            "Check" => call.unary(bytes_max, |request| ready(self.check(request))),
+            "Watch" => call.streaming(bytes_max, None, |request| self.watch(request)),
+            _ => call.refuse(Status::unimplemented("The service has no such method")),
+        }
+    }
+
+    fn check(
         &self,
         request: Request<HealthCheckRequest>,
     ) -> Result<Response<HealthCheckResponse>, Status> {
@@ -63,10 +77,7 @@ impl health_server::Health for HealthCalls {
         Ok(Response::new(of_stopped(*self.stopped.borrow())))
     }
 
-    async fn watch(
-        &self,
-        request: Request<HealthCheckRequest>,
-    ) -> Result<Response<Self::WatchStream>, Status> {
+    fn watch(&self, request: Request<HealthCheckRequest>) -> Result<Response<Statuses>, Status> {
         let Ok(place) = Arc::clone(&self.watchers).try_acquire_owned() else {
             return Err(Status::resource_exhausted(format!(
                 "{HEALTH_WATCHERS_MAX} calls watch the health of this gateway, as many as may; use Check"
@@ -87,7 +98,7 @@ impl health_server::Health for HealthCalls {
             drop(place);
             known.then_some(Ok(of_stopped(true)))
         };
-        let last = stream::once(last).filter_map(std::future::ready);
+        let last = stream::once(last).filter_map(ready);
         let statuses = stream::iter([Ok(first)]).chain(last);
         Ok(Response::new(Box::pin(statuses)))
     }
@@ -97,7 +108,6 @@ impl health_server::Health for HealthCalls {
 mod tests {
     use tonic::Code;
 
-    use super::health_server::Health;
     use super::*;
 
     #[tokio::test]
@@ -107,15 +117,15 @@ mod tests {
         let request = || Request::new(HealthCheckRequest::default());
         let mut watching = Vec::new();
         for _ in 0..HEALTH_WATCHERS_MAX {
-            watching.push(health.watch(request()).await.unwrap().into_inner());
+            watching.push(health.watch(request()).unwrap().into_inner());
         }
-        let refused = health.watch(request()).await.err().unwrap();
+        let refused = health.watch(request()).err().unwrap();
         assert_eq!(refused.code(), Code::ResourceExhausted);
-        let checked = health.check(request()).await.unwrap().into_inner();
+        let checked = health.check(request()).unwrap().into_inner();
         assert_eq!(checked.status(), ServingStatus::Serving);
         let mut one = watching.pop().unwrap();
         assert!(one.next().await.is_some(), "the status at present");
         drop(one);
-        assert!(health.watch(request()).await.is_ok());
+        assert!(health.watch(request()).is_ok());
     }
 }

@@ -96,7 +96,18 @@ pub const STREAM_WINDOW_BYTES: u32 = 1 << 20;
 /// Flow control window of a connection, for the same reason.
 pub const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 
-/// Interval of keep-alive pings on a silent connection. Without them, the waiting poll of a client
+/// Output of a connection that is collected for one write: more saves little, and every connection
+/// has such a buffer.
+pub const WRITE_BUFFER_BYTES: usize = 32 << 10;
+/// Bytes from which no further message of a stream is taken before flow control is asked again.
+pub const STREAM_CHUNK_BYTES: usize = 32 << 10;
+/// How long the response headers of a poll wait for its first jobs. A busy worker gets both in one
+/// packet; a client that waits for the headers hardly notices.
+pub const POLL_HEADER_DELAY: Duration = Duration::from_millis(50);
+/// Largest request to the health service, which needs no password. It has only a service's name.
+pub const HEALTH_REQUEST_BYTES_MAX: usize = 16 << 10;
+
+/// Interval of keep-alive pings on a connection. Without them, the waiting poll of a client
 /// that has disappeared would swallow jobs.
 pub const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(60);
 /// How long a client may take to answer such a ping.

@@ -1,4 +1,4 @@
-//! Messages and services, generated from `proto/*.proto`.
+//! Messages, generated from `proto/*.proto`.
 //!
 //! The feature `client` adds the clients.
 

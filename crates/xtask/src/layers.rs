@@ -72,6 +72,7 @@ const OWNERS: &[(&str, &[&str])] = &[
     ("axum", &["management", "gateway", "tls"]),
     ("hyper", &["http-client", "tls", "load"]),
     ("hyper-util", &["http-client", "tls", "load"]),
+    ("h2", &["gateway"]),
     ("tonic", &["gateway", "skep", "load"]),
     ("quick-xml", &["xml", "bpmn", "blob"]),
 ];

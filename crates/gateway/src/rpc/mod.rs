@@ -3,7 +3,7 @@
 
 mod activate_jobs;
 mod conditionals;
-mod deadline;
+pub mod deadline;
 mod decisions;
 mod incidents;
 mod instances;
@@ -17,13 +17,17 @@ mod variables;
 
 use std::sync::Arc;
 
+use futures::TryFutureExt;
 use skep_protocol::{Actor, OperationReference};
-use tonic::metadata::MetadataMap;
+use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::{Request, Response, Status};
 
 use crate::commands::{self, Gateway, Terms};
 use crate::failure::Failure;
-use crate::proto::{self, gateway_server};
+use crate::grpc::{Call, Running};
+use crate::limits::POLL_HEADER_DELAY;
+
+pub const SERVICE: &str = "gateway_protocol.Gateway";
 
 /// When the answer to a request is due, and the client's operation reference.
 fn terms<T>(gateway: &Gateway, request: &Request<T>, sent: Option<u64>) -> Terms {
@@ -51,74 +55,55 @@ fn check_tenant(rpc: &str, tenant_id: &str) -> Result<(), Failure> {
     commands::check_tenant(format_args!("gRPC request {rpc}"), tenant_id)
 }
 
-/// The gRPC service.
-pub struct Calls(pub Arc<Gateway>);
-
-/// Implements each call of the service by its function.
-macro_rules! calls {
-    ($( $call:ident($request:ident) -> $response:ident = $function:path; )+) => {
-        #[tonic::async_trait]
-        impl gateway_server::Gateway for Calls {
-            type ActivateJobsStream = activate_jobs::JobStream;
-            type StreamActivatedJobsStream = stream_jobs::PushedJobs;
-
-            async fn activate_jobs(
-                &self,
-                request: Request<proto::ActivateJobsRequest>,
-            ) -> Result<Response<activate_jobs::JobStream>, Status> {
-                activate_jobs::activate(&self.0, request)
-            }
-
-            async fn stream_activated_jobs(
-                &self,
-                request: Request<proto::StreamActivatedJobsRequest>,
-            ) -> Result<Response<stream_jobs::PushedJobs>, Status> {
-                stream_jobs::open(&self.0, request)
-            }
-
-            async fn topology(
-                &self,
-                request: Request<proto::TopologyRequest>,
-            ) -> Result<Response<proto::TopologyResponse>, Status> {
-                let mut response = Response::new(topology::topology(&self.0, request).await?);
-                // The versions in the message are those of the Zeebe API, which clients compare.
-                let version = tonic::metadata::MetadataValue::from_static(env!("CARGO_PKG_VERSION"));
-                response.metadata_mut().insert("skep-version", version);
-                Ok(response)
-            }
-
-            $( async fn $call(
-                &self,
-                request: Request<proto::$request>,
-            ) -> Result<Response<proto::$response>, Status> {
-                $function(&self.0, request).await.map(Response::new)
-            } )+
-        }
-    };
+/// Starts a call of this service.
+pub fn start<'a>(gateway: &'a Arc<Gateway>, call: Call<'a>) -> Running<'a> {
+    let bytes_max = gateway.config.max_message_size;
+    macro_rules! unary {
+        ($handler:path) => {
+            call.unary(bytes_max, |request| {
+                $handler(gateway, request).map_ok(Response::new)
+            })
+        };
+    }
+    match call.route().1 {
+        "ActivateJobs" => call.streaming(bytes_max, Some(POLL_HEADER_DELAY), |request| {
+            activate_jobs::activate(gateway, request)
+        }),
+        "StreamActivatedJobs" => call.streaming(bytes_max, None, |request| {
+            stream_jobs::open(gateway, request)
+        }),
+        "Topology" => call.unary(bytes_max, |request| {
+            topology::topology(gateway, request).map_ok(with_version)
+        }),
+        "CompleteJob" => unary!(jobs::complete),
+        "FailJob" => unary!(jobs::fail),
+        "ThrowError" => unary!(jobs::throw_error),
+        "UpdateJobRetries" => unary!(jobs::update_retries),
+        "UpdateJobTimeout" => unary!(jobs::update_timeout),
+        "UpdateJobPriority" => unary!(jobs::update_priority),
+        "AssignProcessInstanceBusinessId" => unary!(instances::assign_business_id),
+        "CreateProcessInstance" => unary!(instances::create),
+        "CreateProcessInstanceWithResult" => unary!(instances::create_with_result),
+        "CancelProcessInstance" => unary!(instances::cancel),
+        "ModifyProcessInstance" => unary!(instances::modify),
+        "MigrateProcessInstance" => unary!(instances::migrate),
+        "SetVariables" => unary!(variables::set),
+        "ResolveIncident" => unary!(incidents::resolve),
+        "PublishMessage" => unary!(messages::publish),
+        "EvaluateDecision" => unary!(decisions::evaluate),
+        "EvaluateConditional" => unary!(conditionals::evaluate),
+        "BroadcastSignal" => unary!(signals::broadcast),
+        "DeployProcess" => unary!(resources::deploy_processes),
+        "DeleteResource" => unary!(resources::delete),
+        "DeployResource" => unary!(resources::deploy),
+        _ => call.refuse(Status::unimplemented("The service has no such method")),
+    }
 }
 
-calls! {
-    complete_job(CompleteJobRequest) -> CompleteJobResponse = jobs::complete;
-    fail_job(FailJobRequest) -> FailJobResponse = jobs::fail;
-    throw_error(ThrowErrorRequest) -> ThrowErrorResponse = jobs::throw_error;
-    update_job_retries(UpdateJobRetriesRequest) -> UpdateJobRetriesResponse = jobs::update_retries;
-    update_job_timeout(UpdateJobTimeoutRequest) -> UpdateJobTimeoutResponse = jobs::update_timeout;
-    update_job_priority(UpdateJobPriorityRequest) -> UpdateJobPriorityResponse = jobs::update_priority;
-    assign_process_instance_business_id(AssignProcessInstanceBusinessIdRequest) -> AssignProcessInstanceBusinessIdResponse
-        = instances::assign_business_id;
-    create_process_instance(CreateProcessInstanceRequest) -> CreateProcessInstanceResponse = instances::create;
-    create_process_instance_with_result(CreateProcessInstanceWithResultRequest) -> CreateProcessInstanceWithResultResponse
-        = instances::create_with_result;
-    cancel_process_instance(CancelProcessInstanceRequest) -> CancelProcessInstanceResponse = instances::cancel;
-    modify_process_instance(ModifyProcessInstanceRequest) -> ModifyProcessInstanceResponse = instances::modify;
-    migrate_process_instance(MigrateProcessInstanceRequest) -> MigrateProcessInstanceResponse = instances::migrate;
-    set_variables(SetVariablesRequest) -> SetVariablesResponse = variables::set;
-    resolve_incident(ResolveIncidentRequest) -> ResolveIncidentResponse = incidents::resolve;
-    publish_message(PublishMessageRequest) -> PublishMessageResponse = messages::publish;
-    evaluate_decision(EvaluateDecisionRequest) -> EvaluateDecisionResponse = decisions::evaluate;
-    evaluate_conditional(EvaluateConditionalRequest) -> EvaluateConditionalResponse = conditionals::evaluate;
-    broadcast_signal(BroadcastSignalRequest) -> BroadcastSignalResponse = signals::broadcast;
-    deploy_process(DeployProcessRequest) -> DeployProcessResponse = resources::deploy_processes;
-    delete_resource(DeleteResourceRequest) -> DeleteResourceResponse = resources::delete;
-    deploy_resource(DeployResourceRequest) -> DeployResourceResponse = resources::deploy;
+/// Adds Skep's version. Those in the message are versions of the Zeebe API, which clients compare.
+fn with_version<T>(message: T) -> Response<T> {
+    let mut response = Response::new(message);
+    let version = MetadataValue::from_static(env!("CARGO_PKG_VERSION"));
+    response.metadata_mut().insert("skep-version", version);
+    response
 }

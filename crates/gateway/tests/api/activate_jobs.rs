@@ -407,7 +407,7 @@ async fn a_client_that_leaves_while_it_waits_takes_no_job() {
     brokers.until_seen(JobBatchIntent::Activate, 1).await;
     drop((stream, served.client));
     served.stop.send(()).unwrap();
-    served.ended.await.unwrap().unwrap();
+    served.ended.await.unwrap();
     assert_eq!(brokers.seen().len(), 1);
 }
 

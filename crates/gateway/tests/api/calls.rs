@@ -483,7 +483,7 @@ async fn health_is_serving_until_the_gateway_stops() {
     );
     assert!(watch.message().await.unwrap().is_none());
     drop((health, served.client));
-    served.ended.await.unwrap().unwrap();
+    served.ended.await.unwrap();
 }
 
 #[tokio::test]

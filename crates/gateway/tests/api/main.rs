@@ -12,6 +12,7 @@ mod decisions;
 mod deployed;
 mod dry_runs;
 mod fuzz;
+mod grpc;
 mod listeners;
 mod live;
 mod model;

@@ -173,7 +173,7 @@ async fn streams_end_with_the_gateway() {
     served.stop.send(()).unwrap();
     let status = jobs.message().await.unwrap_err();
     assert_eq!(status.code(), Code::Unavailable);
-    served.ended.await.unwrap().unwrap();
+    served.ended.await.unwrap();
 }
 
 /// Brokers of two partitions: the first one answers job requests by `first`, the second one has

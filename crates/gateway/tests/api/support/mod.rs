@@ -13,7 +13,7 @@ use futures::future::BoxFuture;
 use skep_gateway::proto::gateway_client::GatewayClient;
 use skep_gateway::{
     BrokerError, BrokerInfo, Brokers, GATEWAY_VERSION, GatewayConfig, Health, JobsAvailable,
-    PartitionInfo, Queries, QueryError, Role, ServeError, Topology, serve,
+    PartitionInfo, Queries, QueryError, Role, Topology, serve,
 };
 use skep_protocol::preview::Preview;
 use skep_protocol::values::{ActivatedJob, Job, JobBatch};
@@ -255,7 +255,7 @@ pub struct Served {
     pub address: String,
     pub client: GatewayClient<Channel>,
     pub stop: oneshot::Sender<()>,
-    pub ended: JoinHandle<Result<(), ServeError>>,
+    pub ended: JoinHandle<()>,
 }
 
 pub async fn start(brokers: Arc<Fake>) -> Served {
