@@ -56,6 +56,14 @@ impl Effects for NodeEffects {
         self.router.announce_jobs(self.partition, job_type);
     }
 
+    fn admits_waiters(&self) -> bool {
+        self.router.local.admits_waiters(self.partition)
+    }
+
+    fn waiter_claimed(&mut self, request: RequestId) {
+        self.router.local.waiter_claimed(self.partition, request);
+    }
+
     fn flush(&mut self, ticket: FlushTicket) {
         if let Some(backups) = &mut self.backups {
             backups.written(&ticket);

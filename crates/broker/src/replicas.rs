@@ -167,6 +167,7 @@ async fn start_replica(
     let note = CrashMarkerFile::open(&note)
         .map_err(PartitionError::system(format!("open {}", note.display())))?;
     replica.set_crash_marker(Box::new(note));
+    replica.set_job_waiters(Arc::clone(&shared.router.local.job_waiters));
     let others = other_logs(shared, id);
     exporters.start(id, &shared.data, subscribed, &others, &replica.inspect())?;
     if let Some(settings) = journal {

@@ -10,7 +10,7 @@ use skep_consumers::index::Indexes;
 use skep_engine::tables::{backups, checkpoint};
 use skep_gateway::{BrokerError, QueryError};
 use skep_governor::command_took;
-use skep_partition::{DryRun, Refusal};
+use skep_partition::{DryRun, JobWaiters, Refusal};
 use skep_protocol::node_message::{NodeAnswer, NodeRefusal, NodeRequest, UnfinishedBackup};
 use skep_protocol::preview::Preview;
 use skep_protocol::{
@@ -20,16 +20,21 @@ use skep_protocol::{
 use skep_query::{Answer, Question};
 use skep_raft::Rebalanced;
 use skep_state::StateError;
-use tokio::sync::oneshot;
+use tokio::sync::{Semaphore, oneshot};
 use tracing::info;
 
 use crate::backups::steps;
 use crate::drain::gate::Gate;
+use crate::job_waits::RemoteWaits;
 use crate::partition::{Partition, Partitions};
 use crate::requests::Requests;
 
 /// Timeout for another replica to take over the leadership.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Activations that a node lets wait at other nodes. They count as open requests of a connection,
+/// so most of that limit must remain for commands.
+const WAITS_SENT_MAX: usize = 1_024;
 
 /// The partitions of this node, and the requests that wait for them.
 pub struct LocalPartitions {
@@ -41,6 +46,10 @@ pub struct LocalPartitions {
     pub indexes: OnceLock<Arc<Indexes>>,
     /// The log archives; empty without continuous backup.
     pub journals: Journals,
+    /// Activations that wait for jobs of any of the partitions.
+    pub job_waiters: Arc<JobWaiters>,
+    pub(crate) remote_waits: RemoteWaits,
+    pub(crate) waits_sent: Semaphore,
     pub(crate) gate: Gate,
     leaves: AtomicBool,
 }
@@ -53,6 +62,9 @@ impl LocalPartitions {
             requests: Arc::new(Requests::new()),
             indexes: OnceLock::new(),
             journals: Journals::default(),
+            job_waiters: Arc::default(),
+            remote_waits: RemoteWaits::default(),
+            waits_sent: Semaphore::new(WAITS_SENT_MAX),
             gate: Gate::default(),
             leaves: AtomicBool::new(false),
         }
@@ -84,22 +96,27 @@ impl LocalPartitions {
         let submitted = target.inbox.submit(command, Some(waiting.id));
         target.counters.submitted(submitted.as_ref().copied());
         submitted.map_err(|refusal| refused(partition, &refusal))?;
-        match (&mut waiting.answer).await {
-            Ok(Ok(result)) => {
-                let position = target.counters.position.load(Ordering::Acquire);
-                if !self.gate.acknowledge(partition, position) {
-                    let message = format!("partition {partition} stopped before it answered");
-                    return Err(BrokerError::ConnectionLost { message });
-                }
-                if let Some(begun) = begun {
-                    command_took(begun.elapsed());
-                }
-                Ok(result)
-            }
-            Ok(Err(refusal)) => Err(refused(partition, &refusal)),
-            Err(_) => Err(BrokerError::ConnectionLost {
-                message: format!("partition {partition} stopped before it answered"),
-            }),
+        let answer = (&mut waiting.answer)
+            .await
+            .map_err(|_| unanswered(partition))?;
+        let result = self.acknowledge(partition, answer)?;
+        if let Some(begun) = begun {
+            command_took(begun.elapsed());
+        }
+        Ok(result)
+    }
+
+    /// Passes a partition's answer on, unless a drain has stopped its acknowledgements.
+    pub(crate) fn acknowledge(
+        &self,
+        partition: PartitionId,
+        answer: Result<ResponseResult, Refusal>,
+    ) -> Result<ResponseResult, BrokerError> {
+        let result = answer.map_err(|refusal| refused(partition, &refusal))?;
+        let target = self.partitions.get(partition);
+        match target.map(|target| target.counters.position.load(Ordering::Acquire)) {
+            Some(position) if self.gate.acknowledge(partition, position) => Ok(result),
+            _ => Err(unanswered(partition)),
         }
     }
 
@@ -121,9 +138,7 @@ impl LocalPartitions {
         submitted.map_err(|refusal| refused(partition, &refusal))?;
         match answer.await {
             Ok(answer) => answer.map_err(|refusal| refused(partition, &refusal)),
-            Err(_) => Err(BrokerError::ConnectionLost {
-                message: format!("partition {partition} stopped before it answered"),
-            }),
+            Err(_) => Err(unanswered(partition)),
         }
     }
 
@@ -225,7 +240,7 @@ impl LocalPartitions {
             NodeRequest::Search(partition, question) => {
                 of_search(self.search_encoded(partition, &question).await)
             }
-            NodeRequest::Manage(_) => {
+            NodeRequest::Manage(_) | NodeRequest::AwaitJobs(..) => {
                 let reason = "this request is for a node, not for its partitions".to_owned();
                 NodeAnswer::Refusal(NodeRefusal::Failed, reason)
             }
@@ -316,7 +331,7 @@ fn of_execution(result: Result<ResponseResult, BrokerError>) -> NodeAnswer {
     of_failure(&error)
 }
 
-fn of_failure(error: &BrokerError) -> NodeAnswer {
+pub(crate) fn of_failure(error: &BrokerError) -> NodeAnswer {
     let refusal = match error {
         BrokerError::PartitionLeaderMismatch { .. } => NodeRefusal::NotLeader,
         BrokerError::ResourceExhausted { .. } => NodeRefusal::Exhausted,
@@ -334,6 +349,11 @@ fn of_search(result: Result<Vec<u8>, QueryError>) -> NodeAnswer {
         Err(QueryError::Unavailable(reason)) => (NodeRefusal::Failed, reason),
     };
     NodeAnswer::Refusal(refusal.0, refusal.1)
+}
+
+fn unanswered(partition: PartitionId) -> BrokerError {
+    let message = format!("partition {partition} stopped before it answered");
+    BrokerError::ConnectionLost { message }
 }
 
 fn refused(partition: PartitionId, refusal: &Refusal) -> BrokerError {

@@ -203,6 +203,15 @@ impl Peers {
         self.tell(node, ENVELOPES, message.encode().into());
     }
 
+    /// Withdraws a wait for jobs, on the channel of its request so that it cannot overtake it.
+    pub(crate) fn withdraw_wait(&self, node: NodeId, id: u64) {
+        self.tell(
+            node,
+            REQUESTS,
+            NodeMessage::WithdrawWait(id).encode().into(),
+        );
+    }
+
     /// Tells all nodes that jobs are available; a node that misses this also polls from time to
     /// time.
     pub fn announce(&self, partition: PartitionId, job_type: &str) {
@@ -390,6 +399,7 @@ impl NodeHandler {
                     partition.inbox.push(Event::Envelope(envelope));
                 }
             }
+            NodeMessage::WithdrawWait(id) => self.local.remote_waits.withdraw(from, id),
             NodeMessage::Status(status) => {
                 if let Some(nodes) = self.nodes.upgrade() {
                     nodes.learn(&status.addresses);
@@ -604,6 +614,10 @@ impl Handler for NodeHandler {
             return self.manage(request);
         }
         let local = Arc::clone(&self.local);
+        if let NodeRequest::AwaitJobs(id, wait) = request {
+            let answer = local.serve_wait(from, id, wait);
+            return answer.map(|answer| Ok(answer.encode().into())).boxed();
+        }
         async move { Ok(local.answer(request).await.encode().into()) }.boxed()
     }
 }

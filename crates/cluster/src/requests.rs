@@ -2,7 +2,8 @@
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Instant;
 
 use skep_partition::Refusal;
 use skep_protocol::{PartitionId, RequestId, Response, ResponseResult};
@@ -24,9 +25,13 @@ pub struct Requests {
 
 /// A waiting request with its partition.
 struct Waiter {
-    partition: PartitionId,
+    partition: Option<PartitionId>,
+    assignment: Option<Assignment>,
     sender: oneshot::Sender<Answer>,
 }
+
+/// Which partition has taken a request that began without one, and when.
+pub(crate) type Assignment = Arc<OnceLock<(PartitionId, Instant)>>;
 
 /// A waiting request, which is removed when this is dropped.
 pub struct Waiting<'a> {
@@ -56,9 +61,47 @@ impl Requests {
 
     /// Starts to wait for a partition's answer.
     pub fn begin(&self, partition: PartitionId) -> Waiting<'_> {
-        let request = self.next.fetch_add(1, Ordering::Relaxed);
+        self.insert(Some(partition), None)
+    }
+
+    /// Starts to wait for the answer of whichever partition takes the request.
+    pub(crate) fn begin_unassigned(&self) -> (Waiting<'_>, Assignment) {
+        let assignment = Assignment::default();
+        (self.insert(None, Some(Arc::clone(&assignment))), assignment)
+    }
+
+    /// Notes that a partition has taken such a request.
+    pub(crate) fn assign(&self, request: RequestId, partition: PartitionId) {
+        if let Some(waiter) = self.shard(request.request).get_mut(&request.request)
+            && let Some(assignment) = waiter.assignment.take()
+        {
+            waiter.partition = Some(partition);
+            assignment.get_or_init(|| (partition, Instant::now()));
+        }
+    }
+
+    /// A number that is higher than all before.
+    pub(crate) fn next_number(&self) -> u64 {
+        self.next.fetch_add(1, Ordering::Relaxed)
+    }
+
+    /// An id that differs from those of this node's earlier processes too.
+    pub(crate) fn unique_id(&self) -> u64 {
+        self.gateway.wrapping_add(self.next_number())
+    }
+
+    fn insert(
+        &self,
+        partition: Option<PartitionId>,
+        assignment: Option<Assignment>,
+    ) -> Waiting<'_> {
+        let request = self.next_number();
         let (sender, answer) = oneshot::channel();
-        let waiter = Waiter { partition, sender };
+        let waiter = Waiter {
+            partition,
+            assignment,
+            sender,
+        };
         self.shard(request).insert(request, waiter);
         Waiting {
             requests: self,
@@ -84,7 +127,7 @@ impl Requests {
     pub fn forget(&self, partition: PartitionId) {
         for shard in &self.shards {
             let mut shard = shard.lock().unwrap_or_else(PoisonError::into_inner);
-            shard.retain(|_, waiter| waiter.partition != partition);
+            shard.retain(|_, waiter| waiter.partition != Some(partition));
         }
     }
 
@@ -93,7 +136,9 @@ impl Requests {
         let of_shard = |shard: &Mutex<HashMap<u64, Waiter>>| {
             let shard = shard.lock().unwrap_or_else(PoisonError::into_inner);
             let waiters = shard.values();
-            waiters.filter(|one| one.partition == partition).count()
+            waiters
+                .filter(|one| one.partition == Some(partition))
+                .count()
         };
         self.shards.iter().map(of_shard).sum()
     }

@@ -6,13 +6,15 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use skep_gateway::{
-    BrokerError, BrokerInfo, Brokers, JobsAvailable, Queries, QueryError, Topology, feature_gate,
+    BrokerError, BrokerInfo, Brokers, JobWaits, JobsAvailable, Queries, QueryError, Topology,
+    Withdrawal, feature_gate,
 };
 use skep_partition::Event;
-use skep_protocol::node_message::{self, NodeAnswer, NodeRefusal, NodeRequest};
+use skep_protocol::node_message::{self, JobWait, JobsFound, NodeAnswer, NodeRefusal, NodeRequest};
 use skep_protocol::preview::Preview;
 use skep_protocol::{
-    Command, Envelope, FeatureLevel, NodeId, PartitionId, Rejection, ResponseResult,
+    Command, Envelope, FeatureLevel, JobBatchIntent, Key, NodeId, PartitionId, Rejection,
+    ResponseResult,
 };
 use skep_query::{Answer, Question};
 use skep_transport::RequestError;
@@ -29,6 +31,10 @@ const TIMEOUT: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 /// Timeout for other requests, which are answered at once or after a change of leader.
 const ASK_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Timeout for the answer to a withdrawn wait, in case a full queue has dropped a message. It is
+/// long, because the jobs of a later answer stay activated until their own timeout.
+const WITHDRAWAL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Timeout for the answer to a search: longer than an index may work on it.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(15);
@@ -129,6 +135,37 @@ impl Router {
             NodeAnswer::Rejection(rejection) => Ok(Err(rejection)),
             other => Err(unanswered_question(partition, other)),
         }
+    }
+
+    async fn await_jobs_at(
+        &self,
+        node: NodeId,
+        wait: JobWait,
+        withdrawal: Withdrawal,
+    ) -> Result<JobsFound, BrokerError> {
+        let Ok(_permit) = self.local.waits_sent.try_acquire() else {
+            let message = "too many activations wait at other nodes".to_owned();
+            return Err(BrokerError::ResourceExhausted { message });
+        };
+        let id = self.local.requests.unique_id();
+        let request = NodeRequest::AwaitJobs(id, wait).encode();
+        let mut asking = std::pin::pin!(self.ask_node(node, request, TIMEOUT));
+        let answer = tokio::select! {
+            // The request is sent before its withdrawal.
+            biased;
+            answer = &mut asking => answer,
+            _ = withdrawal => {
+                self.nodes.withdraw_wait(node, id);
+                let answer = tokio::time::timeout(WITHDRAWAL_TIMEOUT, asking).await;
+                answer.unwrap_or(Err(BrokerError::Timeout))
+            }
+        };
+        let message = match answer? {
+            NodeAnswer::Jobs(found) => return Ok(found),
+            NodeAnswer::Refusal(_, reason) => reason,
+            _ => format!("the answer of node {node} does not match the request"),
+        };
+        Err(BrokerError::Unavailable { message })
     }
 
     /// Sends a request to the leader of a partition.
@@ -239,6 +276,32 @@ impl Brokers for Router {
 
     fn jobs_available(&self) -> broadcast::Receiver<JobsAvailable> {
         self.view.announcements()
+    }
+
+    fn job_waits(&self) -> Option<&dyn JobWaits> {
+        (self.view.feature_level() >= FeatureLevel::TIMELINES).then_some(self)
+    }
+}
+
+impl JobWaits for Router {
+    fn await_jobs(
+        &self,
+        node: NodeId,
+        wait: JobWait,
+        withdrawal: Withdrawal,
+    ) -> BoxFuture<'_, Result<JobsFound, BrokerError>> {
+        Box::pin(async move {
+            let found = match node == self.own {
+                true => self.local.await_jobs(&wait, withdrawal).await?,
+                false => self.await_jobs_at(node, wait, withdrawal).await?,
+            };
+            if let Some(job) = found.batch.jobs.first() {
+                let partition = PartitionId(Key(job.key).partition() as u32);
+                self.stats
+                    .answered(partition, JobBatchIntent::Activate.into(), found.took);
+            }
+            Ok(found)
+        })
     }
 }
 

@@ -1,12 +1,14 @@
 //! The gateway's interface to the brokers.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use skep_protocol::node_message::{JobWait, JobsFound};
 use skep_protocol::preview::Preview;
 use skep_protocol::{Command, FeatureLevel, NodeId, PartitionId, Rejection, ResponseResult};
 use thiserror::Error;
-use tokio::sync::broadcast;
+use tokio::sync::{broadcast, oneshot};
 
 /// The brokers of the cluster.
 pub trait Brokers: Send + Sync + 'static {
@@ -44,6 +46,26 @@ pub trait Brokers: Send + Sync + 'static {
     /// Notifications of available jobs. A receiver that lags behind has to assume jobs of every
     /// type.
     fn jobs_available(&self) -> broadcast::Receiver<JobsAvailable>;
+
+    /// The way to wait for jobs at the brokers, if all of them support it.
+    fn job_waits(&self) -> Option<&dyn JobWaits> {
+        None
+    }
+}
+
+/// Completes when a wait is withdrawn, which is done by dropping the sender.
+pub type Withdrawal = oneshot::Receiver<Infallible>;
+
+/// Brokers at which activations can wait.
+pub trait JobWaits: Sync {
+    /// Activates jobs on a partition that `node` leads, as soon as one has any. A withdrawn wait
+    /// ends soon, but may still return jobs. After an error, ordinary commands may succeed.
+    fn await_jobs(
+        &self,
+        node: NodeId,
+        wait: JobWait,
+        withdrawal: Withdrawal,
+    ) -> BoxFuture<'_, Result<JobsFound, BrokerError>>;
 }
 
 /// A partition that had no activatable jobs of a type now has some, or has elected a leader while
@@ -134,6 +156,7 @@ pub struct Topology {
     cluster_size: u32,
     replication_factor: u32,
     leaders: Vec<Leader>,
+    leader_nodes: Vec<NodeId>,
     /// 0 for all.
     message_partitions: u32,
 }
@@ -206,10 +229,14 @@ impl Topology {
         partition_count: u32,
         replication_factor: u32,
     ) -> Topology {
-        let leaders = (1..=partition_count)
+        let leaders: Vec<Leader> = (1..=partition_count)
             .map(|partition| leader_of(&brokers, PartitionId(partition)))
             .collect();
+        let nodes = brokers.iter().map(|broker| broker.node);
         Topology {
+            leader_nodes: nodes
+                .filter(|node| leaders.contains(&Leader::Known(*node)))
+                .collect(),
             brokers,
             cluster_size,
             replication_factor,
@@ -258,6 +285,11 @@ impl Topology {
     pub fn leader(&self, partition: PartitionId) -> Option<Leader> {
         let index = partition.0.checked_sub(1)?;
         self.leaders.get(index as usize).copied()
+    }
+
+    /// The brokers that lead at least one partition.
+    pub fn leader_nodes(&self) -> &[NodeId] {
+        &self.leader_nodes
     }
 
     /// Whether a partition has a known leader.

@@ -1,4 +1,5 @@
-//! Long polling: which requests wait for jobs of which type, and which of them may try again when.
+//! Long polls that cannot wait at the brokers: which requests wait for jobs of which type, and which
+//! of them may try again when.
 //!
 //! A *pass* asks all partitions once for jobs of a type. A request makes its first pass when it
 //! arrives; if that finds no jobs, the request is *parked*. A parked request makes another pass (a

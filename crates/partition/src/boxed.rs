@@ -40,6 +40,7 @@ impl Effects for Box<dyn Effects> {
         refuse(request: RequestId, refusal: Refusal);
         send(target: PartitionId, envelope: Envelope);
         jobs_available(job_type: &str);
+        waiter_claimed(request: RequestId);
         flush(ticket: FlushTicket);
         back_up(backup: FrozenBackup);
         give_up_backup(checkpoint_id: CheckpointId);
@@ -47,6 +48,10 @@ impl Effects for Box<dyn Effects> {
         applied(activity: &Activity);
         role_changed(role: Role, epoch: Epoch);
         feature_level_applied(level: FeatureLevel);
+    }
+
+    fn admits_waiters(&self) -> bool {
+        (**self).admits_waiters()
     }
 
     fn target_feature_level(&self) -> FeatureLevel {

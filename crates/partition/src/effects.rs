@@ -48,6 +48,14 @@ pub trait Effects: Send {
     /// Jobs of this type have become available.
     fn jobs_available(&mut self, job_type: &str);
 
+    /// Whether the node would accept an activation for this partition now. Waiters bypass the inbox.
+    fn admits_waiters(&self) -> bool {
+        true
+    }
+
+    /// This replica has taken a request from the [`crate::JobWaiters`], and will answer or refuse it.
+    fn waiter_claimed(&mut self, _request: RequestId) {}
+
     /// Writes a frozen layer to the store, in order; answered by [`crate::Event::Flushed`].
     fn flush(&mut self, ticket: FlushTicket);
 

@@ -239,6 +239,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             .role_changed(Role::Leader, self.applied.epoch());
         self.resend_all()?;
         self.announce_jobs()?;
+        self.offer_existing_jobs();
         self.take_over_backups()
     }
 
@@ -279,6 +280,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 .has_pending_writes(skep_engine::tables::prefix::PROCESSES)
         });
         self.overlay.drop_pending();
+        self.offers.clear();
         self.own_work = OwnWork::default();
         self.forget_evaluations();
         if let Leadership::Leading(leading) = former {

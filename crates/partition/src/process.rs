@@ -4,8 +4,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use skep_engine::tables::checkpoint;
 use skep_engine::tables::clock::{self, Setting};
+use skep_engine::tables::{checkpoint, due_time};
 use skep_engine::{Context, Engine, Failed, Failure, Input, Outcome, Subject};
 use skep_protocol::{
     Batch, BatchHeader, CheckpointId, FEATURE_LEVEL_KEY, FeatureLevel, LogEntry, Position, Record,
@@ -18,7 +18,7 @@ use crate::backups::required_before;
 use crate::leader::{InFlight, Leadership, Leading};
 use crate::limits::{
     BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_TIME_MAX, BATCHES_IN_FLIGHT_MAX, DRY_RUNS_HELD_MAX,
-    REQUESTS_HELD_MAX, UNFLUSHED_BYTES_MAX,
+    DUE_RECHECK_MS, REQUESTS_HELD_MAX, UNFLUSHED_BYTES_MAX,
 };
 use crate::own_work::{Own, OwnWork};
 use crate::replica::{Queued, Replica};
@@ -70,7 +70,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     }
 
     fn has_work(&self) -> bool {
-        !self.queue.is_empty() || !self.own_work.is_empty() || self.cuts.is_due(self.now)
+        !self.queue.is_empty()
+            || !self.offers.is_empty()
+            || !self.own_work.is_empty()
+            || self.cuts.is_due(self.now)
     }
 
     pub(crate) fn leading(&mut self) -> &mut Leading {
@@ -98,8 +101,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     fn feed_due(&mut self) -> Result<(), ReplicaError> {
         let now = self.now;
         let time = self.batch_time();
+        let is_unchecked = self.due_recheck_at().is_some_and(|at| at <= now);
         let leading = self.leading();
-        let wanted = leading.due_unknown || leading.due_at.is_some_and(|at| at <= time);
+        let wanted = is_unchecked || leading.due_at.is_some_and(|at| at <= time);
         let is_early = now < leading.next_poll() || self.own_work.is_due();
         if !wanted || is_early || !self.has_room() {
             return Ok(());
@@ -107,10 +111,38 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let due = self.engine.due(&self.overlay, time)?;
         let leading = self.leading();
         leading.due_polled_at = now;
-        leading.due_at = due.next;
+        // A command may leave its entry in place for a further step.
+        leading.due_at = if due.commands.is_empty() {
+            due.next
+        } else {
+            Some(time)
+        };
         leading.due_unknown = false;
         self.own_work.add_due(due.commands);
         Ok(())
+    }
+
+    /// When to look for due commands although no write has asked for it.
+    fn due_recheck_at(&self) -> Option<i64> {
+        let pause = DUE_RECHECK_MS;
+        #[cfg(feature = "testkit")]
+        let pause = self.testkit.due_recheck_ms.unwrap_or(pause);
+        match &self.leadership {
+            Leadership::Leading(leading) if leading.due_unknown => {
+                Some(leading.due_polled_at.saturating_add(pause))
+            }
+            _ => None,
+        }
+    }
+
+    /// Advances the next look for due commands to the earliest time that the current batch stores.
+    fn note_due_times(&mut self) {
+        let writes = self.overlay.batch_writes().iter();
+        let stored = writes.filter(|(_, op)| !matches!(op, Op::Delete));
+        let earliest = stored.filter_map(|(key, _)| due_time(key)).min();
+        let leading = self.leading();
+        leading.due_at = leading.due_at.into_iter().chain(earliest).min();
+        leading.due_unknown = true;
     }
 
     /// Queues bans of process instances that crashed the process, before any command that could
@@ -140,20 +172,20 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             Leadership::Elected { again_at, .. } => return *again_at,
             Leadership::Leading(leading) => leading,
         };
+        let due = leading.due_at.and_then(|at| match leading.clock {
+            Some(Setting::At(time)) => (at <= time).then(|| leading.next_poll()),
+            Some(Setting::Ahead(ahead)) => Some(at.saturating_sub(ahead).max(leading.next_poll())),
+            None => Some(at.max(leading.next_poll())),
+        });
         // Without room, nothing can be done before the next event, which makes room.
-        let due = match leading.due_unknown {
-            _ if !self.has_room() => None,
-            true => Some(leading.next_poll()),
-            false => leading.due_at.and_then(|at| match leading.clock {
-                Some(Setting::At(time)) => (at <= time).then(|| leading.next_poll()),
-                Some(Setting::Ahead(ahead)) => {
-                    Some(at.saturating_sub(ahead).max(leading.next_poll()))
-                }
-                None => Some(at.max(leading.next_poll())),
-            }),
-        };
+        let due = due
+            .into_iter()
+            .chain(self.due_recheck_at())
+            .min()
+            .filter(|_| self.has_room());
         // What is left after a turn in which nothing was proposed.
-        let waiting = (self.has_room() && !self.queue.is_empty()).then_some(self.now);
+        let is_left = !self.queue.is_empty() || !self.offers.is_empty();
+        let waiting = (self.has_room() && is_left).then_some(self.now);
         let counts_on = self.remembered.open_incidents.known().is_none();
         let counting = counts_on.then_some(self.now);
         let cut = self.cuts.wake_at(self.has_room(), self.now);
@@ -237,13 +269,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Builds a batch and proposes it. If it is empty, returns the time that it took.
     fn build_batch(&mut self) -> Result<Duration, ReplicaError> {
         let mut building = self.begin_batch();
-        while building.effects.checkpoint == CheckpointId::NONE
-            && !building.sets_clock
-            && building.commands < BATCH_COMMANDS_MAX
-            && building.took < BATCH_TIME_MAX
-            && building.effects.dry_runs.len() < DRY_RUNS_HELD_MAX
-            && self.overlay.batch_writes().bytes() + building.record_bytes < BATCH_BYTES_MAX
-        {
+        self.serve_waiters(&mut building)?;
+        while self.is_open(&building) {
             if let Some(dry_run) = self.take_dry_run() {
                 let position = building.next_position();
                 let (held, took) = self.run_dry(dry_run, building.time, position)?;
@@ -255,6 +282,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 break;
             }
         }
+        self.serve_waiters(&mut building)?;
         self.crash_marker.clear();
         let is_empty = building.commands > 0 && building.records.is_empty();
         if is_empty && self.only_answers(&building.effects) {
@@ -262,6 +290,26 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         }
         self.propose(building);
         Ok(Duration::ZERO)
+    }
+
+    /// Whether the batch takes another input.
+    fn is_open(&self, building: &Building) -> bool {
+        building.effects.checkpoint == CheckpointId::NONE
+            && !building.sets_clock
+            && building.commands < BATCH_COMMANDS_MAX
+            && building.took < BATCH_TIME_MAX
+            && building.effects.dry_runs.len() < DRY_RUNS_HELD_MAX
+            && self.overlay.batch_writes().bytes() + building.record_bytes < BATCH_BYTES_MAX
+    }
+
+    /// Evaluates the activations that wait for the offered jobs.
+    fn serve_waiters(&mut self, building: &mut Building) -> Result<(), ReplicaError> {
+        while let Some(input) =
+            self.next_waiter(self.is_open(building), &mut building.effects.jobs_available)
+        {
+            self.evaluate(input, building)?;
+        }
+        Ok(())
     }
 
     fn drop_empty(&mut self, building: Building) -> Duration {
@@ -321,10 +369,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             Some(Queued::DryRun(_)) => unreachable!("a dry run is never taken as an input"),
             None => return Ok(None),
         };
-        if matches!(input, Input::Client { .. }) {
-            self.commands_taken += 1;
-        }
         if let Some(submitted) = submitted {
+            self.commands_taken += 1;
             self.metrics.waited(submitted.elapsed());
         }
         Ok(Some(input))
@@ -339,7 +385,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         };
         let request = request_of(&input);
         let begun = Instant::now();
-        let (outcome, writes) = self.evaluate_safely(&input, &context)?;
+        let (mut outcome, writes) = self.evaluate_safely(&input, &context)?;
         let elapsed = begun.elapsed();
         if let Some(command) = input.command() {
             self.metrics.evaluated(command.intent, elapsed);
@@ -347,6 +393,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let took = self.stopwatch.read(elapsed, outcome.records.len());
         let is_own = matches!(input, Input::Internal(_) | Input::Continuation { .. });
         building.took += took;
+        self.note_jobs(&mut outcome);
         self.own_work.took(is_own, took);
         self.own_work.evaluated(outcome.continuations);
         self.overlay.absorb(writes);
@@ -440,7 +487,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             .overlay
             .batch_writes()
             .iter()
-            .map(|(key, op)| (key.clone(), into_wire(op)))
+            .map(|(key, op)| (Bytes::copy_from_slice(key), into_wire(op)))
             .collect();
         building.effects.last_position =
             Position(building.first_position.0 + building.records.len() as i64 - 1);
@@ -467,7 +514,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         leading.sequence = header.sequence;
         leading.position = building.effects.last_position;
         leading.time = building.time;
-        leading.due_unknown = true;
+        self.note_due_times();
         #[allow(unused_mut)]
         let mut effects = building.effects;
         let batch = Batch {

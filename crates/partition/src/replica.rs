@@ -15,7 +15,9 @@ use crate::consensus::{ConsensusEvent, Unproposed};
 use crate::crash_marker::{CrashMarker, NoCrashMarker};
 use crate::cuts::Cuts;
 use crate::feature_level::read_supported;
+use crate::job_offers::Offer;
 use crate::job_types::JobTypeNames;
+use crate::job_waiters::JobWaiters;
 use crate::leader::{Leadership, Lost};
 use crate::limits::{
     ENVELOPES_WAITING_MAX, EPOCH_RETRY_MS, LAYER_AGE_MS_MAX, LAYER_BYTES_MAX, REPLAY_BYTES_MAX,
@@ -65,7 +67,7 @@ pub(crate) enum Queued {
     /// An input.
     Input {
         input: Input,
-        /// When a client's command was received.
+        /// When a client's command was received; `None` unless the inbox still counts it.
         submitted: Option<Instant>,
     },
     /// A command that is only tried.
@@ -100,6 +102,9 @@ pub struct Replica<C, E> {
     pub(crate) queue: VecDeque<Queued>,
     /// The partition's own work.
     pub(crate) own_work: OwnWork,
+    pub(crate) job_waiters: Option<Arc<JobWaiters>>,
+    /// Job types whose waiters are still to be served.
+    pub(crate) offers: Vec<Offer>,
     pub(crate) stopwatch: Stopwatch,
     /// Number of client commands taken from the queue since the caller last asked.
     pub(crate) commands_taken: usize,
@@ -159,6 +164,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             leadership: Leadership::Follower,
             queue: VecDeque::new(),
             own_work: OwnWork::default(),
+            job_waiters: None,
+            offers: Vec::new(),
             stopwatch: Stopwatch::default(),
             commands_taken: 0,
             records_written: 0,
@@ -308,9 +315,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             match queued {
                 Queued::Input {
                     input: Input::Client { request, .. },
-                    ..
+                    submitted,
                 } => {
-                    self.commands_taken += 1;
+                    self.commands_taken += usize::from(submitted.is_some());
                     if let Some(request) = request {
                         self.effects.refuse(request, refusal.clone());
                     }
@@ -514,6 +521,8 @@ pub mod testkit {
         pub cut_after_envelope: bool,
         /// What comes from a partition without cuts is taken as if it had one.
         pub cut_unmarked: bool,
+        /// A new leader trusts which job types its earlier epochs had drained.
+        pub drained_kept: bool,
     }
 
     /// A batch with the inputs that it was evaluated from.
@@ -546,6 +555,8 @@ pub mod testkit {
         pub evaluated: Option<Vec<Evaluated>>,
         /// Likewise, the batches that were not proposed.
         pub empty: Vec<EmptyBatch>,
+        /// Replaces [`crate::limits::DUE_RECHECK_MS`].
+        pub due_recheck_ms: Option<i64>,
     }
 }
 
@@ -554,5 +565,10 @@ impl<C, E> Replica<C, E> {
     /// The simulator's hooks.
     pub fn testkit(&mut self) -> &mut testkit::Testkit {
         &mut self.testkit
+    }
+
+    /// Whether it leads, and has applied all its batches.
+    pub fn is_idle_leader(&self) -> bool {
+        matches!(&self.leadership, Leadership::Leading(leading) if leading.in_flight.is_empty())
     }
 }

@@ -1,9 +1,12 @@
 //! Messages between nodes (docs/internals/formats/node-message.md).
 
 mod features;
+mod job_wait;
+mod status;
 
 use prost::Message as _;
 
+pub use self::job_wait::{JobWait, JobsFound};
 use crate::command::{generation, put_generation};
 use crate::preview::Preview;
 use crate::wire::{Reader, put_bytes, put_i64, put_text, put_varint};
@@ -31,6 +34,8 @@ pub enum NodeMessage {
         /// The job type.
         job_type: String,
     },
+    /// The sender withdraws its [`NodeRequest::AwaitJobs`] with this id, which is still answered.
+    WithdrawWait(u64),
 }
 
 /// Status of a node.
@@ -135,6 +140,9 @@ pub enum NodeRequest {
         /// The command.
         command: Command,
     },
+    /// Activate jobs on any partition that the node leads, as soon as there are some. The sender
+    /// chooses the id.
+    AwaitJobs(u64, JobWait),
 }
 
 /// A replica's steps for a backup.
@@ -183,6 +191,8 @@ pub enum NodeAnswer {
     Searched(Vec<u8>),
     /// What a command would do.
     Previewed(Preview),
+    /// The end of a wait for jobs.
+    Jobs(JobsFound),
     /// The request was refused, for this reason.
     Refusal(NodeRefusal, String),
 }
@@ -308,6 +318,11 @@ impl NodeMessage {
                 put_text(&mut out, job_type);
                 out
             }
+            NodeMessage::WithdrawWait(id) => {
+                let mut out = begin(4);
+                put_varint(&mut out, *id);
+                out
+            }
         }
     }
 
@@ -324,103 +339,10 @@ impl NodeMessage {
                 partition: partition(reader)?,
                 job_type: text(reader, "job type")?,
             },
+            4 => NodeMessage::WithdrawWait(reader.varint("wait id")?),
             kind => return Err(unknown("node message kind", kind)),
         };
         all_read(reader, message)
-    }
-}
-
-impl NodeStatus {
-    fn encode(&self, out: &mut Vec<u8>) {
-        put_text(out, &self.host);
-        put_varint(out, u64::from(self.port));
-        put_text(out, &self.version);
-        put_varint(out, self.replicas.len() as u64);
-        for replica in &self.replicas {
-            put_varint(out, u64::from(replica.partition.0));
-            out.push(replica.role as u8);
-            put_varint(out, replica.epoch.0);
-        }
-        put_varint(out, self.addresses.len() as u64);
-        for address in &self.addresses {
-            put_text(out, address);
-        }
-        features::encode(self.features, self.exporters.len(), out);
-        for exporter in &self.exporters {
-            put_varint(out, u64::from(exporter.partition.0));
-            put_text(out, &exporter.exporter);
-            put_varint(out, exporter.next.0);
-            put_varint(out, exporter.epoch.0);
-            put_varint(out, exporter.sequence.0);
-            put_i64(out, exporter.position.0);
-        }
-        // Release 0.1.0 refuses bytes that it does not know.
-        if self.message_partitions > 0 {
-            put_varint(out, u64::from(self.message_partitions));
-        }
-    }
-
-    fn decode(reader: &mut Reader<'_>) -> Result<NodeStatus, DecodeError> {
-        let host = text(reader, "host")?;
-        let port = u16::try_from(reader.varint("port")?)
-            .map_err(|_| DecodeError::invalid("port", "it exceeds 16 bits"))?;
-        let version = text(reader, "version")?;
-        // A count that is too high fails when the bytes run out.
-        let replicas = (0..reader.varint("replicas")?)
-            .map(|_| ReplicaStatus::decode(reader))
-            .collect::<Result<_, _>>()?;
-        let addresses = (0..reader.varint("addresses")?)
-            .map(|_| text(reader, "address"))
-            .collect::<Result<_, _>>()?;
-        let (features, exporters) = features::decode(reader)?;
-        let exporters = (0..exporters)
-            .map(|_| ExporterStatus::decode(reader))
-            .collect::<Result<_, _>>()?;
-        let message_partitions = match reader.is_empty() {
-            true => 0,
-            false => match partition(reader)?.0 {
-                0 => return Err(DecodeError::invalid("partitions for messages", "none")),
-                count => count,
-            },
-        };
-        Ok(NodeStatus {
-            host,
-            port,
-            version,
-            replicas,
-            addresses,
-            exporters,
-            message_partitions,
-            features,
-        })
-    }
-}
-
-impl ExporterStatus {
-    fn decode(reader: &mut Reader<'_>) -> Result<ExporterStatus, DecodeError> {
-        Ok(ExporterStatus {
-            partition: partition(reader)?,
-            exporter: text(reader, "exporter")?,
-            next: Index(reader.varint("exporter's next entry")?),
-            epoch: Epoch(reader.varint("exporter's epoch")?),
-            sequence: Sequence(reader.varint("exporter's sequence")?),
-            position: Position(reader.i64("exporter's position")?),
-        })
-    }
-}
-
-impl ReplicaStatus {
-    fn decode(reader: &mut Reader<'_>) -> Result<ReplicaStatus, DecodeError> {
-        Ok(ReplicaStatus {
-            partition: partition(reader)?,
-            role: match reader.u8("role")? {
-                0 => ReplicaRole::Follower,
-                1 => ReplicaRole::Leader,
-                2 => ReplicaRole::Inactive,
-                code => return Err(unknown("role", code)),
-            },
-            epoch: Epoch(reader.varint("epoch")?),
-        })
     }
 }
 
@@ -450,6 +372,12 @@ impl NodeRequest {
             }
             NodeRequest::DryRun { partition, command } => {
                 return encode_dry_run(*partition, command);
+            }
+            NodeRequest::AwaitJobs(id, wait) => {
+                let mut out = begin(8);
+                put_varint(&mut out, *id);
+                wait.encode(&mut out);
+                return out;
             }
             NodeRequest::LatestCheckpoint(partition) => (1, partition),
             NodeRequest::KnownBackups(partition) => (2, partition),
@@ -512,6 +440,7 @@ impl NodeRequest {
                 partition: partition(reader)?,
                 command: command(reader)?,
             },
+            8 => NodeRequest::AwaitJobs(reader.varint("wait id")?, JobWait::decode(reader)?),
             kind => return Err(unknown("node request kind", kind)),
         };
         all_read(reader, request)
@@ -555,6 +484,11 @@ impl NodeAnswer {
                 let mut out = begin(4);
                 out.push(*refusal as u8);
                 put_text(&mut out, reason);
+                out
+            }
+            NodeAnswer::Jobs(found) => {
+                let mut out = begin(11);
+                found.encode(&mut out);
                 out
             }
             NodeAnswer::Done => begin(5),
@@ -622,6 +556,7 @@ impl NodeAnswer {
                 let preview = preview.map_err(|error| DecodeError::invalid("preview", error))?;
                 NodeAnswer::Previewed(preview)
             }
+            11 => NodeAnswer::Jobs(JobsFound::decode(reader)?),
             kind => return Err(unknown("node answer kind", kind)),
         };
         all_read(reader, answer)

@@ -5,6 +5,7 @@
 //! is published again while an instance waits for it.
 
 mod newer;
+mod waiters;
 
 use std::collections::BTreeMap;
 
@@ -151,13 +152,18 @@ impl World {
     }
 
     fn ask_after(&mut self, lag: i64, partition: usize, command: Command, asked: Asked) {
+        let request = self.begin_request(asked);
+        self.schedule(lag, Step::Command(partition, command, request));
+    }
+
+    fn begin_request(&mut self, asked: Asked) -> RequestId {
         self.clients.requests += 1;
         let request = RequestId {
             gateway: self.clients.gateway,
             request: self.clients.requests,
         };
         self.clients.waiting.insert(request, asked);
-        self.schedule(lag, Step::Command(partition, command, request));
+        request
     }
 
     /// Sends a client's command.
@@ -472,6 +478,7 @@ impl World {
 
     fn round(&mut self) -> Check {
         self.schedule(ROUND_MS, Step::Client(Action::Round));
+        self.park_waiters();
         let redeploys = self.clients.arriving && self.random.chance(3);
         if !self.clients.deployed && self.clients.arriving || redeploys {
             self.deploy();

@@ -67,8 +67,13 @@ pub fn replay_line(settings: &Settings) -> String {
         .map_or(String::new(), |plant| format!(" --plant {}", plant.name()));
     let cluster = settings.cluster.map_or("", |_| " --cluster");
     let newer = if settings.has_newer { " --newer" } else { "" };
+    let waiters = if settings.has_waiters {
+        " --waiters"
+    } else {
+        ""
+    };
     format!(
-        "cargo run --release -p skep-sim --{cluster}{newer} --seed {}{plant}",
+        "cargo run --release -p skep-sim --{cluster}{newer}{waiters} --seed {}{plant}",
         settings.seed
     )
 }

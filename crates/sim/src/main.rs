@@ -37,6 +37,10 @@ struct Arguments {
     #[arg(long)]
     newer: bool,
 
+    /// Let activations wait at the nodes
+    #[arg(long)]
+    waiters: bool,
+
     /// Simulate the pacing of background work instead of a cluster
     #[arg(long, conflicts_with_all = ["cluster", "hours"])]
     pacing: bool,
@@ -140,6 +144,7 @@ fn main() -> ExitCode {
             true => settings.with_newer(),
             false => settings,
         };
+        let settings = settings.with_waiters_if(arguments.waiters);
         let report = run(&settings);
         seeds += 1;
         if arguments.verbose {

@@ -6,7 +6,10 @@ use std::time::Duration;
 
 use skep_backup::WriteNotes;
 use skep_engine::{Rules, TimeZone};
-use skep_partition::{Event, LocalPosition, Refusal, Replica, ReplicaConfig, ReplicaError, Role};
+use skep_partition::limits::DUE_POLL_MS;
+use skep_partition::{
+    Event, JobWaiters, LocalPosition, Refusal, Replica, ReplicaConfig, ReplicaError, Role,
+};
 use skep_protocol::{Envelope, EnvelopeBody, Index, NodeId, PartitionId, RecordValue};
 use skep_raft::LogReader;
 use skep_state::{FlushTicket, MemoryStore};
@@ -50,6 +53,8 @@ pub struct Host {
     pub store: MemoryStore,
     /// The replica, while the node runs.
     pub replica: Option<SimReplica>,
+    /// The activations that wait at its node.
+    pub waiters: Arc<JobWaiters>,
     /// Number of its starts. Events for an earlier run are dropped.
     pub life: u64,
     /// The term in which it was notified that it leads; 0 if it was not.
@@ -104,6 +109,7 @@ impl Host {
         Host {
             store,
             replica: None,
+            waiters: Arc::default(),
             life: 0,
             told_term: 0,
             notify_at: 0,
@@ -201,6 +207,7 @@ impl World {
         if writes_back {
             replica.write_back();
         }
+        self.check_drained(place)?;
         self.harvest(place)
     }
 
@@ -483,6 +490,7 @@ impl World {
         }
         self.note(|| format!("node {node} starts"));
         self.nodes[node].up = true;
+        let waiters = self.settings.has_waiters.then(Arc::<JobWaiters>::default);
         let mut stored = Vec::new();
         for partition in 0..self.partitions.len() {
             let place = Place { partition, node };
@@ -512,10 +520,18 @@ impl World {
             )
             .map_err(|error| stopped(place, &error))?;
             replica.testkit().evaluated = Some(Vec::new());
+            if let Some(waiters) = &waiters {
+                host.waiters = Arc::clone(waiters);
+                replica.set_job_waiters(Arc::clone(waiters));
+            } else {
+                // The known seeds reach their coverage marks only on this schedule.
+                replica.testkit().due_recheck_ms = Some(DUE_POLL_MS);
+            }
             let faults = &mut replica.testkit().faults;
             faults.fence_off = plant == Some(Plant::FenceOff);
             faults.answer_early = plant == Some(Plant::AnswerEarly);
             faults.empty_batch_early = plant == Some(Plant::EmptyBatchEarly);
+            faults.drained_kept = plant == Some(Plant::DrainedKept);
             faults.outdated_cut = plant == Some(Plant::OutdatedCut);
             faults.cut_after_envelope = plant == Some(Plant::CutAfterEnvelope);
             faults.cut_unmarked = plant == Some(Plant::CutUnmarked);

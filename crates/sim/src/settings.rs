@@ -19,6 +19,8 @@ pub enum Plant {
     AnswerEarly,
     /// The answers of an empty batch do not wait for the batches before it.
     EmptyBatchEarly,
+    /// A new leader trusts which job types its earlier epochs had drained.
+    DrainedKept,
     /// Some written keys are missing in the list for the next backup.
     UnnotedWrites,
     /// An index leaves out the first batch of each epoch.
@@ -120,13 +122,14 @@ impl Plant {
     }
 
     /// All planted bugs.
-    pub const ALL: [Plant; 43] = [
+    pub const ALL: [Plant; 44] = [
         Plant::FenceOff,
         Plant::SyncOff,
         Plant::ManifestFirst,
         Plant::UntaggedAcknowledgement,
         Plant::AnswerEarly,
         Plant::EmptyBatchEarly,
+        Plant::DrainedKept,
         Plant::UnnotedWrites,
         Plant::IndexGap,
         Plant::OutdatedCut,
@@ -175,6 +178,7 @@ impl Plant {
             Plant::UntaggedAcknowledgement => "untagged-acknowledgement",
             Plant::AnswerEarly => "answer-early",
             Plant::EmptyBatchEarly => "empty-batch-early",
+            Plant::DrainedKept => "drained-kept",
             Plant::UnnotedWrites => "unnoted-writes",
             Plant::IndexGap => "index-gap",
             Plant::OutdatedCut => "outdated-cut",
@@ -388,6 +392,8 @@ pub struct Settings {
     pub goes_back: bool,
     /// Whether there are processes with what came since Zeebe 8.7, too.
     pub has_newer: bool,
+    /// Whether activations wait at the nodes.
+    pub has_waiters: bool,
     /// Bytes of padding in variables, so that a state consists of several chunks.
     pub padding: usize,
     /// The planted bug.
@@ -477,6 +483,7 @@ impl Settings {
             journal,
             is_encrypted,
             has_newer: false,
+            has_waiters: plant == Some(Plant::DrainedKept),
             padding: if random.chance(100) { 30_000 } else { 0 },
             plant,
             restored_max: 2,
@@ -539,6 +546,7 @@ impl Settings {
             journal,
             is_encrypted,
             has_newer: false,
+            has_waiters: plant == Some(Plant::DrainedKept),
             padding,
             plant,
             restored_max: usize::from(random.chance(200)),
@@ -569,6 +577,13 @@ impl Settings {
             has_newer: true,
             ..self
         }
+    }
+
+    /// The same, with activations that wait at the nodes if `has_waiters`.
+    #[must_use]
+    pub fn with_waiters_if(mut self, has_waiters: bool) -> Settings {
+        self.has_waiters |= has_waiters;
+        self
     }
 
     /// Short runs with hardly any fault but stale quorums, which are too rare otherwise.

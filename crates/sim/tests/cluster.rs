@@ -15,7 +15,7 @@ fn seeds_of_clusters_that_once_found_a_bug_find_nothing() {
 
 #[test]
 fn seeds_of_clusters_find_nothing() {
-    support::many(40, settings);
+    support::many(40, |seed| settings(seed).with_waiters_if(seed % 4 == 0));
 }
 
 #[test]

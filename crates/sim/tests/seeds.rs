@@ -15,7 +15,7 @@ fn seeds_that_once_found_a_bug_find_nothing() {
 
 #[test]
 fn seeds_find_nothing() {
-    support::many(16, settings);
+    support::many(16, |seed| settings(seed).with_waiters_if(seed % 2 == 0));
 }
 
 #[test]

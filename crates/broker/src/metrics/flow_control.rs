@@ -28,6 +28,7 @@ pub(crate) struct FlowMetrics {
     limit: Family<OfPartition, Gauge>,
     write_rate: Family<OfPartition, Gauge>,
     write_rate_max: Family<OfPartition, Gauge>,
+    pub waiting_activations: Gauge,
 }
 
 impl FlowMetrics {
@@ -49,6 +50,11 @@ impl FlowMetrics {
                 r,
                 "zeebe_backpressure_inflight_requests_count",
                 "Commands of clients that were accepted and are not answered yet",
+            ),
+            waiting_activations: register(
+                r,
+                "skep_waiting_activations",
+                "Requests of long polls and job streams that wait at this broker",
             ),
             limit: register(
                 r,

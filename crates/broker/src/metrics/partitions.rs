@@ -142,6 +142,9 @@ impl PartitionMetrics {
         self.open_incidents.clear();
         self.timings.set(partitions.iter());
         self.replication.set(partitions.iter());
+        self.flow
+            .waiting_activations
+            .set(local.job_waiters.waiting() as i64);
         for one in partitions.iter() {
             let partition = one.id.0;
             self.flow.set(one, &local.requests);

@@ -102,6 +102,13 @@ impl RequestStats {
         }
     }
 
+    /// Counts an answered command whose partition was not known when it was sent.
+    pub fn answered(&self, partition: PartitionId, intent: Intent, took: std::time::Duration) {
+        if let Some(kind) = self.begin(partition, intent).kind.take() {
+            kind.answered.observe(took);
+        }
+    }
+
     /// All counts, without combinations that never occurred.
     pub fn seen(&self) -> Vec<RequestsSeen> {
         let mut seen = Vec::new();

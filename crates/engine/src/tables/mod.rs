@@ -316,6 +316,19 @@ pub(crate) fn entries_with_prefix<N, V: Message + Default>(
     Ok(found)
 }
 
+/// The time at which storing this key may make a command due; `None` for most keys.
+pub fn due_time(key: &[u8]) -> Option<i64> {
+    match *key.first()? {
+        prefix::TIMER_DUE_DATES
+        | prefix::JOB_DEADLINES
+        | prefix::JOB_BACK_OFFS
+        | prefix::MESSAGE_DEADLINES
+        | prefix::DOCUMENT_DEADLINES => Some(KeyReader::new(key).i64()),
+        prefix::PURGE => Some(i64::MIN),
+        _ => None,
+    }
+}
+
 /// Due entries of a table whose keys start with a time: at most `limit` entries up to `now`, and
 /// the time of the next one.
 pub(crate) fn due_entries<N>(

@@ -27,6 +27,17 @@ pub struct Activated {
 }
 
 impl Activated {
+    /// Takes charge of the jobs that a partition has activated, and fills in their secrets.
+    pub async fn new(gateway: Arc<Gateway>, batch: JobBatch) -> Activated {
+        let mut activated = Activated { gateway, batch };
+        let mut jobs = activated.batch.jobs.iter().flat_map(|one| &one.job);
+        if jobs.any(|job| !job.secret_references.is_empty()) {
+            // Boxed, because it is large and rare.
+            Box::pin(secrets::fill(&activated.gateway, &mut activated.batch)).await;
+        }
+        activated
+    }
+
     /// Takes the jobs: the caller then has to deliver or return them.
     pub fn take(mut self) -> JobBatch {
         std::mem::take(&mut self.batch)
@@ -82,10 +93,10 @@ pub async fn activate_on(
     let executing = Arc::clone(gateway);
     tokio::spawn(async move {
         let answer = executing.brokers.execute(partition, &command).await;
-        let mut result = activated(Arc::clone(&executing), answer);
-        if let Ok(activated) = &mut result {
-            secrets::fill(&executing, &mut activated.batch).await;
-        }
+        let result = match batch_of(answer) {
+            Ok(batch) => Ok(Activated::new(executing, batch).await),
+            Err(error) => Err(error),
+        };
         // If the caller has left, the result is dropped here, which returns the jobs.
         let _ = teller.send(result);
     });
@@ -98,10 +109,7 @@ pub async fn activate_on(
     }
 }
 
-fn activated(
-    gateway: Arc<Gateway>,
-    answer: Result<ResponseResult, BrokerError>,
-) -> Result<Activated, NotActivated> {
+fn batch_of(answer: Result<ResponseResult, BrokerError>) -> Result<JobBatch, NotActivated> {
     let event = answer
         .map_err(|error| match error {
             BrokerError::FeatureLevel { .. } => NotActivated::Failed(error.into()),
@@ -112,7 +120,7 @@ fn activated(
             NotActivated::Failed(Failure::Rejected { intent, rejection })
         })?;
     match event.value {
-        RecordValue::JobBatch(batch) => Ok(Activated { gateway, batch }),
+        RecordValue::JobBatch(batch) => Ok(batch),
         _ => Err(NotActivated::Failed(Failure::unexpected_answer(
             "ACTIVATE", &event,
         ))),

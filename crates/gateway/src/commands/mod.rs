@@ -30,6 +30,7 @@ pub mod restoration;
 pub mod signals;
 pub mod user_tasks;
 pub mod variables;
+pub mod waits;
 
 use std::convert::Infallible;
 use std::fmt::Display;
@@ -44,6 +45,7 @@ pub use self::activation::{Activated, NotActivated, activate_on};
 use crate::actor;
 use crate::brokers::Brokers;
 use crate::config::GatewayConfig;
+use crate::coverage::Coverage;
 use crate::documents;
 use crate::failure::Failure;
 use crate::job_streams::JobStreams;
@@ -61,6 +63,7 @@ pub struct Gateway {
     /// Chooses the partition for the next new instance or signal.
     pub creations: RoundRobin,
     pub polls: Arc<LongPolling>,
+    pub coverage: Arc<Coverage>,
     pub streams: JobStreams,
     /// Becomes true when the server has to stop.
     pub stop: watch::Sender<bool>,
@@ -98,11 +101,14 @@ impl Gateway {
         let polls = Arc::new(LongPolling::new(config.long_polling.clone()));
         let mut news = JoinSet::new();
         news.spawn(Arc::clone(&polls).follow(brokers.jobs_available()));
+        let coverage = Arc::<Coverage>::default();
+        news.spawn(Arc::clone(&coverage).follow(Arc::clone(&brokers), brokers.jobs_available()));
         let gateway = Gateway {
             brokers,
             config,
             creations: RoundRobin::default(),
             polls,
+            coverage,
             streams: JobStreams::default(),
             stop: watch::Sender::new(false),
             _news: news,

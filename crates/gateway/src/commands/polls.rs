@@ -1,7 +1,10 @@
 //! Activates jobs for polling clients: asks the partitions, delivers the jobs, and returns those
 //! that the client did not take.
 //!
-//! Each request has its own task, which outlives the request if the client leaves.
+//! A long poll waits at the brokers if it can, and otherwise in the gateway for announcements.
+
+mod at_brokers;
+mod deliveries;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,10 +12,12 @@ use std::time::Duration;
 use futures::{StreamExt, stream};
 use skep_protocol::values::{ActivatedJob, Job, JobBatch};
 use skep_protocol::{Command, JobIntent, Key, PartitionId};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 use tracing::{debug, warn};
 
+pub use self::deliveries::Deliveries;
+use self::deliveries::{Message, send};
 use super::{Gateway, NotActivated, activate_on, check_name, jobs};
 use crate::brokers::BrokerError;
 use crate::failure::Failure;
@@ -32,17 +37,6 @@ pub trait ClientJob: Send + 'static {
     fn undelivered(&self) -> Undelivered;
 }
 
-/// Jobs for a client that fit into one message.
-#[derive(Debug)]
-pub struct Delivery<J> {
-    pub jobs: Vec<J>,
-    /// To be told when the client has taken the jobs. They are returned if this is dropped.
-    pub taken: oneshot::Sender<()>,
-}
-
-/// The jobs for a client, and why there will be no more. Dropping it ends the request.
-pub type Deliveries<J> = mpsc::Receiver<Result<Delivery<J>, Failure>>;
-
 /// Starts to activate jobs. Waits for some for `request_timeout` milliseconds, of which 0 means the
 /// gateway's default and less not at all, and at most for as long as the client itself.
 pub fn activate<J: ClientJob>(
@@ -52,7 +46,7 @@ pub fn activate<J: ClientJob>(
     client_timeout: Option<Duration>,
 ) -> Result<Deliveries<J>, Failure> {
     check_name("job type", &wanted.job_type)?;
-    let (out, deliveries) = mpsc::channel(1);
+    let (out, messages) = mpsc::channel(1);
     let poll = Poll {
         gateway: Arc::clone(gateway),
         line: line(&wanted.job_type, wanted.with_lease).into_owned(),
@@ -60,8 +54,10 @@ pub fn activate<J: ClientJob>(
         wait_until: wait_until(gateway, request_timeout, client_timeout),
         out,
     };
-    tokio::spawn(poll.run());
-    Ok(deliveries)
+    Ok(Deliveries {
+        messages,
+        poll: Some(Box::pin(poll.run())),
+    })
 }
 
 /// How long a request waits for jobs; `None` if it does not wait.
@@ -95,7 +91,7 @@ struct Poll<J> {
     /// What the client wants, without jobs.
     wanted: JobBatch,
     wait_until: Option<Instant>,
-    out: mpsc::Sender<Result<Delivery<J>, Failure>>,
+    out: mpsc::Sender<Message<J>>,
 }
 
 /// A job that has to be returned to its partition.
@@ -127,9 +123,16 @@ enum Broken {
 
 impl<J: ClientJob> Poll<J> {
     async fn run(self) {
-        let first = self.gateway.polls.arrive(&self.line);
-        let end = self.poll(first).await;
-        self.gateway.polls.leave(&self.line);
+        let end = match self.wait_at_brokers().await {
+            Ok(false) => {
+                let first = self.gateway.polls.arrive(&self.line);
+                // The rare paths are boxed, so that the future of every poll is small.
+                let end = Box::pin(self.poll(first)).await;
+                self.gateway.polls.leave(&self.line);
+                end
+            }
+            end => end.map(drop),
+        };
         if let Err(Broken::Failed(failure)) = end {
             // This fails only if the client has left, which then needs no answer.
             let _ = self.out.send(Err(failure)).await;
@@ -193,10 +196,19 @@ impl<J: ClientJob> Poll<J> {
     /// Asks every partition with a leader once, in turn, until there are as many jobs as wanted.
     async fn pass(&self, start: u32) -> Result<Found, Broken> {
         let topology = self.gateway.brokers.topology();
+        self.ask_in_turn(routing::led(&topology, start).collect(), 0)
+            .await
+    }
+
+    /// The same for some partitions, after `delivered` jobs.
+    async fn ask_in_turn(
+        &self,
+        partitions: Vec<PartitionId>,
+        mut delivered: i32,
+    ) -> Result<Found, Broken> {
         let wanted = self.wanted.max_jobs_to_activate;
-        let mut delivered = 0;
         let mut exhausted = false;
-        for partition in routing::led(&topology, start) {
+        for partition in partitions {
             match self.ask_partition(partition, wanted, &mut delivered).await {
                 Ok(()) => {}
                 Err(Unanswered::Broken(broken)) => return Err(broken),
@@ -277,7 +289,7 @@ impl<J: ClientJob> Poll<J> {
         while let Some(jobs) = messages.next() {
             let sent: Vec<Undelivered> = jobs.iter().map(J::undelivered).collect();
             let count = sent.len() as i32;
-            if !self.send(jobs).await {
+            if !send(&self.out, jobs).await {
                 let rest = messages.flatten().map(|job| job.undelivered());
                 let jobs = sent.into_iter().chain(rest).collect();
                 hand_back(&self.gateway, jobs, NOT_TAKEN, Duration::ZERO).await;
@@ -286,13 +298,6 @@ impl<J: ClientJob> Poll<J> {
             delivered += count;
         }
         Ok(delivered)
-    }
-
-    /// Sends a message. Returns whether the client took it.
-    async fn send(&self, jobs: Vec<J>) -> bool {
-        let (taken, was_taken) = oneshot::channel();
-        let delivery = Delivery { jobs, taken };
-        self.out.send(Ok(delivery)).await.is_ok() && was_taken.await.is_ok()
     }
 }
 

@@ -42,7 +42,6 @@ pub fn activate(
 
 /// The stream of responses to a client. A message counts as delivered once the transport has taken
 /// it.
-#[derive(Debug)]
 pub struct JobStream {
     messages: Deliveries<ActivatedJob>,
 }

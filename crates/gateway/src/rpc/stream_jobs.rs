@@ -5,6 +5,9 @@
 //! have room for, and no more: the other jobs stay there for polling clients. If a partition
 //! rejects the request, the streams end with its reason. Jobs that existed before a stream was
 //! opened are left to polling clients too.
+//!
+//! While there is no backlog, up to half of the room is lent to activations that wait at the brokers,
+//! and get new jobs in the batch that creates them.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
@@ -15,6 +18,7 @@ use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, Stream, StreamExt, stream};
 use prost::Message as _;
+use skep_protocol::node_message::JobWait;
 use skep_protocol::values::JobBatch;
 use skep_protocol::{Command, JobIntent, Key, PartitionId};
 use tokio::sync::broadcast::error::RecvError;
@@ -26,11 +30,13 @@ use tracing::{debug, warn};
 use super::check_tenant;
 use crate::brokers::JobsAvailable;
 use crate::commands::polls::{ClientJob, hand_back, too_large};
+use crate::commands::waits::Waits;
 use crate::commands::{Activated, Gateway, NotActivated, activate_on, check_name, jobs};
 use crate::failure::Failure;
 use crate::job_streams::{Item, Registration};
 use crate::limits::{
     HAND_BACK_PARALLEL_MAX, OVERSIZE_JOB_PAUSE, STREAM_BATCH_JOBS_MAX, STREAM_RETRY_PAUSE,
+    STREAM_WAITS_PER_BROKER,
 };
 use crate::proto::{ActivatedJob, StreamActivatedJobsRequest};
 use crate::routing;
@@ -136,6 +142,9 @@ struct Pusher {
     /// Partitions with a request in progress, and the number of jobs requested.
     asked: BTreeMap<PartitionId, usize>,
     answers: FuturesUnordered<BoxFuture<'static, (PartitionId, Answer)>>,
+    waits: Waits,
+    /// After a wait has failed, no new one begins before this time.
+    waits_resume: Instant,
 }
 
 type Answer = Result<Activated, NotActivated>;
@@ -150,6 +159,8 @@ impl Pusher {
             paused: BTreeMap::new(),
             asked: BTreeMap::new(),
             answers: FuturesUnordered::new(),
+            waits: Waits::default(),
+            waits_resume: Instant::now(),
         }
     }
 
@@ -165,7 +176,8 @@ impl Pusher {
         let mut stopped = self.gateway.stop.subscribe();
         while let Some(room) = self.gateway.streams.room(&self.registration) {
             let now = Instant::now();
-            self.ask_those_that_wait(room, now);
+            self.ask_those_that_wait(room.saturating_sub(self.waits.reserved()), now);
+            self.wait_at_brokers(room, now);
             let again = self.next_pause_end(now);
             tokio::select! {
                 received = news.recv() => {
@@ -174,6 +186,11 @@ impl Pusher {
                     }
                 }
                 Some((partition, answer)) = self.answers.next() => self.answered(partition, answer)?,
+                waited = self.waits.next() => match waited {
+                    // The jobs that it has left are announced.
+                    Some((activated, _)) => self.deliver(activated.take()),
+                    None => self.waits_resume = Instant::now() + STREAM_RETRY_PAUSE,
+                },
                 () = self.room.notified() => {}
                 () = sleep_until(again.unwrap_or_else(Instant::now)), if again.is_some() => {}
                 // An error means that the gateway is gone, which is a stop as well.
@@ -255,9 +272,39 @@ impl Pusher {
         }
     }
 
-    fn ask(&mut self, partition: PartitionId, wanted: usize) {
+    /// Keeps activations waiting at each leading broker, as far as there is room.
+    fn wait_at_brokers(&mut self, room: usize, now: Instant) {
+        let reserved = self.waits.reserved();
+        if reserved > room || (reserved == room && !self.waiting.is_empty()) {
+            // Clients have left, or announced jobs need the room.
+            return self.waits.withdraw_except(&[]);
+        }
+        let brokers = &self.gateway.brokers;
+        if !self.waiting.is_empty() || now < self.waits_resume || brokers.job_waits().is_none() {
+            return;
+        }
+        let topology = brokers.topology();
+        let nodes = topology.leader_nodes();
+        self.waits.withdraw_except(nodes);
+        let lent = room.saturating_sub(self.asked.values().sum()) / 2;
+        for count in 0..STREAM_WAITS_PER_BROKER {
+            for node in nodes {
+                let share =
+                    (lent / nodes.len() / STREAM_WAITS_PER_BROKER).clamp(1, STREAM_BATCH_JOBS_MAX);
+                if self.waits.count_at(*node) == count && self.waits.reserved() + share <= lent {
+                    let wait = JobWait {
+                        wanted: self.activation(share),
+                        only_new: true,
+                    };
+                    self.waits.add(&self.gateway, *node, wait);
+                }
+            }
+        }
+    }
+
+    fn activation(&self, wanted: usize) -> JobBatch {
         let asked = &self.registration;
-        let batch = JobBatch {
+        JobBatch {
             job_type: asked.job_type.clone(),
             worker: asked.worker.clone(),
             timeout: asked.timeout,
@@ -265,7 +312,11 @@ impl Pusher {
             fetch_variables: asked.fetch_variables.clone(),
             with_lease: asked.with_lease,
             ..JobBatch::default()
-        };
+        }
+    }
+
+    fn ask(&mut self, partition: PartitionId, wanted: usize) {
+        let batch = self.activation(wanted);
         self.waiting.retain(|one| *one != partition);
         self.asked.insert(partition, wanted);
         let gateway = Arc::clone(&self.gateway);

@@ -9,6 +9,7 @@ mod dry_runs;
 mod empty_batches;
 mod feature_level;
 mod followers;
+mod job_waiters;
 mod key_floor;
 mod refused;
 mod replaced;

@@ -159,3 +159,30 @@ fn clock_is_set_only_where_that_is_allowed_and_to_a_real_time() {
         assert_eq!(refused.rejection_type, RejectionType::InvalidArgument);
     }
 }
+
+#[test]
+fn batch_wakes_its_replica_early_only_for_what_it_makes_due() {
+    let mut place = locked_job();
+    place.create();
+    assert_eq!(
+        place.replica.wake_in(),
+        Some(skep_partition::limits::DUE_RECHECK_MS)
+    );
+    let brief = values::JobBatch {
+        job_type: "work".into(),
+        timeout: 70,
+        max_jobs_to_activate: 1,
+        ..Default::default()
+    };
+    place
+        .ask(Command::new(
+            Key::NONE,
+            skep_protocol::JobBatchIntent::Activate,
+            brief,
+        ))
+        .unwrap();
+    assert_eq!(place.replica.wake_in(), Some(70));
+    place.now += 70;
+    place.settle();
+    assert_eq!(place.activate().len(), 1);
+}

@@ -160,6 +160,29 @@ fn everything_comes_back_as_it_was() {
 }
 
 #[test]
+fn waits_for_jobs_have_these_bytes() {
+    let wait = JobWait {
+        wanted: values::JobBatch::default(),
+        only_new: true,
+    };
+    let (request, bytes) = (NodeRequest::AwaitJobs(7, wait), [1, 8, 7, 1, 0]);
+    assert_eq!(request.encode(), bytes);
+    assert_eq!(NodeRequest::decode(&bytes), Ok(request));
+    assert!(NodeRequest::decode(&[1, 8, 7, 2, 0]).is_err());
+    let (message, bytes) = (NodeMessage::WithdrawWait(7), [1, 4, 7]);
+    assert_eq!(message.encode(), bytes);
+    assert_eq!(NodeMessage::decode(&bytes), Ok(message));
+    let found = JobsFound {
+        batch: values::JobBatch::default(),
+        more: vec![PartitionId(3)],
+        took: std::time::Duration::from_micros(9),
+    };
+    let (answer, bytes) = (NodeAnswer::Jobs(found), [1, 11, 9, 1, 3, 0]);
+    assert_eq!(answer.encode(), bytes);
+    assert_eq!(NodeAnswer::decode(&bytes), Ok(answer));
+}
+
+#[test]
 fn a_generation_follows_the_fields_of_earlier_releases() {
     let answer = |generation| NodeAnswer::LatestCheckpoint(CheckpointId(7), generation);
     assert_eq!(answer(3).encode(), [answer(0).encode(), vec![3]].concat());

@@ -18,6 +18,7 @@ mod clouds;
 mod cluster;
 mod cluster_api;
 mod command_line;
+mod commits;
 mod common;
 mod consistent_cut;
 mod console;

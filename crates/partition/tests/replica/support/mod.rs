@@ -57,6 +57,9 @@ pub struct Kept {
     /// The last reported feature level and role.
     pub level: Option<FeatureLevel>,
     pub role: Option<Role>,
+    /// Number of announcements of jobs.
+    pub announced: usize,
+    pub refuses_waiters: bool,
 }
 
 impl Effects for Kept {
@@ -72,7 +75,12 @@ impl Effects for Kept {
         self.sent.lock().unwrap().push((target, envelope));
     }
 
-    fn jobs_available(&mut self, _: &str) {}
+    fn jobs_available(&mut self, _: &str) {
+        self.announced += 1;
+    }
+    fn admits_waiters(&self) -> bool {
+        !self.refuses_waiters
+    }
     fn flush(&mut self, ticket: FlushTicket) {
         self.flushes.lock().unwrap().push(ticket);
     }

@@ -1,0 +1,133 @@
+//! A long poll that waits at the brokers, so that jobs are activated in the batch that creates them.
+//!
+//! **Invariant**: the jobs that a poll has delivered and those that its waits may still bring never
+//! exceed the number that the client wants.
+
+use skep_protocol::PartitionId;
+use skep_protocol::node_message::JobWait;
+use skep_protocol::values::JobBatch;
+use tokio::time::{Instant, sleep_until, timeout};
+
+use super::{Broken, ClientJob, Poll};
+use crate::brokers::Leader;
+use crate::commands::waits::{Waited, Waits};
+use crate::coverage::Placement;
+use crate::failure::Failure;
+use crate::long_polling::Found;
+
+/// What the waits of one placement have brought.
+#[derive(Default)]
+struct Round {
+    delivered: i32,
+    /// Partitions that may have more jobs.
+    more: Vec<PartitionId>,
+    has_failed: bool,
+}
+
+impl<J: ClientJob> Poll<J> {
+    /// Waits until there are jobs or the time is over. Returns `false` if the poll has no jobs and
+    /// cannot wait at the brokers.
+    pub(super) async fn wait_at_brokers(&self) -> Result<bool, Broken> {
+        let gateway = &self.gateway;
+        let (Some(until), Some(_)) = (self.wait_until, gateway.brokers.job_waits()) else {
+            return Ok(false);
+        };
+        let jobs = usize::try_from(self.wanted.max_jobs_to_activate).unwrap_or(0);
+        while let Some(placement) = gateway.coverage.place(&self.line, &*gateway.brokers, jobs) {
+            let probe_at = Instant::now() + gateway.config.long_polling.probe_timeout;
+            let round = self.round(placement, until.min(probe_at)).await?;
+            if round.delivered > 0 {
+                return self.collect_more(round).await.map(|()| true);
+            }
+            if round.has_failed {
+                break;
+            }
+            let now = Instant::now();
+            if now >= until || (now >= probe_at && Box::pin(self.pass(0)).await? != Found::Nothing)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Waits for the first answer, withdraws the other waits, and delivers the jobs of all.
+    async fn round(&self, mut placement: Placement<'_>, until: Instant) -> Result<Round, Broken> {
+        let mut waits = Waits::default();
+        let (jobs, nodes) = (
+            self.wanted.max_jobs_to_activate,
+            placement.nodes.len() as i32,
+        );
+        for (node, place) in placement.nodes.iter().zip(0..) {
+            let wanted = JobBatch {
+                max_jobs_to_activate: jobs / nodes + i32::from(place < jobs % nodes),
+                ..self.wanted.clone()
+            };
+            waits.add(
+                &self.gateway,
+                *node,
+                JobWait {
+                    wanted,
+                    only_new: false,
+                },
+            );
+        }
+        let mut stopped = self.gateway.stop.subscribe();
+        let first = tokio::select! {
+            biased;
+            () = self.out.closed() => return Err(Broken::ClientGone),
+            waited = waits.next() => Some(waited),
+            _ = &mut placement.recalled => None,
+            () = sleep_until(until) => None,
+            // An error means that the gateway is gone, which is a stop as well.
+            _ = stopped.wait_for(|stopped| *stopped) => return Err(Broken::Failed(Failure::Stopping)),
+        };
+        drop(placement);
+        waits.withdraw_except(&[]);
+        let mut round = Round::default();
+        if let Some(waited) = first {
+            self.take(waited, &mut round).await?;
+        }
+        while waits.reserved() > 0 {
+            // Jobs that arrive later are returned.
+            let Ok(waited) = timeout(self.gateway.config.request_timeout, waits.next()).await
+            else {
+                break;
+            };
+            self.take(waited, &mut round).await?;
+        }
+        Ok(round)
+    }
+
+    async fn take(&self, waited: Waited, round: &mut Round) -> Result<(), Broken> {
+        let Some((activated, more)) = waited else {
+            round.has_failed = true;
+            return Ok(());
+        };
+        let batch = activated.take();
+        round.more.extend(more);
+        round.delivered = round
+            .delivered
+            .saturating_add(self.deliver(batch.jobs).await?);
+        if batch.truncated && J::IN_ONE_MESSAGE && round.delivered > 0 {
+            // The message is full; others may try for the rest.
+            round.delivered = self.wanted.max_jobs_to_activate;
+        }
+        Ok(())
+    }
+
+    /// Asks the partitions that may have more jobs, and calls other polls for what is left.
+    async fn collect_more(&self, round: Round) -> Result<(), Broken> {
+        let Some(last) = round.more.last().copied() else {
+            return Ok(());
+        };
+        let gateway = &self.gateway;
+        let is_full = round.delivered >= self.wanted.max_jobs_to_activate
+            || Box::pin(self.ask_in_turn(round.more, round.delivered)).await? == Found::AllWanted;
+        if is_full && let Some(Leader::Known(node)) = gateway.brokers.topology().leader(last) {
+            let polls = gateway.config.long_polling.min_empty_responses.max(1);
+            gateway.coverage.reinforce(&self.line, node, polls);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,234 @@
+//! The activations that wait on a node, and which of its partitions have no jobs of a type
+//! (docs/internals/job-activation.md).
+//!
+//! **Invariants**
+//! - A poll is parked only if every led partition is drained. A leader with new jobs removes that
+//!   mark under the same lock under which it finds no waiter, so no wake-up is lost.
+//! - A waiter leaves the table once: it is claimed, evicted or withdrawn.
+//! - Forgetting a mark is always safe: it costs one request that finds nothing.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use skep_protocol::node_message::JobWait;
+use skep_protocol::values::JobBatch;
+use skep_protocol::{PartitionId, RequestId};
+
+use crate::limits::{JOB_WAITERS_MAX, WAITED_TYPE_BYTES_MAX, WAITED_TYPES_MAX};
+
+/// Which jobs of a type a partition is known not to have.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Drained {
+    No,
+    /// It may still have jobs that only an activation with a lease gets.
+    Unleased,
+    All,
+}
+
+impl Drained {
+    /// What is known once this activation has got fewer jobs than it wanted.
+    pub fn by(activation: &JobBatch) -> Drained {
+        match (activation.fills_secrets, activation.with_lease) {
+            (false, _) => Drained::No,
+            (true, false) => Drained::Unleased,
+            (true, true) => Drained::All,
+        }
+    }
+}
+
+/// The result of [`JobWaiters::park`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Parking {
+    /// A partition will answer or refuse the request, unless it is withdrawn.
+    Parked,
+    /// This partition may have jobs, so the caller sends it an ordinary command.
+    Ask(PartitionId),
+    /// The activation is invalid, or exceeds a limit of the table.
+    Refused,
+}
+
+/// The result of [`JobWaiters::claim`].
+pub(crate) enum Claim {
+    Waiter(RequestId, JobBatch),
+    /// There is a waiter, but the leader cannot take it now.
+    Blocked,
+    Nobody,
+}
+
+/// The table, which all replicas of a node share.
+#[derive(Debug, Default)]
+pub struct JobWaiters(Mutex<Table>);
+
+#[derive(Debug, Default)]
+struct Table {
+    lines: BTreeMap<String, Line>,
+    waiters: usize,
+}
+
+/// The waiters and marks of one job type.
+#[derive(Debug, Default)]
+struct Line {
+    /// Ordered by arrival.
+    waiters: VecDeque<Waiter>,
+    drained: BTreeMap<PartitionId, Drained>,
+    /// The partition that was asked last. They take turns, so that no backlog starves another.
+    asked: Option<PartitionId>,
+}
+
+#[derive(Debug)]
+struct Waiter {
+    arrival: u64,
+    request: RequestId,
+    wanted: JobBatch,
+}
+
+impl Line {
+    fn may_have(&self, partition: PartitionId, wanted: &JobBatch) -> bool {
+        let drained = self.drained.get(&partition);
+        drained.is_none_or(|drained| *drained < Drained::by(wanted))
+    }
+}
+
+impl Table {
+    /// The line of a type, which is created if the name is not too long.
+    fn line(&mut self, job_type: &str) -> Option<&mut Line> {
+        if job_type.len() <= WAITED_TYPE_BYTES_MAX && !self.lines.contains_key(job_type) {
+            if self.lines.len() >= WAITED_TYPES_MAX {
+                self.lines.retain(|_, line| !line.waiters.is_empty());
+            }
+            self.lines.insert(job_type.to_owned(), Line::default());
+        }
+        self.lines.get_mut(job_type)
+    }
+}
+
+impl JobWaiters {
+    fn table(&self) -> MutexGuard<'_, Table> {
+        // Every change leaves the table consistent.
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Parks an activation, unless a partition may have jobs for it. Waiters are served in the order
+    /// of `arrival`. `led` must look up the roles lazily: it is read under the lock, which orders it
+    /// with the start of a new leader.
+    pub fn park(
+        &self,
+        wait: &JobWait,
+        request: RequestId,
+        arrival: u64,
+        led: &mut dyn Iterator<Item = PartitionId>,
+    ) -> Parking {
+        let wanted = &wait.wanted;
+        let is_valid =
+            wanted.max_jobs_to_activate > 0 && wanted.timeout > 0 && !wanted.job_type.is_empty();
+        let mut table = self.table();
+        if !is_valid || !wanted.fills_secrets || table.waiters >= JOB_WAITERS_MAX {
+            return Parking::Refused;
+        }
+        let Some(line) = table.line(&wanted.job_type) else {
+            return Parking::Refused;
+        };
+        let stocked = led.filter(|one| !wait.only_new && line.may_have(*one, wanted));
+        if let Some(next) = stocked.min_by_key(|one| (Some(*one) <= line.asked, *one)) {
+            line.asked = Some(next);
+            return Parking::Ask(next);
+        }
+        let place = line.waiters.partition_point(|one| one.arrival <= arrival);
+        let wanted = wanted.clone();
+        line.waiters.insert(
+            place,
+            Waiter {
+                arrival,
+                request,
+                wanted,
+            },
+        );
+        table.waiters += 1;
+        Parking::Parked
+    }
+
+    /// Removes a waiter. Returns `false` if a partition has taken it, and will answer.
+    pub fn withdraw(&self, job_type: &str, request: RequestId) -> bool {
+        let mut table = self.table();
+        let removed = table.lines.get_mut(job_type).and_then(|line| {
+            let place = line.waiters.iter().position(|one| one.request == request)?;
+            line.waiters.remove(place)
+        });
+        table.waiters -= usize::from(removed.is_some());
+        removed.is_some()
+    }
+
+    /// The partitions among `led` that may have jobs for an activation.
+    pub fn undrained(
+        &self,
+        wanted: &JobBatch,
+        led: &mut dyn Iterator<Item = PartitionId>,
+    ) -> Vec<PartitionId> {
+        let table = self.table();
+        let line = table.lines.get(wanted.job_type.as_str());
+        led.filter(|one| line.is_none_or(|line| line.may_have(*one, wanted)))
+            .collect()
+    }
+
+    /// Number of waiters.
+    pub fn waiting(&self) -> usize {
+        self.table().waiters
+    }
+
+    /// Notes that an activation has left no jobs. Types that nobody has waited for are not recorded.
+    pub(crate) fn mark(&self, partition: PartitionId, job_type: &str, drained: Drained) {
+        if let Some(line) = self.table().lines.get_mut(job_type) {
+            let known = line.drained.entry(partition).or_insert(drained);
+            *known = drained.max(*known);
+        }
+    }
+
+    /// Takes the first waiter for which the partition may have jobs. If none is taken, `drained`
+    /// becomes the partition's mark.
+    pub(crate) fn claim(
+        &self,
+        partition: PartitionId,
+        job_type: &str,
+        drained: Drained,
+        can_take: bool,
+    ) -> Claim {
+        let mut table = self.table();
+        let Some(line) = table.lines.get_mut(job_type) else {
+            return Claim::Nobody;
+        };
+        let first = line
+            .waiters
+            .iter()
+            .position(|one| drained < Drained::by(&one.wanted));
+        if can_take && let Some(waiter) = first.and_then(|place| line.waiters.remove(place)) {
+            table.waiters -= 1;
+            return Claim::Waiter(waiter.request, waiter.wanted);
+        }
+        line.drained.insert(partition, drained);
+        first.map_or(Claim::Nobody, |_| Claim::Blocked)
+    }
+
+    /// Removes all waiters of a type, which the caller has to refuse.
+    pub(crate) fn evict(&self, job_type: &str) -> Vec<RequestId> {
+        let mut table = self.table();
+        let line = table.lines.get_mut(job_type).into_iter();
+        let evicted: Vec<RequestId> = line
+            .flat_map(|line| line.waiters.drain(..))
+            .map(|one| one.request)
+            .collect();
+        table.waiters -= evicted.len();
+        evicted
+    }
+
+    /// Forgets the marks of a partition's earlier epochs. Returns the types that have waiters.
+    pub(crate) fn reset(&self, partition: PartitionId) -> Vec<String> {
+        let mut awaited = Vec::new();
+        for (job_type, line) in &mut self.table().lines {
+            line.drained.remove(&partition);
+            if !line.waiters.is_empty() {
+                awaited.push(job_type.clone());
+            }
+        }
+        awaited
+    }
+}

@@ -1,0 +1,103 @@
+//! Workers whose activations wait at the nodes, and the check that they miss no job.
+
+use skep_engine::tables::prefix;
+use skep_partition::Parking;
+use skep_protocol::node_message::JobWait;
+use skep_protocol::values::JobBatch;
+use skep_protocol::{Command, JobBatchIntent, Key};
+use skep_state::{KeyRange, Read, TableKey, Visit};
+
+use super::Asked;
+use crate::processes::JOB_TYPES;
+use crate::violation::{Check, Violation};
+use crate::world::{Place, Step, World};
+
+/// Waiters of a node: few, so that jobs often find none.
+const WAITERS_MAX: usize = 6;
+
+fn activation(job_type: &str) -> JobBatch {
+    JobBatch {
+        job_type: job_type.into(),
+        worker: "waiter".into(),
+        fills_secrets: true,
+        ..JobBatch::default()
+    }
+}
+
+impl World {
+    /// Sends a waiting activation to the presumed leader of each partition.
+    pub(super) fn park_waiters(&mut self) {
+        if !self.settings.has_waiters {
+            return;
+        }
+        for partition in 0..self.partitions.len() {
+            let node = self.addressee(partition);
+            if self.host(Place { partition, node }).waiters.waiting() >= WAITERS_MAX {
+                continue;
+            }
+            let job_type = *self.random.pick(&JOB_TYPES);
+            let wanted = JobBatch {
+                timeout: self.random.between(2_000, 60_000),
+                max_jobs_to_activate: self.random.between(1, 4) as i32,
+                ..activation(job_type)
+            };
+            let wait = JobWait {
+                wanted,
+                only_new: self.random.chance(200),
+            };
+            let request = self.begin_request(Asked::Jobs);
+            let mut led = self.partitions.iter().filter_map(|one| {
+                one.hosts[node]
+                    .replica
+                    .as_ref()?
+                    .is_leading()
+                    .then_some(one.id)
+            });
+            let waiters = &self.partitions[partition].hosts[node].waiters;
+            if let Parking::Ask(id) = waiters.park(&wait, request, request.request, &mut led) {
+                let command = Command::new(Key::NONE, JobBatchIntent::Activate, wait.wanted);
+                self.schedule(0, Step::Command(id.0 as usize - 1, command, request));
+            }
+        }
+    }
+
+    /// Checks that a leader has no job of a type for which its node would park a poll.
+    pub fn check_drained(&self, place: Place) -> Check {
+        let partition = &self.partitions[place.partition];
+        let (id, host) = (partition.id, &partition.hosts[place.node]);
+        let is_checked = self.settings.has_waiters && !host.replaced_unheard;
+        let Some(replica) = host
+            .replica
+            .as_ref()
+            .filter(|one| is_checked && one.is_idle_leader())
+        else {
+            return Ok(());
+        };
+        for job_type in JOB_TYPES {
+            if host
+                .waiters
+                .undrained(&activation(job_type), &mut [id].into_iter())
+                == [id]
+            {
+                continue;
+            }
+            let queue = TableKey::new(prefix::ACTIVATABLE_JOBS).text(job_type);
+            let (end, mut has_job) = (queue.end(), false);
+            let range = KeyRange {
+                from: queue.as_bytes(),
+                to: Some(&end),
+            };
+            let scanned = replica.inspect().state.scan(range, &mut |_, _| {
+                has_job = true;
+                Visit::Stop
+            });
+            scanned.map_err(|error| Violation::new("state", error.to_string()))?;
+            if has_job {
+                let text =
+                    format!("partition {id} counts as drained, but has a job of type {job_type}");
+                return Err(Violation::new("waiters", text));
+            }
+        }
+        Ok(())
+    }
+}
