@@ -118,7 +118,7 @@ impl Exporters {
             feed.set_leads(!self.take_turns);
             self.running().feeds.push((partition, Arc::clone(&feed)));
             let notified = Arc::clone(&feed);
-            let listener = Box::new(move |index, _| notified.committed(index));
+            let listener = Box::new(move |index, bytes| notified.committed(index, bytes));
             (feed, subscribers.subscribe(Retention::Unlimited, listener))
         });
         Subscribed(each.collect())

@@ -22,6 +22,7 @@ use std::time::{Duration, Instant};
 
 use skep_config::{BrokerConfig, IndexConfig};
 use skep_data_dir::{DataDir, given_index};
+use skep_exporter::Feed;
 use skep_gateway::QueryError;
 use skep_index::given::OtherIndexes;
 use skep_index::{Index, Retention, RetentionRule, Settings, limits};
@@ -224,10 +225,10 @@ impl Indexes {
             let reached = self.changes(partition, asked).await;
             return reached.map(Answer::Reached).ok_or_else(unavailable);
         }
-        let (shown, end) = self.of(id).ok_or_else(unavailable)?;
+        let (shown, backlog) = self.of(id).ok_or_else(unavailable)?;
         let told = Position(partition.position.load(Ordering::Acquire));
         // If the index is further behind, clients find what there is.
-        let found = match caught_up(&shown, (told, end), CATCH_UP_TIMEOUT).await {
+        let found = match caught_up(&shown, &backlog.feed, told, CATCH_UP_TIMEOUT).await {
             Some(index) => Some(index),
             None => within(START_TIMEOUT, || shown.index()).await,
         };
@@ -238,7 +239,7 @@ impl Indexes {
 
     /// Waits until the index is elsewhere, and says how far it is; `None` if it is not ready.
     async fn changes(&self, partition: Applied<'_>, asked: Changes) -> Option<Reached> {
-        let (shown, _) = self.of(partition.id)?;
+        let (shown, backlog) = self.of(partition.id)?;
         let begun = Instant::now();
         let patience = Duration::from_millis(asked.patience_ms).min(CHANGES_TIMEOUT);
         let mut complete_at = begun;
@@ -252,6 +253,8 @@ impl Indexes {
             let now = Instant::now();
             if committed == indexed {
                 complete_at = now;
+            } else {
+                backlog.feed.look();
             }
             let is_over = now - begun >= patience || now - complete_at >= STANDSTILL;
             if is_over || asked.since != Some(indexed) {
@@ -263,11 +266,13 @@ impl Indexes {
 
     /// Waits until the index has what was committed here before; `false` if the time is over first.
     pub async fn catches_up(&self, partition: Applied<'_>, time_limit: Duration) -> bool {
-        let Some((shown, end)) = self.of(partition.id) else {
+        let Some((shown, backlog)) = self.of(partition.id) else {
             return false;
         };
         let told = Position(partition.position.load(Ordering::Acquire));
-        caught_up(&shown, (told, end), time_limit).await.is_some()
+        caught_up(&shown, &backlog.feed, told, time_limit)
+            .await
+            .is_some()
     }
 
     /// How far the index of a partition is; `None` while there is none.
@@ -281,11 +286,11 @@ impl Indexes {
         })
     }
 
-    /// The index of a partition, as others see it, and the end of what is committed.
-    fn of(&self, partition: PartitionId) -> Option<(Arc<Shown>, skep_protocol::Index)> {
+    /// The index of a partition, as others see it, and what it has to read.
+    fn of(&self, partition: PartitionId) -> Option<(Arc<Shown>, Arc<Backlog>)> {
         let running = self.running();
         let one = running.iter().find(|one| one.partition == partition)?;
-        Some((Arc::clone(&one.shown), one.backlog.feed.end()))
+        Some((Arc::clone(&one.shown), Arc::clone(&one.backlog)))
     }
 
     /// All indexes of the node.
@@ -313,14 +318,24 @@ fn disk_bytes(directory: &Path) -> std::io::Result<u64> {
     Ok(disk.f_blocks.saturating_mul(disk.f_frsize))
 }
 
-/// Waits until the index has a record and has read the log up to an entry, and hurries it meanwhile.
+/// Waits until the index has a record and has read what is committed now, and hurries it meanwhile.
 async fn caught_up(
     shown: &Shown,
-    (told, end): (Position, skep_protocol::Index),
+    feed: &Feed,
+    told: Position,
     time_limit: Duration,
 ) -> Option<Index> {
     let _hurry = shown.index().map(|index| index.hurry());
-    within(time_limit, || shown.index_at(told, end)).await
+    let end = feed.end();
+    let look = || {
+        let index = shown.index_at(told, end);
+        // Each time, since the replica may apply an entry before the feed hears of it.
+        if index.is_none() {
+            feed.look();
+        }
+        index
+    };
+    within(time_limit, look).await
 }
 
 /// Waits until there is an index, but not longer than `time_limit`.

@@ -36,7 +36,7 @@ pub trait Exporter: Send {
     fn open(&mut self, mark: Option<Mark>) -> Result<(), ExportError>;
 
     /// How much of records with this type and intent the exporter needs. It gets no others, and the
-    /// value of those of which it needs the header only is empty.
+    /// value of those of which it needs the header only is empty. It is asked once, at the start.
     fn needs(&self, _record_type: RecordType, _intent: Intent) -> Need {
         Need::All
     }

@@ -1,4 +1,6 @@
-//! Notifies a partition's exporters how far the log is committed, when to pause and when to stop.
+//! Notifies an exporter how far the log is committed, when to pause and when to stop.
+//!
+//! **Invariant**: commits wake the exporter at most once for each wait, and only if it asked for it.
 
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -34,22 +36,33 @@ impl Phase {
 pub(crate) struct Told {
     /// Index after the last committed entry.
     pub end: Index,
+    /// Bytes that were committed since the start.
+    pub bytes: u64,
     pub phase: Phase,
     /// Whether this node leads the partition, so that its exporters do the exporting.
     pub leads: bool,
     pub stopping: bool,
-    /// How often the exporters were asked to look whether they are full.
+    /// How often the exporters were asked to look at once.
     pub looks: u64,
 }
 
 #[derive(Debug)]
 struct State {
     told: Told,
-    /// Number of exporters that wait for committed entries.
-    waiting: usize,
+    /// The value of [`Told::bytes`] from which a commit wakes the exporter.
+    wake_at: Option<u64>,
 }
 
-/// Notifies the exporters of one partition.
+impl State {
+    /// Notes a commit, and returns whether it wakes the exporter.
+    fn commit(&mut self, index: Index, bytes: usize) -> bool {
+        self.told.end = self.told.end.max(Index(index.0 + 1));
+        self.told.bytes += bytes as u64;
+        self.wake_at.take_if(|at| *at <= self.told.bytes).is_some()
+    }
+}
+
+/// Notifies one exporter of one partition.
 #[derive(Debug)]
 pub struct Feed {
     state: Mutex<State>,
@@ -61,24 +74,25 @@ impl Feed {
     pub fn new(end: Index) -> Feed {
         let told = Told {
             end,
+            bytes: 0,
             phase: Phase::default(),
             leads: true,
             stopping: false,
             looks: 0,
         };
         Feed {
-            state: Mutex::new(State { told, waiting: 0 }),
+            state: Mutex::new(State {
+                told,
+                wake_at: None,
+            }),
             changed: Condvar::new(),
         }
     }
 
-    /// Notes that an entry is committed. This costs a short lock, and a system call only if an
-    /// exporter is waiting.
-    pub fn committed(&self, index: Index) {
-        let mut state = self.lock();
-        state.told.end = state.told.end.max(Index(index.0 + 1));
-        let wake = state.waiting > 0;
-        drop(state);
+    /// Notes that an entry of this length is committed. This costs a short lock, and a system call
+    /// only if it ends the exporter's wait.
+    pub fn committed(&self, index: Index, bytes: usize) {
+        let wake = self.lock().commit(index, bytes);
         if wake {
             self.changed.notify_all();
         }
@@ -101,7 +115,7 @@ impl Feed {
         self.changed.notify_all();
     }
 
-    /// Lets the exporters look at once whether they are full, although there is nothing new.
+    /// Lets the exporter read what is committed at once, and look whether it is full.
     pub fn look(&self) {
         self.lock().told.looks += 1;
         self.changed.notify_all();
@@ -118,15 +132,6 @@ impl Feed {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until `wanted` holds or the timeout expires.
-    pub(crate) fn wait(&self, timeout: Option<Duration>, wanted: impl Fn(&Told) -> bool) -> Told {
-        let mut state = self.lock();
-        state.waiting += 1;
-        state = self.wait_with(state, timeout, wanted);
-        state.waiting -= 1;
-        state.told
-    }
-
     /// Waits until the exporters are to stop, and returns whether they are within this time.
     pub fn stops_within(&self, time: Duration) -> bool {
         self.pause(time).stopping
@@ -135,22 +140,26 @@ impl Feed {
     /// Waits until the exporters are to stop or the time is over. Committed entries do not end this
     /// wait.
     pub(crate) fn pause(&self, time: Duration) -> Told {
-        self.wait_with(self.lock(), Some(time), |told| told.stopping)
-            .told
+        self.wait(Some(time), None, |told| told.stopping)
     }
 
-    fn wait_with<'a>(
-        &'a self,
-        mut state: MutexGuard<'a, State>,
+    /// Waits until `wanted` holds or the timeout expires. After a commit, it is checked only if
+    /// [`Told::bytes`] has reached `wake_at`.
+    pub(crate) fn wait(
+        &self,
         timeout: Option<Duration>,
+        wake_at: Option<u64>,
         wanted: impl Fn(&Told) -> bool,
-    ) -> MutexGuard<'a, State> {
+    ) -> Told {
+        let mut state = self.lock();
         let until = timeout.map(|timeout| Instant::now() + timeout);
         loop {
             let left = until.map(|until| until.saturating_duration_since(Instant::now()));
             if wanted(&state.told) || left.is_some_and(|left| left.is_zero()) {
-                return state;
+                state.wake_at.take_if(|_| wake_at.is_some());
+                return state.told;
             }
+            state.wake_at = wake_at.or(state.wake_at);
             state = match left {
                 None => self
                     .changed
@@ -161,6 +170,46 @@ impl Feed {
                     waited.unwrap_or_else(PoisonError::into_inner).0
                 }
             };
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Which of 100 commits of 10 bytes wake the exporter.
+    fn waking(wake_at: Option<u64>) -> Vec<u64> {
+        let feed = Feed::new(Index(0));
+        let mut state = feed.lock();
+        state.wake_at = wake_at;
+        (0..100)
+            .filter(|index| state.commit(Index(*index), 10))
+            .collect()
+    }
+
+    #[test]
+    fn at_most_one_commit_wakes_a_waiting_exporter() {
+        assert_eq!(waking(Some(0)), [0]);
+        assert_eq!(waking(Some(500)), [49]);
+        assert!(waking(None).is_empty());
+    }
+
+    #[test]
+    fn enough_bytes_or_a_look_end_a_wait() {
+        let ends: [fn(&Feed); 2] = [|feed| feed.committed(Index(0), 500), Feed::look];
+        for end in ends {
+            let feed = Feed::new(Index(0));
+            std::thread::scope(|scope| {
+                scope.spawn(|| {
+                    feed.wait(None, Some(500), |told| told.bytes >= 500 || told.looks > 0)
+                });
+                while feed.lock().wake_at.is_none() {
+                    std::thread::yield_now();
+                }
+                end(&feed);
+            });
+            assert_eq!(feed.lock().wake_at, None);
         }
     }
 }

@@ -1,7 +1,9 @@
 //! Selects the records that an exporter receives.
 
-use skep_protocol::{Intent, RecordType, ValueType};
+use skep_protocol::{Intent, Need, RecordType, ValueType};
 use thiserror::Error;
+
+use crate::Exporter;
 
 /// A name that is neither a record type nor a value type.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -65,6 +67,25 @@ impl Filter {
     pub fn wants(&self, record_type: RecordType, intent: Intent) -> bool {
         self.record_types[record_type as usize]
             && self.value_types[usize::from(intent.value_type().code())]
+    }
+}
+
+/// How much an exporter gets of each record, by intent and record type.
+pub(crate) struct Needs(Vec<[Need; RECORD_TYPES.len()]>);
+
+impl Needs {
+    pub fn new(filter: &Filter, exporter: &dyn Exporter) -> Needs {
+        let of_intent = |intent: &Intent| {
+            RECORD_TYPES.map(|record_type| match filter.wants(record_type, *intent) {
+                true => exporter.needs(record_type, *intent),
+                false => Need::Nothing,
+            })
+        };
+        Needs(Intent::ALL.iter().map(of_intent).collect())
+    }
+
+    pub fn of(&self, record_type: RecordType, intent: Intent) -> Need {
+        self.0[intent.place()][record_type as usize]
     }
 }
 

@@ -14,9 +14,14 @@ pub const WRITE_BYTES: usize = 256 << 10;
 /// this must be small.
 pub const UNSYNCED_BYTES: u64 = 1 << 20;
 
-/// Pause of an exporter that has caught up, so that commits accumulate: it bounds how often
-/// processing has to wake it.
-pub const GATHER: Duration = Duration::from_millis(20);
+/// Pause of an exporter that has caught up, so that commits accumulate: waking a thread costs more
+/// than indexing an instance. Whoever waits for the records ends the pause.
+pub const GATHER_MAX: Duration = Duration::from_millis(200);
+/// The pause if a flush is due sooner.
+pub const GATHER_MIN: Duration = Duration::from_millis(20);
+/// Bytes of log that end the pause: a quarter of the log's cache, so that they are still in memory
+/// when a thread of low priority gets to read them.
+pub const GATHER_BYTES: usize = 256 << 10;
 
 /// First pause after a failure; it doubles with each further one.
 pub const RETRY_MIN: Duration = Duration::from_millis(500);

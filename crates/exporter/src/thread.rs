@@ -9,7 +9,7 @@ use skep_protocol::Index;
 use tracing::error;
 
 use crate::feed::{Feed, Phase, Told};
-use crate::limits::{FOLLOW, GATHER, RETRY_MAX, RETRY_MIN, STOP_TIMEOUT};
+use crate::limits::{FOLLOW, GATHER_BYTES, RETRY_MAX, RETRY_MIN, STOP_TIMEOUT};
 use crate::{ExportError, Worker};
 
 /// A running exporter. It stops when its feed is stopped.
@@ -85,7 +85,7 @@ enum Next {
 /// Tracks the progress of the leader's exporter while another node leads the partition.
 fn follow(worker: &mut Worker, feed: &Feed) -> Result<Next, ExportError> {
     loop {
-        let told = feed.wait(Some(Duration::ZERO), |_| true);
+        let told = feed.wait(Some(Duration::ZERO), None, |_| true);
         worker.adopt()?;
         if told.leads {
             return Ok(Next::Turn);
@@ -93,7 +93,7 @@ fn follow(worker: &mut Worker, feed: &Feed) -> Result<Next, ExportError> {
         if told.stopping {
             return Ok(Next::End);
         }
-        feed.wait(Some(FOLLOW), |told| told.leads || told.stopping);
+        feed.wait(Some(FOLLOW), None, |told| told.leads || told.stopping);
     }
 }
 
@@ -107,9 +107,9 @@ fn lead(worker: &mut Worker, feed: &Feed) -> Result<Next, ExportError> {
     let mut looks = 0;
     loop {
         let next = worker.next();
-        let told = feed.wait(worker.flush_in(phase), |told| {
-            let has_changed = told.phase != phase || told.looks != looks;
-            told.stopping || !told.leads || has_changed || has_more(told, next)
+        let any_commit = (phase != Phase::Paused).then_some(0);
+        let told = feed.wait(worker.flush_in(phase), any_commit, |told| {
+            is_signalled(told, phase, looks) || has_more(told, next)
         });
         (phase, looks) = (told.phase, told.looks);
         if !told.leads {
@@ -130,9 +130,17 @@ fn lead(worker: &mut Worker, feed: &Feed) -> Result<Next, ExportError> {
             worker.flush(phase)?;
         }
         if !has_more(&told, worker.next()) {
-            feed.pause(GATHER);
+            let enough = told.bytes + GATHER_BYTES as u64;
+            feed.wait(Some(worker.gather_time(phase)), Some(enough), |told| {
+                is_signalled(told, phase, looks) || told.bytes >= enough
+            });
         }
     }
+}
+
+/// Whether a leading exporter has to react to something other than a commit.
+fn is_signalled(told: &Told, phase: Phase, looks: u64) -> bool {
+    told.stopping || !told.leads || told.phase != phase || told.looks != looks
 }
 
 fn has_more(told: &Told, next: Index) -> bool {

@@ -5,11 +5,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use skep_protocol::{BatchHeader, Index, Intent, LogEntry, Need, PartitionId, Sequence};
+use skep_protocol::{BatchHeader, BatchRecords, Index, LogEntry, PartitionId, Sequence};
 use tracing::{error, info, warn};
 
 use crate::feed::Phase;
-use crate::limits::READ_BYTES;
+use crate::filter::Needs;
+use crate::limits::{GATHER_MAX, GATHER_MIN, READ_BYTES};
 use crate::position::Saved;
 use crate::replicas::{Found, OtherReplica, Replicas};
 use crate::{
@@ -34,7 +35,8 @@ pub struct Worker {
     log: Box<dyn CommittedLog>,
     replicas: Replicas,
     exporter: Box<dyn Exporter>,
-    filter: Filter,
+    needs: Needs,
+    counts_records: bool,
     file: PositionFile,
     path: PathBuf,
     /// The durable progress, also before anything is stored.
@@ -82,8 +84,9 @@ impl Worker {
             partition,
             log,
             replicas: Replicas::default(),
+            needs: Needs::new(&filter, &*exporter),
+            counts_records: true,
             exporter,
-            filter,
             file,
             path,
             saved,
@@ -98,6 +101,11 @@ impl Worker {
     /// Sets where the exporter with this id looks for entries that the local log lacks.
     pub fn set_replicas(&mut self, exporter: String, all: Vec<Arc<dyn OtherReplica>>) {
         self.replicas = Replicas { exporter, all };
+    }
+
+    /// Leaves [`Status::counts`] empty, for an exporter whose records no metric counts.
+    pub const fn disable_counts(&mut self) {
+        self.counts_records = false;
     }
 
     /// The exporter's status.
@@ -182,9 +190,10 @@ impl Worker {
                 "entry {next} is committed, but missing"
             )));
         }
+        let mut records = BatchRecords::default();
         for (index, entry) in entries {
             assert_eq!(index, self.current.next, "the log is read without a gap");
-            self.take(index, &entry)?;
+            self.take(index, &entry, &mut records)?;
             self.current.next = Index(index.0 + 1);
             if self.exporter.is_full() {
                 break;
@@ -215,14 +224,20 @@ impl Worker {
         }
     }
 
-    fn take(&mut self, index: Index, entry: &[u8]) -> Result<(), ExportError> {
+    fn take(
+        &mut self,
+        index: Index,
+        entry: &[u8],
+        records: &mut BatchRecords,
+    ) -> Result<(), ExportError> {
         if entry.is_empty() {
             return Ok(());
         }
         let unreadable = |source| ExportError::Entry { index, source };
         match LogEntry::decode_header(entry).map_err(unreadable)? {
             Some(header) if header.follows(self.current.epoch, self.current.sequence) => {
-                self.export_batch(index, &header, entry)
+                records.load(entry).map_err(unreadable)?;
+                self.export_batch(index, &header, records)
             }
             // A batch of an earlier leader is fenced: it has no effect.
             Some(_) => Ok(()),
@@ -241,7 +256,7 @@ impl Worker {
         &mut self,
         index: Index,
         header: &BatchHeader,
-        entry: &[u8],
+        records: &mut BatchRecords,
     ) -> Result<(), ExportError> {
         assert_eq!(
             header.first_position,
@@ -249,27 +264,19 @@ impl Worker {
             "positions follow one another; log entry {index}"
         );
         let unreadable = |source| ExportError::Entry { index, source };
-        let mut records = LogEntry::records(entry).map_err(unreadable)?;
-        let behind = time_since(header.time);
-        loop {
-            let need = |record_type, intent: Intent| match self.filter.wants(record_type, intent) {
-                true => self.exporter.needs(record_type, intent),
-                false => Need::Nothing,
-            };
-            let Some((intent, record)) = records.next(need).map_err(unreadable)? else {
-                break;
-            };
+        let behind = self.counts_records.then(|| time_since(header.time));
+        let need = |record_type, intent| self.needs.of(record_type, intent);
+        while let Some((intent, record)) = records.next(need).map_err(unreadable)? {
             self.current.position = self.current.position.next();
-            let Some(record) = record else {
-                self.status.count(intent.value_type(), None);
-                continue;
-            };
-            self.status.count(intent.value_type(), Some(behind));
+            if self.counts_records {
+                self.status.count(intent.value_type(), record.and(behind));
+            }
+            let Some(record) = record else { continue };
             self.exporter.export(&Exported {
                 partition: self.partition,
                 position: self.current.position,
                 timestamp: header.time,
-                record: &record,
+                record,
             })?;
         }
         self.current.sequence = header.sequence;
@@ -289,6 +296,12 @@ impl Worker {
             _ => Duration::MAX,
         };
         (done != self.current).then(|| self.flush_interval.saturating_sub(since))
+    }
+
+    /// How long commits may accumulate once the exporter has caught up.
+    pub(crate) fn gather_time(&self, phase: Phase) -> Duration {
+        let until_flush = self.flush_in(phase).unwrap_or(self.flush_interval);
+        until_flush.clamp(GATHER_MIN, GATHER_MAX)
     }
 
     /// Makes exported records durable, stores the position unless exporting is soft-paused, and

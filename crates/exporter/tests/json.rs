@@ -10,8 +10,9 @@ use serde_json::Value;
 use skep_exporter::Exported;
 use skep_protocol::values::{Job, Signal, Variable};
 use skep_protocol::{
-    Intent, JobIntent, Key, OperationReference, PartitionId, Position, Record, RecordType,
-    RecordValue, Rejection, SignalIntent, TimelineName, ValueType, VariableIntent,
+    Actor, ActorKind, Batch, BatchHeader, BatchRecords, CheckpointId, Epoch, Intent, JobIntent,
+    Key, LogEntry, Need, OperationReference, PartitionId, Position, Record, RecordType,
+    RecordValue, Rejection, Sequence, SignalIntent, TimelineName, ValueType, VariableIntent,
 };
 
 fn record(intent: Intent, value: RecordValue) -> Record {
@@ -230,5 +231,50 @@ fn internal_fields_are_not_exported() {
         ] {
             assert!(!text.contains(internal), "{internal} in {text}");
         }
+    }
+}
+
+fn entry(records: &[Record]) -> bytes::Bytes {
+    let header = BatchHeader {
+        epoch: Epoch(1),
+        sequence: Sequence(1),
+        time: 0,
+        first_position: Position(1),
+        checkpoint: CheckpointId::NONE,
+    };
+    let (records, writes) = (records.to_vec(), Vec::new());
+    LogEntry::Batch(Batch {
+        header,
+        records,
+        writes,
+    })
+    .encode()
+}
+
+#[test]
+fn nothing_of_a_record_shows_in_the_next_of_its_type() {
+    let mut records = BatchRecords::default();
+    for (intent, value) in samples::all() {
+        let actor = Actor {
+            kind: ActorKind::User,
+            id: "ann".to_owned(),
+        };
+        let full = Record {
+            record_type: RecordType::CommandRejection,
+            rejection: Some(Rejection::not_found("no")),
+            actor: Some(actor.into()),
+            ..record(intent, value)
+        };
+        let empty = record(
+            intent,
+            RecordValue::decode(intent.value_type(), &[]).unwrap(),
+        );
+        let written = [full.clone(), full, empty];
+        records.load(&entry(&written)).unwrap();
+        for expected in &written {
+            let read = records.next(|_, _| Need::All).unwrap();
+            assert_eq!(read, Some((intent, Some(expected))));
+        }
+        assert!(records.is_empty());
     }
 }

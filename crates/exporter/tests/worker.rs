@@ -250,7 +250,7 @@ fn a_stopped_thread_has_exported_all_that_was_committed() {
     let thread = ExporterThread::spawn("export".to_owned(), worker, Arc::clone(&feed)).unwrap();
     for _ in 0..50 {
         log.batch(3);
-        feed.committed(Index(log.end().0 - 1));
+        feed.committed(Index(log.end().0 - 1), 100);
     }
     feed.stop();
     thread.join();

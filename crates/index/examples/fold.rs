@@ -90,7 +90,7 @@ fn run(entries: &[(i64, Vec<u8>)], need: Option<Need>, with_rows: bool) -> Durat
                     partition: PartitionId(1),
                     position: Position(position),
                     timestamp: 1_700_000_000_000,
-                    record: &record,
+                    record,
                 };
                 folder.apply(&mut rows, &exported).unwrap();
             }

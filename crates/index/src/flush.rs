@@ -30,9 +30,18 @@ pub fn write_part(path: &Path, snapshot: &Snapshot) -> Result<(), IndexError> {
             sort_with_pauses(&mut rows, |a, b| a[0].cmp(&b[0]));
         }
         let schema = entity.schema();
-        let fields = schema.fields.iter().enumerate();
-        let columns = fields
-            .map(|(index, field)| write_column(&mut part, &mut dictionary, field, &rows, index));
+        let mut values = Vec::with_capacity(rows.len());
+        let fields = schema.fields.iter().zip(differing_bits(&rows)).enumerate();
+        let columns = fields.map(|(index, (field, bits))| {
+            // Reading a column misses the cache in every row, and most columns are constant.
+            let read = if bits == 0 { &rows[..1] } else { &rows[..] };
+            values.clear();
+            for some in read.chunks(ROWS_AT_ONCE) {
+                give_way();
+                values.extend(some.iter().map(|cells| cells[index]));
+            }
+            write_column(&mut part, &mut dictionary, field, &mut values, rows.len())
+        });
         let columns = columns.collect::<Result<_, _>>()?;
         part.table(TableLayout {
             name: schema.name.to_owned(),
@@ -44,29 +53,37 @@ pub fn write_part(path: &Path, snapshot: &Snapshot) -> Result<(), IndexError> {
     part.finish()
 }
 
+/// For each column, the bits in which any row differs from the first.
+fn differing_bits(rows: &[&[i64]]) -> Vec<i64> {
+    let mut bits = vec![0; rows[0].len()];
+    for cells in with_pauses(rows.iter()) {
+        for ((bits, cell), first) in bits.iter_mut().zip(*cells).zip(rows[0]) {
+            *bits |= cell ^ first;
+        }
+    }
+    bits
+}
+
+/// Writes a column from the value of each row, or from the one value of all.
 fn write_column(
     part: &mut PartWriter,
     dictionary: &mut Dictionary<'_>,
     field: &Field,
-    rows: &[&[i64]],
-    index: usize,
+    values: &mut [i64],
+    rows: usize,
 ) -> Result<ColumnLayout, IndexError> {
     let mut column = ColumnWriter::new(field);
-    if field.kind.is_number() {
-        for cells in rows {
-            column.push(part, cells[index])?;
+    if !field.kind.is_number() {
+        dictionary.write(part, &mut column, values.iter().copied())?;
+        for value in values.iter_mut().filter(|value| **value != NULL) {
+            *value = i64::from(dictionary.codes[*value as usize]);
         }
-        return column.finish(part);
+        dictionary.clear();
     }
-    dictionary.write(part, &mut column, rows.iter().map(|cells| cells[index]))?;
-    for cells in rows {
-        let value = match cells[index] {
-            NULL => NULL,
-            number => i64::from(dictionary.codes[number as usize]),
-        };
-        column.push(part, value)?;
+    match *values {
+        [value] => column.repeat(part, value, rows)?,
+        _ => column.extend(part, values)?,
     }
-    dictionary.clear();
     column.finish(part)
 }
 

@@ -340,15 +340,16 @@ fn merge_texts(
         source.find(numbers)?;
         texts.push(source);
     }
+    let mut written = String::new();
     loop {
         let heads = texts.iter().filter_map(Texts::text);
         let Some(first) = heads.min() else {
             return Ok(numbers);
         };
         let number = out.text(part, first)? as u32;
-        let first = first.to_owned();
+        first.clone_into(&mut written);
         for (texts, numbers) in texts.iter_mut().zip(&mut numbers) {
-            if texts.text() == Some(&first) {
+            if texts.text() == Some(&written) {
                 numbers[texts.number()] = number;
                 texts.at += 1;
                 texts.find(numbers)?;

@@ -131,7 +131,7 @@ impl Rows {
         let place = match self.tables[index].find(key) {
             Some(place) => place,
             None if !self.copy(entity, key)? => return Ok(None),
-            None => self.tables[index].last(),
+            None => self.tables[index].find(key).expect("it was copied"),
         };
         self.is_changed = true;
         Ok(Some(Row {
@@ -274,10 +274,16 @@ impl Row<'_> {
     pub fn set_text(&mut self, column: impl Into<Column>, text: &str) -> &mut Self {
         let column = column.into().index();
         let last = self.last[column];
-        if last == NULL || self.texts.texts().get(last) != text {
+        if last == NULL || !self.texts.texts().is(last, text) {
             self.last[column] = self.texts.add(text);
         }
         self.cells[column] = self.last[column];
+        self
+    }
+
+    /// Sets a text that hardly any other row has, without looking for a copy of it.
+    pub(crate) fn set_unique_text(&mut self, column: impl Into<Column>, text: &str) -> &mut Self {
+        self.cells[column.into().index()] = i64::from(self.texts.push(text));
         self
     }
 
@@ -320,6 +326,18 @@ mod tests {
         assert!(rows.get(Entity::Job, 8).unwrap().is_none());
         rows.delete(Entity::Job, 7).unwrap();
         assert!(rows.get(Entity::Job, 7).unwrap().is_none());
+    }
+
+    #[test]
+    fn a_row_in_the_place_of_a_deleted_one_has_no_values() {
+        let mut rows = Rows::default();
+        rows.insert(Entity::Job, 7).set(JobColumn::Retries, 3);
+        let before = rows.snapshot();
+        rows.delete(Entity::Job, 7).unwrap();
+        assert_eq!(rows.insert(Entity::Job, 8).number(JobColumn::Retries), None);
+        assert_eq!(rows.keys(Entity::Job).unwrap(), [8]);
+        let seen = before.tables[Entity::Job as usize].rows();
+        assert!(seen.map(|cells| cells[0]).eq([7]));
     }
 
     #[test]

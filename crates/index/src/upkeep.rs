@@ -86,14 +86,18 @@ impl Drop for Upkeep {
 
 /// Merges as often as the thread is woken, but looks less often at what may go.
 fn work(shared: &Shared, expired_at: &mut Option<Instant>) -> Result<(), IndexError> {
-    if expired_at.is_none_or(|at| at.elapsed() >= UPKEEP) {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH);
-        let now = now.map_or(0, |now| now.as_millis() as i64);
-        while expire(shared, now)? {}
-        *expired_at = Some(Instant::now());
+    // Also between merges: if they fall behind, there is always another one.
+    loop {
+        if expired_at.is_none_or(|at| at.elapsed() >= UPKEEP) {
+            let now = SystemTime::now().duration_since(UNIX_EPOCH);
+            let now = now.map_or(0, |now| now.as_millis() as i64);
+            while expire(shared, now)? {}
+            *expired_at = Some(Instant::now());
+        }
+        if !merge(shared)? {
+            return Ok(());
+        }
     }
-    while merge(shared)? {}
-    Ok(())
 }
 
 fn failed(shared: &Shared, error: &IndexError) {

@@ -7,8 +7,8 @@ use bytes::Bytes;
 
 use crate::wire::{Reader, put_bytes, put_i64, put_varint};
 use crate::{
-    CUT_KEY, CheckpointId, Cut, DecodeError, Epoch, FEATURE_LEVEL_KEY, FeatureLevel, Intent, Need,
-    Position, Record, RecordType, Sequence,
+    BatchRecords, CUT_KEY, CheckpointId, Cut, DecodeError, Epoch, FEATURE_LEVEL_KEY, FeatureLevel,
+    Position, Record, Sequence,
 };
 
 /// Format version of log entries.
@@ -119,19 +119,9 @@ impl LogEntry {
 
     /// The records of a batch, for exporters; other entries have none.
     pub fn records(bytes: &[u8]) -> Result<BatchRecords, DecodeError> {
-        let [ENTRY_VERSION, KIND_BATCH, rest @ ..] = bytes else {
-            return Ok(BatchRecords::default());
-        };
-        let reader = &mut Reader::new(rest);
-        BatchHeader::decode(reader)?;
-        let body = decode_body(reader)?;
-        let reader = &mut Reader::new(&body);
-        let count = reader.varint("record count")?;
-        Ok(BatchRecords {
-            at: body.len() - reader.rest().len(),
-            count,
-            body,
-        })
+        let mut records = BatchRecords::default();
+        records.load(bytes)?;
+        Ok(records)
     }
 
     /// The cut right before a batch, if it has one; other entries have none.
@@ -197,39 +187,6 @@ impl LogEntry {
     }
 }
 
-/// The records of a batch, which are decoded one by one, as far as somebody needs them.
-#[derive(Debug, Default)]
-pub struct BatchRecords {
-    body: Vec<u8>,
-    at: usize,
-    /// Number of remaining records.
-    count: u64,
-}
-
-impl BatchRecords {
-    /// Decodes the next record as far as `need` says. Returns its intent and, if any of it is
-    /// needed, the record; `None` after the last one.
-    pub fn next(
-        &mut self,
-        need: impl FnOnce(RecordType, Intent) -> Need,
-    ) -> Result<Option<(Intent, Option<Record>)>, DecodeError> {
-        if self.count == 0 {
-            return Ok(None);
-        }
-        let reader = &mut Reader::new(&self.body[self.at..]);
-        let decoded = Record::decode_needed(reader, need)?;
-        self.at = self.body.len() - reader.rest().len();
-        self.count -= 1;
-        Ok(Some(decoded))
-    }
-
-    /// The encoded state changes, which come after the records.
-    fn writes(&mut self) -> Result<Reader<'_>, DecodeError> {
-        while self.next(|_, _| Need::Nothing)?.is_some() {}
-        Ok(Reader::new(&self.body[self.at..]))
-    }
-}
-
 impl BatchHeader {
     fn decode(reader: &mut Reader<'_>) -> Result<BatchHeader, DecodeError> {
         Ok(BatchHeader {
@@ -289,8 +246,26 @@ impl Batch {
     }
 }
 
-/// Decompresses the body.
-fn decode_body(reader: &mut Reader<'_>) -> Result<Vec<u8>, DecodeError> {
+/// Decompresses the body of a batch into the start of `buffer`; other entries have none.
+pub(crate) fn decompress_body<'a>(
+    entry: &[u8],
+    buffer: &'a mut Vec<u8>,
+) -> Result<Option<&'a [u8]>, DecodeError> {
+    let [ENTRY_VERSION, KIND_BATCH, rest @ ..] = entry else {
+        return Ok(None);
+    };
+    let reader = &mut Reader::new(rest);
+    BatchHeader::decode(reader)?;
+    let length = body_length(reader)?;
+    if buffer.len() < length {
+        buffer.resize(length, 0);
+    }
+    let length = lz4_flex::block::decompress_into(reader.rest(), &mut buffer[..length])
+        .map_err(|error| DecodeError::invalid("batch", error))?;
+    Ok(Some(&buffer[..length]))
+}
+
+fn body_length(reader: &mut Reader<'_>) -> Result<usize, DecodeError> {
     let length = reader.varint("batch length")? as usize;
     if length > BODY_BYTES_MAX {
         return Err(DecodeError::invalid(
@@ -298,6 +273,12 @@ fn decode_body(reader: &mut Reader<'_>) -> Result<Vec<u8>, DecodeError> {
             format!("its body of {length} bytes exceeds {BODY_BYTES_MAX}"),
         ));
     }
+    Ok(length)
+}
+
+/// Decompresses the body.
+fn decode_body(reader: &mut Reader<'_>) -> Result<Vec<u8>, DecodeError> {
+    let length = body_length(reader)?;
     lz4_flex::block::decompress(reader.rest(), length)
         .map_err(|error| DecodeError::invalid("batch", error))
 }
@@ -341,7 +322,7 @@ fn decode_write(reader: &mut Reader<'_>) -> Result<(Bytes, WriteOp), DecodeError
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{CheckpointIntent, Intent, Key, OperationReference, RecordType, values};
+    use crate::{CheckpointIntent, Intent, Key, Need, OperationReference, RecordType, values};
 
     fn batch() -> Batch {
         Batch {
@@ -411,7 +392,7 @@ mod tests {
         let mut records = LogEntry::records(&bytes).unwrap();
         for record in &batch.records {
             let read = records.next(|_, _| Need::All).unwrap();
-            assert_eq!(read, Some((record.intent, Some(record.clone()))));
+            assert_eq!(read, Some((record.intent, Some(record))));
         }
         assert_eq!(records.next(|_, _| Need::All).unwrap(), None);
         assert_eq!(LogEntry::writes(&bytes).unwrap(), batch.writes);
@@ -440,7 +421,7 @@ mod tests {
         });
         assert_eq!(skipped.unwrap(), Some((expected.intent, None)));
         let last = records.next(|_, _| Need::All).unwrap();
-        assert_eq!(last, Some((expected.intent, Some(expected))));
+        assert_eq!(last, Some((expected.intent, Some(&expected))));
     }
 
     #[test]

@@ -12,6 +12,7 @@
 
 mod actor;
 mod batch;
+mod batch_records;
 mod command;
 mod cut;
 mod error;
@@ -32,7 +33,8 @@ pub mod values;
 pub mod wire;
 
 pub use actor::{Actor, ActorKind};
-pub use batch::{Batch, BatchHeader, BatchRecords, EpochEntry, LogEntry, WriteOp};
+pub use batch::{Batch, BatchHeader, EpochEntry, LogEntry, WriteOp};
+pub use batch_records::BatchRecords;
 pub use command::{Command, Envelope, EnvelopeBody, RequestId, Response, ResponseResult};
 pub use cut::{CUT_KEY, Cut};
 pub use error::DecodeError;

@@ -38,6 +38,8 @@ pub enum Need {
     Nothing,
     /// Everything but the value, which is left empty.
     Header,
+    /// Of a job batch, the worker and each job's key and deadline; of other records, everything.
+    Activation,
     /// The whole record.
     All,
 }
@@ -94,15 +96,32 @@ impl Record {
 
     /// Decodes a record.
     pub fn decode(reader: &mut Reader<'_>) -> Result<Record, DecodeError> {
-        let (_, record) = Record::decode_needed(reader, |_, _| Need::All)?;
-        Ok(record.expect("all of it is needed"))
+        let (record_type, intent) = Record::decode_kind(reader)?;
+        let mut record = Record::empty(record_type, intent)?;
+        let value = record.decode_header(reader)?;
+        record.value.overwrite(value)?;
+        Ok(record)
     }
 
-    /// Decodes a record as far as `need` says. Always returns its intent.
-    pub(crate) fn decode_needed(
+    /// A record to decode into.
+    pub(crate) fn empty(record_type: RecordType, intent: Intent) -> Result<Record, DecodeError> {
+        Ok(Record {
+            record_type,
+            intent,
+            key: Key::NONE,
+            source_position: Position::NONE,
+            operation_reference: OperationReference::NONE,
+            actor: None,
+            rejection: None,
+            value: RecordValue::decode(intent.value_type(), &[])?,
+        })
+    }
+
+    /// Decodes the kind of a record, with which it begins.
+    #[inline]
+    pub(crate) fn decode_kind(
         reader: &mut Reader<'_>,
-        need: impl FnOnce(RecordType, Intent) -> Need,
-    ) -> Result<(Intent, Option<Record>), DecodeError> {
+    ) -> Result<(RecordType, Intent), DecodeError> {
         let record_type = match reader.u8("record type")? {
             0 => RecordType::Event,
             1 => RecordType::Command,
@@ -115,46 +134,53 @@ impl Record {
             }
         };
         let intent = Intent::from_codes(reader.u8("value type")?, reader.u8("intent")?)?;
-        let key = Key(reader.i64("key")?);
-        let source_position = Position(reader.i64("source position")?);
-        let operation_reference = OperationReference(reader.i64("operation reference")?);
-        let need = need(record_type, intent);
-        let rejection = match record_type {
-            RecordType::CommandRejection => decode_rejection(reader, need)?,
+        Ok((record_type, intent))
+    }
+
+    /// Decodes what follows the kind, except for the value, whose bytes it returns.
+    pub(crate) fn decode_header<'a>(
+        &mut self,
+        reader: &mut Reader<'a>,
+    ) -> Result<&'a [u8], DecodeError> {
+        self.key = Key(reader.i64("key")?);
+        self.source_position = Position(reader.i64("source position")?);
+        self.operation_reference = OperationReference(reader.i64("operation reference")?);
+        self.rejection = match self.record_type {
+            RecordType::CommandRejection => {
+                let (rejection_type, reason) = decode_rejection(reader)?;
+                Some(Rejection {
+                    rejection_type,
+                    reason: reason.to_owned(),
+                })
+            }
             _ => None,
         };
         let value = reader.bytes("record value")?;
-        if need == Need::Nothing {
-            return Ok((intent, None));
+        self.actor = actor::signed_by(value);
+        Ok(value)
+    }
+
+    /// Skips what follows the kind.
+    #[inline]
+    pub(crate) fn skip(
+        reader: &mut Reader<'_>,
+        record_type: RecordType,
+    ) -> Result<(), DecodeError> {
+        reader.skip_varint("key")?;
+        reader.skip_varint("source position")?;
+        reader.skip_varint("operation reference")?;
+        if record_type == RecordType::CommandRejection {
+            decode_rejection(reader)?;
         }
-        let actor = actor::signed_by(value);
-        let value = match need {
-            Need::All => value,
-            _ => &[],
-        };
-        let record = Record {
-            record_type,
-            intent,
-            key,
-            source_position,
-            operation_reference,
-            actor,
-            rejection,
-            value: RecordValue::decode(intent.value_type(), value)?,
-        };
-        Ok((intent, Some(record)))
+        reader.bytes("record value").map(drop)
     }
 }
 
-fn decode_rejection(reader: &mut Reader<'_>, need: Need) -> Result<Option<Rejection>, DecodeError> {
+fn decode_rejection<'a>(reader: &mut Reader<'a>) -> Result<(RejectionType, &'a str), DecodeError> {
     let code = reader.u8("rejection type")?;
     let rejection_type = RejectionType::from_code(code).ok_or(DecodeError::Unknown {
         what: "rejection type",
         code: u64::from(code),
     })?;
-    let reason = reader.text("rejection reason")?;
-    Ok((need != Need::Nothing).then(|| Rejection {
-        rejection_type,
-        reason: reason.to_owned(),
-    }))
+    Ok((rejection_type, reader.text("rejection reason")?))
 }

@@ -50,11 +50,11 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads one byte.
+    #[inline]
     pub fn u8(&mut self, what: &'static str) -> Result<u8, DecodeError> {
-        let (first, rest) = self
-            .rest
-            .split_first()
-            .ok_or(DecodeError::Truncated { what })?;
+        let Some((first, rest)) = self.rest.split_first() else {
+            return Err(DecodeError::Truncated { what });
+        };
         self.rest = rest;
         Ok(*first)
     }
@@ -78,13 +78,25 @@ impl<'a> Reader<'a> {
         ))
     }
 
+    /// Skips an integer.
+    #[inline]
+    pub(crate) fn skip_varint(&mut self, what: &'static str) -> Result<(), DecodeError> {
+        let Some(last) = self.rest.iter().position(|byte| byte & 0x80 == 0) else {
+            return Err(DecodeError::Truncated { what });
+        };
+        self.rest = &self.rest[last + 1..];
+        Ok(())
+    }
+
     /// Reads a signed integer.
+    #[inline]
     pub fn i64(&mut self, what: &'static str) -> Result<i64, DecodeError> {
         let raw = self.varint(what)?;
         Ok((raw >> 1) as i64 ^ -((raw & 1) as i64))
     }
 
     /// Reads length-prefixed bytes.
+    #[inline]
     pub fn bytes(&mut self, what: &'static str) -> Result<&'a [u8], DecodeError> {
         let length =
             usize::try_from(self.varint(what)?).map_err(|_| DecodeError::Truncated { what })?;

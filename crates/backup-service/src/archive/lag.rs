@@ -11,7 +11,7 @@ use std::path::Path;
 
 use skep_backup::journal::CommittedLog;
 use skep_exporter::{Mark, PositionFile, Progress};
-use skep_protocol::{CutId, Epoch, Index, LogEntry, Need, Position, Sequence};
+use skep_protocol::{CutId, Epoch, Index, LogEntry, Position, Sequence};
 
 /// The lowest lag that is reported as an estimate, so that it is not 0 in whole seconds either.
 pub const ESTIMATE_MS_MIN: u64 = 1_000;
@@ -128,11 +128,9 @@ impl Lag {
             let Some(archived) = self.archived else {
                 return Oldest::Estimated(time);
             };
-            let record =
-                LogEntry::records(entry).and_then(|mut all| all.next(|_, _| Need::Nothing));
+            let is_empty = LogEntry::records(entry).is_ok_and(|records| records.is_empty());
             let needs_cut = self.counts_cuts && *index > archived.index;
-            if !matches!(record, Ok(None)) || needs_cut && !matches!(LogEntry::cut(entry), Ok(None))
-            {
+            if !is_empty || needs_cut && !matches!(LogEntry::cut(entry), Ok(None)) {
                 return Oldest::At(time);
             }
         }

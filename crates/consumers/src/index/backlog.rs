@@ -86,7 +86,7 @@ impl Backlog {
     }
 
     fn committed(&self, index: Index, bytes: usize) {
-        self.feed.committed(index);
+        self.feed.committed(index, bytes);
         self.unwritten.fetch_add(bytes, Ordering::Relaxed);
         // No code that can panic runs under the locks.
         let mut moments = self.moments.lock().unwrap_or_else(PoisonError::into_inner);

@@ -199,6 +199,7 @@ impl Feeding {
             Filter::default(),
             FLUSH_INTERVAL,
         )?;
+        worker.disable_counts();
         self.shown.set(Some((index.clone(), worker.status())));
         self.shown.set_failure(None);
         let fed = export_until_failure(&mut worker, &self.backlog.feed);

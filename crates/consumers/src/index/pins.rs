@@ -78,9 +78,17 @@ impl Pins {
     pub async fn now(&self, position: Position) -> Result<PathBuf, String> {
         let begun = Instant::now();
         let offered = self.offered().join(process_nonce().to_string());
-        self.is_wanted.store(true, Ordering::Relaxed);
-        self.backlog.feed.look();
+        let mut has_asked = false;
         loop {
+            // An earlier flush would lack records, and the next one may be a minute away.
+            if !has_asked {
+                has_asked = self
+                    .shown
+                    .index()
+                    .is_some_and(|index| index.indexed() >= position);
+                self.is_wanted.fetch_or(has_asked, Ordering::Relaxed);
+                self.backlog.feed.look();
+            }
             if self.shown.index().is_some() && self.offer(position, &offered).unwrap_or(false) {
                 return Ok(offered);
             }
@@ -205,6 +213,7 @@ impl Pins {
             if begun.elapsed() > BEHIND_TIMEOUT {
                 return Err(format!("it is more than {BEHIND_TIMEOUT:?} behind"));
             }
+            self.backlog.feed.look();
             sleep(LOOK_INTERVAL).await;
         }
     }

@@ -1,7 +1,5 @@
 //! Writes small JSON objects into a text that is used again.
 
-use std::fmt::Write as _;
-
 /// An object that is being written.
 pub(super) struct Object<'a>(&'a mut String);
 
@@ -40,14 +38,14 @@ impl<'a> Object<'a> {
 
     /// Adds a key: a text of digits.
     pub fn key(&mut self, name: &str, key: i64) -> &mut Self {
-        // Writing into a text does not fail.
-        let _ = write!(self.name(name), "\"{key}\"");
+        self.name(name)
+            .extend(["\"", itoa::Buffer::new().format(key), "\""]);
         self
     }
 
     /// Adds a number.
     pub fn number(&mut self, name: &str, number: i64) -> &mut Self {
-        let _ = write!(self.name(name), "{number}");
+        self.name(name).push_str(itoa::Buffer::new().format(number));
         self
     }
 

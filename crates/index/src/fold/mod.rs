@@ -235,7 +235,7 @@ fn event_needs(intent: Intent) -> Need {
     match intent {
         Intent::ProcessInstance(intent) => instances::needs(intent),
         Intent::Job(intent) => jobs::needs(intent),
-        Intent::JobBatch(_) => Need::All,
+        Intent::JobBatch(_) => Need::Activation,
         Intent::Incident(intent) => incidents::needs(intent),
         Intent::Timer(intent) => subscriptions::needs_timer(intent),
         Intent::ProcessMessageSubscription(intent) => subscriptions::needs_message(intent),

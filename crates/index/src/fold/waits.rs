@@ -80,7 +80,7 @@ pub(super) fn set(
         .set_text(Column::ElementId, element_id.unwrap_or(&definition.id))
         .set_text(Column::TenantId, TENANT)
         .set_text(Column::DefinitionId, &definition.id)
-        .set_text(Column::Details, text);
+        .set_unique_text(Column::Details, text);
     Ok(())
 }
 

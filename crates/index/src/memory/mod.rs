@@ -3,6 +3,7 @@
 //! Everything is in pieces behind an [`std::sync::Arc`], which are copied when they are changed
 //! while a search still reads them: so a search has a view of one moment, and nobody waits.
 
+mod keys;
 mod table;
 mod texts;
 

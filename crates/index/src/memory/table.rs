@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use rustc_hash::FxHashMap;
-
 use super::NULL;
+use super::keys::Keys;
 
 /// Rows of a piece.
 const PIECE: usize = 256;
@@ -33,7 +32,9 @@ impl View {
 #[derive(Debug)]
 pub struct Table {
     view: View,
-    places: FxHashMap<i64, u32>,
+    places: Keys,
+    /// Places of deleted rows, which new rows take: most wait states last for milliseconds.
+    free: Vec<u32>,
 }
 
 impl Table {
@@ -45,7 +46,8 @@ impl Table {
                 pieces: Vec::new(),
                 length: 0,
             },
-            places: FxHashMap::default(),
+            places: Keys::default(),
+            free: Vec::new(),
         }
     }
 
@@ -61,27 +63,32 @@ impl Table {
 
     /// The greatest key of these rows.
     pub fn highest(&self) -> Option<i64> {
-        self.places.keys().copied().max()
+        self.places.highest()
     }
 
     /// Bytes of memory in use, roughly.
     pub fn bytes(&self) -> usize {
         let cells = self.view.pieces.len() * PIECE * self.view.width;
-        cells * size_of::<i64>() + self.places.capacity() * 16
+        cells * size_of::<i64>() + self.places.bytes()
     }
 
     /// Adds a row without values, and returns its cells.
     pub fn insert(&mut self, key: i64) -> &mut [i64] {
+        let place = self.free.pop().unwrap_or_else(|| self.append());
+        self.places.insert(key, place);
+        let cells = self.at(place);
+        cells[0] = key;
+        cells
+    }
+
+    fn append(&mut self) -> u32 {
         let place = self.view.length;
         if place == self.view.pieces.len() * PIECE {
             let cells = vec![NULL; PIECE * self.view.width];
             self.view.pieces.push(Arc::new(cells));
         }
         self.view.length += 1;
-        self.places.insert(key, place as u32);
-        let cells = self.cells(place);
-        cells[0] = key;
-        cells
+        place as u32
     }
 
     fn cells(&mut self, place: usize) -> &mut [i64] {
@@ -93,7 +100,7 @@ impl Table {
 
     /// The place of the row with this key.
     pub fn find(&self, key: i64) -> Option<u32> {
-        self.places.get(&key).copied()
+        self.places.get(key)
     }
 
     /// The cells of the row at this place.
@@ -101,17 +108,13 @@ impl Table {
         self.cells(place as usize)
     }
 
-    /// The place of the row that was added last.
-    pub const fn last(&self) -> u32 {
-        self.view.length as u32 - 1
-    }
-
     /// Deletes a row; `false` if there is none with this key.
     pub fn delete(&mut self, key: i64) -> bool {
-        let Some(place) = self.places.remove(&key) else {
+        let Some(place) = self.places.remove(key) else {
             return false;
         };
-        self.cells(place as usize)[0] = NULL;
+        self.at(place).fill(NULL);
+        self.free.push(place);
         true
     }
 }

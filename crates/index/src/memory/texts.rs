@@ -3,6 +3,7 @@
 //! A text that occurs again mostly gets the same number, but need not.
 
 use std::hash::Hasher as _;
+use std::ops::Range;
 use std::sync::Arc;
 
 use rustc_hash::{FxHashMap, FxHasher};
@@ -11,8 +12,6 @@ use rustc_hash::{FxHashMap, FxHasher};
 const PIECE: usize = 256;
 /// A piece with this many bytes is not copied if a search reads it: a new one begins.
 const COPIED_BYTES: usize = 16 << 10;
-/// Longer texts are mostly unique, and are not searched for.
-const SHARED_BYTES: usize = 4 << 10;
 
 #[derive(Debug, Clone, Default)]
 struct Piece {
@@ -27,11 +26,24 @@ pub struct Texts(Vec<Arc<Piece>>);
 impl Texts {
     /// The text with this number.
     pub fn get(&self, number: i64) -> &str {
+        let (bytes, range) = self.locate(number);
+        &bytes[range]
+    }
+
+    /// Whether the text with this number is `text`.
+    #[inline]
+    pub fn is(&self, number: i64, text: &str) -> bool {
+        let (bytes, range) = self.locate(number);
+        bytes.as_bytes()[range] == *text.as_bytes()
+    }
+
+    #[inline]
+    fn locate(&self, number: i64) -> (&str, Range<usize>) {
         let number = number as usize;
         let piece = &self.0[number / PIECE];
         let index = number % PIECE;
         let start = index.checked_sub(1).map_or(0, |before| piece.ends[before]);
-        &piece.bytes[start..piece.ends[index]]
+        (&piece.bytes, start..piece.ends[index])
     }
 
     /// Above the numbers of all texts.
@@ -62,15 +74,12 @@ impl TextWriter {
 
     /// The number of a text, which is added if it is new.
     pub fn add(&mut self, text: &str) -> i64 {
-        if text.len() > SHARED_BYTES {
-            return i64::from(self.push(text));
-        }
         let mut hasher = FxHasher::default();
         hasher.write(text.as_bytes());
         let hash = hasher.finish();
         if let Some(number) = self.known.get(&hash) {
             let number = i64::from(*number);
-            if self.texts.get(number) == text {
+            if self.texts.is(number, text) {
                 return number;
             }
             return i64::from(self.push(text));
@@ -80,7 +89,8 @@ impl TextWriter {
         i64::from(number)
     }
 
-    fn push(&mut self, text: &str) -> u32 {
+    /// Adds a text that [`TextWriter::add`] will not find.
+    pub fn push(&mut self, text: &str) -> u32 {
         self.bytes += text.len() + size_of::<usize>();
         let pieces = &mut self.texts.0;
         let has_room = pieces.last_mut().is_some_and(|last| {

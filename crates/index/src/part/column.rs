@@ -95,11 +95,23 @@ impl ColumnWriter {
         Ok(())
     }
 
-    /// Adds the value of the next row.
-    pub fn push(&mut self, part: &mut PartWriter, value: i64) -> Result<(), IndexError> {
-        self.values.push(value);
-        if self.values.len() == BLOCK_ROWS {
-            self.end_values(part)?;
+    /// Adds rows that all have this value.
+    pub fn repeat(
+        &mut self,
+        part: &mut PartWriter,
+        value: i64,
+        mut rows: usize,
+    ) -> Result<(), IndexError> {
+        while rows > 0 {
+            let now = rows.min(BLOCK_ROWS - self.values.len());
+            rows -= now;
+            let ends_block = self.values.len() + now == BLOCK_ROWS;
+            // A block of equal values is stored like one of them.
+            let copies = if now == BLOCK_ROWS { 1 } else { now };
+            self.values.extend(std::iter::repeat_n(value, copies));
+            if ends_block {
+                self.end_values(part)?;
+            }
         }
         Ok(())
     }
@@ -119,6 +131,10 @@ impl ColumnWriter {
     }
 
     fn end_values(&mut self, part: &mut PartWriter) -> Result<(), IndexError> {
+        // Most blocks have one value in all rows, and only their summary is stored.
+        if self.values.starts_with(&self.values[1..]) {
+            self.values.truncate(1);
+        }
         // Texts of which there are few stand in most blocks.
         let few = if part.is_merged() {
             SOME_TEXTS

@@ -80,7 +80,7 @@ impl World {
                 partition: PARTITION,
                 position: Position(self.folded as i64),
                 timestamp: self.harness.time,
-                record: &record,
+                record,
             };
             self.folder.apply(&mut self.rows, &exported).unwrap();
             if let Some((rows, folder)) = &mut self.anew {

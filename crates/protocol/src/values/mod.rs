@@ -76,6 +76,13 @@ macro_rules! record_values {
             pub fn encoded_len(&self) -> usize {
                 match self { $( RecordValue::$variant(value) => value.encoded_len() ),+ }
             }
+            /// Decodes a value of the same type into the memory of this one.
+            pub(crate) fn overwrite(&mut self, bytes: &[u8]) -> Result<(), DecodeError> {
+                match self { $( RecordValue::$variant(value) => {
+                    value.clear();
+                    value.merge(bytes).map_err(|error| DecodeError::invalid(stringify!($variant), error))
+                } )+ }
+            }
             /// Decodes a value of the given type.
             pub fn decode(value_type: ValueType, bytes: &[u8]) -> Result<RecordValue, DecodeError> {
                 match value_type {

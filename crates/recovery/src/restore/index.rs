@@ -168,7 +168,7 @@ fn add(
                 partition,
                 position,
                 timestamp: header.time,
-                record: &record,
+                record,
             };
             let exported = writer.export(&exported);
             exported.map_err(|error| error.to_string())?;
