@@ -3,9 +3,11 @@
 mod dry_run;
 mod ends;
 
+use std::borrow::Cow;
+
 use skep_protocol::{
-    Command, Envelope, EnvelopeBody, JobIntent, Key, Position, RecordType, RecordValue, Rejection,
-    RejectionType, RequestId, TimerIntent,
+    Command, Envelope, EnvelopeBody, JobIntent, Key, Position, Record, RecordType, RecordValue,
+    Rejection, RejectionType, RequestId, TimerIntent,
 };
 use skep_state::{LimitExceeded, Read, StateError, Txn};
 
@@ -13,7 +15,7 @@ use crate::banned::Banned;
 use crate::behaviours::{banned, batch_operations, messages, start_requests, suspension};
 use crate::definitions::Definitions;
 use crate::due::Due;
-use crate::processing::{FollowUp, Processing, Result, recorded};
+use crate::processing::{Buffers, Processing, Result, recorded};
 use crate::processors;
 use crate::processors::channel::Received;
 use crate::remembered::Remembered;
@@ -119,6 +121,7 @@ pub struct Engine {
     definitions: Definitions,
     banned: Banned,
     remembered: Remembered,
+    buffers: Buffers,
     /// The subject of the current evaluation, or of one that panicked.
     subject: Option<Subject>,
 }
@@ -131,6 +134,7 @@ impl Engine {
             definitions: Definitions::default(),
             banned: Banned::default(),
             remembered: Remembered::default(),
+            buffers: Buffers::default(),
             subject: None,
         }
     }
@@ -145,7 +149,7 @@ impl Engine {
         txn: &mut dyn Txn,
         context: &Context,
     ) -> std::result::Result<Outcome, StateError> {
-        self.process_watched(input, txn, context, &mut Unwatched)
+        self.process_watched(&input, txn, context, &mut Unwatched)
     }
 
     /// Like [`Engine::process`]. Also notifies `watch` of the subject of each evaluation before
@@ -155,28 +159,36 @@ impl Engine {
     /// If the state cannot be read. The caller must drop the transaction and stop the replica.
     pub fn process_watched(
         &mut self,
-        input: Input,
+        input: &Input,
         txn: &mut dyn Txn,
         context: &Context,
         watch: &mut dyn Watch,
     ) -> std::result::Result<Outcome, StateError> {
         self.subject = None;
         let is_client = matches!(input, Input::Client { .. });
+        let buffers = std::mem::take(&mut self.buffers);
         let (mut p, subject) = self.begin(txn, context);
+        p.reuse(buffers);
         if let Input::Ban {
             process_instance,
             reason,
-        } = &input
+        } = input
         {
             if banned::can_be_banned(&mut p, *process_instance)? {
                 banned::ban(&mut p, *process_instance, Position::NONE, reason)?;
             }
-        } else if let Some((first, request)) = accept(&mut p, input)? {
-            p.request = request;
+        } else if let Some(first) = accept(&mut p, input)? {
             let of_first = Subject::of_first(&first.command, is_client);
-            evaluate(&mut p, first, of_first, &mut Watched { watch, subject })?;
+            evaluate(&mut p, &first, of_first, &mut Watched { watch, subject })?;
         }
-        Ok(p.finish())
+        let (outcome, buffers) = p.finish_with_buffers();
+        self.buffers = buffers;
+        Ok(outcome)
+    }
+
+    /// Takes back the records of an outcome, so that the next evaluation can use their memory.
+    pub fn recycle(&mut self, records: Vec<Record>) {
+        self.buffers.recycle(records);
     }
 
     /// Handles an input whose evaluation did not finish, in a new transaction.
@@ -222,9 +234,8 @@ impl Engine {
                 again: Some(input),
             });
         }
-        if let Some((failed, request)) = accept(&mut p, input)? {
+        if let Some(failed) = accept(&mut p, &input)? {
             p.source = failed.position;
-            p.request = request;
             let rejection = failure.rejection(&failed.command);
             give_up(&mut p, &failed, is_client, rejection)?;
             match (failure, culprit) {
@@ -358,23 +369,32 @@ fn own_command(input: &Input) -> Option<&Command> {
     }
 }
 
-/// The command of an input, with the position of its record; `None` if there is nothing to
-/// evaluate.
-fn accept(p: &mut Processing, input: Input) -> Result<Option<(FollowUp, Option<RequestId>)>> {
-    let (command, request) = match input {
+/// The command of an input, with the position of its record.
+struct Accepted<'a> {
+    command: Cow<'a, Command>,
+    position: Position,
+}
+
+/// Begins with an input; `None` if there is nothing to evaluate.
+fn accept<'a>(p: &mut Processing, input: &'a Input) -> Result<Option<Accepted<'a>>> {
+    let command = match input {
         Input::Client { command, request } => {
             p.actor.clone_from(&command.actor);
-            (command, request)
+            p.request = *request;
+            Cow::Borrowed(command)
         }
-        Input::Internal(command) => (command, None),
+        Input::Internal(command) => Cow::Borrowed(command),
         Input::Continuation { position, command } => {
             // Its record already exists.
-            p.take_continuation(position);
+            p.take_continuation(*position);
             p.operation_reference = command.operation_reference;
-            return Ok(Some((FollowUp { command, position }, None)));
+            return Ok(Some(Accepted {
+                command: Cow::Borrowed(command),
+                position: *position,
+            }));
         }
-        Input::Envelope(envelope) => match processors::channel::receive(p, &envelope)? {
-            Received::Command(command) => (command, None),
+        Input::Envelope(envelope) => match processors::channel::receive(p, envelope)? {
+            Received::Command(command) => Cow::Owned(command),
             Received::Nothing => return Ok(None),
         },
         Input::Ban { .. } => return Ok(None),
@@ -387,38 +407,48 @@ fn accept(p: &mut Processing, input: Input) -> Result<Option<(FollowUp, Option<R
         recorded(&command),
         None,
     );
-    Ok(Some((FollowUp { command, position }, request)))
+    Ok(Some(Accepted { command, position }))
 }
 
 /// Evaluates a command and its follow-up commands, up to the limits.
 fn evaluate(
     p: &mut Processing,
-    first: FollowUp,
+    first: &Accepted,
     mut subject: Subject,
     watched: &mut Watched,
 ) -> Result<()> {
-    let mut next = Some(first);
-    let mut evaluated = 0;
-    while let Some(FollowUp { command, position }) = next {
-        p.source = position;
-        if evaluated > 0 {
-            subject = subject.of_follow_up(&command, p);
-        }
-        if processors::purge::blocks(p, &command)? {
-            processors::purge::refuse(p, &command);
-        } else if banned::is_of_banned(p, &command)? {
-            banned::skip(p, &command)?;
-        } else if !suspension::holds(p, &command)? {
-            watched.begins(subject);
-            dispatch(p, &command)?;
-        }
-        p.request = None;
-        evaluated += 1;
+    p.source = first.position;
+    step(p, &first.command, subject, watched)?;
+    for evaluated in 1.. {
         if evaluated > limits::FOLLOW_UPS_MAX || p.is_long() {
             p.leave_follow_ups();
         }
-        next = p.follow_ups.pop_front();
+        let Some(next) = &p.follow_ups.pop_front() else {
+            break;
+        };
+        p.source = next.position;
+        subject = subject.of_follow_up(&next.command, p);
+        step(p, &next.command, subject, watched)?;
     }
+    Ok(())
+}
+
+/// Evaluates one command, unless something holds it back.
+fn step(
+    p: &mut Processing,
+    command: &Command,
+    subject: Subject,
+    watched: &mut Watched,
+) -> Result<()> {
+    if processors::purge::blocks(p, command)? {
+        processors::purge::refuse(p, command);
+    } else if banned::is_of_banned(p, command)? {
+        banned::skip(p, command)?;
+    } else if !suspension::holds(p, command)? {
+        watched.begins(subject);
+        dispatch(p, command)?;
+    }
+    p.request = None;
     Ok(())
 }
 
@@ -501,7 +531,7 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
 /// Rejects a command that cannot be evaluated, and cleans up after it.
 fn give_up(
     p: &mut Processing,
-    failed: &FollowUp,
+    failed: &Accepted,
     is_client: bool,
     rejection: Rejection,
 ) -> Result<()> {

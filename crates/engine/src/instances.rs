@@ -251,7 +251,7 @@ impl ElementInstance {
     /// The record value of a sequence flow that leaves it.
     pub fn flow_value(&self, flow: &Flow) -> values::ProcessInstance {
         values::ProcessInstance {
-            element_id: flow.id.to_string(),
+            element_id: (&flow.id).into(),
             element_type: BpmnElementType::SequenceFlow.into(),
             event_type: BpmnEventType::Unspecified.into(),
             ..value_of(self, self.element(), false)
@@ -317,7 +317,7 @@ impl ElementInstance {
         StoredElementInstance {
             process_definition_key: self.process.key.0,
             process_instance_key: self.process_instance_key.0,
-            element_id: element.id.to_string(),
+            element_id: (&element.id).into(),
             element_type: self.element_type().into(),
             flow_scope_key: self.flow_scope_key.0,
             parent_process_instance_key: self.parent_process_instance_key.0,
@@ -359,11 +359,11 @@ fn value_of(
         false => element_type(element),
     };
     values::ProcessInstance {
-        bpmn_process_id: instance.process.id.to_string(),
+        bpmn_process_id: (&instance.process.id).into(),
         version: instance.process.version,
         process_definition_key: instance.process.key.0,
         process_instance_key: instance.process_instance_key.0,
-        element_id: element.id.to_string(),
+        element_id: (&element.id).into(),
         flow_scope_key: instance.flow_scope_key.0,
         element_type: element_type.into(),
         event_type: event_type(element).into(),
@@ -455,6 +455,10 @@ impl Instances {
         definitions: &mut Definitions,
         key: Key,
     ) -> Result<Option<ElementInstance>> {
+        // The flow scope of a process instance. Only the store could tell that it is missing.
+        if key == Key::NONE {
+            return Ok(None);
+        }
         if let Some(slot) = self.slots.get(&key) {
             return Ok(slot.instance.clone());
         }
@@ -531,6 +535,11 @@ impl Instances {
         if slot.origin == Origin::Same {
             slot.origin = Origin::Changed;
         }
+    }
+
+    /// Forgets all element instances. Unlike `BTreeMap::clear`, this keeps the map's first node.
+    pub fn clear(&mut self) {
+        self.slots.retain(|_, _| false);
     }
 
     /// Writes all changes to the transaction.

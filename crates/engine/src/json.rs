@@ -10,6 +10,12 @@ use skep_protocol::{Rejection, names};
 
 use crate::limits;
 
+/// Number of entries of a document among which a search for a name costs less than a map.
+const SEARCHED_ENTRIES: usize = 16;
+
+/// Room for small entries when an object grows, so that they do not move a large one.
+const SPARE_BYTES: usize = 96;
+
 /// The entries of a document, in order: names, and values as JSON text without white space. If a
 /// name occurs twice, the later value wins.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
@@ -24,21 +30,7 @@ impl Document {
         if text.is_empty() || text == "{}" {
             return Ok(Document::default());
         }
-        let raw: RawEntries<'_> = serde_json::from_str(text).map_err(|error| error.to_string())?;
-        let mut entries: Vec<(String, String)> = Vec::with_capacity(raw.0.len());
-        // Only used for lookups, so its order does not matter.
-        let mut places: FxHashMap<String, usize> = FxHashMap::default();
-        for (name, value) in raw.0 {
-            let value = compact(value.get());
-            match places.get(&name) {
-                Some(place) => entries[*place].1 = value,
-                None => {
-                    places.insert(name.clone(), entries.len());
-                    entries.push((name, value));
-                }
-            }
-        }
-        Ok(Document { entries })
+        serde_json::from_str(text).map_err(|error| error.to_string())
     }
 
     /// Parses a document from a client, or returns the rejection.
@@ -68,35 +60,46 @@ impl Document {
     }
 }
 
-struct RawEntries<'a>(Vec<(String, &'a RawValue)>);
-
-impl<'de> Deserialize<'de> for RawEntries<'de> {
+impl<'de> Deserialize<'de> for Document {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_map(RawEntriesVisitor)
+        deserializer.deserialize_map(DocumentVisitor)
     }
 }
 
-struct RawEntriesVisitor;
+struct DocumentVisitor;
 
-impl<'de> Visitor<'de> for RawEntriesVisitor {
-    type Value = RawEntries<'de>;
+impl<'de> Visitor<'de> for DocumentVisitor {
+    type Value = Document;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("an object at the root of the document")
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<RawEntries<'de>, A::Error> {
-        let mut entries = Vec::new();
-        while let Some(entry) = map.next_entry()? {
-            entries.push(entry);
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Document, A::Error> {
+        let mut entries: Vec<(String, String)> = Vec::new();
+        // Only used for lookups, so its order does not matter.
+        let mut later_places: FxHashMap<String, usize> = FxHashMap::default();
+        while let Some((name, value)) = map.next_entry::<String, &RawValue>()? {
+            let value = compact(value.get());
+            let mut first = entries.iter().take(SEARCHED_ENTRIES);
+            let place = first.position(|(other, _)| *other == name);
+            match place.or_else(|| later_places.get(&name).copied()) {
+                Some(place) => entries[place].1 = value,
+                None => {
+                    if entries.len() >= SEARCHED_ENTRIES {
+                        later_places.insert(name.clone(), entries.len());
+                    }
+                    entries.push((name, value));
+                }
+            }
         }
-        Ok(RawEntries(entries))
+        Ok(Document { entries })
     }
 }
 
-/// Removes white space between the tokens of a JSON text.
+/// Removes white space between the tokens of a JSON value, which has none around it.
 fn compact(text: &str) -> String {
-    if !text.bytes().any(|byte| byte.is_ascii_whitespace()) {
+    if !text.starts_with(['{', '[']) || !text.bytes().any(|byte| byte.is_ascii_whitespace()) {
         return text.to_owned();
     }
     let mut out = String::with_capacity(text.len());
@@ -125,27 +128,37 @@ impl ObjectBuilder {
     /// Starts an empty object.
     pub fn new() -> ObjectBuilder {
         ObjectBuilder {
-            text: String::from("{"),
+            text: String::new(),
         }
     }
 
     /// Reserves space, so that large values are copied only once.
     pub fn reserve(&mut self, bytes: usize) {
-        self.text.reserve(bytes);
+        if self.text.capacity() - self.text.len() <= bytes {
+            self.text.reserve(bytes + SPARE_BYTES);
+        }
     }
 
     /// Adds an entry. The caller must not add a name twice.
     pub fn entry(&mut self, name: &str, json: &str) {
-        if self.text.len() > 1 {
-            self.text.push(',');
+        self.reserve(name.len() + json.len() + r#","":"#.len());
+        self.text.push(if self.text.is_empty() { '{' } else { ',' });
+        match name
+            .bytes()
+            .any(|byte| matches!(byte, ..b' ' | b'"' | b'\\'))
+        {
+            true => self.text.push_str(&string(name)),
+            false => self.text.extend(["\"", name, "\""]),
         }
-        self.text.push_str(&string(name));
         self.text.push(':');
         self.text.push_str(json);
     }
 
     /// Returns the object.
     pub fn finish(mut self) -> String {
+        if self.text.is_empty() {
+            self.text.push('{');
+        }
         self.text.push('}');
         self.text
     }
@@ -180,6 +193,19 @@ mod tests {
             parse(r#"{"a":1,"a":2}"#),
             [("a".to_owned(), "2".to_owned())]
         );
+    }
+
+    #[test]
+    fn repeated_names_are_found_among_many() {
+        let names = (0..2 * SEARCHED_ENTRIES).map(|name| format!("{name}\n"));
+        let mut object = ObjectBuilder::new();
+        names.clone().for_each(|name| object.entry(&name, "1"));
+        names
+            .clone()
+            .rev()
+            .for_each(|name| object.entry(&name, "2"));
+        let expected: Vec<_> = names.map(|name| (name, "2".to_owned())).collect();
+        assert_eq!(parse(&object.finish()), expected);
     }
 
     #[test]

@@ -228,3 +228,7 @@ pub const AGENT_ELEMENTS_MAX: usize = 10_000;
 pub const JOIN_SCOPES_MAX: usize = 1_000;
 /// Bytes after which no further waiting join is listed, for the same reason.
 pub const JOIN_BYTES_MAX: usize = 256 << 10;
+
+/// Number of records, and of follow-up commands, for which the engine keeps room between
+/// evaluations: about 64 KiB each.
+pub(crate) const RECORDS_KEPT_MAX: usize = 128;

@@ -35,6 +35,23 @@ pub(crate) struct FollowUp {
     pub position: Position,
 }
 
+/// Empty collections that one evaluation leaves to the next.
+#[derive(Debug, Default)]
+pub(crate) struct Buffers {
+    records: Vec<Record>,
+    follow_ups: VecDeque<FollowUp>,
+    instances: Instances,
+}
+
+impl Buffers {
+    /// Keeps the memory of records, unless they were unusually many.
+    pub fn recycle(&mut self, mut records: Vec<Record>) {
+        records.clear();
+        records.shrink_to(limits::RECORDS_KEPT_MAX);
+        self.records = records;
+    }
+}
+
 /// The current evaluation.
 pub(crate) struct Processing<'a> {
     /// The state, for reading and writing.
@@ -91,10 +108,7 @@ impl<'a> Processing<'a> {
             instances: Instances::default(),
             keys_given: None,
             keys_given_before: 0,
-            outcome: Outcome {
-                records: Vec::with_capacity(USUAL_RECORDS),
-                ..Outcome::default()
-            },
+            outcome: Outcome::default(),
             follow_ups: VecDeque::new(),
             source: Position::NONE,
             operation_reference: OperationReference::NONE,
@@ -102,6 +116,14 @@ impl<'a> Processing<'a> {
             request: None,
             continuation: None,
         }
+    }
+
+    /// Uses the buffers of an earlier evaluation, before anything is evaluated.
+    pub fn reuse(&mut self, buffers: Buffers) {
+        self.outcome.records = buffers.records;
+        self.outcome.records.reserve(USUAL_RECORDS);
+        self.follow_ups = buffers.follow_ups;
+        self.instances = buffers.instances;
     }
 
     /// The time of the evaluation, in epoch milliseconds.
@@ -140,12 +162,25 @@ impl<'a> Processing<'a> {
     }
 
     /// Writes all changes in memory to the transaction, and returns the outcome.
-    pub fn finish(mut self) -> Outcome {
+    pub fn finish(self) -> Outcome {
+        self.finish_with_buffers().0
+    }
+
+    /// Like [`Processing::finish`]. Also returns the buffers for the next evaluation.
+    pub fn finish_with_buffers(mut self) -> (Outcome, Buffers) {
         self.instances.flush(self.txn);
         if let Some(given) = self.keys_given {
             keys::set_given(self.txn, given);
         }
-        self.outcome
+        self.instances.clear();
+        self.follow_ups.clear();
+        self.follow_ups.shrink_to(limits::RECORDS_KEPT_MAX);
+        let buffers = Buffers {
+            records: Vec::new(),
+            follow_ups: self.follow_ups,
+            instances: self.instances,
+        };
+        (self.outcome, buffers)
     }
 
     /// Approximate size of the writes and records so far.
@@ -203,8 +238,8 @@ impl<'a> Processing<'a> {
     }
 
     /// Appends a command to be evaluated after this one, in the same transaction if there is room.
-    pub fn follow_up(&mut self, command: Command) {
-        let command = command.referred_to_as(self.operation_reference);
+    pub fn follow_up(&mut self, mut command: Command) {
+        command.operation_reference = self.operation_reference;
         let position = self.record(
             RecordType::Command,
             command.key,
@@ -249,6 +284,8 @@ impl<'a> Processing<'a> {
     pub fn respond(&mut self, key: Key, intent: impl Into<Intent>, value: impl Into<RecordValue>) {
         if let Some(request) = self.request {
             let event = Command::new(key, intent, value).referred_to_as(self.operation_reference);
+            // Mostly the only one, and room for four would be a large allocation.
+            self.outcome.responses.reserve_exact(1);
             self.outcome.responses.push(Response {
                 request,
                 result: Ok(event),

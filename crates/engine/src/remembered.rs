@@ -95,12 +95,16 @@ impl Remembered {
 
     /// Notes that a search has skipped `entries` entries before `next`.
     pub fn passed(&mut self, queue: &TableKey, entries: usize, next: Key) {
+        if entries >= WORTH_REMEMBERING || self.fronts.contains_key(queue.as_bytes()) {
+            self.set_front(queue, next);
+        }
+    }
+
+    /// Notes that a queue has no usable entries before `next`.
+    pub fn set_front(&mut self, queue: &TableKey, next: Key) {
         match self.fronts.get_mut(queue.as_bytes()) {
             Some(front) => *front = next,
-            None if entries >= WORTH_REMEMBERING => {
-                insert(&mut self.fronts, queue.as_bytes().to_vec(), next);
-            }
-            None => {}
+            None => insert(&mut self.fronts, queue.as_bytes().to_vec(), next),
         }
     }
 

@@ -40,11 +40,11 @@ impl CommittedLog for Log {
 fn records() -> Vec<Record> {
     let key = 2_251_799_813_685_249;
     let instance = ProcessInstance {
-        bpmn_process_id: "order".to_owned(),
+        bpmn_process_id: "order".into(),
         version: 1,
         process_definition_key: key,
         process_instance_key: key,
-        element_id: "collect-money".to_owned(),
+        element_id: "collect-money".into(),
         flow_scope_key: key,
         element_type: BpmnElementType::ServiceTask.into(),
         parent_process_instance_key: -1,
@@ -52,14 +52,14 @@ fn records() -> Vec<Record> {
         ..ProcessInstance::default()
     };
     let job = Job {
-        job_type: "payment".to_owned(),
+        job_type: "payment".into(),
         retries: 3,
         deadline: -1,
         recurring_time: -1,
-        element_id: "collect-money".to_owned(),
+        element_id: "collect-money".into(),
         element_instance_key: key,
         process_instance_key: key,
-        bpmn_process_id: "order".to_owned(),
+        bpmn_process_id: "order".into(),
         process_definition_version: 1,
         process_definition_key: key,
         variables: "{\"item\":\"honey\",\"amount\":12.5}".to_owned(),

@@ -2,7 +2,7 @@
 
 use skep_engine::tables::checkpoint::{self, Checkpoint};
 use skep_protocol::{BatchHeader, CheckpointId, EnvelopeBody, LogEntry, Response, WriteOp};
-use skep_state::Op;
+use skep_state::{KeyBytes, Op};
 use tracing::debug;
 
 use crate::dry_run::Held;
@@ -116,20 +116,18 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         log_id: LocalPosition,
         entry: &[u8],
     ) -> Result<usize, ReplicaError> {
-        let entry = LogEntry::decode(entry).map_err(|source| ReplicaError::Entry {
+        let batch = LogEntry::changes(entry, |key| KeyBytes::from(key));
+        let batch = batch.map_err(|source| ReplicaError::Entry {
             index: log_id.index,
             source,
         })?;
-        let LogEntry::Batch(batch) = entry else {
-            unreachable!("only batches have a batch header")
-        };
         self.overlay.apply(
             batch
                 .writes
                 .into_iter()
                 .map(|(key, op)| (key, into_layer(op))),
         );
-        Ok(batch.records.len())
+        Ok(batch.records)
     }
 
     /// Releases the answers and messages of a batch that has been applied.

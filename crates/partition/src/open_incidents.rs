@@ -71,14 +71,14 @@ mod tests {
             for table in [prefix::INCIDENTS - 1, prefix::INCIDENTS + 1] {
                 let key = TableKey::new(table).i64(1);
                 let op = Op::Put(b"other".as_slice().into());
-                incidents.0.apply([(key.as_bytes().to_vec().into(), op)]);
+                incidents.0.apply([(key.as_bytes(), op)]);
             }
             incidents
         }
 
         fn write(&mut self, key: i64, op: Op) {
             let key = TableKey::new(prefix::INCIDENTS).i64(key);
-            self.0.apply([(key.as_bytes().to_vec().into(), op)]);
+            self.0.apply([(key.as_bytes(), op)]);
         }
     }
 

@@ -8,8 +8,7 @@ use skep_engine::tables::clock::{self, Setting};
 use skep_engine::tables::{checkpoint, due_time};
 use skep_engine::{Context, Engine, Failed, Failure, Input, Outcome, Subject};
 use skep_protocol::{
-    Batch, BatchHeader, CheckpointId, FEATURE_LEVEL_KEY, FeatureLevel, LogEntry, Position, Record,
-    RequestId, WriteOp,
+    BatchHeader, CheckpointId, FEATURE_LEVEL_KEY, FeatureLevel, Position, RequestId, WriteOp,
 };
 use skep_state::{Layer, LimitExceeded, Op, Transaction};
 use tracing::{error, warn};
@@ -31,7 +30,8 @@ pub(crate) const IS_FATAL: &str = "Evaluating it has crashed the broker more tha
 struct Building {
     time: i64,
     first_position: Position,
-    records: Vec<Record>,
+    /// Number of its records, which the encoder has.
+    records: usize,
     record_bytes: usize,
     commands: usize,
     /// Whether its last command has set the clock.
@@ -46,7 +46,7 @@ struct Building {
 impl Building {
     /// Position of its next record.
     fn next_position(&self) -> Position {
-        Position(self.first_position.0 + self.records.len() as i64)
+        Position(self.first_position.0 + self.records as i64)
     }
 }
 
@@ -220,6 +220,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
     /// Begins the next batch, with a cut if one is due.
     fn begin_batch(&mut self) -> Building {
+        assert!(self.encoder.is_empty(), "the last batch was finished");
         let time = self.batch_time();
         let leading = self.leading();
         let sequence = leading.sequence.next();
@@ -227,7 +228,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let mut building = Building {
             time,
             first_position,
-            records: Vec::new(),
+            records: 0,
             record_bytes: 0,
             commands: 0,
             sets_clock: false,
@@ -284,7 +285,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         }
         self.serve_waiters(&mut building)?;
         self.crash_marker.clear();
-        let is_empty = building.commands > 0 && building.records.is_empty();
+        let is_empty = building.commands > 0 && building.records == 0;
         if is_empty && self.only_answers(&building.effects) {
             return Ok(self.drop_empty(building));
         }
@@ -406,8 +407,13 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         }
         building.commands += 1;
         building.record_bytes += outcome.record_bytes;
-        building.records.extend(outcome.records);
+        building.records += outcome.records.len();
         let effects = &mut building.effects;
+        effects
+            .activity
+            .add(&outcome.records, building.time, &mut self.remembered);
+        self.encoder.add(&outcome.records);
+        self.engine.recycle(outcome.records);
         effects.requests.extend(request);
         for response in &outcome.responses {
             let of_another = Some(response.request) != request;
@@ -445,7 +451,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let mut txn = Transaction::new(&self.overlay);
         let (engine, crash_marker) = (&mut self.engine, &mut self.crash_marker);
         let result = catch_unwind(AssertUnwindSafe(|| {
-            engine.process_watched(input.clone(), &mut txn, context, &mut **crash_marker)
+            engine.process_watched(input, &mut txn, context, &mut **crash_marker)
         }));
         self.crash_marker.completed();
         let failure = match result {
@@ -483,25 +489,12 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     }
 
     fn propose(&mut self, mut building: Building) {
-        let writes = self
-            .overlay
-            .batch_writes()
-            .iter()
-            .map(|(key, op)| (Bytes::copy_from_slice(key), into_wire(op)))
-            .collect();
         building.effects.last_position =
-            Position(building.first_position.0 + building.records.len() as i64 - 1);
-        self.records_written += building.records.len() as u64;
-        building.effects.activity = Activity::of(
-            &building.records,
-            building.commands,
-            building.time,
-            &mut self.remembered,
-        );
+            Position(building.first_position.0 + building.records as i64 - 1);
+        self.records_written += building.records as u64;
         building.effects.activity.last_position = building.effects.last_position;
         let checkpoint = building.effects.checkpoint;
-        self.cuts
-            .proposed(building.records.len(), checkpoint, self.now);
+        self.cuts.proposed(building.records, checkpoint, self.now);
         building.effects.proposed = Instant::now();
         let leading = self.leading();
         let header = BatchHeader {
@@ -517,11 +510,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.note_due_times();
         #[allow(unused_mut)]
         let mut effects = building.effects;
-        let batch = Batch {
-            header,
-            records: building.records,
-            writes,
-        };
+        let writes = self.overlay.batch_writes().iter();
+        let writes = writes.map(|(key, op)| (key, into_wire(op)));
+        let entry = self.encoder.finish(&header, writes);
         #[cfg(feature = "testkit")]
         {
             if self.testkit.faults.answer_early {
@@ -530,14 +521,18 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 }
             }
             if let Some(evaluated) = &mut self.testkit.evaluated {
+                use skep_protocol::LogEntry;
+                let Ok(LogEntry::Batch(batch)) = LogEntry::decode(&entry) else {
+                    panic!("a proposed batch can be decoded")
+                };
                 evaluated.push(crate::replica::testkit::Evaluated {
                     inputs: building.inputs,
-                    batch: batch.clone(),
+                    batch,
                 });
             }
         }
         self.leading().in_flight.push_back(effects);
-        self.consensus.propose(LogEntry::Batch(batch).encode());
+        self.consensus.propose(entry);
     }
 }
 
@@ -548,10 +543,10 @@ fn request_of(input: &Input) -> Option<RequestId> {
     }
 }
 
-fn into_wire(op: &Op) -> WriteOp {
+fn into_wire(op: &Op) -> WriteOp<&Bytes> {
     match op {
-        Op::Insert(value) => WriteOp::Insert(value.clone()),
-        Op::Put(value) => WriteOp::Put(value.clone()),
+        Op::Insert(value) => WriteOp::Insert(value),
+        Op::Put(value) => WriteOp::Put(value),
         Op::Delete => WriteOp::Delete,
     }
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use prost::Message as _;
 use skep_engine::{Engine, EngineConfig, Input, Rules, Subject, TimeZone};
-use skep_protocol::{CheckpointId, Command, Key, NodeId, PartitionId};
+use skep_protocol::{BatchEncoder, CheckpointId, Command, Key, NodeId, PartitionId};
 use skep_state::{Applied, Overlay, Store};
 use tracing::{info, warn};
 
@@ -110,6 +110,8 @@ pub struct Replica<C, E> {
     pub(crate) commands_taken: usize,
     pub(crate) records_written: u64,
     pub(crate) remembered: Remembered,
+    /// Has the records of the batch being built.
+    pub(crate) encoder: BatchEncoder,
     pub(crate) metrics: Arc<ReplicaMetrics>,
     pub(crate) frozen: Vec<FrozenBackup>,
     pub(crate) given_up: Vec<CheckpointId>,
@@ -170,6 +172,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             commands_taken: 0,
             records_written: 0,
             remembered: Remembered::default(),
+            encoder: BatchEncoder::default(),
             metrics: Arc::default(),
             frozen: Vec::new(),
             given_up: Vec::new(),

@@ -3,13 +3,17 @@
 //! **Invariants**: a batch is applied completely or not at all; its writes are in key order, one
 //! per key; a checkpoint can only be its last record.
 
+mod encoder;
+
 use bytes::Bytes;
 
-use crate::wire::{Reader, put_bytes, put_i64, put_varint};
+use crate::wire::{Reader, put_i64};
 use crate::{
-    BatchRecords, CUT_KEY, CheckpointId, Cut, DecodeError, Epoch, FEATURE_LEVEL_KEY, FeatureLevel,
-    Position, Record, Sequence,
+    BatchRecords, CUT_KEY, CheckpointId, Cut, DecodeError, Epoch, FeatureLevel, Position, Record,
+    Sequence,
 };
+
+pub use encoder::BatchEncoder;
 
 /// Format version of log entries.
 const ENTRY_VERSION: u8 = 1;
@@ -19,7 +23,7 @@ const KIND_BATCH: u8 = 2;
 const INSERT: u8 = 0;
 const PUT: u8 = 1;
 const DELETE: u8 = 2;
-/// A put of [`FEATURE_LEVEL_KEY`]. Releases without feature levels stop at this code.
+/// A put of [`crate::FEATURE_LEVEL_KEY`]. Releases without feature levels stop at this code.
 const BARRIER: u8 = 3;
 /// Largest decompressed body of a batch.
 const BODY_BYTES_MAX: usize = 64 << 20;
@@ -69,11 +73,11 @@ impl BatchHeader {
 
 /// One change of the state.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum WriteOp {
+pub enum WriteOp<V = Bytes> {
     /// Sets the value of a key that did not exist.
-    Insert(Bytes),
+    Insert(V),
     /// Sets the value of a key.
-    Put(Bytes),
+    Put(V),
     /// Deletes a key.
     Delete,
 }
@@ -89,22 +93,35 @@ pub struct Batch {
     pub writes: Vec<(Bytes, WriteOp)>,
 }
 
+/// The effect of a batch on a replica.
+#[derive(Debug)]
+pub struct BatchChanges<K> {
+    /// Number of its records.
+    pub records: usize,
+    /// The state changes, in key order, one per key.
+    pub writes: Vec<(K, WriteOp)>,
+}
+
 impl LogEntry {
     /// Encodes the entry.
     pub fn encode(&self) -> Bytes {
-        let mut out = vec![ENTRY_VERSION];
         match self {
             LogEntry::Epoch(entry) => {
-                out.push(KIND_EPOCH);
+                let mut out = vec![ENTRY_VERSION, KIND_EPOCH];
                 out.extend_from_slice(&entry.nonce.to_le_bytes());
                 put_i64(&mut out, entry.time);
+                out.into()
             }
             LogEntry::Batch(batch) => {
-                out.push(KIND_BATCH);
-                batch.encode(&mut out);
+                let mut encoder = BatchEncoder::default();
+                encoder.add(&batch.records);
+                let writes = batch.writes.iter();
+                encoder.finish(
+                    &batch.header,
+                    writes.map(|(key, op)| (&key[..], op.clone())),
+                )
             }
         }
-        out.into()
     }
 
     /// Decodes only the header of a batch; returns `None` for other entries.
@@ -147,12 +164,20 @@ impl LogEntry {
     /// The state changes of a batch, for those who need no records; other entries have none.
     pub fn writes(bytes: &[u8]) -> Result<Vec<(Bytes, WriteOp)>, DecodeError> {
         let mut records = LogEntry::records(bytes)?;
-        let reader = &mut records.writes()?;
-        let mut writes = Vec::new();
-        while !reader.is_empty() {
-            writes.push(decode_write(reader)?);
-        }
-        Ok(writes)
+        decode_writes(&mut records.writes()?, Bytes::copy_from_slice)
+    }
+
+    /// What a replica needs to apply a batch, with keys made by `key`. No value of a record is
+    /// decoded.
+    pub fn changes<K>(
+        bytes: &[u8],
+        key: impl Fn(&[u8]) -> K,
+    ) -> Result<BatchChanges<K>, DecodeError> {
+        let mut records = LogEntry::records(bytes)?;
+        Ok(BatchChanges {
+            records: records.remaining(),
+            writes: decode_writes(&mut records.writes()?, key)?,
+        })
     }
 
     /// Decodes an entry.
@@ -200,44 +225,12 @@ impl BatchHeader {
 }
 
 impl Batch {
-    fn encode(&self, out: &mut Vec<u8>) {
-        let header = &self.header;
-        put_varint(out, header.epoch.0);
-        put_varint(out, header.sequence.0);
-        put_i64(out, header.time);
-        put_i64(out, header.first_position.0);
-        put_i64(out, header.checkpoint.0);
-        let mut body = Vec::with_capacity(4096);
-        put_varint(&mut body, self.records.len() as u64);
-        for record in &self.records {
-            record.encode(&mut body);
-        }
-        for (key, op) in &self.writes {
-            let (code, value) = match op {
-                WriteOp::Insert(value) => (INSERT, Some(value)),
-                WriteOp::Put(value) if *key == FEATURE_LEVEL_KEY[..] => (BARRIER, Some(value)),
-                WriteOp::Put(value) => (PUT, Some(value)),
-                WriteOp::Delete => (DELETE, None),
-            };
-            body.push(code);
-            put_bytes(&mut body, key);
-            if let Some(value) = value {
-                put_bytes(&mut body, value);
-            }
-        }
-        put_varint(out, body.len() as u64);
-        out.extend_from_slice(&lz4_flex::block::compress(&body));
-    }
-
     fn decode(reader: &mut Reader<'_>) -> Result<Batch, DecodeError> {
         let header = BatchHeader::decode(reader)?;
         let body = decode_body(reader)?;
         let reader = &mut Reader::new(&body);
         let records = decode_records(reader)?;
-        let mut writes = Vec::new();
-        while !reader.is_empty() {
-            writes.push(decode_write(reader)?);
-        }
+        let writes = decode_writes(reader, Bytes::copy_from_slice)?;
         Ok(Batch {
             header,
             records,
@@ -293,9 +286,23 @@ fn decode_records(reader: &mut Reader<'_>) -> Result<Vec<Record>, DecodeError> {
     Ok(records)
 }
 
-fn decode_write(reader: &mut Reader<'_>) -> Result<(Bytes, WriteOp), DecodeError> {
+/// Decodes the writes, which end the body. Values are copied: a slice would keep the whole body in
+/// memory for as long as its row is in the overlay.
+fn decode_writes<K>(
+    reader: &mut Reader<'_>,
+    to_key: impl Fn(&[u8]) -> K,
+) -> Result<Vec<(K, WriteOp)>, DecodeError> {
+    let mut writes = Vec::new();
+    while !reader.is_empty() {
+        let (key, op) = decode_write(reader)?;
+        writes.push((to_key(key), op));
+    }
+    Ok(writes)
+}
+
+fn decode_write<'a>(reader: &mut Reader<'a>) -> Result<(&'a [u8], WriteOp), DecodeError> {
     let code = reader.u8("write")?;
-    let key = Bytes::copy_from_slice(reader.bytes("write key")?);
+    let key = reader.bytes("write key")?;
     let op = match code {
         INSERT => WriteOp::Insert(Bytes::copy_from_slice(reader.bytes("write value")?)),
         PUT => WriteOp::Put(Bytes::copy_from_slice(reader.bytes("write value")?)),
@@ -322,6 +329,7 @@ fn decode_write(reader: &mut Reader<'_>) -> Result<(Bytes, WriteOp), DecodeError
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::wire::put_varint;
     use crate::{CheckpointIntent, Intent, Key, Need, OperationReference, RecordType, values};
 
     fn batch() -> Batch {
@@ -396,6 +404,8 @@ mod tests {
         }
         assert_eq!(records.next(|_, _| Need::All).unwrap(), None);
         assert_eq!(LogEntry::writes(&bytes).unwrap(), batch.writes);
+        let changes = LogEntry::changes(&bytes, Bytes::copy_from_slice).unwrap();
+        assert_eq!((changes.records, changes.writes), (1, batch.writes));
     }
 
     #[test]
@@ -422,6 +432,46 @@ mod tests {
         assert_eq!(skipped.unwrap(), Some((expected.intent, None)));
         let last = records.next(|_, _| Need::All).unwrap();
         assert_eq!(last, Some((expected.intent, Some(&expected))));
+    }
+
+    #[test]
+    fn a_used_encoder_gives_the_bytes_of_plain_encoding() {
+        let mut encoder = BatchEncoder::default();
+        for count in [3, 0, 200, 6_000, 5, 30_000, 1] {
+            let Batch {
+                header, records, ..
+            } = batch();
+            let records = (0..count).map(|number| Record {
+                key: Key(number),
+                value: values::Checkpoint {
+                    checkpoint_id: number / 3,
+                    ..Default::default()
+                }
+                .into(),
+                ..records[0].clone()
+            });
+            let records: Vec<Record> = records.collect();
+            let mut body = Vec::new();
+            put_varint(&mut body, count as u64);
+            records.iter().for_each(|record| record.encode(&mut body));
+            body.extend([PUT, 1, b'k', 1, b'v']);
+
+            records.chunks(7).for_each(|some| encoder.add(some));
+            let entry = encoder.finish(&header, [(&b"k"[..], WriteOp::Put(b"v"))]);
+            assert!(
+                entry.ends_with(&lz4_flex::block::compress(&body)),
+                "{count}"
+            );
+            let writes = vec![("k".into(), WriteOp::Put("v".into()))];
+            assert_eq!(
+                LogEntry::decode(&entry),
+                Ok(LogEntry::Batch(Batch {
+                    header,
+                    records,
+                    writes
+                }))
+            );
+        }
     }
 
     #[test]

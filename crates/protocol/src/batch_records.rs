@@ -38,6 +38,11 @@ impl BatchRecords {
         Ok(())
     }
 
+    /// Number of records that are left.
+    pub(crate) const fn remaining(&self) -> usize {
+        self.count as usize
+    }
+
     /// Whether no record is left.
     pub const fn is_empty(&self) -> bool {
         self.count == 0

@@ -20,6 +20,7 @@ mod feature_level;
 mod ids;
 mod intent;
 pub mod marks;
+mod name;
 pub mod names;
 pub mod node_message;
 pub mod preview;
@@ -31,9 +32,10 @@ mod timeline;
 mod unpacked;
 pub mod values;
 pub mod wire;
+pub mod with_names;
 
 pub use actor::{Actor, ActorKind};
-pub use batch::{Batch, BatchHeader, EpochEntry, LogEntry, WriteOp};
+pub use batch::{Batch, BatchChanges, BatchEncoder, BatchHeader, EpochEntry, LogEntry, WriteOp};
 pub use batch_records::BatchRecords;
 pub use command::{Command, Envelope, EnvelopeBody, RequestId, Response, ResponseResult};
 pub use cut::{CUT_KEY, Cut};
@@ -44,6 +46,7 @@ pub use ids::{
     Sequence,
 };
 pub use intent::*;
+pub use name::Name;
 pub use record::{Need, Record, RecordType};
 pub use rejection::{Rejection, RejectionType};
 pub use timeline::TimelineName;

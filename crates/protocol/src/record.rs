@@ -69,6 +69,12 @@ pub struct Record {
 impl Record {
     /// Appends the encoded record (docs/internals/formats/batch.md).
     pub fn encode(&self, out: &mut Vec<u8>) {
+        self.encode_header(self.value.encoded_len(), out);
+        self.value.encode(out);
+    }
+
+    /// Appends everything before the value, whose encoding has `value_bytes`.
+    pub(crate) fn encode_header(&self, value_bytes: usize, out: &mut Vec<u8>) {
         assert_eq!(
             self.intent.value_type(),
             self.value.value_type(),
@@ -89,9 +95,8 @@ impl Record {
             put_text(out, &rejection.reason);
         }
         let signature = actor::signature(self.actor.as_ref());
-        put_varint(out, (signature.len() + self.value.encoded_len()) as u64);
+        put_varint(out, (signature.len() + value_bytes) as u64);
         out.extend(signature);
-        self.value.encode(out);
     }
 
     /// Decodes a record.

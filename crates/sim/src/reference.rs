@@ -332,7 +332,7 @@ impl Reference {
         self.progress.position = position.0;
         self.progress.time = header.time;
         let (key, value) = self.progress.to_pair();
-        self.overlay.apply([(key.into(), Op::Put(value.into()))]);
+        self.overlay.apply([(&key[..], Op::Put(value.into()))]);
         if header.checkpoint != CheckpointId::NONE {
             let pairs = Arc::new(content_pairs(&self.overlay)?);
             let position = self.progress.position();

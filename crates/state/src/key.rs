@@ -4,62 +4,70 @@
 //! Integers are big-endian with an inverted sign bit. Texts end with two zero bytes, and zero bytes
 //! inside them are escaped, so that no text is a prefix of another.
 
-/// Builds a key; keys of usual sizes need a single allocation.
+use std::borrow::Cow;
+
+use crate::KeyBytes;
+
+/// Builds a key; keys of usual sizes need no allocation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TableKey {
-    bytes: Vec<u8>,
+    bytes: KeyBytes,
 }
 
 impl TableKey {
     /// Starts a key of the given table. Without fields, it is the prefix of the whole table.
+    #[inline]
     pub fn new(table: u8) -> TableKey {
-        let mut bytes = Vec::with_capacity(40);
-        bytes.push(table);
+        let bytes = KeyBytes::from(&[table][..]);
         TableKey { bytes }
     }
 
     /// Appends an integer.
     #[must_use]
+    #[inline]
     pub fn i64(mut self, value: i64) -> TableKey {
         self.bytes
-            .extend_from_slice(&((value as u64) ^ (1 << 63)).to_be_bytes());
+            .extend(&((value as u64) ^ (1 << 63)).to_be_bytes());
         self
     }
 
     /// Appends an unsigned integer.
     #[must_use]
+    #[inline]
     pub fn u64(mut self, value: u64) -> TableKey {
-        self.bytes.extend_from_slice(&value.to_be_bytes());
+        self.bytes.extend(&value.to_be_bytes());
         self
     }
 
     /// Appends an unsigned integer of 32 bits.
     #[must_use]
+    #[inline]
     pub fn u32(mut self, value: u32) -> TableKey {
-        self.bytes.extend_from_slice(&value.to_be_bytes());
+        self.bytes.extend(&value.to_be_bytes());
         self
     }
 
     /// Appends a text.
     #[must_use]
     pub fn text(mut self, text: &str) -> TableKey {
-        for &byte in text.as_bytes() {
-            self.bytes.push(byte);
-            if byte == 0 {
-                self.bytes.push(0xff);
+        for part in text.as_bytes().split_inclusive(|&byte| byte == 0) {
+            self.bytes.extend(part);
+            if part.ends_with(&[0]) {
+                self.bytes.extend(&[0xff]);
             }
         }
-        self.bytes.extend_from_slice(&[0, 0]);
+        self.bytes.extend(&[0, 0]);
         self
     }
 
     /// The encoded key.
+    #[inline]
     pub fn as_bytes(&self) -> &[u8] {
         &self.bytes
     }
 
     /// The first possible key after all keys with this prefix.
-    pub fn end(&self) -> Vec<u8> {
+    pub fn end(&self) -> KeyBytes {
         prefix_end(&self.bytes).expect("a table number is below 255")
     }
 }
@@ -71,10 +79,10 @@ impl AsRef<[u8]> for TableKey {
 }
 
 /// The first possible key after all keys with this prefix; `None` if there is none.
-pub fn prefix_end(prefix: &[u8]) -> Option<Vec<u8>> {
+fn prefix_end(prefix: &[u8]) -> Option<KeyBytes> {
     let last = prefix.iter().rposition(|&byte| byte != 0xff)?;
-    let mut end = prefix[..=last].to_vec();
-    end[last] += 1;
+    let mut end = KeyBytes::from(&prefix[..last]);
+    end.extend(&[prefix[last] + 1]);
     Some(end)
 }
 
@@ -116,6 +124,18 @@ impl<'a> KeyReader<'a> {
         u32::from_be_bytes(self.take())
     }
 
+    /// Reads a text, which is borrowed unless it contains zero bytes.
+    pub fn borrowed_text(&mut self) -> Cow<'a, str> {
+        let length = self.rest.iter().take_while(|&&byte| byte != 0).count();
+        let (text, [0, 0, rest @ ..]) = self.rest.split_at(length) else {
+            return self.text().into();
+        };
+        self.rest = rest;
+        str::from_utf8(text)
+            .expect("only texts are written as texts")
+            .into()
+    }
+
     /// Reads a text.
     pub fn text(&mut self) -> String {
         let mut text = Vec::new();
@@ -147,6 +167,13 @@ mod tests {
         }
 
         #[test]
+        fn zero_bytes_in_texts_are_kept(a in "[a\0]{0,4}", b in "[b\0]{0,40}") {
+            let key = TableKey::new(3).text(&a).text(&b);
+            let mut reader = KeyReader::new(key.as_bytes());
+            prop_assert_eq!([reader.borrowed_text(), reader.borrowed_text()], [a, b]);
+        }
+
+        #[test]
         fn byte_order_is_field_order(a: (i64, String, u64), b: (i64, String, u64)) {
             let key = |fields: &(i64, String, u64)| TableKey::new(1).i64(fields.0).text(&fields.1).u64(fields.2);
             prop_assert_eq!(a.cmp(&b), key(&a).as_bytes().cmp(key(&b).as_bytes()));
@@ -155,8 +182,8 @@ mod tests {
 
     #[test]
     fn the_end_of_a_prefix_skips_bytes_that_cannot_grow() {
-        assert_eq!(prefix_end(&[1, 2]), Some(vec![1, 3]));
-        assert_eq!(prefix_end(&[1, 0xff]), Some(vec![2]));
+        assert_eq!(prefix_end(&[1, 2]).unwrap()[..], [1, 3]);
+        assert_eq!(prefix_end(&[1, 0xff]).unwrap()[..], [2]);
         assert_eq!(prefix_end(&[0xff]), None);
     }
 }

@@ -1,9 +1,11 @@
 //! An ordered map of writes in memory.
 
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
+use std::collections::btree_map::{Entry, Range};
 
 use bytes::Bytes;
+
+use crate::KeyBytes;
 
 /// A write to a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,19 +34,24 @@ pub const ENTRY_OVERHEAD: usize = 96;
 /// The latest write to each key.
 #[derive(Debug, Default, Clone)]
 pub struct Layer {
-    map: BTreeMap<Bytes, Op>,
+    map: BTreeMap<KeyBytes, Op>,
     bytes: usize,
 }
 
 impl Layer {
     /// The write to this key, if there is one.
-    pub fn get(&self, key: &[u8]) -> Option<&Op> {
+    pub(crate) fn get(&self, key: &KeyBytes) -> Option<&Op> {
         self.map.get(key)
     }
 
     /// Adds a write, which replaces an earlier one of the same key. A key inserted and deleted in
     /// the same layer leaves no trace.
-    pub fn write(&mut self, key: Bytes, op: Op) {
+    pub fn write(&mut self, key: impl Into<KeyBytes>, op: Op) {
+        self.write_key(key.into(), op);
+    }
+
+    /// Not generic, so that it is optimised in this crate, whoever calls it.
+    fn write_key(&mut self, key: KeyBytes, op: Op) {
         let added = cost(&key, &op);
         match self.map.entry(key) {
             Entry::Vacant(entry) => {
@@ -74,29 +81,19 @@ impl Layer {
 
     /// Removes the write to this key.
     pub fn forget(&mut self, key: &[u8]) {
-        if let Some((key, op)) = self.map.remove_entry(key) {
+        if let Some((key, op)) = self.map.remove_entry(&key.into()) {
             self.bytes -= cost(&key, &op);
         }
     }
 
-    /// The writes of a range, in key order.
-    pub fn range<'a>(
-        &'a self,
-        from: &[u8],
-        to: Option<&[u8]>,
-    ) -> impl Iterator<Item = (&'a Bytes, &'a Op)> + use<'a> {
-        use std::ops::Bound;
-        let to = match to {
-            Some(to) if to <= from => return EitherRange::Empty,
-            Some(to) => Bound::Excluded(to),
-            None => Bound::Unbounded,
-        };
-        EitherRange::Range(self.map.range::<[u8], _>((Bound::Included(from), to)))
+    /// The writes from a key on, in key order.
+    pub(crate) fn iter_from(&self, first: &KeyBytes) -> Range<'_, KeyBytes, Op> {
+        self.map.range(first..)
     }
 
     /// All writes, in key order.
-    pub fn iter(&self) -> impl Iterator<Item = (&Bytes, &Op)> + Clone {
-        self.map.iter()
+    pub fn iter(&self) -> impl Iterator<Item = (&[u8], &Op)> + Clone {
+        self.map.iter().map(|(key, op)| (&key[..], op))
     }
 
     /// Number of written keys.
@@ -121,8 +118,8 @@ impl Layer {
 }
 
 impl IntoIterator for Layer {
-    type Item = (Bytes, Op);
-    type IntoIter = std::collections::btree_map::IntoIter<Bytes, Op>;
+    type Item = (KeyBytes, Op);
+    type IntoIter = std::collections::btree_map::IntoIter<KeyBytes, Op>;
 
     fn into_iter(self) -> Self::IntoIter {
         self.map.into_iter()
@@ -131,20 +128,4 @@ impl IntoIterator for Layer {
 
 fn cost(key: &[u8], op: &Op) -> usize {
     ENTRY_OVERHEAD + key.len() + op.value().map_or(0, Bytes::len)
-}
-
-enum EitherRange<'a> {
-    Empty,
-    Range(std::collections::btree_map::Range<'a, Bytes, Op>),
-}
-
-impl<'a> Iterator for EitherRange<'a> {
-    type Item = (&'a Bytes, &'a Op);
-
-    fn next(&mut self) -> Option<Self::Item> {
-        match self {
-            EitherRange::Empty => None,
-            EitherRange::Range(range) => range.next(),
-        }
-    }
 }

@@ -16,6 +16,7 @@
 
 mod error;
 mod key;
+mod key_bytes;
 mod layer;
 #[cfg(any(test, feature = "testkit"))]
 mod memory;
@@ -25,13 +26,16 @@ mod store;
 mod transaction;
 
 pub use error::StateError;
-pub use key::{KeyReader, TableKey, prefix_end};
+pub use key::{KeyReader, TableKey};
+pub use key_bytes::KeyBytes;
 pub use layer::{ENTRY_OVERHEAD, Layer, Op};
 #[cfg(any(test, feature = "testkit"))]
 pub use memory::MemoryStore;
 pub use overlay::{Applied, FlushTicket, Overlay, View};
 pub use store::{LocalMeta, Snapshot, Store, StoreWrites};
 pub use transaction::{EVALUATION_BYTES_MAX, KEY_BYTES_MAX, LimitExceeded, Transaction, Txn};
+
+use std::borrow::Cow;
 
 use bytes::Bytes;
 
@@ -73,6 +77,11 @@ pub type Visitor<'a> = dyn FnMut(&[u8], &[u8]) -> Visit + 'a;
 pub trait Read {
     /// The value of a key.
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StateError>;
+
+    /// The value of a key, borrowed if possible: sharing a value for the first time allocates.
+    fn peek(&self, key: &[u8]) -> Result<Option<Cow<'_, Bytes>>, StateError> {
+        Ok(self.get(key)?.map(Cow::Owned))
+    }
 
     /// Visits the pairs of a range in key order until the visitor stops.
     fn scan(&self, range: KeyRange<'_>, visit: &mut Visitor<'_>) -> Result<(), StateError>;

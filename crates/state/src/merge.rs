@@ -1,16 +1,18 @@
 //! Scans that merge several layers over a sorted base; upper layers hide lower ones.
 
+use std::collections::btree_map::Range;
 use std::iter::Peekable;
 
-use bytes::Bytes;
+use smallvec::SmallVec;
 
-use crate::{KeyRange, Layer, Op, Read, StateError, Visit, Visitor};
+use crate::{KeyBytes, KeyRange, Layer, Op, Read, StateError, Visit, Visitor};
 
-type Writes<'a> = Box<dyn Iterator<Item = (&'a Bytes, &'a Op)> + 'a>;
+/// A transaction, two pending batches and the active layer.
+const USUAL_LAYERS: usize = 4;
 
 /// Visits a range of `base` as changed by `layers`, of which the first is the uppermost.
-pub fn scan(
-    layers: &[&Layer],
+pub fn scan<'a>(
+    layers: impl Iterator<Item = &'a Layer>,
     base: &dyn Read,
     range: KeyRange<'_>,
     visit: &mut Visitor<'_>,
@@ -19,7 +21,7 @@ pub fn scan(
     let mut stopped = false;
     base.scan(range, &mut |key, value| {
         while let Some((upper_key, op)) = upper.next_up_to(key) {
-            let hides = upper_key.as_ref() == key;
+            let hides = upper_key[..] == *key;
             if let Some(value) = op.value()
                 && visit(upper_key, value) == Visit::Stop
             {
@@ -42,37 +44,40 @@ pub fn scan(
 }
 
 /// Merges the layers: returns each key once, with the write of the uppermost layer that has it.
-struct Upper<'a> {
-    sources: Vec<Peekable<Writes<'a>>>,
+struct Upper<'a, 'r> {
+    sources: SmallVec<[Peekable<Range<'a, KeyBytes, Op>>; USUAL_LAYERS]>,
+    /// Checked for each key, which costs less than a search for its end in each layer.
+    range: KeyRange<'r>,
 }
 
-impl<'a> Upper<'a> {
-    fn new(layers: &[&'a Layer], range: KeyRange<'_>) -> Upper<'a> {
+impl<'a, 'r> Upper<'a, 'r> {
+    fn new(layers: impl Iterator<Item = &'a Layer>, range: KeyRange<'r>) -> Upper<'a, 'r> {
+        let first = KeyBytes::from(range.from);
         let sources = layers
-            .iter()
             .filter(|layer| !layer.is_empty())
-            .map(|layer| (Box::new(layer.range(range.from, range.to)) as Writes<'a>).peekable())
+            .map(|layer| layer.iter_from(&first).peekable())
             .collect();
-        Upper { sources }
+        Upper { sources, range }
     }
 
-    fn smallest(&mut self) -> Option<&'a Bytes> {
+    fn smallest(&mut self) -> Option<&'a KeyBytes> {
         self.sources
             .iter_mut()
             .filter_map(|source| source.peek().map(|(key, _)| *key))
             .min()
+            .filter(|key| self.range.ends_after(key))
     }
 
     /// The next write, if its key is not after `bound`.
-    fn next_up_to(&mut self, bound: &[u8]) -> Option<(&'a Bytes, &'a Op)> {
-        if self.smallest()?.as_ref() > bound {
+    fn next_up_to(&mut self, bound: &[u8]) -> Option<(&'a KeyBytes, &'a Op)> {
+        if self.smallest()?[..] > *bound {
             None
         } else {
             self.next()
         }
     }
 
-    fn next(&mut self) -> Option<(&'a Bytes, &'a Op)> {
+    fn next(&mut self) -> Option<(&'a KeyBytes, &'a Op)> {
         let key = self.smallest()?;
         let mut found = None;
         for source in &mut self.sources {

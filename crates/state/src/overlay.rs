@@ -7,12 +7,15 @@
 //! store     durable writes
 //! ```
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::{KeyRange, Layer, LocalMeta, Op, Read, Snapshot, StateError, Store, Visitor, merge};
+use crate::{
+    KeyBytes, KeyRange, Layer, LocalMeta, Op, Read, Snapshot, StateError, Store, Visitor, merge,
+};
 
 /// A frozen layer to be written to the store.
 #[derive(Debug, Clone)]
@@ -29,13 +32,13 @@ impl FlushTicket {
         let mut writes = self
             .layer
             .iter()
-            .map(|(key, op)| (key.as_ref(), op.value().map(Bytes::as_ref)));
+            .map(|(key, op)| (key, op.value().map(Bytes::as_ref)));
         store.write(&mut writes, &self.meta)
     }
 
     /// The keys that the layer writes, in order.
     pub fn keys(&self) -> impl Iterator<Item = &[u8]> + Clone {
-        self.layer.iter().map(|(key, _)| key.as_ref())
+        self.layer.iter().map(|(key, _)| key)
     }
 
     /// The replica's own metadata that belongs to this layer.
@@ -78,6 +81,10 @@ impl Overlay {
     /// Adds a command's writes to the latest batch.
     pub fn absorb(&mut self, writes: Layer) {
         let batch = self.pending.back_mut().expect("a batch has been begun");
+        if batch.is_empty() {
+            *batch = writes;
+            return;
+        }
         for (key, op) in writes {
             batch.write(key, op);
         }
@@ -109,7 +116,7 @@ impl Overlay {
     }
 
     /// Applies writes that were not pending here: on a follower, or during a replay.
-    pub fn apply(&mut self, writes: impl IntoIterator<Item = (Bytes, Op)>) {
+    pub fn apply(&mut self, writes: impl IntoIterator<Item = (impl Into<KeyBytes>, Op)>) {
         for (key, op) in writes {
             self.active.write(key, op);
         }
@@ -201,20 +208,36 @@ impl Overlay {
             .chain(self.frozen.iter().rev().map(|ticket| ticket.layer.as_ref()))
     }
 
-    fn all_layers(&self) -> impl Iterator<Item = &Layer> {
+    /// The store, without sharing it.
+    pub(crate) fn base(&self) -> &dyn Read {
+        &*self.store
+    }
+
+    /// All layers, the uppermost first.
+    pub(crate) fn all_layers(&self) -> impl Iterator<Item = &Layer> {
         self.pending.iter().rev().chain(self.applied_layers())
     }
 }
 
-fn get_through<'a>(
+/// The value of a key of `base` as changed by `layers`, of which the first is the uppermost.
+pub(crate) fn peek_through<'a>(
     mut layers: impl Iterator<Item = &'a Layer>,
     base: &dyn Read,
     key: &[u8],
-) -> Result<Option<Bytes>, StateError> {
-    match layers.find_map(|layer| layer.get(key)) {
-        Some(op) => Ok(op.value().cloned()),
-        None => base.get(key),
+) -> Result<Option<Cow<'a, Bytes>>, StateError> {
+    let wanted = KeyBytes::from(key);
+    match layers.find_map(|layer| layer.get(&wanted)) {
+        Some(op) => Ok(op.value().map(Cow::Borrowed)),
+        None => Ok(base.get(key)?.map(Cow::Owned)),
     }
+}
+
+fn get_through<'a>(
+    layers: impl Iterator<Item = &'a Layer>,
+    base: &dyn Read,
+    key: &[u8],
+) -> Result<Option<Bytes>, StateError> {
+    Ok(peek_through(layers, base, key)?.map(Cow::into_owned))
 }
 
 impl Read for Overlay {
@@ -223,8 +246,8 @@ impl Read for Overlay {
     }
 
     fn scan(&self, range: KeyRange<'_>, visit: &mut Visitor<'_>) -> Result<(), StateError> {
-        let layers: Vec<&Layer> = self.all_layers().collect();
-        merge::scan(&layers, &*self.store as &dyn Read, range, visit)
+        let layers = self.all_layers();
+        merge::scan(layers, &*self.store as &dyn Read, range, visit)
     }
 }
 
@@ -243,8 +266,8 @@ impl Read for Applied<'_> {
     }
 
     fn scan(&self, range: KeyRange<'_>, visit: &mut Visitor<'_>) -> Result<(), StateError> {
-        let layers: Vec<&Layer> = self.overlay.applied_layers().collect();
-        merge::scan(&layers, &*self.overlay.store as &dyn Read, range, visit)
+        let layers = self.overlay.applied_layers();
+        merge::scan(layers, &*self.overlay.store as &dyn Read, range, visit)
     }
 }
 
@@ -265,8 +288,8 @@ impl Read for View {
     }
 
     fn scan(&self, range: KeyRange<'_>, visit: &mut Visitor<'_>) -> Result<(), StateError> {
-        let layers: Vec<&Layer> = self.layers.iter().map(Arc::as_ref).collect();
-        merge::scan(&layers, &*self.snapshot as &dyn Read, range, visit)
+        let layers = self.layers.iter().map(Arc::as_ref);
+        merge::scan(layers, &*self.snapshot as &dyn Read, range, visit)
     }
 }
 

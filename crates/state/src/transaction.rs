@@ -1,11 +1,13 @@
 //! A command's writes on top of the current state.
 
 use std::any::Any;
+use std::borrow::Cow;
 use std::panic::resume_unwind;
 
 use bytes::Bytes;
 use thiserror::Error;
 
+use crate::overlay::peek_through;
 use crate::{KeyRange, Layer, Op, Overlay, Read, StateError, Visitor, merge};
 
 /// State that a command can read and change.
@@ -46,21 +48,23 @@ impl<'a> Transaction<'a> {
     pub fn into_writes(self) -> Layer {
         self.writes
     }
+
+    fn layers(&self) -> impl Iterator<Item = &Layer> {
+        std::iter::once(&self.writes).chain(self.below.all_layers())
+    }
 }
 
 impl Read for Transaction<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StateError> {
-        match self.writes.get(key) {
-            Some(op) => Ok(op.value().cloned()),
-            None => self.below.get(key),
-        }
+        Ok(self.peek(key)?.map(Cow::into_owned))
+    }
+
+    fn peek(&self, key: &[u8]) -> Result<Option<Cow<'_, Bytes>>, StateError> {
+        peek_through(self.layers(), self.below.base(), key)
     }
 
     fn scan(&self, range: KeyRange<'_>, visit: &mut Visitor<'_>) -> Result<(), StateError> {
-        if self.writes.is_empty() {
-            return self.below.scan(range, visit);
-        }
-        merge::scan(&[&self.writes], self.below, range, visit)
+        merge::scan(self.layers(), self.below.base(), range, visit)
     }
 }
 
@@ -111,7 +115,7 @@ impl Transaction<'_> {
         if key.len() > KEY_BYTES_MAX {
             LimitExceeded::Key { bytes: key.len() }.end_evaluation();
         }
-        self.writes.write(Bytes::copy_from_slice(key), op);
+        self.writes.write(key, op);
         if self.writes.bytes() > EVALUATION_BYTES_MAX {
             LimitExceeded::Evaluation.end_evaluation();
         }

@@ -38,6 +38,7 @@ mod options;
 mod parts;
 mod pauses;
 mod prints;
+mod recent;
 mod replacement;
 mod run;
 mod snapshot;

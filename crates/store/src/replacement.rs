@@ -191,8 +191,8 @@ fn write_part(
 ) -> Result<(), StateError> {
     let mut pairs = Pairs(packed).peekable();
     let mut outcome = Ok(());
-    let (version, range) = (engine.current(), KeyRange { from, to });
-    let compared = snapshot::scan(engine, &version, range, &mut |key, value| {
+    let (version, range) = (|| engine.current(), KeyRange { from, to });
+    let compared = snapshot::scan(engine, version, range, &mut |key, value| {
         give_way();
         outcome = (|| {
             while let Some((new_key, new_value)) = pairs.next_if(|(new, _)| *new < key) {

@@ -1,5 +1,6 @@
 //! Reads the latest content, or that of a snapshot.
 
+use std::ops::Deref;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -33,18 +34,18 @@ impl Drop for PinnedSnapshot {
 
 impl Read for PinnedSnapshot {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StateError> {
-        get(&self.engine, &self.version, key)
+        get(&self.engine, || &*self.version, key)
     }
 
     fn scan(&self, range: KeyRange<'_>, visit: &mut Visitor<'_>) -> Result<(), StateError> {
-        scan(&self.engine, &self.version, range, visit)
+        scan(&self.engine, || &*self.version, range, visit)
     }
 }
 
-/// The value of a key in a version.
-pub(crate) fn get(
+/// The value of a key in a version. Most reads end at the bounds, and never ask for the version.
+pub(crate) fn get<V: Deref<Target = Version>>(
     engine: &Engine,
-    version: &Version,
+    version: impl FnOnce() -> V,
     key: &[u8],
 ) -> Result<Option<Bytes>, StateError> {
     if key.is_empty() || key >= META_KEY {
@@ -53,7 +54,13 @@ pub(crate) fn get(
     if engine.ends.excludes(key) {
         return engine.check().map(|()| None);
     }
-    get_any(engine, version, key)
+    let version = version();
+    if let Some(known) = version.recent.get(key) {
+        return engine.check().map(|()| known);
+    }
+    let value = get_any(engine, &version, key)?;
+    version.recent.add(key, value.as_ref());
+    Ok(value)
 }
 
 pub(crate) fn get_any(
@@ -67,9 +74,9 @@ pub(crate) fn get_any(
 }
 
 /// Visits the pairs of a range in a version.
-pub(crate) fn scan(
+pub(crate) fn scan<V: Deref<Target = Version>>(
     engine: &Engine,
-    version: &Version,
+    version: impl FnOnce() -> V,
     range: KeyRange<'_>,
     visit: &mut Visitor<'_>,
 ) -> Result<(), StateError> {
@@ -78,7 +85,11 @@ pub(crate) fn scan(
         from: range.from,
         to: Some(to),
     };
-    if range.from >= to || engine.ends.exclude(within) || version.gaps.cover(range.from, to) {
+    if range.from >= to || engine.ends.exclude(within) {
+        return engine.check();
+    }
+    let version = version();
+    if version.gaps.cover(range.from, to) {
         return engine.check();
     }
     let mut pairs = engine.guard("read", || Ok(version.range(range.from, to)))?;

@@ -63,11 +63,11 @@ impl PartitionStore {
 
 impl Read for PartitionStore {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StateError> {
-        snapshot::get(&self.engine, &self.engine.current(), key)
+        snapshot::get(&self.engine, || self.engine.current(), key)
     }
 
     fn scan(&self, range: KeyRange<'_>, visit: &mut Visitor<'_>) -> Result<(), StateError> {
-        snapshot::scan(&self.engine, &self.engine.current(), range, visit)
+        snapshot::scan(&self.engine, || self.engine.current(), range, visit)
     }
 }
 

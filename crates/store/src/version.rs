@@ -8,6 +8,7 @@ use lsm_tree::table::filter::standard_bloom::Builder as Filter;
 use lsm_tree::{AbstractTree, AnyTree, InternalValue, Slice, Tree};
 
 use crate::gaps::Gaps;
+use crate::recent::Recent;
 
 /// Sequence number that hides nothing of a version.
 const NEWEST: u64 = u64::MAX;
@@ -36,6 +37,7 @@ pub(crate) struct Version {
     pub(crate) sequence: u64,
     pub(crate) stats: StoreStats,
     pub(crate) gaps: Gaps,
+    pub(crate) recent: Recent,
     get: Box<Get>,
     range: Box<Range>,
 }
@@ -66,6 +68,7 @@ impl Version {
                 unmerged_runs: tree.l0_run_count(),
             },
             gaps: Gaps::default(),
+            recent: Recent::default(),
             get: Box::new(get),
             range: Box::new(range),
         }
@@ -126,6 +129,19 @@ mod tests {
             assert_eq!(values.map(Option::unwrap), ["one", "one", "meta"]);
             assert_eq!((scanned, tables), (vec![b"a1".to_vec(); 2], 1));
         });
+    }
+
+    #[test]
+    fn a_read_is_remembered_for_its_version_alone() {
+        let directory = tempfile::tempdir().unwrap();
+        let store = PartitionStore::open(directory.path(), &StoreOptions::default()).unwrap();
+        for value in [None, Some(&b"one"[..]), Some(b"two"), None] {
+            write(&store, b"a1", value);
+            for _ in 0..2 {
+                assert_eq!(store.get(b"a1").unwrap().as_deref(), value);
+                assert!(store.engine().current().recent.get(b"a1").is_some());
+            }
+        }
     }
 
     #[test]

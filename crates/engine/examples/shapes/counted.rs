@@ -1,5 +1,6 @@
 //! A state that counts reads and writes.
 
+use std::borrow::Cow;
 use std::cell::Cell;
 use std::sync::Arc;
 
@@ -65,6 +66,11 @@ impl Read for Counted<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StateError> {
         count();
         self.0.get(key)
+    }
+
+    fn peek(&self, key: &[u8]) -> Result<Option<Cow<'_, Bytes>>, StateError> {
+        count();
+        self.0.peek(key)
     }
 
     fn scan(&self, range: KeyRange<'_>, visit: &mut Visitor<'_>) -> Result<(), StateError> {

@@ -126,6 +126,9 @@ impl Partition {
                     && value.parent_process_instance_key < 0)
         });
         self.counts.completed += completed.count() as u64;
+        // A replica returns the records themselves.
+        self.engine
+            .recycle(Vec::with_capacity(outcome.records.capacity()));
         outcome
     }
 

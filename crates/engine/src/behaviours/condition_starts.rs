@@ -159,8 +159,8 @@ fn start(
         .element_by_id(&subscription.catch_event_id)
         .expect("a start event is an element of its definition")
         .index;
-    let at = instances::Start::Event(start);
-    let instance = instances::create(p, &definition, at, variables)?;
+    let at = instances::Start::Event(start, variables);
+    let instance = instances::create(p, &definition, at)?;
     Ok(StartedInstance {
         process_definition_key: definition.key.0,
         process_instance_key: instance.0,

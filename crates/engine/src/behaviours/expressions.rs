@@ -4,6 +4,7 @@
 //! variables, innermost first.
 
 use std::cell::RefCell;
+use std::fmt::Display;
 use std::sync::Arc;
 
 use skep_bpmn::model::{Number, Text};
@@ -121,7 +122,7 @@ pub(crate) fn evaluate_as(
     secrets: Secrets,
 ) -> Step<Evaluation> {
     let scopes = if expression.is_constant() {
-        Vec::new()
+        Default::default()
     } else {
         variables::scopes(p, scope)?
     };
@@ -212,8 +213,9 @@ fn fitting(what: &'static str, name: &str) -> Step<()> {
 
 /// Evaluates a whole number, such as the number of retries.
 pub(crate) fn number(p: &mut Processing, scope: Key, number: &Number) -> Step<i32> {
-    let (number, shown) = match number {
-        Number::Static(number) => (Some(*number), number.to_string()),
+    let source;
+    let (number, shown): (_, &dyn Display) = match number {
+        Number::Static(number) => (Some(*number), number),
         Number::NotANumber(text) => {
             return Err(Failure::extract_value(format!(
                 "Expected a number, but found '{text}'."
@@ -231,7 +233,8 @@ pub(crate) fn number(p: &mut Processing, scope: Key, number: &Number) -> Step<i3
             } else {
                 number.floor()
             };
-            (whole.to_i64(), expression.source().to_owned())
+            source = expression.source();
+            (whole.to_i64(), &source)
         }
     };
     number

@@ -27,21 +27,16 @@ pub(crate) const ACTIVATABLE_TYPES: &str = "[SUB_PROCESS, EVENT_SUB_PROCESS, INT
 
 /// Where a process instance starts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Start {
-    /// At the none start event, which the process must have. The variables belong to the instance.
-    NoneEvent,
-    /// At a triggered start event. The variables belong to the event.
-    Event(ElementIndex),
+pub(crate) enum Start<'a> {
+    /// At the none start event, which the process must have, with variables of the instance.
+    NoneEvent(Document),
+    /// At a triggered start event, with variables of the event: a valid JSON object.
+    Event(ElementIndex, &'a str),
 }
 
-/// Creates a process instance; `variables` must be a valid JSON object.
-pub(crate) fn create(
-    p: &mut Processing,
-    process: &Arc<Definition>,
-    start: Start,
-    variables: &str,
-) -> Result<Key> {
-    create_given(p, process, None, start, variables)
+/// Creates a process instance.
+pub(crate) fn create(p: &mut Processing, process: &Arc<Definition>, start: Start) -> Result<Key> {
+    create_given(p, process, None, start)
 }
 
 /// Creates a process instance with what a client has given to it.
@@ -50,13 +45,12 @@ pub(crate) fn create_given(
     process: &Arc<Definition>,
     given: Option<Given>,
     start: Start,
-    variables: &str,
 ) -> Result<Key> {
     let key = p.next_key()?;
     let mut instance = ElementInstance::root(key, Arc::clone(process));
     instance.given = given.map(Arc::new);
     business_ids::instance_began(p, &instance);
-    begin(p, instance, start, variables)
+    begin(p, instance, start)
 }
 
 /// Creates a process instance that a client wants to start at the given elements. Fails if a scope
@@ -66,14 +60,14 @@ pub(crate) fn create_at(
     process: &Arc<Definition>,
     given: Option<Given>,
     targets: &[ElementIndex],
-    variables: &str,
+    variables: Document,
 ) -> Step<Key> {
     let key = p.next_key()?;
     let mut instance = ElementInstance::root(key, Arc::clone(process));
     instance.given = given.map(Arc::new);
     business_ids::instance_began(p, &instance);
     p.instances.add(instance.clone());
-    variables::merge_local(p, key, checked(variables))?;
+    variables::merge_local(p, key, variables)?;
     enter_at(p, instance, targets)
 }
 
@@ -96,27 +90,22 @@ pub(crate) fn create_called(
         };
         instance.given = (given != Given::default()).then(|| Arc::new(given));
     }
-    begin(p, instance, Start::NoneEvent, variables)
+    begin(p, instance, Start::NoneEvent(checked(variables)))
 }
 
-fn begin(
-    p: &mut Processing,
-    instance: ElementInstance,
-    start: Start,
-    variables: &str,
-) -> Result<Key> {
+fn begin(p: &mut Processing, instance: ElementInstance, start: Start) -> Result<Key> {
     let key = instance.key;
     p.instances.add(instance.clone());
     match start {
-        Start::NoneEvent => {
+        Start::NoneEvent(variables) => {
             assert!(
                 instance.process.none_start().is_some(),
                 "process '{}' has no none start event",
                 instance.process.id
             );
-            variables::merge_local(p, key, checked(variables))?;
+            variables::merge_local(p, key, variables)?;
         }
-        Start::Event(event) => events::queue(p, &instance, event, variables)?,
+        Start::Event(event, variables) => events::queue(p, &instance, event, variables)?,
     }
     p.follow_up(Command::new(
         key,

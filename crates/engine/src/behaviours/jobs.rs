@@ -2,7 +2,7 @@
 
 use skep_bpmn::model::{ExecutionListener, Header, Job as JobModel, ListenerEvent, Number, Text};
 use skep_protocol::values::{JobKind, JobListenerEventType};
-use skep_protocol::{JobIntent, Key, values};
+use skep_protocol::{JobIntent, Key, Name, values};
 
 use crate::behaviours::incidents::{self, Step};
 use crate::behaviours::secrets;
@@ -83,13 +83,13 @@ fn prepare_from(
     let job_type = expressions::name(p, instance.key, "job type", job_type)?;
     let retries = expressions::number(p, instance.key, retries)?;
     let headers = headers_document(headers);
-    Ok(of_element(instance, job_type.to_string(), retries, headers))
+    Ok(of_element(instance, (&job_type).into(), retries, headers))
 }
 
 /// The job record for an element instance.
 pub(crate) fn of_element(
     instance: &ElementInstance,
-    job_type: String,
+    job_type: Name,
     retries: i32,
     custom_headers: String,
 ) -> values::Job {
@@ -99,10 +99,10 @@ pub(crate) fn of_element(
         deadline: -1,
         recurring_time: -1,
         custom_headers,
-        element_id: instance.element().id.to_string(),
+        element_id: (&instance.element().id).into(),
         element_instance_key: instance.key.0,
         process_instance_key: instance.process_instance_key.0,
-        bpmn_process_id: instance.process.id.to_string(),
+        bpmn_process_id: (&instance.process.id).into(),
         process_definition_version: instance.process.version,
         process_definition_key: instance.process.key.0,
         tags: instance.tags(),

@@ -172,8 +172,7 @@ fn start_here(
         p,
         &definition,
         (given != Given::default()).then_some(given),
-        instances::Start::Event(start),
-        &message.variables,
+        instances::Start::Event(start, &message.variables),
     )?;
     let (process_id, correlation_key) = (&subscription.bpmn_process_id, &message.correlation_key);
     match key_partition {

@@ -53,7 +53,7 @@ pub(crate) fn open(
     let subscription = values::ProcessMessageSubscription {
         process_instance_key: element_instance.process_instance_key,
         element_instance_key: element_instance_key.0,
-        bpmn_process_id: element_instance.bpmn_process_id.clone(),
+        bpmn_process_id: element_instance.bpmn_process_id.to_string(),
         message_name: message_name.to_owned(),
         correlation_key: correlation_key.to_owned(),
         message_key: Key::NONE.0,

@@ -172,8 +172,7 @@ fn start(
     instances::create(
         p,
         &definition,
-        instances::Start::Event(start),
-        &signal.variables,
+        instances::Start::Event(start, &signal.variables),
     )?;
     Ok(())
 }

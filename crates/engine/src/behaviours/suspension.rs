@@ -181,7 +181,7 @@ fn withdraw_job(p: &mut Processing, process_instance: Key, key: Key, before: &St
     after.state = JobState::Suspended.into();
     after.job.deadline = -1;
     after.job.recurring_time = -1;
-    after.job.worker = String::new();
+    after.job.worker.clear();
     job_behaviour::change(p, key, before, &after);
     suspensions::keep(p.txn, process_instance, Withdrawn::Job(key));
     p.event(key, JobIntent::Suspended, after.job);

@@ -82,6 +82,6 @@ pub(crate) fn trigger(p: &mut Processing, key: Key, timer: &values::Timer) -> Re
         let environment = p.config.environment(&p.context);
         timers::create_next_without_instance(p, model, timer, &environment)?;
     }
-    instances::create(p, &definition, Start::Event(start.index), "")?;
+    instances::create(p, &definition, Start::Event(start.index, ""))?;
     Ok(())
 }

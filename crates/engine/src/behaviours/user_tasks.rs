@@ -252,7 +252,7 @@ pub(crate) fn job(
         EvaluatedForm::Deployed(key) => key.to_string(),
     });
     reserve("formKey", form);
-    jobs::of_element(instance, JOB_TYPE.to_owned(), JOB_RETRIES, headers.finish())
+    jobs::of_element(instance, JOB_TYPE.into(), JOB_RETRIES, headers.finish())
 }
 
 fn json_list(names: &[Arc<str>]) -> String {

@@ -7,6 +7,7 @@ use skep_feel::json_eq;
 use skep_protocol::values::{self, VariableChange};
 use skep_protocol::{Key, VariableIntent};
 use skep_state::{ENTRY_OVERHEAD, EVALUATION_BYTES_MAX, LimitExceeded};
+use smallvec::SmallVec;
 
 use crate::behaviours::ad_hoc;
 use crate::behaviours::conditions;
@@ -16,8 +17,8 @@ use crate::processing::{Processing, RECORD_OVERHEAD, Result};
 use crate::tables::variables::{self, StoredVariable};
 
 /// The scopes with variables among this one and those around it, innermost first.
-pub(crate) fn scopes(p: &mut Processing, scope: Key) -> Result<Vec<Key>> {
-    let mut found = Vec::new();
+pub(crate) fn scopes(p: &mut Processing, scope: Key) -> Result<SmallVec<[Key; 4]>> {
+    let mut found = SmallVec::new();
     let mut next = scope;
     while next.is_some() {
         let instance = p.existing_instance(next)?;
@@ -187,7 +188,7 @@ fn event_of(scope: &ElementInstance, name: String, value: String) -> values::Var
         scope_key: scope.key.0,
         process_instance_key: scope.process_instance_key.0,
         process_definition_key: scope.process.key.0,
-        bpmn_process_id: scope.process.id.to_string(),
+        bpmn_process_id: (&scope.process.id).into(),
     }
 }
 
@@ -238,6 +239,12 @@ impl<'n> Collector<'n> {
     }
 
     fn document(&mut self, p: &Processing, scopes: &[Key]) -> Result<String> {
+        let mut object = ObjectBuilder::new();
+        if let ([scope], []) = (scopes, &self.names[..]) {
+            // Nothing is hidden or left out, so each value is copied straight from the state.
+            variables::visit_scope(p.txn, *scope, |name, value| object.entry(name, value))?;
+            return Ok(object.finish());
+        }
         let pairs = self.scopes.iter().zip(scopes.iter().rev());
         let shared = pairs
             .take_while(|((known, _), scope)| known == *scope)
@@ -260,7 +267,6 @@ impl<'n> Collector<'n> {
             };
             self.names.iter().filter_map(find).collect()
         };
-        let mut object = ObjectBuilder::new();
         let sizes = entries
             .iter()
             .map(|(name, it)| name.len() + it.value.len() + r#""":,"#.len());

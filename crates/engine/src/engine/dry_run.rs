@@ -98,14 +98,13 @@ impl Engine {
             command,
             request: Some(NOBODY),
         };
-        if let Some((first, request)) = accept(&mut p, input)? {
-            p.request = request;
+        if let Some(first) = accept(&mut p, &input)? {
             let subject = Subject::of_first(&first.command, true);
             let mut watched = Watched {
                 watch: &mut Unwatched,
                 subject: &mut None,
             };
-            evaluate(&mut p, first, subject, &mut watched)?;
+            evaluate(&mut p, &first, subject, &mut watched)?;
         }
         let decision = match answer(&p) {
             Ok(decision) => decision,

@@ -32,7 +32,9 @@ pub(super) fn element(
     let process = known.as_ref();
     let given = instance.given.unwrap_or_default();
     let value = values::ProcessInstance {
-        bpmn_process_id: process.map_or_else(String::new, |it| it.bpmn_process_id.clone()),
+        bpmn_process_id: process
+            .map_or_else(String::new, |it| it.bpmn_process_id.clone())
+            .into(),
         version: process.map_or(0, |process| process.version),
         process_definition_key: definition,
         process_instance_key: instance.process_instance_key,
@@ -88,7 +90,7 @@ pub(super) fn variable(
         scope_key: scope.0,
         process_instance_key: owner.process_instance_key,
         process_definition_key: owner.process_definition_key,
-        bpmn_process_id: process.unwrap_or_default().bpmn_process_id,
+        bpmn_process_id: process.unwrap_or_default().bpmn_process_id.into(),
     };
     records.push(event(Key(variable.key), VariableIntent::Created, value));
     Ok(())
@@ -103,8 +105,8 @@ pub(super) fn job(entry: &Entry, records: &mut Vec<Record>) -> Result<(), StateE
         JobState::Activatable => return Ok(()),
         JobState::Activated => {
             let batch = JobBatch {
-                job_type: stored.job.job_type.clone(),
-                worker: stored.job.worker.clone(),
+                job_type: stored.job.job_type.to_string(),
+                worker: stored.job.worker.to_string(),
                 jobs: vec![ActivatedJob {
                     key: key.0,
                     job: Some(stored.job),

@@ -109,7 +109,7 @@ pub fn standing(state: &dyn Read, key: Key, limit: usize) -> Result<Vec<Standing
             let has_incident = incidents::of_owner(state, child)?.is_some()
                 || job.0 > 0 && incidents::of_owner(state, job)?.is_some();
             found.push(Standing {
-                element_id: instance.element_id,
+                element_id: instance.element_id.into(),
                 has_incident,
             });
             if found.len() == limit {

@@ -186,7 +186,7 @@ fn fail(p: &mut Processing, command: &Command, value: &values::Job) -> Result<()
         },
         error_message: incidents::shortened(value.error_message.clone()),
         deadline: -1,
-        worker: String::new(),
+        worker: Default::default(),
         ..before.job.clone()
     };
     let after = StoredJob {
@@ -332,7 +332,7 @@ fn give_back(p: &mut Processing, command: &Command) -> Result<()> {
     let mut after = before.clone();
     after.state = JobState::Activatable.into();
     after.job.deadline = -1;
-    after.job.worker = String::new();
+    after.job.worker.clear();
     p.event(command.key, JobIntent::Yielded, before.job.clone());
     if suspension::keeps_job(p, command.key, &before)? {
         p.respond(command.key, JobIntent::Yielded, after.job);
@@ -360,7 +360,7 @@ fn time_out(p: &mut Processing, command: &Command) -> Result<()> {
     let mut after = before.clone();
     after.state = JobState::Activatable.into();
     after.job.deadline = -1;
-    after.job.worker = String::new();
+    after.job.worker.clear();
     behaviour::change(p, command.key, &before, &after);
     Ok(())
 }

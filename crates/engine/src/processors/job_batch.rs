@@ -5,6 +5,7 @@ mod turn;
 use prost::Message;
 use skep_protocol::values::{self, ActivatedJob, IncidentErrorType, JobBatch, JobKind};
 use skep_protocol::{Command, JobBatchIntent, Key, RecordValue, Rejection};
+use smallvec::SmallVec;
 
 use crate::behaviours::incidents::{self, Failure};
 use crate::behaviours::{calls, jobs as behaviour, suspension, task_listeners, variables};
@@ -28,7 +29,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         truncated: false,
         ..value.clone()
     };
-    let mut turn = Turn::new(p, &batch.job_type, batch.with_lease);
+    let mut turn = Turn::new(p, &value.job_type, batch.with_lease);
     collect(p, key, &mut turn, &mut batch)?;
     turn.end(p);
     // Workers ask every partition again and again, and mostly in vain.
@@ -47,7 +48,7 @@ fn for_record(batch: &mut JobBatch) -> JobBatch {
         let jobs = batch.jobs.iter_mut().filter_map(|it| it.job.as_mut());
         jobs.map(|job| &mut job.variables)
     }
-    let taken: Vec<String> = documents(batch).map(std::mem::take).collect();
+    let taken: SmallVec<[String; 8]> = documents(batch).map(std::mem::take).collect();
     let mut copy = batch.clone();
     for ((original, copied), text) in documents(batch).zip(documents(&mut copy)).zip(taken) {
         if text.len() <= limits::JOB_VARIABLES_RECORDED_BYTES_MAX {
@@ -124,6 +125,9 @@ fn collect(
             activate(p, key, &before, &mut job);
             let element = p.existing_instance(Key(job.element_instance_key))?;
             call_count += element.call_depth;
+            if batch.jobs.is_empty() {
+                batch.jobs.reserve_exact(wanted.min(1 + turn.known()));
+            }
             batch.jobs.push(ActivatedJob {
                 key: key.0,
                 job: Some(job),
@@ -156,7 +160,7 @@ fn with_variables(
     let (element_instance, names) = (Key(stored.job.element_instance_key), &batch.fetch_variables);
     Ok(values::Job {
         deadline,
-        worker: batch.worker.clone(),
+        worker: batch.worker.as_str().into(),
         timeout: batch.timeout,
         variables: match stored.job.kind() {
             JobKind::TaskListener => task_listeners::variables_for(p, &stored.job, names)?,

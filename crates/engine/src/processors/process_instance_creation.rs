@@ -2,6 +2,7 @@
 
 mod given;
 
+use std::fmt;
 use std::sync::Arc;
 
 use skep_bpmn::model::{ElementIndex, ElementKind};
@@ -28,7 +29,11 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     if !value.past.is_empty() {
         return process_instance_return::process(p, command, &value.past);
     }
-    let (process, start, given) = match check(p, value)? {
+    let checked = match Document::from_client(&value.variables) {
+        Ok(variables) => check(p, value)?.map(|found| (found, variables)),
+        Err(rejection) => Err(rejection),
+    };
+    let ((process, start, given), variables) = match checked {
         Ok(found) => found,
         Err(rejection) => {
             p.reject(command, rejection);
@@ -37,7 +42,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     };
     let tags = given.tags.clone();
     let given = (given != Given::default()).then_some(given);
-    let instance = match create(p, &process, given, &start, &value.variables) {
+    let instance = match create(p, &process, given, &start, variables) {
         Ok(instance) => instance,
         Err(Stop::State(error)) => return Err(error),
         Err(Stop::Incident(failure)) => {
@@ -78,14 +83,12 @@ fn create(
     process: &Arc<Definition>,
     given: Option<Given>,
     begin: &Begin,
-    variables: &str,
+    variables: Document,
 ) -> Step<Key> {
     match begin {
         Begin::NoneEvent => {
-            let start = instances::Start::NoneEvent;
-            Ok(instances::create_given(
-                p, process, given, start, variables,
-            )?)
+            let start = instances::Start::NoneEvent(variables);
+            Ok(instances::create_given(p, process, given, start)?)
         }
         Begin::Elements(targets) => instances::create_at(p, process, given, targets, variables),
     }
@@ -108,9 +111,6 @@ fn await_result(p: &mut Processing, instance: Key, fetch_variables: &[String]) {
 type Checked = std::result::Result<(Arc<Definition>, Begin, Given), Rejection>;
 
 fn check(p: &mut Processing, value: &values::ProcessInstanceCreation) -> Result<Checked> {
-    if let Err(rejection) = Document::from_client(&value.variables) {
-        return Ok(Err(rejection));
-    }
     let process = match find(p, value)? {
         Ok(process) => process,
         Err(rejection) => return Ok(Err(rejection)),
@@ -144,36 +144,33 @@ fn find(
     value: &values::ProcessInstanceCreation,
 ) -> Result<std::result::Result<Arc<Definition>, Rejection>> {
     let (id, tag) = (&value.bpmn_process_id, &value.version_tag);
-    let (found, named) = if !id.is_empty() && !tag.is_empty() {
+    let missing = |named: fmt::Arguments| {
+        Rejection::not_found(format!(
+            "Expected to find process definition with {named}, but none found"
+        ))
+    };
+    let version = value.version;
+    Ok(if !id.is_empty() && !tag.is_empty() {
         let found = match processes::tagged(p.txn, id, tag)? {
             Some(key) => p.definitions.process(p.txn, key)?,
             None => None,
         };
-        (found, format!("process ID '{id}' and version tag '{tag}'"))
-    } else if !id.is_empty() && value.version >= 0 {
-        let named = format!("process ID '{id}' and version '{}'", value.version);
-        (p.definitions.version(p.txn, id, value.version)?, named)
+        found.ok_or_else(|| missing(format_args!("process ID '{id}' and version tag '{tag}'")))
+    } else if !id.is_empty() && version >= 0 {
+        let found = p.definitions.version(p.txn, id, version)?;
+        found.ok_or_else(|| missing(format_args!("process ID '{id}' and version '{version}'")))
     } else if !id.is_empty() {
-        (
-            p.definitions.latest(p.txn, id)?,
-            format!("process ID '{id}'"),
-        )
+        let found = p.definitions.latest(p.txn, id)?;
+        found.ok_or_else(|| missing(format_args!("process ID '{id}'")))
     } else if value.process_definition_key >= 0 {
         let key = Key(value.process_definition_key);
         let found = p.definitions.process(p.txn, key)?;
-        (
-            found.filter(|process| !process.is_deleting),
-            format!("key '{key}'"),
-        )
+        let found = found.filter(|process| !process.is_deleting);
+        found.ok_or_else(|| missing(format_args!("key '{key}'")))
     } else {
         let reason = "Expected at least a bpmnProcessId or a key greater than -1, but none given";
-        return Ok(Err(Rejection::invalid_argument(reason)));
-    };
-    Ok(found.ok_or_else(|| {
-        Rejection::not_found(format!(
-            "Expected to find process definition with {named}, but none found"
-        ))
-    }))
+        Err(Rejection::invalid_argument(reason))
+    })
 }
 
 /// The type of an element to which no instruction of a client can refer.

@@ -221,8 +221,8 @@ fn migrate_job(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
     let mut after = before.clone();
     after.job.process_definition_key = instance.process.key.0;
     after.job.process_definition_version = instance.process.version;
-    after.job.bpmn_process_id = instance.process.id.to_string();
-    after.job.element_id = instance.element().id.to_string();
+    after.job.bpmn_process_id = (&instance.process.id).into();
+    after.job.element_id = (&instance.element().id).into();
     job_behaviour::change(p, key, &before, &after);
     p.event(key, JobIntent::Migrated, after.job);
     migrate_incident(p, instance, key)
@@ -271,7 +271,7 @@ fn migrate_variables(p: &mut Processing, instance: &ElementInstance) -> Result<(
             scope_key: instance.key.0,
             process_instance_key: instance.process_instance_key.0,
             process_definition_key: instance.process.key.0,
-            bpmn_process_id: instance.process.id.to_string(),
+            bpmn_process_id: (&instance.process.id).into(),
         };
         p.event(Key(variable.key), VariableIntent::Migrated, value);
     }

@@ -11,8 +11,8 @@
 //! Elements are stored by id, since their indexes may change with the compiler.
 
 use prost::Message;
-use skep_protocol::Key;
 use skep_protocol::values::BpmnElementType;
+use skep_protocol::{Key, Name};
 use skep_state::{KeyRange, KeyReader, Read, StateError, TableKey, Txn, Visit};
 
 use super::{delete as delete_value, insert, prefix, put, read};
@@ -48,6 +48,7 @@ impl ElementState {
 
 /// A stored element instance.
 #[derive(Clone, PartialEq, Message)]
+#[prost(prost_path = "skep_protocol::with_names")]
 pub struct StoredElementInstance {
     /// Process definition.
     #[prost(sfixed64, tag = "1")]
@@ -56,8 +57,8 @@ pub struct StoredElementInstance {
     #[prost(sfixed64, tag = "2")]
     pub process_instance_key: i64,
     /// Element id; for the process instance, the process id.
-    #[prost(string, tag = "3")]
-    pub element_id: String,
+    #[prost(bytes, tag = "3")]
+    pub element_id: Name,
     /// Type of the element, which distinguishes a multi-instance body from its repetitions.
     #[prost(enumeration = "BpmnElementType", tag = "4")]
     pub element_type: i32,

@@ -5,7 +5,7 @@
 
 use prost::Message;
 use skep_protocol::{Key, values};
-use skep_state::{KeyRange, KeyReader, Read, StateError, TableKey, Txn, Visit};
+use skep_state::{KeyBytes, KeyRange, KeyReader, Read, StateError, TableKey, Txn, Visit};
 
 use super::{delete as delete_value, insert, prefix, put, read};
 
@@ -51,7 +51,10 @@ pub fn count_after(
     limit: usize,
 ) -> Result<(usize, Option<Key>), StateError> {
     let table = TableKey::new(prefix::INCIDENTS);
-    let from = after.map_or_else(|| table.as_bytes().to_vec(), |after| by_key(after).end());
+    let from = after.map_or_else(
+        || KeyBytes::from(table.as_bytes()),
+        |after| by_key(after).end(),
+    );
     let range = KeyRange {
         from: &from,
         to: Some(&table.end()),

@@ -13,7 +13,7 @@
 
 use prost::Message;
 use skep_protocol::{Key, values};
-use skep_state::{KeyRange, KeyReader, Read, StateError, TableKey, Txn, Visit};
+use skep_state::{KeyBytes, KeyRange, KeyReader, Read, StateError, TableKey, Txn, Visit};
 
 use super::{delete as delete_value, insert, prefix, put, read};
 
@@ -263,7 +263,7 @@ pub fn activatable_types(state: &dyn Read, limit: usize) -> Result<Vec<String>, 
     let mut types = Vec::new();
     for table in [prefix::ACTIVATABLE_JOBS, prefix::RANKED_JOBS] {
         let to = TableKey::new(table).end();
-        let mut from = TableKey::new(table).as_bytes().to_vec();
+        let mut from = KeyBytes::from(TableKey::new(table).as_bytes());
         while types.len() < limit {
             let mut first = None;
             state.scan(

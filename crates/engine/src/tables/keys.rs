@@ -9,10 +9,9 @@ use super::{corrupt, prefix};
 /// The counter of the last assigned key.
 pub(crate) fn given(state: &dyn Read) -> Result<u64, StateError> {
     let table_key = TableKey::new(prefix::KEYS);
-    Ok(match state.get(table_key.as_bytes())? {
+    Ok(match state.peek(table_key.as_bytes())? {
         Some(bytes) => u64::from_le_bytes(
-            bytes
-                .as_ref()
+            bytes[..]
                 .try_into()
                 .map_err(|error| corrupt(table_key.as_bytes(), error))?,
         ),

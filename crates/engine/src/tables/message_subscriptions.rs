@@ -9,7 +9,7 @@
 use prost::Message;
 use skep_protocol::Key;
 use skep_protocol::values::{self, MessageSubscription};
-use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
+use skep_state::{KeyBytes, KeyReader, Read, StateError, TableKey, Txn, Visit};
 
 use super::{
     decode, delete as delete_value, insert as insert_value, prefix, put, read, scan_range,
@@ -136,7 +136,7 @@ pub(crate) fn delete(txn: &mut dyn Txn, key: Key, subscription: &MessageSubscrip
 pub(crate) fn waiting(state: &dyn Read, message: &values::Message) -> Result<Vec<Key>, StateError> {
     let prefix = waiting_prefix(&message.name, &message.correlation_key);
     let end = prefix.end();
-    let mut from = prefix.as_bytes().to_vec();
+    let mut from = KeyBytes::from(prefix.as_bytes());
     let mut found = Vec::new();
     while let Some((process_id, key)) = first(state, &prefix, &from, &end, &message.business_id)? {
         found.push(key);

@@ -51,7 +51,7 @@ pub(crate) mod versions;
 
 use prost::Message;
 use skep_protocol::names::NAME_BYTES_MAX;
-use skep_state::{KeyRange, KeyReader, Read, StateError, TableKey, Txn, Visit};
+use skep_state::{KeyBytes, KeyRange, KeyReader, Read, StateError, TableKey, Txn, Visit};
 
 // The longest keys contain three names, each with two bytes at its end, between a prefix and a
 // number.
@@ -269,7 +269,7 @@ pub(crate) fn read<V: Message + Default>(
     state: &dyn Read,
     key: &TableKey,
 ) -> Result<Option<V>, StateError> {
-    match state.get(key.as_bytes())? {
+    match state.peek(key.as_bytes())? {
         Some(bytes) => decode(key.as_bytes(), &bytes).map(Some),
         None => Ok(None),
     }
@@ -293,10 +293,10 @@ pub(crate) fn corrupt(key: &[u8], error: impl ToString) -> StateError {
 pub(crate) fn keys_with_prefix(
     state: &dyn Read,
     prefix: &TableKey,
-) -> Result<Vec<Vec<u8>>, StateError> {
+) -> Result<Vec<KeyBytes>, StateError> {
     let mut found = Vec::new();
     scan(state, prefix, |key, _| {
-        found.push(key.to_vec());
+        found.push(key.into());
         Ok(Visit::Next)
     })?;
     Ok(found)

@@ -4,7 +4,7 @@
 
 use prost::Message;
 use skep_protocol::Key;
-use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
+use skep_state::{KeyBytes, KeyReader, Read, StateError, TableKey, Txn, Visit};
 
 use super::{decode, delete as delete_value, insert, prefix, put, read, scan, scan_range};
 
@@ -115,7 +115,7 @@ pub(crate) fn flows(
 /// tokens there are.
 pub(crate) fn gateways(state: &dyn Read, flow_scope: Key) -> Result<Vec<String>, StateError> {
     let scope = of_scope(flow_scope);
-    let (mut from, to) = (scope.as_bytes().to_vec(), scope.end());
+    let (mut from, to) = (KeyBytes::from(scope.as_bytes()), scope.end());
     let mut found = Vec::new();
     loop {
         let mut first = None;

@@ -9,7 +9,8 @@
 
 use prost::Message;
 use skep_protocol::Key;
-use skep_state::{Read, StateError, TableKey, Txn};
+use skep_protocol::wire::Reader;
+use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
 
 use super::lists::{self, List};
 use super::{insert, prefix, put, read};
@@ -192,10 +193,56 @@ pub fn of_scope(state: &dyn Read, scope: Key) -> Result<Vec<(String, StoredVaria
         .collect()
 }
 
+/// Visits the names and values of exactly this scope, by name, without copying them.
+pub(crate) fn visit_scope(
+    state: &dyn Read,
+    scope: Key,
+    mut visit: impl FnMut(&str, &str),
+) -> Result<(), StateError> {
+    let of_scope = TableKey::new(prefix::VARIABLES).i64(scope.0);
+    super::scan(state, &of_scope, |key, row| {
+        let mut fields = KeyReader::new(key);
+        fields.i64();
+        let name = fields.borrowed_text();
+        match whole_value(row) {
+            Some(value) => visit(&name, value),
+            None => {
+                let variable: StoredVariable = super::decode(key, row)?;
+                visit(&name, &variable.assemble(state, scope, &name)?.value);
+            }
+        }
+        Ok(Visit::Next)
+    })
+}
+
+/// The value in an encoded [`StoredVariable`] that has nothing but its key and its value.
+fn whole_value(row: &[u8]) -> Option<&str> {
+    const KEY_FIELD: u8 = 0x09;
+    const VALUE_FIELD: u8 = 0x12;
+    let after_key = row.strip_prefix(&[KEY_FIELD])?.get(size_of::<i64>()..)?;
+    let mut reader = Reader::new(after_key.strip_prefix(&[VALUE_FIELD])?);
+    reader.text("variable").ok().filter(|_| reader.is_empty())
+}
+
 /// Deletes all variables of a scope.
 pub(crate) fn delete_scope(txn: &mut dyn Txn, scope: Key) -> Result<(), StateError> {
     for key in super::keys_with_prefix(txn, &TableKey::new(prefix::VARIABLES).i64(scope.0))? {
         txn.delete(&key);
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_whole_value_is_read_in_place() {
+        let mut variable = StoredVariable::whole(Key(7), "1".repeat(200));
+        let row = variable.encode_to_vec();
+        assert_eq!(whole_value(&row), Some(&*variable.value));
+        assert!((0..row.len()).all(|end| whole_value(&row[..end]).is_none()));
+        variable.pages = Some(Length::default());
+        assert_eq!(whole_value(&variable.encode_to_vec()), None);
+    }
 }

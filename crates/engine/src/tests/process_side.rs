@@ -34,7 +34,7 @@ fn in_partition_1(
 fn open(content: &mut Content, catch_element: &str, correlation_key: &str) -> Outcome {
     let instance = values::ProcessInstance {
         process_instance_key: (1 << 51) + 6000,
-        bpmn_process_id: "p".to_owned(),
+        bpmn_process_id: "p".into(),
         ..Default::default()
     };
     in_partition_1(content, |p| {

@@ -176,7 +176,7 @@ const FAILING: &str = r#"=assert(1, false)"#;
 /// The record value of an element in a scope, as in a command to activate it.
 fn inside(harness: &Harness, element: &str, scope: Key) -> values::ProcessInstance {
     values::ProcessInstance {
-        element_id: element.to_owned(),
+        element_id: element.into(),
         element_type: values::BpmnElementType::ServiceTask.into(),
         flow_scope_key: scope.0,
         ..value_of(harness, "sub")

@@ -601,7 +601,7 @@ impl Harness {
     pub fn active(&self) -> Vec<String> {
         self.element_instances()
             .into_values()
-            .map(|instance| instance.element_id)
+            .map(|instance| instance.element_id.to_string())
             .collect()
     }
 

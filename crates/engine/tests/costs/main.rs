@@ -10,6 +10,7 @@ mod counted;
 #[allow(dead_code, reason = "the example uses the rest")]
 mod partition;
 
+mod allocations;
 mod batch_operations;
 mod loops;
 mod requests;

@@ -56,11 +56,11 @@ fn given(all: &[(Intent, RecordValue)]) -> Vec<(Intent, RecordValue)> {
 
 fn elements() -> Vec<(Intent, RecordValue)> {
     let instance = ProcessInstance {
-        bpmn_process_id: text("order"),
+        bpmn_process_id: "order".into(),
         version: 2,
         process_definition_key: 5,
         process_instance_key: 1,
-        element_id: text("pay"),
+        element_id: "pay".into(),
         flow_scope_key: 1,
         element_type: BpmnElementType::ServiceTask.into(),
         event_type: BpmnEventType::Message.into(),
@@ -121,10 +121,10 @@ fn elements() -> Vec<(Intent, RecordValue)> {
 
 pub fn job() -> Job {
     Job {
-        job_type: text("payment"),
+        job_type: "payment".into(),
         retries: 3,
         deadline: 1_795_527_464_123,
-        worker: text("me"),
+        worker: "me".into(),
         timeout: 60_000,
         custom_headers: text("{\"currency\":\"EUR\"}"),
         variables: text("{\"item\":\"honey\"}"),
@@ -132,10 +132,10 @@ pub fn job() -> Job {
         error_code: text("BROKE"),
         retry_back_off: 1_000,
         recurring_time: 1_795_527_405_123,
-        element_id: text("pay"),
+        element_id: "pay".into(),
         element_instance_key: 2,
         process_instance_key: 1,
-        bpmn_process_id: text("order"),
+        bpmn_process_id: "order".into(),
         process_definition_version: 2,
         process_definition_key: 5,
         kind: JobKind::ExecutionListener.into(),
@@ -213,7 +213,7 @@ fn work() -> Vec<(Intent, RecordValue)> {
         scope_key: 1,
         process_instance_key: 1,
         process_definition_key: 5,
-        bpmn_process_id: text("order"),
+        bpmn_process_id: "order".into(),
     };
     let document = VariableDocument {
         scope_key: 1,

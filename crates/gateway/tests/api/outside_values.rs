@@ -56,7 +56,7 @@ fn job_with_secret(key: i64, name: &str) -> ActivatedJob {
     ActivatedJob {
         key,
         job: Some(Job {
-            job_type: "t".to_owned(),
+            job_type: "t".into(),
             retries: 3,
             variables: format!(r#"{{"a":"camunda.secrets.{name}"}}"#),
             secret_references: vec![SecretPlace {

@@ -286,7 +286,7 @@ async fn state_of_feature_level_3_is_read() {
         ("\x6au\0\0\0\0\0\0\0\0\0\0".to_owned(), piece.into_bytes()),
         ("\x6au\0\0\0\0\0\0\0\0\0\x01".to_owned(), b"y".to_vec()),
     ];
-    let writes = pairs.map(|(key, value)| (key.into(), Op::Put(value.into())));
+    let writes = pairs.map(|(key, value)| (bytes::Bytes::from(key), Op::Put(value.into())));
     cluster.lock().states[0].1.apply(writes);
     assert!(content(&rest, "b").await == whole);
     assert_eq!(status(&rest, "DELETE", "b").await, 204);

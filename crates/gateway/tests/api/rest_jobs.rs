@@ -38,7 +38,7 @@ async fn activated_job_has_every_field_and_objects_as_objects() {
         Some(wanted) => {
             assert_eq!((wanted.timeout, wanted.max_jobs_to_activate), (300_000, 2));
             let job = Job {
-                job_type: "pay".to_owned(),
+                job_type: "pay".into(),
                 deadline: 1_795_527_404_123,
                 custom_headers: r#"{"h":"1"}"#.to_owned(),
                 ..Job::default()

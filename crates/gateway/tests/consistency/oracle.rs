@@ -281,7 +281,7 @@ impl Oracle<'_> {
                     &found,
                     "elementId",
                     count,
-                    ended.iter().map(|one| &one.element_id),
+                    ended.iter().map(|one| &*one.element_id),
                 );
             }
         };
@@ -383,7 +383,7 @@ impl Oracle<'_> {
             jobs.values().map(|one| one.job.element_instance_key),
         );
         let rows = jobs.iter().map(|(key, StoredJob { job, .. })| {
-            json!([key, job.job_type, job.retries, job.priority])
+            json!([key, *job.job_type, job.retries, job.priority])
         });
         assert_rows(&found, "jobKey type retries priority", rows);
         for row in &found {
@@ -438,7 +438,7 @@ impl Oracle<'_> {
         );
         let names = failed
             .iter()
-            .map(|job| &job.worker)
+            .map(|job| &*job.worker)
             .filter(|name| !name.is_empty());
         assert_counts(&workers, "worker", "failed/count", names);
         for (name, jobs) in [
@@ -453,7 +453,7 @@ impl Oracle<'_> {
                 &types,
                 "jobType",
                 &count,
-                jobs.iter().map(|job| &job.job_type),
+                jobs.iter().map(|job| &*job.job_type),
             );
         }
     }
@@ -653,7 +653,7 @@ impl Oracle<'_> {
                 .iter()
                 .filter(|flow| flow.process_instance_key == instance);
             let own: BTreeSet<_> = own
-                .map(|flow| (flow.process_definition_key, &flow.element_id))
+                .map(|flow| (flow.process_definition_key, &*flow.element_id))
                 .collect();
             let found = self
                 .world

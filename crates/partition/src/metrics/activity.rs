@@ -158,24 +158,16 @@ impl Default for Activity {
 }
 
 impl Activity {
-    /// Counts a batch of `commands` commands, evaluated at `time` on the partition's clock.
-    pub(crate) fn of(
-        records: &[Record],
-        commands: usize,
-        time: i64,
-        remembered: &mut Remembered,
-    ) -> Activity {
-        let mut activity = Activity {
-            records: records.len() as u32,
-            commands: commands as u32,
-            ..Activity::default()
-        };
+    /// Counts a command with its records, evaluated at `time` on the partition's clock.
+    pub(crate) fn add(&mut self, records: &[Record], time: i64, remembered: &mut Remembered) {
+        self.records += records.len() as u32;
+        self.commands += 1;
         let events = records
             .iter()
             .filter(|record| record.record_type == RecordType::Event);
         for event in events {
-            activity.count(event, &mut remembered.job_types);
-            activity.measure(event, time, &mut remembered.ages);
+            self.count(event, &mut remembered.job_types);
+            self.measure(event, time, &mut remembered.ages);
             match event.intent {
                 Intent::Purge(_) => remembered.open_incidents = OpenIncidents::default(),
                 Intent::Incident(IncidentIntent::Created) => remembered.open_incidents.created(),
@@ -185,7 +177,6 @@ impl Activity {
                 _ => {}
             }
         }
-        activity
     }
 
     fn count(&mut self, event: &Record, types: &mut JobTypes) {

@@ -8,7 +8,7 @@ use crate::{CutId, EnvelopeBody, JobIntent, Key, values};
 
 fn a_command() -> Command {
     let job = values::Job {
-        job_type: "pay".to_owned(),
+        job_type: "pay".into(),
         ..Default::default()
     };
     Command::new(Key(4_503_599_627_370_497), JobIntent::Complete, job)

@@ -1,13 +1,15 @@
 //! Jobs and batches of jobs.
 
 use super::{SecretPlace, UserTask};
+use crate::Name;
 
 /// A job: work for a worker, on which an element waits.
 #[derive(Clone, PartialEq, prost::Message)]
+#[prost(prost_path = "crate::with_names")]
 pub struct Job {
     /// Job type, by which workers request jobs.
-    #[prost(string, tag = "1")]
-    pub job_type: String,
+    #[prost(bytes, tag = "1")]
+    pub job_type: Name,
     /// Remaining attempts.
     #[prost(int32, tag = "2")]
     pub retries: i32,
@@ -15,8 +17,8 @@ pub struct Job {
     #[prost(sint64, tag = "3")]
     pub deadline: i64,
     /// Worker that activated it.
-    #[prost(string, tag = "4")]
-    pub worker: String,
+    #[prost(bytes, tag = "4")]
+    pub worker: Name,
     /// Timeout of the activation, in milliseconds.
     #[prost(int64, tag = "5")]
     pub timeout: i64,
@@ -40,8 +42,8 @@ pub struct Job {
     #[prost(sint64, tag = "11")]
     pub recurring_time: i64,
     /// Id of the waiting element.
-    #[prost(string, tag = "12")]
-    pub element_id: String,
+    #[prost(bytes, tag = "12")]
+    pub element_id: Name,
     /// Element instance.
     #[prost(int64, tag = "13")]
     pub element_instance_key: i64,
@@ -49,8 +51,8 @@ pub struct Job {
     #[prost(int64, tag = "14")]
     pub process_instance_key: i64,
     /// Process id.
-    #[prost(string, tag = "15")]
-    pub bpmn_process_id: String,
+    #[prost(bytes, tag = "15")]
+    pub bpmn_process_id: Name,
     /// Version of the process.
     #[prost(int32, tag = "16")]
     pub process_definition_version: i32,

@@ -70,7 +70,7 @@ macro_rules! record_values {
             }
             /// Appends the encoded value.
             pub fn encode(&self, out: &mut Vec<u8>) {
-                match self { $( RecordValue::$variant(value) => value.encode(out).expect("a Vec grows as needed") ),+ }
+                match self { $( RecordValue::$variant(value) => value.encode_raw(out) ),+ }
             }
             /// Size of the encoded value.
             pub fn encoded_len(&self) -> usize {

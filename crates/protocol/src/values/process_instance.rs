@@ -1,5 +1,7 @@
 //! Process instances, their elements, their creation and their result.
 
+use crate::Name;
+
 /// Type of a BPMN element, with the names of the record stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, prost::Enumeration)]
 #[repr(i32)]
@@ -104,10 +106,11 @@ impl BpmnEventType {
 
 /// A process instance or one of its element instances.
 #[derive(Clone, PartialEq, prost::Message)]
+#[prost(prost_path = "crate::with_names")]
 pub struct ProcessInstance {
     /// Process id.
-    #[prost(string, tag = "1")]
-    pub bpmn_process_id: String,
+    #[prost(bytes, tag = "1")]
+    pub bpmn_process_id: Name,
     /// Version of the process.
     #[prost(int32, tag = "2")]
     pub version: i32,
@@ -118,8 +121,8 @@ pub struct ProcessInstance {
     #[prost(int64, tag = "4")]
     pub process_instance_key: i64,
     /// Element id; for the process itself, its process id.
-    #[prost(string, tag = "5")]
-    pub element_id: String,
+    #[prost(bytes, tag = "5")]
+    pub element_id: Name,
     /// The containing scope; -1 for the process instance itself.
     #[prost(sint64, tag = "6")]
     pub flow_scope_key: i64,

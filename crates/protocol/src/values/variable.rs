@@ -1,7 +1,10 @@
 //! Variables.
 
+use crate::Name;
+
 /// A variable of a scope.
 #[derive(Clone, PartialEq, prost::Message)]
+#[prost(prost_path = "crate::with_names")]
 pub struct Variable {
     /// Name of the variable.
     #[prost(string, tag = "1")]
@@ -19,8 +22,8 @@ pub struct Variable {
     #[prost(int64, tag = "5")]
     pub process_definition_key: i64,
     /// Process id.
-    #[prost(string, tag = "6")]
-    pub bpmn_process_id: String,
+    #[prost(bytes, tag = "6")]
+    pub bpmn_process_id: Name,
 }
 
 /// Variables set by a client.

@@ -93,7 +93,7 @@ impl Journal {
             is_last: false,
         };
         let (key, value) = applied.to_pair();
-        rest.write(key.into(), Op::Put(value.into()));
+        rest.write(&key[..], Op::Put(value.into()));
         rest.write(Bytes::from_static(&CUT_KEY), Op::Put(cut.encode()));
         write(&store, &rest).map_err(|error| failed(error.to_string()))
     }
@@ -270,7 +270,7 @@ fn is_taken(key: &[u8], op: &WriteOp) -> Result<bool, StateError> {
 /// Writes to a store that is being restored.
 pub fn write(store: &PartitionStore, layer: &Layer) -> Result<(), StateError> {
     let writes = layer.iter();
-    let mut writes = writes.map(|(key, op)| (key.as_ref(), op.value().map(AsRef::as_ref)));
+    let mut writes = writes.map(|(key, op)| (key, op.value().map(AsRef::as_ref)));
     store.write(&mut writes, &LocalPosition::RESTORED.encode_to_vec().into())
 }
 

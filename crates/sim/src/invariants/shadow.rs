@@ -95,7 +95,7 @@ pub fn compare(
             (Op::Delete, WriteOp::Delete) => true,
             _ => false,
         };
-        if our_key != their_key || !same {
+        if our_key != &their_key[..] || !same {
             return Err(violated(format!(
                 "write {their_key:02x?} {their_op:?}, evaluated again {our_key:02x?} {our_op:?}"
             )));

@@ -254,7 +254,7 @@ fn tell_variable(p: &mut Processing, instance: &ElementInstance, name: String) -
         scope_key: instance.key.0,
         process_instance_key: instance.process_instance_key.0,
         process_definition_key: instance.process.key.0,
-        bpmn_process_id: instance.process.id.to_string(),
+        bpmn_process_id: (&instance.process.id).into(),
     };
     p.event(Key(variable.key), VariableIntent::Created, value);
     Ok(())
@@ -265,7 +265,7 @@ fn keep_job(p: &mut Processing, key: Key, mut stored: StoredJob) {
     if matches!(stored.state(), JobState::Activated | JobState::Suspended) {
         stored.state = JobState::Activatable.into();
         stored.job.deadline = -1;
-        stored.job.worker = String::new();
+        stored.job.worker.clear();
     }
     jobs::create(p.txn, key, &stored);
     p.event(key, JobIntent::Created, stored.job.clone());

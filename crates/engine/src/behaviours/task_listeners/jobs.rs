@@ -35,7 +35,7 @@ pub(super) fn prepare(
         kind: JobKind::TaskListener.into(),
         listener_event_type: transition.event,
         user_task: Some(Box::new(task.clone())),
-        ..jobs::of_element(instance, job_type, retries, headers(&task))
+        ..jobs::of_element(instance, job_type.into(), retries, headers(&task))
     }))
 }
 

@@ -376,8 +376,8 @@ impl Writer<'_, '_, '_> {
             element_type: value.element_type,
             element_instance_key: self.existing(key),
             process_instance_key: self.existing(Key(value.process_instance_key)),
-            element_id: value.element_id,
-            bpmn_process_id: value.bpmn_process_id,
+            element_id: value.element_id.into(),
+            bpmn_process_id: value.bpmn_process_id.into(),
         })
     }
 }

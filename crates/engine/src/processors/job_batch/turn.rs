@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 
 use skep_protocol::Key;
 use skep_state::TableKey;
+use smallvec::SmallVec;
 
 use crate::processing::{Processing, Result};
 use crate::tables::jobs::{self, Place, Queue};
@@ -16,9 +17,9 @@ use crate::tables::jobs::{self, Place, Queue};
 const LOOKED_UP_AT_ONCE: usize = 64;
 
 /// The jobs that a worker may get, read as far as it needs them.
-pub(super) struct Turn {
-    job_type: String,
-    lines: Vec<Line>,
+pub(super) struct Turn<'a> {
+    job_type: &'a str,
+    lines: SmallVec<[Line; 3]>,
     /// The line of the last job, with its place.
     last: Option<(usize, Place)>,
 }
@@ -32,12 +33,12 @@ struct Line {
     next: Place,
     /// The first job that was left for other workers.
     left: Option<Place>,
-    looked_at: usize,
+    has_found: bool,
     has_ended: bool,
 }
 
-impl Turn {
-    pub fn new(p: &Processing, job_type: &str, with_lease: bool) -> Turn {
+impl<'a> Turn<'a> {
+    pub fn new(p: &Processing, job_type: &'a str, with_lease: bool) -> Turn<'a> {
         let queues = match with_lease {
             true => &[Queue::Usual, Queue::Prioritized, Queue::Leased][..],
             false => &[Queue::Usual, Queue::Prioritized][..],
@@ -54,12 +55,12 @@ impl Turn {
                 page: VecDeque::new(),
                 next,
                 left: None,
-                looked_at: 0,
+                has_found: false,
                 has_ended: next == Place::LAST,
             }
         });
         Turn {
-            job_type: job_type.to_owned(),
+            job_type,
             lines: lines.collect(),
             last: None,
         }
@@ -69,7 +70,7 @@ impl Turn {
     pub fn next(&mut self, p: &Processing, wanted: usize) -> Result<Option<Key>> {
         let mut first: Option<(usize, Place)> = None;
         for (index, line) in self.lines.iter_mut().enumerate() {
-            let place = line.first(p, &self.job_type, wanted)?;
+            let place = line.first(p, self.job_type, wanted)?;
             if let Some(place) = place
                 && first.is_none_or(|(_, other)| place < other)
             {
@@ -81,6 +82,11 @@ impl Turn {
             self.lines[index].page.pop_front();
         }
         Ok(first.map(|(_, place)| place.key))
+    }
+
+    /// Number of further jobs that have been read already.
+    pub fn known(&self) -> usize {
+        self.lines.iter().map(|line| line.page.len()).sum()
     }
 
     /// Returns the last job to its queue.
@@ -105,8 +111,9 @@ impl Turn {
             let front = line.page.front().copied().unwrap_or(line.next);
             let front = line.left.map_or(front, |left| left.min(front));
             match line.queue {
-                Queue::Usual if line.looked_at > 0 => {
-                    p.remembered.passed(&line.prefix, line.looked_at, front.key);
+                Queue::Usual if line.has_found => {
+                    // However few: one old entry in the store would make every request read it.
+                    p.remembered.set_front(&line.prefix, front.key);
                 }
                 Queue::Usual => {}
                 Queue::Prioritized | Queue::Leased => {
@@ -122,7 +129,7 @@ impl Line {
         if self.page.is_empty() && !self.has_ended {
             let limit = LOOKED_UP_AT_ONCE.min(wanted);
             let page = jobs::activatable(p.txn, self.queue, job_type, self.next, limit)?;
-            self.looked_at += page.len();
+            self.has_found |= !page.is_empty();
             self.has_ended = page.len() < limit;
             self.next = match (page.last(), self.queue) {
                 (_, Queue::Prioritized | Queue::Leased) if self.has_ended => Place::LAST,
