@@ -11,9 +11,9 @@ use crate::clients::Clients;
 use crate::content::{TASK, WAITING};
 use crate::failure::Failure;
 use crate::fill::{AT_ONCE, fill, joined, settle};
-use crate::open_loop::OpenLoop;
 use crate::report::Report;
 use crate::restore::lose_and_restore;
+use crate::traffic::Traffic;
 
 /// Bytes of variables in each waiting instance.
 const DOCUMENT_BYTES: usize = 2_000;
@@ -46,7 +46,7 @@ pub async fn measure(arguments: &BackupArguments) -> Result<Report, Failure> {
     report.add("data directory", place.data_bytes()? as f64 / 1e6, "MB");
     settle(&broker, &mut report).await?;
 
-    let running = OpenLoop::begin(&clients, arguments.rate, PHASES.len() + 1);
+    let running = Traffic::at_rate(&clients, arguments.rate, PHASES.len() + 1);
     tokio::time::sleep(PAUSE).await;
     let mut backups = Backups {
         place: &place,
@@ -147,7 +147,7 @@ pub async fn change(
 
 struct Backups<'a> {
     place: &'a Place,
-    running: &'a OpenLoop,
+    running: &'a Traffic,
     next: u64,
     /// The oldest backup that is not deleted.
     kept: u64,

@@ -13,17 +13,15 @@ use crate::clients::Clients;
 use crate::content::{TASK, WAITING, noise};
 use crate::failure::Failure;
 use crate::fill::{fill_with, settle};
-use crate::open_loop::OpenLoop;
 use crate::report::Report;
 use crate::rounds::{Rounds, WITHOUT};
 use crate::s3;
 use crate::stolen::Stolen;
+use crate::traffic::Traffic;
 
 /// How long latencies are measured without background work. Within this time, every partition writes
 /// what it has in memory.
 const WINDOW: Duration = Duration::from_secs(15);
-/// A broker that has just started reads its files for the first time, and merges what is left over.
-const WARM_UP: Duration = Duration::from_secs(45);
 /// Pause between two measurements.
 const PAUSE: Duration = Duration::from_secs(3);
 /// What is compared.
@@ -40,6 +38,8 @@ const DELETION: usize = 3;
 const COMPACTION: usize = 4;
 /// What is compared with `--verification`.
 const KINDS_OF_VERIFICATION: &[&str] = &["without background work", "beside verification"];
+/// What is compared with `--first-backup`.
+const KINDS_OF_FIRST: &[&str] = &["without background work", "beside a first backup"];
 /// What is compared with `--next-backups`.
 const KINDS_OF_NEXT: &[&str] = &["without background work", "beside the next backup"];
 /// The kind of work, where there is only one.
@@ -67,7 +67,7 @@ const KEYS: &str = "instances.json";
 /// A broker under load.
 struct Loaded<'a> {
     place: &'a Place,
-    running: &'a OpenLoop,
+    running: &'a Traffic,
     rounds: &'a Rounds,
 }
 
@@ -78,6 +78,7 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
     let (kinds, within) = match (arguments.verification, arguments.next_backups) {
         (true, _) => (KINDS_OF_VERIFICATION, VERIFY_WITHIN),
         (false, true) => (KINDS_OF_NEXT, "none"),
+        (false, false) if arguments.first_backup => (KINDS_OF_FIRST, "none"),
         (false, false) => (KINDS, "none"),
     };
     place.set("ZEEBE_BROKER_DATA_BACKUP_VERIFYWITHIN", within);
@@ -92,22 +93,29 @@ pub async fn measure(arguments: &BesideArguments) -> Result<Report, Failure> {
     let (broker, _) = place.start()?;
     let clients = Clients::connect(&place.gateway()).await?;
     let keeps = arguments.verification || arguments.next_backups;
-    without_load(&place, &broker, keeps, &mut report).await?;
-    let count = arguments.rounds as usize;
+    let count = if arguments.first_backup {
+        1
+    } else {
+        without_load(&place, &broker, keeps, &mut report).await?;
+        arguments.rounds as usize
+    };
     let rounds = Rounds { kinds, count };
     let stolen = Stolen::now()?;
-    let running = OpenLoop::begin(&clients, arguments.rate, rounds.phases());
+    let running = Traffic::at_rate(&clients, arguments.rate, rounds.phases());
     let loaded = Loaded {
         place: &place,
         running: &running,
         rounds: &rounds,
     };
     running.enter(rounds.other());
-    sleep(WARM_UP).await;
+    sleep(Duration::from_secs(arguments.warm_up)).await;
     for round in 0..count {
         loaded.window(round).await?;
         if arguments.verification {
             loaded.verification(round, &mut report).await?;
+        } else if arguments.first_backup {
+            loaded.backup(round, ONLY, &mut report)?;
+            loaded.window(round).await?;
         } else if arguments.next_backups {
             loaded.backup(round, ONLY, &mut report)?;
         } else {

@@ -11,10 +11,10 @@ use crate::clients::Clients;
 use crate::content::{TASK, WAITING};
 use crate::failure::Failure;
 use crate::fill::{fill, settle};
-use crate::open_loop::OpenLoop;
 use crate::report::Report;
 use crate::rounds::{Rounds, WITHOUT};
 use crate::stolen::Stolen;
+use crate::traffic::Traffic;
 
 /// How long latencies are measured without a catch-up.
 const WINDOW: Duration = Duration::from_secs(10);
@@ -71,7 +71,7 @@ pub async fn measure(arguments: &BringUpArguments) -> Result<Report, Failure> {
         count: arguments.rounds as usize,
     };
     let stolen = Stolen::now()?;
-    let running = OpenLoop::begin(&clients, arguments.rate, rounds.phases());
+    let running = Traffic::at_rate(&clients, arguments.rate, rounds.phases());
     running.enter(rounds.other());
     if !arguments.by_log {
         tokio::time::sleep(COMPACTED_WITHIN).await;

@@ -1,5 +1,6 @@
 //! Runs real brokers in a temporary directory, and observes them from outside.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpStream};
@@ -267,7 +268,7 @@ impl Place {
 
     /// A metric of one of the brokers.
     pub fn metric_of(&self, number: usize, name: &str) -> Result<f64, Failure> {
-        self.nodes[number].metric(name)
+        Ok(sum_of(name, &self.nodes[number].metrics()?))
     }
 
     /// Calls the management API of the first broker, and returns the body of its answer.
@@ -282,8 +283,17 @@ impl Place {
 
     /// Sum of a metric over all brokers, and over its labels unless the name has them.
     pub fn metric(&self, name: &str) -> Result<f64, Failure> {
-        let values = self.nodes.iter().map(|node| node.metric(name));
-        values.sum()
+        self.metrics([name]).map(|[sum]| sum)
+    }
+
+    /// The same for several metrics, with one request to each broker.
+    pub fn metrics<const N: usize>(&self, names: [&str; N]) -> Result<[f64; N], Failure> {
+        let text = self
+            .nodes
+            .iter()
+            .map(Node::metrics)
+            .collect::<Result<String, _>>()?;
+        Ok(names.map(|name| sum_of(name, &text)))
     }
 }
 
@@ -344,16 +354,9 @@ impl Node {
         })
     }
 
-    fn metric(&self, name: &str) -> Result<f64, Failure> {
-        let text = self
-            .get("/metrics")
-            .map_err(|error| Failure::io("read the metrics", error))?;
-        let values = text.lines().filter_map(|line| {
-            let (key, value) = line.split_once(' ')?;
-            let without_labels = key.split_once('{').map_or(key, |(key, _)| key);
-            (key == name || without_labels == name).then(|| value.parse::<f64>().ok())?
-        });
-        Ok(values.sum())
+    fn metrics(&self) -> Result<String, Failure> {
+        self.get("/metrics")
+            .map_err(|error| Failure::io("read the metrics", error))
     }
 
     fn get(&self, path: &str) -> std::io::Result<String> {
@@ -373,13 +376,32 @@ impl Node {
     }
 }
 
-impl Broker {
-    fn proc(child: &Child, file: &str) -> Result<String, Failure> {
-        let path = Path::new("/proc").join(child.id().to_string()).join(file);
-        fs::read_to_string(&path)
-            .map_err(|error| Failure::io(format!("read {}", path.display()), error))
-    }
+fn sum_of(name: &str, metrics: &str) -> f64 {
+    let values = metrics.lines().filter_map(|line| {
+        let (labels, value) = line.strip_prefix(name)?.split_once(' ')?;
+        (labels.is_empty() || labels.starts_with('{')).then(|| value.parse::<f64>().ok())?
+    });
+    values.sum()
+}
 
+fn proc(process: u32, file: &str) -> Result<String, Failure> {
+    let path = format!("/proc/{process}/{file}");
+    fs::read_to_string(&path).map_err(|error| Failure::io(format!("read {path}"), error))
+}
+
+/// CPU time that a process has used.
+pub fn cpu_of(process: u32) -> Result<Duration, Failure> {
+    let stat = proc(process, "stat")?;
+    // The program's name is in parentheses; the fields after it start with the third. User and
+    // system time are fields 14 and 15.
+    let fields = stat.rsplit_once(')').map_or("", |(_, fields)| fields);
+    let times = fields.split_whitespace().skip(11).take(2);
+    let ticks: u64 = times.filter_map(|field| field.parse::<u64>().ok()).sum();
+    let per_second = rustix::param::clock_ticks_per_second();
+    Ok(Duration::from_secs_f64(ticks as f64 / per_second as f64))
+}
+
+impl Broker {
     /// Number of brokers.
     pub fn count(&self) -> usize {
         self.children.len()
@@ -389,7 +411,7 @@ impl Broker {
     pub fn memory(&self) -> Result<(f64, f64), Failure> {
         let (mut now, mut most) = (0.0, 0.0);
         for child in &self.children {
-            let status = Broker::proc(child, "status")?;
+            let status = proc(child.id(), "status")?;
             let field = |name: &str| {
                 let line = status.lines().find_map(|line| line.strip_prefix(name));
                 let kib =
@@ -405,21 +427,26 @@ impl Broker {
 
     /// CPU time that the brokers have used.
     pub fn cpu(&self) -> Result<Duration, Failure> {
-        let mut ticks = 0;
+        self.children.iter().map(|child| cpu_of(child.id())).sum()
+    }
+
+    /// Voluntary and involuntary context switches of each thread of the brokers.
+    pub fn switches(&self) -> Result<BTreeMap<String, u64>, Failure> {
+        let mut switches = BTreeMap::new();
         for child in &self.children {
-            let stat = Broker::proc(child, "stat")?;
-            // The program's name is in parentheses; the fields after it start with the third. User
-            // and system time are fields 14 and 15.
-            let fields = stat.rsplit_once(')').map_or("", |(_, fields)| fields);
-            ticks += fields
-                .split_whitespace()
-                .skip(11)
-                .take(2)
-                .filter_map(|field| field.parse::<u64>().ok())
-                .sum::<u64>();
+            let threads = fs::read_dir(format!("/proc/{}/task", child.id()));
+            let threads = threads.map_err(|error| Failure::io("list threads", error))?;
+            for thread in threads.flatten() {
+                // The thread may have ended meanwhile.
+                let status = fs::read_to_string(thread.path().join("status")).unwrap_or_default();
+                let counts = status.lines().filter_map(|line| {
+                    let (_, count) = line.split_once("ctxt_switches:")?;
+                    count.trim().parse::<u64>().ok()
+                });
+                switches.insert(thread.file_name().display().to_string(), counts.sum());
+            }
         }
-        let per_second = rustix::param::clock_ticks_per_second();
-        Ok(Duration::from_secs_f64(ticks as f64 / per_second as f64))
+        Ok(switches)
     }
 
     /// Kills all brokers, without a graceful shutdown.

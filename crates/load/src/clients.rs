@@ -70,9 +70,14 @@ impl Clients {
 
     /// Deploys a process with one service task, and waits until every partition has it.
     pub async fn deploy(&self, id: &str, partitions: u32) -> Result<(), Failure> {
+        self.deploy_chain(id, 1, partitions).await
+    }
+
+    /// The same with several service tasks in a row.
+    pub async fn deploy_chain(&self, id: &str, tasks: u32, partitions: u32) -> Result<(), Failure> {
         let resource = proto::Resource {
             name: format!("{id}.bpmn"),
-            content: process(id),
+            content: process(id, tasks),
         };
         self.deploy_all(id, vec![resource], partitions).await
     }
@@ -216,6 +221,8 @@ impl Clients {
 
 /// A completed job: the variables that its instance was started with.
 pub struct Completed {
+    /// The id of its task.
+    pub element: String,
     /// The variables, as JSON.
     pub variables: String,
 }
@@ -229,9 +236,26 @@ impl Workers {
     /// Starts the workers. Each completed job is sent to `completed` once its completion is
     /// acknowledged.
     pub fn start(clients: &Clients, completed: &mpsc::UnboundedSender<Completed>) -> Workers {
+        Workers::fetching(clients, &[], completed)
+    }
+
+    /// The same for workers that fetch only these variables, or all if there are none.
+    pub fn fetching(
+        clients: &Clients,
+        variables: &'static [&str],
+        completed: &mpsc::UnboundedSender<Completed>,
+    ) -> Workers {
         let polls = (0..POLLS).map(|turn| match &clients.rest {
-            Some(rest) => tokio::spawn(poll_over_rest(Arc::clone(rest), completed.clone())),
-            None => tokio::spawn(poll(clients.gateway(turn as u64), completed.clone())),
+            Some(rest) => tokio::spawn(poll_over_rest(
+                Arc::clone(rest),
+                variables,
+                completed.clone(),
+            )),
+            None => tokio::spawn(poll(
+                clients.gateway(turn as u64),
+                variables,
+                completed.clone(),
+            )),
         });
         Workers {
             polls: polls.collect(),
@@ -247,13 +271,18 @@ impl Drop for Workers {
     }
 }
 
-async fn poll(mut gateway: Gateway, completed: mpsc::UnboundedSender<Completed>) {
+async fn poll(
+    mut gateway: Gateway,
+    variables: &[&str],
+    completed: mpsc::UnboundedSender<Completed>,
+) {
     loop {
         let request = proto::ActivateJobsRequest {
             r#type: JOB_TYPE.to_owned(),
             worker: "load".to_owned(),
             timeout: JOB_TIMEOUT.as_millis() as i64,
             max_jobs_to_activate: JOBS_PER_POLL,
+            fetch_variable: variables.iter().map(|&name| name.into()).collect(),
             request_timeout: POLL_TIMEOUT.as_millis() as i64,
             ..Default::default()
         };
@@ -289,18 +318,26 @@ async fn complete(
     }
     // The receiver is gone when the run has ended.
     let _ = completed.send(Completed {
+        element: job.element_id,
         variables: job.variables,
     });
 }
 
-async fn poll_over_rest(rest: Arc<Rest>, completed: mpsc::UnboundedSender<Completed>) {
+async fn poll_over_rest(
+    rest: Arc<Rest>,
+    variables: &[&str],
+    completed: mpsc::UnboundedSender<Completed>,
+) {
     let times = (
         JOB_TIMEOUT.as_millis() as i64,
         POLL_TIMEOUT.as_millis() as i64,
     );
     loop {
         // As over gRPC.
-        let Ok(jobs) = rest.activate(JOB_TYPE, JOBS_PER_POLL, times).await else {
+        let Ok(jobs) = rest
+            .activate(JOB_TYPE, JOBS_PER_POLL, variables, times)
+            .await
+        else {
             tokio::task::yield_now().await;
             continue;
         };
@@ -328,6 +365,7 @@ async fn complete_over_rest(
     }
     // The receiver is gone when the run has ended.
     let _ = completed.send(Completed {
+        element: job.element_id,
         variables: job.variables,
     });
 }

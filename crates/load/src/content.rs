@@ -1,24 +1,34 @@
 //! The processes to deploy, and the variables of their instances.
 
-/// The measured process, with one service task.
+/// The measured process.
 pub const TASK: &str = "load";
 /// The process of the waiting instances: no worker completes its service task.
 pub const WAITING: &str = "waiting";
 /// Job type of the measured process.
 pub const JOB_TYPE: &str = "load";
+/// The id of a process's last task.
+pub const LAST_TASK: &str = "task";
 
-/// A process with one service task.
-pub fn process(id: &str) -> Vec<u8> {
+/// A process with a chain of service tasks.
+pub fn process(id: &str, tasks: u32) -> Vec<u8> {
+    let (mut chain, mut previous) = (String::new(), "start".to_owned());
+    let earlier = (1..tasks).map(|number| format!("task{number}"));
+    for task in earlier.chain([LAST_TASK.to_owned()]) {
+        chain += &format!(
+            r#"
+    <bpmn:sequenceFlow id="to_{task}" sourceRef="{previous}" targetRef="{task}"/>
+    <bpmn:serviceTask id="{task}">
+      <bpmn:extensionElements><zeebe:taskDefinition type="{id}"/></bpmn:extensionElements>
+    </bpmn:serviceTask>"#
+        );
+        previous = task;
+    }
     format!(
         r#"<?xml version="1.0" encoding="UTF-8"?>
 <bpmn:definitions xmlns:bpmn="http://www.omg.org/spec/BPMN/20100524/MODEL" xmlns:zeebe="http://camunda.org/schema/zeebe/1.0" targetNamespace="load">
   <bpmn:process id="{id}" isExecutable="true">
-    <bpmn:startEvent id="start"/>
-    <bpmn:sequenceFlow id="to_task" sourceRef="start" targetRef="task"/>
-    <bpmn:serviceTask id="task">
-      <bpmn:extensionElements><zeebe:taskDefinition type="{id}"/></bpmn:extensionElements>
-    </bpmn:serviceTask>
-    <bpmn:sequenceFlow id="to_end" sourceRef="task" targetRef="end"/>
+    <bpmn:startEvent id="start"/>{chain}
+    <bpmn:sequenceFlow id="to_end" sourceRef="{LAST_TASK}" targetRef="end"/>
     <bpmn:endEvent id="end"/>
   </bpmn:process>
 </bpmn:definitions>

@@ -1,6 +1,7 @@
 //! Sizes and copies of directories.
 
 use std::fs;
+use std::io::ErrorKind;
 use std::path::Path;
 
 use crate::failure::Failure;
@@ -11,7 +12,11 @@ pub fn bytes_below(root: &Path) -> Result<u64, Failure> {
     let mut open = vec![root.to_owned()];
     let mut bytes = 0;
     while let Some(directory) = open.pop() {
-        for entry in fs::read_dir(directory).map_err(failed)? {
+        let entries = match fs::read_dir(&directory) {
+            Err(error) if error.kind() == ErrorKind::NotFound && directory != root => continue,
+            entries => entries.map_err(failed)?,
+        };
+        for entry in entries {
             let entry = entry.map_err(failed)?;
             // Files can disappear meanwhile, such as temporary ones that are renamed.
             match entry.metadata() {

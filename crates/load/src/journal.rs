@@ -8,8 +8,8 @@ use crate::broker::Place;
 use crate::clients::Clients;
 use crate::content::TASK;
 use crate::failure::Failure;
-use crate::open_loop::OpenLoop;
 use crate::report::Report;
+use crate::traffic::Traffic;
 
 /// How often the distance to the store is read.
 const LOOK: Duration = Duration::from_secs(1);
@@ -24,7 +24,7 @@ pub async fn measure(arguments: &JournalArguments) -> Result<Report, Failure> {
     let (broker, _) = place.start()?;
     let clients = Clients::connect(&place.gateway()).await?;
     clients.deploy(TASK, arguments.broker.partitions).await?;
-    let running = OpenLoop::begin(&clients, arguments.rate, 1);
+    let running = Traffic::at_rate(&clients, arguments.rate, 1);
     running.enter(0);
     let seconds = arguments.instances / u64::from(arguments.rate);
     let mut behind: f64 = 0.0;

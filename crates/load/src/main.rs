@@ -13,6 +13,7 @@ mod backups;
 mod beside;
 mod bring_up;
 mod broker;
+mod chart;
 mod clients;
 mod content;
 mod directory;
@@ -21,7 +22,6 @@ mod failure;
 mod fill;
 mod journal;
 mod large;
-mod open_loop;
 mod pinned;
 mod report;
 mod rest;
@@ -29,18 +29,22 @@ mod restore;
 mod rounds;
 mod s3;
 mod shapes;
+mod soak;
 mod startup;
 mod stolen;
+mod table;
 mod throughput;
+mod traffic;
+mod window;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use crate::failure::Failure;
 use crate::report::Report;
+use crate::table::Table;
 
 /// Measures a broker: throughput, latency, memory, log, backup and restore.
 #[derive(Debug, Parser)]
@@ -54,6 +58,8 @@ const AFTER_HELP: &str = "\
 Examples:
   skep-load throughput                         instances per second, latencies, memory, log bytes
   skep-load throughput --api rest              the same over HTTP/1.1 and JSON
+  skep-load throughput --against FILE          the same for two programs, in alternating runs
+  skep-load soak --rate 2000                   whether memory, disk use and latency level off
   skep-load backup --gigabytes 1               backup and restore of 1 GB of state under load
   skep-load restore --gigabytes 10             backup and restore of 10 GB, without load
   skep-load bring-up --brokers 3               a broker has lost its data: time until it has caught up
@@ -72,8 +78,12 @@ Exit codes: 0 measured, 1 the broker or a client failed, 2 wrong arguments.";
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Completed instances per second at saturation, then latencies at half of that rate.
+    /// Throughput, latency and memory at given rates and at saturation, with CPU time, thread
+    /// switches, syncs, commits and log bytes per instance: median and range of several runs.
     Throughput(ThroughputArguments),
+    /// The same figures and disk use for each interval of a long run, with continuous backup and a
+    /// retention of minutes.
+    Soak(SoakArguments),
     /// Backups of a large state under load: first, unchanged, after 1 % has changed; then its loss
     /// and its restore.
     Backup(BackupArguments),
@@ -140,17 +150,47 @@ struct ThroughputArguments {
     #[arg(long, value_enum, default_value_t = Api::Grpc)]
     api: Api,
     /// Seconds of each measurement, after a warm-up of a quarter of it
-    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..=3600))]
     seconds: u64,
-    /// Instances under way at saturation
-    #[arg(long, default_value_t = 512, value_parser = clap::value_parser!(u32).range(1..=100_000))]
-    in_flight: u32,
-    /// Instances per second of the open loop [default: half of what saturation gave]
-    #[arg(long)]
-    rate: Option<u32>,
+    /// Runs of each program, each with new brokers
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    runs: u32,
+    /// Another program to measure, in alternating runs; can be repeated
+    #[arg(long, value_name = "FILE")]
+    against: Vec<PathBuf>,
+    /// Instances per second of each open loop, separated by commas
+    #[arg(long, default_value = "200,1000", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    rate: Vec<u32>,
+    /// Instances under way in each closed loop, separated by commas
+    #[arg(long, default_value = "256", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    in_flight: Vec<u32>,
+    /// Service tasks of the process, one after the other
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    tasks: u32,
+    /// Size of a variable that each instance starts with, and that workers do not fetch
+    #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u32).range(..=1_000_000))]
+    payload_bytes: u32,
+    /// Write a chart of latency against load to this SVG file
+    #[arg(long, value_name = "FILE")]
+    chart: Option<PathBuf>,
     /// Waiting instances that are started before the measurement
     #[arg(long, default_value_t = 0)]
     waiting: u64,
+}
+
+#[derive(Debug, Clone, Args)]
+struct SoakArguments {
+    #[command(flatten)]
+    broker: BrokerArguments,
+    /// Instances per second
+    #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    rate: u32,
+    /// Seconds of the whole run
+    #[arg(long, default_value_t = 1800, value_parser = clap::value_parser!(u64).range(1..=604_800))]
+    seconds: u64,
+    /// Seconds of each row
+    #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    interval: u64,
 }
 
 #[derive(Debug, Clone, Args)]
@@ -212,7 +252,7 @@ struct BackupArguments {
     #[arg(long, default_value_t = 1.0)]
     gigabytes: f64,
     /// Instances per second that run while backups are taken
-    #[arg(long, default_value_t = 1000)]
+    #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     rate: u32,
     /// Number of comparisons of latencies with and without a running backup
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(u32).range(1..=1000))]
@@ -242,7 +282,7 @@ struct BesideArguments {
     #[arg(long, default_value_t = 2_000, value_parser = clap::value_parser!(u32).range(100..=1_000_000))]
     document_bytes: u32,
     /// Instances per second that run meanwhile
-    #[arg(long, default_value_t = 1000)]
+    #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     rate: u32,
     /// How often all kinds of work are measured, one after the other
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1000))]
@@ -260,6 +300,13 @@ struct BesideArguments {
     /// Measure only beside backups that follow one taken without load, which takes minutes less
     #[arg(long, conflicts_with = "verification")]
     next_backups: bool,
+    /// Measure only beside one first backup
+    #[arg(long, conflicts_with_all = ["verification", "next_backups", "rounds"])]
+    first_backup: bool,
+    /// Seconds of load before the first measurement, in which the broker reads its files for the
+    /// first time and merges what is left over
+    #[arg(long, value_name = "SECONDS", default_value_t = 45)]
+    warm_up: u64,
 }
 
 #[derive(Debug, Clone, Args)]
@@ -296,7 +343,7 @@ struct BringUpArguments {
     #[arg(long, default_value_t = 2_000, value_parser = clap::value_parser!(u32).range(100..=1_000_000))]
     document_bytes: u32,
     /// Instances per second that run meanwhile
-    #[arg(long, default_value_t = 200)]
+    #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     rate: u32,
     /// How often the broker catches up
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
@@ -306,29 +353,28 @@ struct BringUpArguments {
     by_log: bool,
 }
 
-impl ThroughputArguments {
-    fn time(&self) -> Duration {
-        Duration::from_secs(self.seconds)
+impl Command {
+    fn broker(&self) -> BrokerArguments {
+        match self {
+            Command::Throughput(ThroughputArguments { broker, .. })
+            | Command::Soak(SoakArguments { broker, .. })
+            | Command::Backup(BackupArguments { broker, .. })
+            | Command::Restore(RestoreArguments { broker, .. })
+            | Command::Beside(BesideArguments { broker, .. })
+            | Command::Journal(JournalArguments { broker, .. })
+            | Command::Shapes(ShapesArguments { broker, .. })
+            | Command::BringUp(BringUpArguments { broker, .. })
+            | Command::Failover(FailoverArguments { broker, .. })
+            | Command::Startup(broker) => broker.clone(),
+            Command::Large(arguments) => arguments.broker(),
+        }
     }
 }
 
 fn main() -> ExitCode {
-    let cli = Cli::parse();
-    let json = match &cli.command {
-        Command::Throughput(arguments) => arguments.broker.json,
-        Command::Backup(arguments) => arguments.broker.json,
-        Command::Restore(arguments) => arguments.broker.json,
-        Command::Beside(arguments) => arguments.broker.json,
-        Command::Journal(arguments) => arguments.broker.json,
-        Command::Shapes(arguments) => arguments.broker.json,
-        Command::Startup(arguments) => arguments.json,
-        Command::Large(arguments) => arguments.json,
-        Command::BringUp(arguments) => arguments.broker.json,
-        Command::Failover(arguments) => arguments.broker.json,
-    };
-    match run(cli.command) {
-        Ok(report) => {
-            print!("{}", if json { report.json() } else { report.table() });
+    match run(Cli::parse().command) {
+        Ok(results) => {
+            print!("{results}");
             ExitCode::SUCCESS
         }
         Err(failure) => {
@@ -338,24 +384,12 @@ fn main() -> ExitCode {
     }
 }
 
-/// Whether brokers and clients have a processor each.
-fn is_pinned(command: &Command) -> bool {
-    match command {
-        Command::Throughput(arguments) => arguments.broker.pinned,
-        Command::Backup(arguments) => arguments.broker.pinned,
-        Command::Restore(arguments) => arguments.broker.pinned,
-        Command::Beside(arguments) => arguments.broker.pinned,
-        Command::Journal(arguments) => arguments.broker.pinned,
-        Command::Shapes(arguments) => arguments.broker.pinned,
-        Command::Startup(arguments) => arguments.pinned,
-        Command::Large(_) => false,
-        Command::BringUp(arguments) => arguments.broker.pinned,
-        Command::Failover(arguments) => arguments.broker.pinned,
-    }
-}
-
-fn run(command: Command) -> Result<Report, Failure> {
-    if is_pinned(&command) {
+/// Runs a measurement, and returns the text of its results.
+fn run(command: Command) -> Result<String, Failure> {
+    let BrokerArguments { pinned, json, .. } = command.broker();
+    let report = |report: Report| if json { report.json() } else { report.table() };
+    let table = |table: Table| if json { table.json() } else { table.markdown() };
+    if pinned {
         // Before there are other threads, which follow this one.
         pinned::move_clients()?;
     }
@@ -366,16 +400,17 @@ fn run(command: Command) -> Result<Report, Failure> {
         .map_err(|error| Failure::io("start the async runtime", error))?;
     runtime.block_on(async {
         match command {
-            Command::Throughput(arguments) => throughput::measure(&arguments).await,
-            Command::Backup(arguments) => backups::measure(&arguments).await,
-            Command::Restore(arguments) => restore::measure(&arguments).await,
-            Command::Beside(arguments) => beside::measure(&arguments).await,
-            Command::Journal(arguments) => journal::measure(&arguments).await,
-            Command::Shapes(arguments) => shapes::measure(&arguments).await,
-            Command::Startup(arguments) => startup::measure(&arguments).await,
-            Command::Large(arguments) => large::measure(&arguments).await,
-            Command::BringUp(arguments) => bring_up::measure(&arguments).await,
-            Command::Failover(arguments) => failover::measure(&arguments).await,
+            Command::Throughput(arguments) => throughput::measure(&arguments).await.map(table),
+            Command::Soak(arguments) => soak::measure(&arguments).await.map(table),
+            Command::Backup(arguments) => backups::measure(&arguments).await.map(report),
+            Command::Restore(arguments) => restore::measure(&arguments).await.map(report),
+            Command::Beside(arguments) => beside::measure(&arguments).await.map(report),
+            Command::Journal(arguments) => journal::measure(&arguments).await.map(report),
+            Command::Shapes(arguments) => shapes::measure(&arguments).await.map(report),
+            Command::Startup(arguments) => startup::measure(&arguments).await.map(report),
+            Command::Large(arguments) => large::measure(&arguments).await.map(report),
+            Command::BringUp(arguments) => bring_up::measure(&arguments).await.map(report),
+            Command::Failover(arguments) => failover::measure(&arguments).await.map(report),
         }
     })
 }

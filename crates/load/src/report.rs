@@ -64,7 +64,7 @@ impl Report {
 }
 
 /// Formats with at most three digits, which is all the precision that a shared machine allows.
-fn shown(value: f64) -> String {
+pub fn shown(value: f64) -> String {
     match value.abs() {
         size if size >= 100.0 => format!("{value:.0}"),
         size if size >= 10.0 => format!("{value:.1}"),

@@ -31,6 +31,8 @@ pub struct Rest {
 pub struct Job {
     /// Its key, as paths have it.
     pub key: String,
+    /// The id of its task.
+    pub element_id: String,
     /// The variables of its instance, as JSON.
     pub variables: String,
 }
@@ -51,6 +53,7 @@ struct Activated<'a> {
 #[serde(rename_all = "camelCase")]
 struct ActivatedJob<'a> {
     job_key: String,
+    element_id: String,
     #[serde(borrow)]
     variables: &'a RawValue,
 }
@@ -86,10 +89,12 @@ impl Rest {
         &self,
         kind: &str,
         count: i32,
+        variables: &[&str],
         (timeout, wait): (i64, i64),
     ) -> Result<Vec<Job>, Status> {
         let body = json!({
             "type": kind, "worker": "load", "timeout": timeout, "maxJobsToActivate": count, "requestTimeout": wait,
+            "fetchVariable": variables,
         });
         let answer = self.send("/jobs/activation", body.to_string()).await?;
         jobs(&answer)
@@ -133,6 +138,7 @@ fn jobs(answer: &[u8]) -> Result<Vec<Job>, Status> {
     let Activated { jobs } = read(answer)?;
     let jobs = jobs.into_iter().map(|job| Job {
         key: job.job_key,
+        element_id: job.element_id,
         variables: job.variables.get().to_owned(),
     });
     Ok(jobs.collect())
@@ -159,9 +165,10 @@ mod tests {
     #[test]
     fn jobs_keep_their_variables_as_they_are() {
         let answer =
-            br#"{"jobs":[{"jobKey":"7","variables":{"planned":1.50},"kind":"BPMN_ELEMENT"}]}"#;
+            br#"{"jobs":[{"jobKey":"7","variables":{"planned":1.50},"elementId":"a","retries":3}]}"#;
         let job = Job {
             key: "7".to_owned(),
+            element_id: "a".to_owned(),
             variables: r#"{"planned":1.50}"#.to_owned(),
         };
         assert_eq!(jobs(answer).ok(), Some(vec![job]));

@@ -32,14 +32,18 @@ impl Stolen {
         })
     }
 
-    /// Reports which part of the time between this reading and now is stolen.
-    pub fn report_since(&self, report: &mut Report) -> Result<(), Failure> {
+    /// The percentage of the time between this reading and now that is stolen.
+    pub fn percent_since(&self) -> Result<f64, Failure> {
         let now = Stolen::now()?;
         let stolen = now.stolen.saturating_sub(self.stolen) as f64;
-        let all = now.all.saturating_sub(self.all).max(1) as f64;
+        Ok(100.0 * stolen / now.all.saturating_sub(self.all).max(1) as f64)
+    }
+
+    /// Reports that percentage.
+    pub fn report_since(&self, report: &mut Report) -> Result<(), Failure> {
         report.add(
             "processor time that the host took",
-            100.0 * stolen / all,
+            self.percent_since()?,
             "%",
         );
         Ok(())
