@@ -4,9 +4,7 @@
 //! **Invariant**: a wait that is dropped, as with its connection, leaves the table. One that is
 //! withdrawn after a partition has claimed it still gets its jobs.
 
-use std::collections::HashMap;
-use std::convert::Infallible;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
 use futures::FutureExt;
@@ -18,30 +16,11 @@ use skep_protocol::values::JobBatch;
 use skep_protocol::{
     Command, JobBatchIntent, Key, NodeId, PartitionId, RecordValue, RequestId, ResponseResult,
 };
-use tokio::sync::oneshot;
 
 use crate::local_partitions::{LocalPartitions, of_failure};
 use crate::requests::{Answer, Waiting};
 
-type Senders = HashMap<(NodeId, u64), oneshot::Sender<Infallible>>;
-
-/// The waits of other nodes, by sender and id. The transport limits their number.
-#[derive(Default)]
-pub(crate) struct RemoteWaits(Mutex<Senders>);
-
-impl RemoteWaits {
-    fn senders(&self) -> MutexGuard<'_, Senders> {
-        // Every change leaves the map consistent.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Withdraws a wait, unless it has ended.
-    pub fn withdraw(&self, from: NodeId, id: u64) {
-        self.senders().remove(&(from, id));
-    }
-}
-
-/// An entry of [`RemoteWaits`], which is removed when this is dropped.
+/// Another node's wait, which is unregistered when this is dropped.
 struct Registered {
     local: Arc<LocalPartitions>,
     from: NodeId,
@@ -111,8 +90,7 @@ impl LocalPartitions {
         id: u64,
         wait: JobWait,
     ) -> impl Future<Output = NodeAnswer> {
-        let (sender, withdrawal) = oneshot::channel();
-        self.remote_waits.senders().insert((from, id), sender);
+        let withdrawal = self.remote_waits.register(from, id);
         let registered = Registered {
             local: self,
             from,

@@ -11,6 +11,7 @@ pub mod metrics;
 pub mod partition;
 pub mod peer_identity;
 pub mod peers;
+mod remote_waits;
 pub mod requests;
 pub mod roll_call;
 pub mod router;

@@ -25,8 +25,8 @@ use tracing::info;
 
 use crate::backups::steps;
 use crate::drain::gate::Gate;
-use crate::job_waits::RemoteWaits;
 use crate::partition::{Partition, Partitions};
+use crate::remote_waits::RemoteWaits;
 use crate::requests::Requests;
 
 /// Timeout for another replica to take over the leadership.

@@ -22,6 +22,7 @@ mod call_stats;
 mod commands;
 mod config;
 mod console;
+mod coverage;
 mod documents;
 mod failure;
 mod grpc;
@@ -44,7 +45,8 @@ mod sign_in;
 mod stored_documents;
 
 pub use brokers::{
-    BrokerError, BrokerInfo, Brokers, Health, JobsAvailable, Leader, PartitionInfo, Role, Topology,
+    BrokerError, BrokerInfo, Brokers, Health, JobWaits, JobsAvailable, Leader, PartitionInfo, Role,
+    Topology, Withdrawal,
 };
 pub use call_stats::{CallStats, CallsSeen, RequestsSeen};
 pub use commands::batch_items::{item_field, items_of};

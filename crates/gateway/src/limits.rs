@@ -124,6 +124,14 @@ pub const OVERSIZE_JOB_PAUSE: Duration = Duration::from_secs(10);
 /// batches, few enough to leave jobs for polling clients if it is slow.
 pub const STREAM_JOBS_BUFFERED_MAX: usize = 32;
 
+/// How long a broker may be without a waiting poll before one moves there from another broker. Most
+/// workers poll again sooner, which saves the messages of a move.
+pub const UNCOVERED_GRACE: Duration = Duration::from_millis(25);
+
+/// Activations of a job stream that wait at each broker: one for each batch that a partition may
+/// have in flight.
+pub const STREAM_WAITS_PER_BROKER: usize = 2;
+
 /// Jobs requested at once for one registration.
 pub const STREAM_BATCH_JOBS_MAX: usize = 256;
 

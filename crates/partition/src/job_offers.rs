@@ -32,10 +32,6 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
     /// Offers a new leader's jobs to the waiters that were parked before it reported its role.
     pub(crate) fn offer_existing_jobs(&mut self) {
-        #[cfg(feature = "testkit")]
-        if self.testkit.faults.drained_kept {
-            return;
-        }
         if let Some(waiters) = &self.job_waiters {
             let awaited = waiters.reset(self.config.partition).into_iter();
             self.offers.extend(awaited.map(|job_type| Offer {
@@ -100,6 +96,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                     Claim::Blocked => true,
                     Claim::Nobody => false,
                 };
+            #[cfg(feature = "testkit")]
+            if self.testkit.faults.drained_kept {
+                waiters.mark(partition, &offer.job_type, Drained::All);
+            }
             if !offer.is_announced && self.may_leave_jobs(offer.drained) {
                 announced.push(offer.job_type.clone());
             }

@@ -421,7 +421,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 effects.answered_later.push(response.request);
             }
         }
-        effects.responses.extend(outcome.responses);
+        match effects.responses.is_empty() {
+            // Under light load, most batches have one command.
+            true => effects.responses = outcome.responses,
+            false => effects.responses.extend(outcome.responses),
+        }
         effects.sends.extend(outcome.sends);
         effects.acknowledgements.extend(outcome.acknowledgements);
         effects.jobs_available.extend(outcome.jobs_available);

@@ -524,7 +524,7 @@ pub mod testkit {
         pub cut_after_envelope: bool,
         /// What comes from a partition without cuts is taken as if it had one.
         pub cut_unmarked: bool,
-        /// A new leader trusts which job types its earlier epochs had drained.
+        /// A job type counts as drained although no waiter took its new job.
         pub drained_kept: bool,
     }
 

@@ -138,6 +138,19 @@ impl Host {
     }
 }
 
+fn set_up_testkit(replica: &mut SimReplica, plant: Option<Plant>) {
+    replica.testkit().evaluated = Some(Vec::new());
+    let faults = &mut replica.testkit().faults;
+    faults.fence_off = plant == Some(Plant::FenceOff);
+    faults.answer_early = plant == Some(Plant::AnswerEarly);
+    faults.empty_batch_early = plant == Some(Plant::EmptyBatchEarly);
+    faults.drained_kept = plant == Some(Plant::DrainedKept);
+    faults.outdated_cut = plant == Some(Plant::OutdatedCut);
+    faults.cut_after_envelope = plant == Some(Plant::CutAfterEnvelope);
+    faults.cut_unmarked = plant == Some(Plant::CutUnmarked);
+    faults.untagged_acknowledgement = plant == Some(Plant::UntaggedAcknowledgement);
+}
+
 fn stopped(place: Place, error: &ReplicaError) -> Violation {
     Violation::new(
         "replica",
@@ -519,7 +532,6 @@ impl World {
                 SimEffects::default(),
             )
             .map_err(|error| stopped(place, &error))?;
-            replica.testkit().evaluated = Some(Vec::new());
             if let Some(waiters) = &waiters {
                 host.waiters = Arc::clone(waiters);
                 replica.set_job_waiters(Arc::clone(waiters));
@@ -527,15 +539,7 @@ impl World {
                 // The known seeds reach their coverage marks only on this schedule.
                 replica.testkit().due_recheck_ms = Some(DUE_POLL_MS);
             }
-            let faults = &mut replica.testkit().faults;
-            faults.fence_off = plant == Some(Plant::FenceOff);
-            faults.answer_early = plant == Some(Plant::AnswerEarly);
-            faults.empty_batch_early = plant == Some(Plant::EmptyBatchEarly);
-            faults.drained_kept = plant == Some(Plant::DrainedKept);
-            faults.outdated_cut = plant == Some(Plant::OutdatedCut);
-            faults.cut_after_envelope = plant == Some(Plant::CutAfterEnvelope);
-            faults.cut_unmarked = plant == Some(Plant::CutUnmarked);
-            faults.untagged_acknowledgement = plant == Some(Plant::UntaggedAcknowledgement);
+            set_up_testkit(&mut replica, plant);
             host.makes_cuts = cuts_ms.is_some();
             host.log_begin = journals::beginning(&replica.inspect())?;
             let log_id = replica.inspect().log_id;

@@ -19,7 +19,7 @@ pub enum Plant {
     AnswerEarly,
     /// The answers of an empty batch do not wait for the batches before it.
     EmptyBatchEarly,
-    /// A new leader trusts which job types its earlier epochs had drained.
+    /// A job type counts as drained although no waiter took its new job.
     DrainedKept,
     /// Some written keys are missing in the list for the next backup.
     UnnotedWrites,

@@ -13,6 +13,7 @@ mod deployed;
 mod dry_runs;
 mod fuzz;
 mod grpc;
+mod job_waits;
 mod listeners;
 mod live;
 mod model;

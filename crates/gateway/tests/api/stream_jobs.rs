@@ -282,9 +282,9 @@ async fn jobs_that_come_when_the_stream_is_gone_go_back() {
     brokers.until_seen(JobBatchIntent::Activate, 1).await;
     drop(jobs);
     // The stream's receiver of announcements is dropped when the gateway notices that the client
-    // has left; the gateway's own remains.
+    // has left; the gateway's own two remain.
     let gone = async {
-        while brokers.announce.receiver_count() > 1 {
+        while brokers.announce.receiver_count() > 2 {
             tokio::task::yield_now().await;
         }
     };

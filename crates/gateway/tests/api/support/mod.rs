@@ -5,15 +5,15 @@
 
 pub mod rest;
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use skep_gateway::proto::gateway_client::GatewayClient;
 use skep_gateway::{
-    BrokerError, BrokerInfo, Brokers, GATEWAY_VERSION, GatewayConfig, Health, JobsAvailable,
-    PartitionInfo, Queries, QueryError, Role, Topology, serve,
+    BrokerError, BrokerInfo, Brokers, GATEWAY_VERSION, GatewayConfig, Health, JobWaits,
+    JobsAvailable, PartitionInfo, Queries, QueryError, Role, Topology, serve,
 };
 use skep_protocol::preview::Preview;
 use skep_protocol::values::{ActivatedJob, Job, JobBatch};
@@ -37,6 +37,8 @@ pub struct Fake {
     topology: Mutex<Arc<Topology>>,
     feature_level: Mutex<FeatureLevel>,
     pub announce: broadcast::Sender<JobsAvailable>,
+    /// Set if activations can wait at these brokers.
+    pub waits: OnceLock<Box<dyn JobWaits + Send>>,
     seen: Mutex<Vec<(PartitionId, Command)>>,
     /// Commands that were only tried.
     tried: Mutex<Vec<(PartitionId, Command)>>,
@@ -69,6 +71,7 @@ impl Fake {
             topology: Mutex::new(Arc::new(topology(partition_count, &led, Role::Leader))),
             feature_level: Mutex::new(FeatureLevel::LATEST),
             announce: broadcast::channel(16).0,
+            waits: OnceLock::new(),
             seen: Mutex::default(),
             tried: Mutex::default(),
             preview: Mutex::new(Ok(Preview::default())),
@@ -184,6 +187,10 @@ impl Brokers for Fake {
 
     fn jobs_available(&self) -> broadcast::Receiver<JobsAvailable> {
         self.announce.subscribe()
+    }
+
+    fn job_waits(&self) -> Option<&dyn JobWaits> {
+        Some(&**self.waits.get()?)
     }
 }
 
@@ -316,7 +323,7 @@ pub fn job(key: i64, retries: i32, variables: &str) -> ActivatedJob {
     ActivatedJob {
         key,
         job: Some(Job {
-            job_type: "pay".to_owned(),
+            job_type: "pay".into(),
             retries,
             variables: variables.to_owned(),
             ..Job::default()
