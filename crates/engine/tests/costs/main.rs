@@ -1,5 +1,5 @@
-//! Costs of many types of processes by their size. Ten times as much of anything costs about ten
-//! times as much. No single evaluation, for which all other commands wait, grows with the size.
+//! Costs of many types of processes by their size. The cost of anything is about proportional to
+//! its size. No single evaluation, for which all other commands wait, grows with the size.
 //! Costs are counted in reads and writes of the state, bytes and records, not in seconds.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
@@ -24,8 +24,9 @@ use crate::partition::{Counts, Partition};
 /// So small that most data has been written to the store before it is read again.
 const LAYER_BYTES: usize = 64 << 10;
 
-/// The compared sizes.
-const SIZES: [usize; 2] = [1_000, 10_000];
+/// The compared sizes. Their ratio is a power of two, so that vectors, which grow by doubling, are
+/// equally full at both.
+const SIZES: [usize; 2] = [1_000, 8_000];
 
 /// Largest allowed cost per item at the larger size, as a percentage of that at the smaller one.
 const TOLERANCE: u64 = 130;
@@ -217,7 +218,7 @@ fn a_branch_costs_the_same_among_many_that_join() {
     for join in ["parallelGateway", "inclusiveGateway"] {
         let process = |size| processes::joined(join, size);
         // Larger models cannot be deployed.
-        assert_in_proportion_at([500, 5_000], &process, &|partition, _| {
+        assert_in_proportion_at([600, 4_800], &process, &|partition, _| {
             partition.create("p", "{}");
             while partition.work(32) {}
             assert_eq!(partition.counts.completed, 1);
