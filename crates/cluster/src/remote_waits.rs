@@ -32,4 +32,3 @@ impl RemoteWaits {
         self.senders().remove(&(from, id));
     }
 }
-

@@ -2,7 +2,7 @@
 //! asked for.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use skep_protocol::{CheckpointId, Command, Envelope, Intent, RequestId};
@@ -11,7 +11,8 @@ use skep_rate::{Bucket, Rate};
 use skep_state::{FlushTicket, StateError};
 
 use crate::consensus::{ConsensusEvent, ConsensusEvents};
-use crate::limits::INBOX_COMMANDS;
+use crate::event_queue::{EventQueue, Urgency};
+use crate::limits::{DEFERRED_ENTRY_BYTES_MAX, INBOX_COMMANDS};
 use crate::{DryRun, FrozenContent, Inspection, Refusal};
 
 /// An event that a replica reacts to.
@@ -81,6 +82,7 @@ impl Default for FlowControl {
 
 /// What both ends of an inbox know.
 struct Shared {
+    events: EventQueue<Event>,
     limits: FlowControl,
     /// The write rate; records that no client's command caused count as well.
     records: Option<Bucket>,
@@ -101,25 +103,21 @@ impl Shared {
 /// Sends events to a replica. Clones share the queue.
 #[derive(Clone)]
 pub struct Inbox {
-    sender: mpsc::Sender<Event>,
     shared: Arc<Shared>,
 }
 
 /// The receiving end, held by the replica.
 pub struct Receiver {
-    events: mpsc::Receiver<Event>,
-    /// For commands that were held.
-    sender: mpsc::Sender<Event>,
     shared: Arc<Shared>,
 }
 
 /// Creates an inbox.
 pub fn inbox(limits: FlowControl) -> (Inbox, Receiver) {
-    let (sender, events) = mpsc::channel();
     let records = limits
         .records_per_second
         .map(|rate| Bucket::new(Rate::new(rate, rate), Instant::now()));
     let shared = Arc::new(Shared {
+        events: EventQueue::new(),
         limits,
         records,
         commands: AtomicUsize::new(0),
@@ -129,14 +127,9 @@ pub fn inbox(limits: FlowControl) -> (Inbox, Receiver) {
     });
     (
         Inbox {
-            sender: sender.clone(),
             shared: Arc::clone(&shared),
         },
-        Receiver {
-            events,
-            sender,
-            shared,
-        },
+        Receiver { shared },
     )
 }
 
@@ -187,20 +180,29 @@ impl Inbox {
             held.push(event);
             // Held commands count as waiting, and a delay must not get any refused.
             if self.waiting() * 2 >= self.shared.limits.waiting_max as usize {
-                queue_all(&self.sender, held);
+                queue_all(&self.shared.events, held);
             }
             return Ok(());
         }
-        self.sender.send(event).map_err(|_| {
-            self.shared.commands.fetch_sub(1, Ordering::Relaxed);
-            Refusal::NotLeader
-        })
+        if self.shared.events.push(event, Urgency::Urgent) {
+            return Ok(());
+        }
+        self.shared.commands.fetch_sub(1, Ordering::Relaxed);
+        Err(Refusal::NotLeader)
     }
 
     /// Queues any other event.
     pub fn push(&self, event: Event) {
+        let urgency = match &event {
+            Event::Consensus(ConsensusEvent::Committed { entry, .. })
+                if entry.len() <= DEFERRED_ENTRY_BYTES_MAX =>
+            {
+                Urgency::Deferrable
+            }
+            _ => Urgency::Urgent,
+        };
         // A replica that has stopped, or never started, needs no more events.
-        let _ = self.sender.send(event);
+        self.shared.events.push(event, urgency);
     }
 
     /// Number of waiting client commands.
@@ -211,6 +213,12 @@ impl Inbox {
     /// The limits within which commands are accepted.
     pub fn limits(&self) -> FlowControl {
         self.shared.limits
+    }
+
+    /// Whether the disk and the write rate allow a client's command.
+    pub fn may_write(&self) -> bool {
+        let records = self.shared.records.as_ref();
+        !self.is_disk_full() && records.is_none_or(|records| records.has_one(Instant::now()))
     }
 
     /// Whether client commands are refused because the disk is full.
@@ -231,11 +239,11 @@ impl ConsensusEvents for Inbox {
 }
 
 /// Queues commands that were held. Returns whether there were any.
-fn queue_all(sender: &mpsc::Sender<Event>, held: &mut Vec<Event>) -> bool {
+fn queue_all(events: &EventQueue<Event>, held: &mut Vec<Event>) -> bool {
     let has_any = !held.is_empty();
     for event in held.drain(..) {
-        let sent = sender.send(event);
-        assert!(sent.is_ok(), "an inbox without a receiver holds nothing");
+        let sent = events.push(event, Urgency::Urgent);
+        assert!(sent, "an inbox without a receiver holds nothing");
     }
     has_any
 }
@@ -255,12 +263,17 @@ fn relieves(intent: Intent) -> bool {
 impl Receiver {
     /// Takes the next event, if one is queued.
     pub fn try_next(&self) -> Option<Event> {
-        self.events.try_recv().ok()
+        self.shared.events.pop()
     }
 
     /// Waits for the next event for at most `wait`.
     pub fn next_within(&self, wait: std::time::Duration) -> Option<Event> {
-        self.events.recv_timeout(wait).ok()
+        self.shared.events.pop_within(wait, Urgency::Deferrable)
+    }
+
+    /// Like [`Receiver::next_within`], but small committed entries do not end the wait.
+    pub(crate) fn next_deferring(&self, wait: std::time::Duration) -> Option<Event> {
+        self.shared.events.pop_within(wait, Urgency::Urgent)
     }
 
     /// From now on, clients' commands arrive only when they are released.
@@ -272,14 +285,14 @@ impl Receiver {
     pub(crate) fn release(&self) -> bool {
         let mut held = self.shared.held();
         held.as_mut()
-            .is_some_and(|held| queue_all(&self.sender, held))
+            .is_some_and(|held| queue_all(&self.shared.events, held))
     }
 
     /// Lets the commands arrive that are held, and later ones at once.
     pub(crate) fn stop_holding(&self) {
         // The lock is kept meanwhile, so that no later command overtakes them.
         let mut held = self.shared.held();
-        queue_all(&self.sender, &mut held.take().unwrap_or_default());
+        queue_all(&self.shared.events, &mut held.take().unwrap_or_default());
     }
 
     /// Notes that a client command has left the replica's queue.
@@ -307,6 +320,7 @@ impl Drop for Receiver {
     /// Closes the inbox, also when the replica failed to start.
     fn drop(&mut self) {
         self.close();
+        self.shared.events.close();
     }
 }
 

@@ -36,9 +36,12 @@ mod dry_run;
 mod effects;
 mod empty_batch;
 mod error;
+mod event_queue;
 mod feature_level;
 mod inbox;
+mod job_offers;
 mod job_types;
+mod job_waiters;
 mod leader;
 pub mod limits;
 mod metrics;
@@ -62,6 +65,7 @@ pub use effects::{Effects, Refusal, Role};
 pub use error::ReplicaError;
 pub use inbox::{Event, FlowControl, Inbox, Receiver, inbox};
 pub use job_types::{JOB_TYPES, JobTypeNames};
+pub use job_waiters::{JobWaiters, Parking};
 pub use metrics::ReplicaMetrics;
 pub use metrics::activity::{
     AGES, Activity, Aged, ELEMENT_TYPES, ElementAction, Happened, JobAction,

@@ -11,6 +11,13 @@ pub const INBOX_COMMANDS: u32 = 1024;
 /// once.
 pub const BATCHES_IN_FLIGHT_MAX: usize = 2;
 
+/// How long a busy follower collects committed entries before it applies them. Waking its thread
+/// costs more than applying a small entry, and no client waits for it.
+pub const APPLY_DEFERRED_MAX: Duration = Duration::from_millis(25);
+
+/// Larger entries are applied at once, so that the collected ones need little memory.
+pub const DEFERRED_ENTRY_BYTES_MAX: usize = 16 << 10;
+
 /// Commands of one batch: bounds how much work one panic throws away, and the latency of the
 /// batch's first command.
 pub const BATCH_COMMANDS_MAX: usize = 512;
@@ -59,6 +66,9 @@ pub const FROZEN_VIEWS_MAX: usize = 2;
 /// is 100 ms.
 pub const DUE_POLL_MS: i64 = 20;
 
+/// The same while no write has named an earlier due time: a safeguard, rare enough to cost nothing.
+pub const DUE_RECHECK_MS: i64 = 1_000;
+
 /// Milliseconds without acknowledgement after which commands for another partition are sent again.
 pub const RESEND_MS: i64 = 1_000;
 
@@ -79,3 +89,13 @@ pub const EPOCH_RETRY_MS: i64 = 50;
 
 /// Job types that a new leader announces. Gateways find the others with their own probes.
 pub const ANNOUNCED_TYPES_MAX: usize = 1000;
+
+/// Activations that wait on one node. Further polls wait in their gateway for announcements.
+pub const JOB_WAITERS_MAX: usize = 4_096;
+
+/// Job types in the table of waiters at which those without a waiter are forgotten. That frees at
+/// least half of the table, so it is rare.
+pub const WAITED_TYPES_MAX: usize = 2 * JOB_WAITERS_MAX;
+
+/// Longest job type in that table, whose names thus take at most 4 MiB.
+pub const WAITED_TYPE_BYTES_MAX: usize = 512;

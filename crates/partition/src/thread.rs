@@ -8,6 +8,8 @@ use skep_governor::commit_delay_ends;
 use tracing::{error, info};
 
 use crate::commit_delay::CommitDelay;
+use crate::leader::Leadership;
+use crate::limits::APPLY_DEFERRED_MAX;
 use crate::process::panic_text;
 use crate::{Consensus, Effects, Event, Reading, Receiver, Replica, ReplicaError};
 
@@ -79,11 +81,19 @@ fn run<C: Consensus, E: Effects>(
     };
     replica.go_by_clock();
     let mut delay = CommitDelay::default();
+    let mut is_busy = false;
     loop {
         let wait = replica.wake_in().map_or(IDLE_WAIT, |millis| {
             Duration::from_millis(millis.max(0) as u64).min(IDLE_WAIT)
         });
-        let first = receiver.next_within(wait.min(delay.left(Instant::now())));
+        let wait = wait.min(delay.left(Instant::now()));
+        let first = match replica.leadership {
+            Leadership::Follower if is_busy => {
+                receiver.next_deferring(wait.min(APPLY_DEFERRED_MAX))
+            }
+            _ => receiver.next_within(wait),
+        };
+        is_busy = first.is_some();
         let woken = Instant::now();
         delay.end_if_over(receiver, woken, commit_delay_ends(woken));
         let mut next = first.or_else(|| receiver.try_next());

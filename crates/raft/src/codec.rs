@@ -7,7 +7,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use openraft::EntryPayload;
 use openraft::vote::RaftLeaderId;
 
-use crate::types::{Entry, LogId, Membership, Proposal, Vote, log_id};
+use crate::types::{Entry, LogId, Membership, Proposal, Vote, log_id, payload_bytes};
 
 const VERSION: u8 = 1;
 /// The version used if the member has lost its log.
@@ -31,21 +31,35 @@ pub(crate) enum CodecError {
 }
 
 pub(crate) fn encode_entry(entry: &Entry) -> Bytes {
-    let (kind, size) = match &entry.payload {
-        EntryPayload::Blank => (0, 0),
-        EntryPayload::Normal(proposal) => (1, proposal.0.len()),
-        EntryPayload::Membership(_) => (2, 0),
+    let mut out = BytesMut::with_capacity(HEADER + payload_bytes(entry));
+    put_entry(&mut out, entry);
+    out.freeze()
+}
+
+/// Appends the length of an entry, and the entry.
+pub(crate) fn put_counted_entry(out: &mut BytesMut, entry: &Entry) {
+    let length = match &entry.payload {
+        EntryPayload::Membership(_) => encode_entry(entry).len(),
+        EntryPayload::Blank | EntryPayload::Normal(_) => HEADER + payload_bytes(entry),
     };
-    let mut out = BytesMut::with_capacity(HEADER + size);
+    put_count(out, length);
+    put_entry(out, entry);
+}
+
+fn put_entry(out: &mut BytesMut, entry: &Entry) {
+    let kind = match &entry.payload {
+        EntryPayload::Blank => 0,
+        EntryPayload::Normal(_) => 1,
+        EntryPayload::Membership(_) => 2,
+    };
     out.put_u8(VERSION);
     out.put_u8(kind);
     out.put_u64_le(**entry.log_id.committed_leader_id());
     match &entry.payload {
         EntryPayload::Blank => {}
         EntryPayload::Normal(proposal) => out.put_slice(&proposal.0),
-        EntryPayload::Membership(membership) => put_membership(&mut out, membership),
+        EntryPayload::Membership(membership) => put_membership(out, membership),
     }
-    out.freeze()
 }
 
 pub(crate) fn decode_entry(index: u64, mut bytes: Bytes) -> Result<Entry, CodecError> {

@@ -22,6 +22,7 @@ use tokio::sync::{Notify, oneshot};
 use crate::catch_up::CatchUp;
 use crate::codec::{self, Meta};
 use crate::damaged::Memory;
+use crate::inline::run_woken;
 use crate::types::{Entry, LogId, Membership, StoredMembership, TypeConfig, Vote, log_id};
 
 /// Entries are read in batches of about this size, so that replaying a long log needs little
@@ -474,11 +475,13 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         }
         let flushed = Arc::clone(&self.flushed);
         let done = move |result: Result<(), skep_log::LogError>| {
-            match &result {
-                Ok(()) => flushed.changed.notify_one(),
-                Err(_) => flushed.end(),
-            }
-            callback.io_completed(result.map_err(io_error));
+            run_woken(|| {
+                match &result {
+                    Ok(()) => flushed.changed.notify_one(),
+                    Err(_) => flushed.end(),
+                }
+                callback.io_completed(result.map_err(io_error));
+            });
         };
         self.log.append(frames, Box::new(done));
         self.taken()

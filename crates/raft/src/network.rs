@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::BoxFuture;
 use futures::{FutureExt, Stream};
 use openraft::base::{BoxFuture as RaftFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
@@ -20,6 +19,7 @@ use tokio::time::Instant;
 use crate::compaction::Kept;
 use crate::content::Fetched;
 use crate::peers::{PeerError, RaftPeers};
+use crate::piggyback::Piggybacking;
 use crate::pipeline::Pipeline;
 use crate::rpc::{self, Append, Appended, AskVote, Offered, RpcError, Taken, Voted};
 use crate::stats::RaftStats;
@@ -72,18 +72,19 @@ impl Peer {
         &self,
         request: Bytes,
         time_limit: Duration,
-    ) -> BoxFuture<'static, Result<Bytes, CallError>> {
+    ) -> impl Future<Output = Result<Bytes, CallError>> + use<> {
         let network = &self.network;
         let answer = network
             .peers
             .call(network.group, self.target, request, time_limit);
-        answer
-            .map(|answer| answer.map_err(|error| call_error(&error)))
-            .boxed()
+        answer.map(|answer| answer.map_err(|error| call_error(&error)))
     }
 
     /// Sends entries, which are queued during this call.
-    pub fn append(&self, append: &Append) -> BoxFuture<'static, Result<Appended, CallError>> {
+    pub fn append(
+        &self,
+        append: &Append,
+    ) -> impl Future<Output = Result<Appended, CallError>> + use<> {
         let request = rpc::encode_append(append, self.network.kept.from());
         let (stats, target) = (Arc::clone(&self.network.stats), self.target);
         let entries = append.entries.len();
@@ -92,15 +93,13 @@ impl Peer {
         }
         let begun = Instant::now();
         let answer = self.call(request, self.network.time_limit);
-        answer
-            .map(move |answer| {
-                let appended = rpc::decode_appended(answer?).map_err(|error| unreadable(&error))?;
-                if entries > 0 && appended.is_success() {
-                    stats.answered(target, begun.elapsed());
-                }
-                Ok(appended)
-            })
-            .boxed()
+        answer.map(move |answer| {
+            let appended = rpc::decode_appended(answer?).map_err(|error| unreadable(&error))?;
+            if entries > 0 && appended.is_success() {
+                stats.answered(target, begun.elapsed());
+            }
+            Ok(appended)
+        })
     }
 
     /// Lets the member fetch a snapshot from this one. Returns the latest vote that the member
@@ -204,6 +203,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
     where
         S: Stream<Item = Append> + OptionalSend + Unpin + 'static,
     {
+        let input = Piggybacking::new(input);
         let answers: BoxStream<'s, _> = Box::pin(Pipeline::new(self, input));
         Box::pin(futures::future::ready(Ok(answers)))
     }

@@ -24,6 +24,7 @@ use crate::compaction::{KEPT_BYTES_MAX, Kept};
 use crate::damaged::open_log;
 use crate::handle::{RaftHandle, RaftMetrics};
 use crate::initialized::InitializedMarker;
+use crate::inline::run_woken;
 use crate::leadership::{LeaderSeen, Watch};
 use crate::log_store::LogStore;
 use crate::network::Network;
@@ -435,7 +436,7 @@ impl Consensus for RaftNode {
         let refusal = TellRefusal(Arc::clone(&self.events));
         let raft = &self.handle.raft;
         let proposed = raft.client_write_ff(Proposal(entry), Some(refusal));
-        match tokio::task::unconstrained(proposed).now_or_never() {
+        match run_woken(|| tokio::task::unconstrained(proposed).now_or_never()) {
             Some(Ok(())) => {}
             Some(Err(error)) => self.refuse(Unproposed::NotLeader, &error.to_string()),
             None => self.refuse(Unproposed::TooMuch, "too many proposals are waiting"),

@@ -87,8 +87,9 @@ const HISTORY: u8 = 6;
 const TEXT_BYTES_MAX: usize = 4 << 10;
 
 pub(crate) fn encode_append(append: &Append, keep_from: u64) -> Bytes {
-    let entries: Vec<Bytes> = append.entries.iter().map(codec::encode_entry).collect();
-    let size: usize = entries.iter().map(|entry| entry.len() + 4).sum();
+    let entries = &append.entries;
+    let size_of = |entry| 4 + codec::ENTRY_OVERHEAD + crate::types::payload_bytes(entry);
+    let size: usize = entries.iter().map(size_of).sum();
     let mut out = begin(APPEND, 64 + size);
     put_vote(&mut out, &append.vote);
     put_log_id(&mut out, append.prev_log_id.as_ref());
@@ -96,8 +97,7 @@ pub(crate) fn encode_append(append: &Append, keep_from: u64) -> Bytes {
     out.put_u64_le(keep_from);
     codec::put_count(&mut out, entries.len());
     for entry in entries {
-        codec::put_count(&mut out, entry.len());
-        out.put_slice(&entry);
+        codec::put_counted_entry(&mut out, entry);
     }
     out.freeze()
 }

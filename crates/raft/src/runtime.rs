@@ -17,7 +17,7 @@ use crate::watch::WakesInOrder;
 
 type Inner = TokioRuntime;
 
-/// Tokio with [`WakesInOrder`], and with random numbers that a simulation can seed.
+/// Tokio with inline tasks, [`WakesInOrder`], and random numbers that a simulation can seed.
 pub struct Runtime(Inner);
 
 impl fmt::Debug for Runtime {
@@ -44,7 +44,7 @@ impl AsyncRuntime for Runtime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        Inner::spawn(future)
+        crate::inline::spawn(future)
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {

@@ -16,7 +16,8 @@ use skep_protocol::Index;
 use crate::backlog::Backlog;
 use crate::compaction::Kept;
 use crate::content::Fetched;
-use crate::log_store::LogStore;
+use crate::inline;
+use crate::log_store::{LogStore, READ_BYTES};
 use crate::node::check_members;
 use crate::types::{LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 
@@ -112,6 +113,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     where
         Strm: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + OptionalSend,
     {
+        let mut delivered = 0;
         while let Some(next) = entries.next().await {
             let (entry, responder) = next?;
             let id = entry.log_id;
@@ -147,6 +149,11 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 responder.send(());
             }
             self.backlog.wait().await;
+            delivered += size;
+            if delivered > READ_BYTES as u64 {
+                // A replay reads from the disk, and must not hold up the log's writer.
+                inline::leave().await;
+            }
         }
         Ok(())
     }

@@ -142,7 +142,7 @@ impl Subscribers {
         self.applied_end
     }
 
-    /// Adds a subscriber. Its listener runs on the task of consensus and must not block.
+    /// Adds a subscriber. Its listener runs within consensus and must not block.
     pub fn subscribe(&mut self, retention: Retention, listener: Listener) -> Arc<Subscription> {
         let subscription = Arc::new(Subscription {
             retention,

@@ -13,6 +13,7 @@ use std::task::{Poll, Waker};
 use openraft::async_runtime::watch::{RecvError, SendError};
 use openraft::async_runtime::{Watch, WatchReceiver, WatchSender};
 use openraft::{OptionalSend, OptionalSync};
+use smallvec::SmallVec;
 
 /// The implementation of openraft's watch channel.
 pub struct WakesInOrder;
@@ -30,8 +31,10 @@ struct Turn {
     /// Number of receivers created so far.
     made: u64,
     /// The waiting tasks with the numbers of their receivers, unordered.
-    waiting: Vec<(u64, Waker)>,
+    waiting: Waiting,
 }
+
+type Waiting = SmallVec<[(u64, Waker); 4]>;
 
 impl<T> Shared<T> {
     fn turn(&self) -> MutexGuard<'_, Turn> {
@@ -59,14 +62,14 @@ impl<T> Shared<T> {
 
 impl Turn {
     /// Takes the waiting tasks in order. They must be woken without holding a lock.
-    fn take_waiting(&mut self) -> Vec<(u64, Waker)> {
+    fn take_waiting(&mut self) -> Waiting {
         let mut waiting = std::mem::take(&mut self.waiting);
         waiting.sort_unstable_by_key(|(number, _)| *number);
         waiting
     }
 }
 
-fn wake(waiting: Vec<(u64, Waker)>) {
+fn wake(waiting: Waiting) {
     for (_, waker) in waiting {
         waker.wake();
     }
