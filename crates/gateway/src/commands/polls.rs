@@ -157,9 +157,10 @@ impl<J: ClientJob> Poll<J> {
                     return Ok(());
                 }
             };
+            let turn = pass.start;
             pass = match polls.wait(line, pass) {
                 Next::Repeat(pass) => pass,
-                Next::Park(parked) => match self.park(parked, wait_until).await? {
+                Next::Park(parked) => match self.park(parked, turn, wait_until).await? {
                     Some(pass) => pass,
                     None => return Ok(()),
                 },
@@ -167,11 +168,19 @@ impl<J: ClientJob> Poll<J> {
         }
     }
 
-    /// Waits for news. Returns `None` when the time is over.
-    async fn park(&self, parked: Parked, until: Instant) -> Result<Option<Pass>, Broken> {
+    /// Waits for news. Returns `None` when the time is over, or a broker has delivered jobs.
+    async fn park(
+        &self,
+        parked: Parked,
+        turn: u32,
+        until: Instant,
+    ) -> Result<Option<Pass>, Broken> {
         let mut stopped = self.gateway.stop.subscribe();
-        let mut stop = false;
+        let mut waits = self.wait_at_one_broker(turn);
+        let (mut stop, mut first) = (false, None);
         tokio::select! {
+            // After a failed wait, announcements remain.
+            Some(found) = waits.next() => first = Some(Some(found)),
             () = parked.wake.notified() => {}
             () = sleep_until(until) => {}
             () = self.out.closed() => {}
@@ -180,17 +189,20 @@ impl<J: ClientJob> Poll<J> {
         }
         let polls = &self.gateway.polls;
         let woken = polls.unpark(&self.line, parked);
-        let broken = if stop {
-            Broken::Failed(Failure::Stopping)
+        let end = if stop {
+            Err(Broken::Failed(Failure::Stopping))
         } else if self.out.is_closed() {
-            Broken::ClientGone
+            Err(Broken::ClientGone)
         } else {
-            return Ok(woken);
+            match self.settle(waits, first).await {
+                Ok(round) if round.delivered == 0 => return Ok(woken),
+                end => end.map(|_| None),
+            }
         };
         if let Some(pass) = woken {
             polls.end(&self.line, pass, Found::Abandoned);
         }
-        Err(broken)
+        end
     }
 
     /// Asks every partition with a leader once, in turn, until there are as many jobs as wanted.

@@ -74,8 +74,12 @@ fn leaders(count: u32) -> Topology {
 impl Scene {
     /// Every ordinary activation finds one job.
     async fn new() -> Scene {
-        let brokers = Fake::new(3, |partition, command| match wanted(command) {
-            Some(_) => batch(vec![job(key(partition.0, 99), 3, "")]),
+        Scene::finding(1).await
+    }
+
+    async fn finding(jobs: usize) -> Scene {
+        let brokers = Fake::new(3, move |partition, command| match wanted(command) {
+            Some(_) => batch(vec![job(key(partition.0, 99), 3, ""); jobs]),
             None => echo(command),
         });
         brokers.set_topology(leaders(3));
@@ -191,6 +195,29 @@ async fn poll_that_cannot_wait_at_brokers_asks_the_partitions() {
     let poll = scene.poll(10);
     drop(scene.held::<3>().await);
     assert_eq!(poll.await.unwrap(), 3);
+}
+
+#[tokio::test]
+async fn poll_for_one_job_has_a_place_among_the_waiters() {
+    let mut scene = Scene::finding(0).await;
+    let poll = scene.poll(1);
+    let [only] = scene.held().await;
+    only.answer(1, &[]);
+    assert_eq!(poll.await.unwrap(), 1);
+}
+
+#[tokio::test]
+async fn poll_for_one_job_withdraws_its_wait_before_it_follows_an_announcement() {
+    let mut scene = Scene::finding(0).await;
+    let poll = scene.poll(1);
+    for (passes, jobs) in [(1, 0), (2, 1)] {
+        let [only] = scene.held().await;
+        assert_eq!(scene.brokers.seen().len(), 3 * passes);
+        scene.brokers.announce_on(PartitionId(2), None);
+        only.answer_once_withdrawn(jobs).await;
+    }
+    assert_eq!(poll.await.unwrap(), 1);
+    assert_eq!(scene.brokers.seen().len(), 6);
 }
 
 #[tokio::test]

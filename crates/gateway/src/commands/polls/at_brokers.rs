@@ -17,8 +17,8 @@ use crate::long_polling::Found;
 
 /// What the waits of one placement have brought.
 #[derive(Default)]
-struct Round {
-    delivered: i32,
+pub(super) struct Round {
+    pub delivered: i32,
     /// Partitions that may have more jobs.
     more: Vec<PartitionId>,
     has_failed: bool,
@@ -83,6 +83,31 @@ impl<J: ClientJob> Poll<J> {
             _ = stopped.wait_for(|stopped| *stopped) => return Err(Broken::Failed(Failure::Stopping)),
         };
         drop(placement);
+        self.settle(waits, first).await
+    }
+
+    /// Gives a poll that follows announcements a place among one broker's waiters. Without it, other
+    /// polls would take every job before it is announced.
+    pub(super) fn wait_at_one_broker(&self, turn: u32) -> Waits {
+        let mut waits = Waits::default();
+        let topology = self.gateway.brokers.topology();
+        let nodes = topology.leader_nodes();
+        if self.gateway.brokers.job_waits().is_some() && !nodes.is_empty() {
+            let wait = JobWait {
+                wanted: self.wanted.clone(),
+                only_new: true,
+            };
+            waits.add(&self.gateway, nodes[turn as usize % nodes.len()], wait);
+        }
+        waits
+    }
+
+    /// Withdraws the waits, and delivers their jobs after those of the `first` answer.
+    pub(super) async fn settle(
+        &self,
+        mut waits: Waits,
+        first: Option<Waited>,
+    ) -> Result<Round, Broken> {
         waits.withdraw_except(&[]);
         let mut round = Round::default();
         if let Some(waited) = first {
