@@ -233,7 +233,7 @@ impl Connection {
             return self.answer(channel, id, answer);
         }
         let task = served.map(move |answer| turn.connection.answer(channel, id, answer));
-        serving.add(id, handler.host(channel, task.boxed()));
+        serving.add(id, task.boxed());
     }
 
     fn answer(&self, channel: Channel, id: u64, answer: Result<Bytes, String>) {

@@ -66,13 +66,6 @@ pub trait Handler: Send + Sync + 'static {
         channel: Channel,
         payload: Bytes,
     ) -> BoxFuture<'static, Result<Bytes, String>>;
-
-    /// Wraps the `task` that finishes a waiting request and sends its answer, for example so that
-    /// other threads can poll it. The connection's own task polls the result, which must not block,
-    /// and drops it if the request is withdrawn.
-    fn host(&self, _channel: Channel, task: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
-        task
-    }
 }
 
 /// The stream of a connection, with or without TLS.
