@@ -128,6 +128,10 @@ pub const STREAM_JOBS_BUFFERED_MAX: usize = 32;
 /// workers poll again sooner, which saves the messages of a move.
 pub const UNCOVERED_GRACE: Duration = Duration::from_millis(25);
 
+/// How long a poll that has jobs waits for the answers to its withdrawn waits. A commit takes less,
+/// so jobs are rarely returned, and a broker that hangs delays the client no longer.
+pub const WITHDRAWAL_GRACE: Duration = Duration::from_millis(100);
+
 /// Activations of a job stream that wait at each broker: one for each batch that a partition may
 /// have in flight.
 pub const STREAM_WAITS_PER_BROKER: usize = 2;

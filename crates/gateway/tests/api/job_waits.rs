@@ -143,6 +143,21 @@ async fn lone_poll_is_split_and_gets_the_jobs_of_all_brokers() {
 }
 
 #[tokio::test]
+async fn poll_with_jobs_ends_although_a_broker_hangs() {
+    let mut scene = Scene::new().await;
+    let poll = scene.poll(10);
+    let [a, b, hung] = scene.held().await;
+    a.answer(2, &[]);
+    b.answer_once_withdrawn(0).await;
+    let patience = skep_gateway::GatewayConfig::default().request_timeout / 2;
+    let ended = tokio::time::timeout(patience, poll).await;
+    assert_eq!(ended.unwrap().unwrap(), 2);
+    hung.answer_once_withdrawn(1).await;
+    let returned = scene.brokers.until_seen(JobIntent::Fail, 1).await;
+    assert_eq!(returned[0].key.0, key(3, 1));
+}
+
+#[tokio::test]
 async fn poll_among_others_costs_one_request() {
     let mut scene = Scene::new().await;
     scene.poll(10);

@@ -6,13 +6,14 @@
 use skep_protocol::PartitionId;
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::JobBatch;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::{Broken, ClientJob, Poll};
 use crate::brokers::Leader;
 use crate::commands::waits::{Waited, Waits};
 use crate::coverage::Placement;
 use crate::failure::Failure;
+use crate::limits::WITHDRAWAL_GRACE;
 use crate::long_polling::Found;
 
 /// What the waits of one placement have brought.
@@ -113,10 +114,13 @@ impl<J: ClientJob> Poll<J> {
         if let Some(waited) = first {
             self.take(waited, &mut round).await?;
         }
+        let mut until = Instant::now() + self.gateway.config.request_timeout;
         while waits.reserved() > 0 {
+            if round.delivered > 0 {
+                until = until.min(Instant::now() + WITHDRAWAL_GRACE);
+            }
             // Jobs that arrive later are returned.
-            let Ok(waited) = timeout(self.gateway.config.request_timeout, waits.next()).await
-            else {
+            let Ok(waited) = timeout_at(until, waits.next()).await else {
                 break;
             };
             self.take(waited, &mut round).await?;
