@@ -5,7 +5,7 @@
 //! withdrawn after a partition has claimed it still gets its jobs.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use futures::future::{Fuse, FusedFuture};
@@ -17,6 +17,7 @@ use skep_protocol::{
     Command, JobBatchIntent, Key, NodeId, PartitionId, RecordValue, RequestId, ResponseResult,
 };
 
+use crate::job_delivery::if_responsive;
 use crate::local_partitions::{LocalPartitions, of_failure};
 use crate::requests::{Answer, Waiting};
 
@@ -84,11 +85,13 @@ impl LocalPartitions {
     }
 
     /// Serves another node's wait, which can be withdrawn as soon as this call has returned.
+    /// `probe` tells whether that node responds.
     pub(crate) fn serve_wait(
         self: Arc<Self>,
         from: NodeId,
         id: u64,
         wait: JobWait,
+        probe: impl Future<Output = bool>,
     ) -> impl Future<Output = NodeAnswer> {
         let withdrawal = self.remote_waits.register(from, id);
         let registered = Registered {
@@ -97,7 +100,12 @@ impl LocalPartitions {
             id,
         };
         async move {
-            let found = registered.local.await_jobs(&wait, withdrawal).await;
+            let local = &registered.local;
+            let timeout = Duration::from_millis(wait.wanted.timeout.unsigned_abs());
+            let found = match local.await_jobs(&wait, withdrawal).await {
+                Ok(found) => if_responsive(local, from, found, timeout, probe).await,
+                Err(error) => Err(error),
+            };
             drop(registered);
             found.map_or_else(|error| of_failure(&error), NodeAnswer::Jobs)
         }

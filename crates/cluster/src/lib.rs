@@ -5,6 +5,7 @@ pub mod backups;
 pub mod catch_up;
 pub mod drain;
 mod feature_level;
+mod job_delivery;
 mod job_waits;
 pub mod local_partitions;
 pub mod metrics;

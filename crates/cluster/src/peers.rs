@@ -46,6 +46,9 @@ const CONTENT: Channel = Channel::new(4);
 /// How often a node sends its status if nothing has changed.
 const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 
+/// How long jobs are held for a silent node: more than a round trip between regions.
+const PROBE_TIMEOUT: Duration = Duration::from_millis(250);
+
 /// The other nodes. They can only be reached after joining the cluster.
 #[derive(Default)]
 pub struct Peers {
@@ -247,6 +250,14 @@ impl Peers {
             addresses.iter().for_each(|one| transport.learn(one));
         }
     }
+}
+
+/// Whether a node answers an empty request in time.
+async fn probe(nodes: Weak<Peers>, node: NodeId) -> bool {
+    let Some(nodes) = nodes.upgrade() else {
+        return false;
+    };
+    nodes.ask(node, Bytes::new(), PROBE_TIMEOUT).await.is_ok()
 }
 
 /// A leader on another broker that offers a snapshot.
@@ -538,6 +549,7 @@ impl Handler for NodeHandler {
 
     fn disconnected(&self, peer: NodeId) {
         self.view.disconnected(peer);
+        self.local.remote_waits.forget(peer);
     }
 
     fn refused(&self, peer: &Identity, reason: &str) {
@@ -606,6 +618,11 @@ impl Handler for NodeHandler {
             };
             return async { answer }.boxed();
         }
+        self.local.remote_waits.hear(from);
+        if payload.is_empty() {
+            // A probe.
+            return async { Ok(Bytes::new()) }.boxed();
+        }
         let request = match NodeRequest::decode(&payload) {
             Ok(request) => request,
             Err(error) => return async move { Err(error.to_string()) }.boxed(),
@@ -615,7 +632,7 @@ impl Handler for NodeHandler {
         }
         let local = Arc::clone(&self.local);
         if let NodeRequest::AwaitJobs(id, wait) = request {
-            let answer = local.serve_wait(from, id, wait);
+            let answer = local.serve_wait(from, id, wait, probe(self.nodes.clone(), from));
             return answer.map(|answer| Ok(answer.encode().into())).boxed();
         }
         async move { Ok(local.answer(request).await.encode().into()) }.boxed()

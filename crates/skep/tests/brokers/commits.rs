@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use skep_gateway::proto::gateway_client::GatewayClient;
@@ -91,13 +91,17 @@ fn check(cluster: &Cluster, rest: u16, waiters: usize, mut next_job: impl FnMut(
     );
 }
 
-fn check_all_workers(cluster: &Cluster, front: &Place, rest: u16) {
+fn deploy(front: &Place) {
     await_status(front, |seen| {
         seen.count("LEADER, HEALTHY") == PARTITIONS as usize
     });
     let model = front.directory.path().join("p.bpmn");
     std::fs::write(&model, MODEL).unwrap();
     front.insist(&["deploy", model.to_str().unwrap()]);
+}
+
+fn check_all_workers(cluster: &Cluster, front: &Place, rest: u16) {
+    deploy(front);
     let runtime = Runtime::new().unwrap();
     let address = format!("http://{}", front.variable("ZEEBE_ADDRESS"));
     let mut client = runtime.block_on(GatewayClient::connect(address)).unwrap();
@@ -161,10 +165,8 @@ fn instance_takes_two_commits_on_one_broker_and_on_three() {
     }
 }
 
-#[test]
-fn standalone_gateway_waits_at_brokers_until_it_is_killed() {
-    let mut cluster = Cluster::new(1, PARTITIONS, 1);
-    cluster.set("ZEEBE_BROKER_GATEWAY_ENABLE", "false");
+/// A standalone gateway and its REST port.
+fn gateway_of(cluster: &Cluster) -> (Place, u16) {
     let mut front = Place::without_store(1);
     let rest = front.serve_rest();
     let port = front
@@ -175,6 +177,14 @@ fn standalone_gateway_waits_at_brokers_until_it_is_killed() {
     front.set("ZEEBE_GATEWAY_NETWORK_PORT", &port);
     front.set("ZEEBE_GATEWAY_CLUSTER_INITIALCONTACTPOINTS", contact);
     front.set("ZEEBE_GATEWAY_LONGPOLLING_PROBETIMEOUT", "600000");
+    (front, rest)
+}
+
+#[test]
+fn standalone_gateway_waits_at_brokers_until_it_is_killed() {
+    let mut cluster = Cluster::new(1, PARTITIONS, 1);
+    cluster.set("ZEEBE_BROKER_GATEWAY_ENABLE", "false");
+    let (front, rest) = gateway_of(&cluster);
     let _brokers = cluster.start();
     let gateway =
         Running::spawn_until(front.command(SKEP).arg("gateway"), "the gateway is running");
@@ -185,4 +195,46 @@ fn standalone_gateway_waits_at_brokers_until_it_is_killed() {
     await_waiters(&cluster, 1);
     gateway.kill();
     await_waiters(&cluster, 0);
+}
+
+#[test]
+fn waits_of_a_hung_gateway_keep_no_job() {
+    let mut cluster = Cluster::new(1, PARTITIONS, 1);
+    cluster.set("ZEEBE_BROKER_GATEWAY_ENABLE", "false");
+    let (other, healthy) = gateway_of(&cluster);
+    let (front, rest) = gateway_of(&cluster);
+    let _brokers = cluster.start();
+    let [mut gateway, _other] = [&front, &other].map(|place| {
+        Running::spawn_until(place.command(SKEP).arg("gateway"), "the gateway is running")
+    });
+    deploy(&other);
+    let poll = json!({"type": "work", "timeout": 600_000, "maxJobsToActivate": 1, "requestTimeout": 20_000});
+    let polls = [(); 3].map(|()| {
+        let poll = poll.to_string();
+        std::thread::spawn(move || try_request(rest, "POST", "/v2/jobs/activation", &poll))
+    });
+    await_waiters(&cluster, 3);
+    gateway.begin_to_stop("STOP");
+    // The fault itself: a shorter silence counts as a request in flight.
+    std::thread::sleep(Duration::from_millis(100));
+    let create = || {
+        post(
+            healthy,
+            "/process-instances",
+            &json!({"processDefinitionId": "p"}),
+        )
+    };
+    create();
+    let job = post(healthy, "/jobs/activation", &poll)["jobs"][0].take();
+    assert_eq!(job["retries"], 3);
+
+    // The polls continue, and none of them gets the same job.
+    gateway.begin_to_stop("CONT");
+    for _ in &polls {
+        create();
+    }
+    for poll in polls {
+        let answer: Value = serde_json::from_str(&poll.join().unwrap().unwrap().1).unwrap();
+        assert_ne!(answer["jobs"][0]["jobKey"].as_str().unwrap(), job["jobKey"]);
+    }
 }
