@@ -1,6 +1,7 @@
 //! Starts and stops a broker.
 
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
@@ -146,6 +147,7 @@ impl Broker {
         servers.extend(waiting.map(|waiting| tokio::spawn(waiting.start(stopped.clone()))));
         let counted = (Arc::clone(&metrics.calls), &certificates);
         let (listening, apis) = serve(&config, (Api::clone(&management), counted), router).await?;
+        node.is_listening.store(true, Ordering::Release);
         if let Some(store) = store {
             servers.extend(maintain_store(store, &config, &node, &stopped));
         }
@@ -316,6 +318,7 @@ fn managed(
         cluster: config.cluster.clone(),
         in_place: in_place::start(config, router),
         restorations: Restorations::new(config, request_timeout(config)),
+        is_listening: AtomicBool::new(false),
     })
 }
 

@@ -9,6 +9,7 @@ pub mod service;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::future::{BoxFuture, join_all};
 use skep_admin::RequestError;
@@ -82,6 +83,8 @@ pub struct ManagedNode {
     pub in_place: Arc<InPlace>,
     /// Restores individual instances.
     pub restorations: instances::Restorations,
+    /// Whether the ports for clients are bound, which happens after the management port.
+    pub is_listening: AtomicBool,
 }
 
 impl ManagedNode {
@@ -360,9 +363,10 @@ impl Node for ManagedNode {
     fn health(&self) -> Health {
         let partitions = &self.partitions;
         let mut all = partitions.iter();
+        let is_listening = self.is_listening.load(Ordering::Acquire);
         Health {
-            started: partitions.iter().all(|one| partitions.is_settled(one)),
-            ready: partitions.iter().all(|one| partitions.is_ready(one)),
+            started: is_listening && partitions.iter().all(|one| partitions.is_settled(one)),
+            ready: is_listening && partitions.iter().all(|one| partitions.is_ready(one)),
             alive: all.len() == 0 || all.any(|one| one.failure().is_none()),
         }
     }

@@ -6,8 +6,9 @@
 use std::io::Write;
 use std::net::TcpStream;
 use std::process::Stdio;
+use std::time::Instant;
 
-use crate::common::{Place, SKEP, free_port, repository, request};
+use crate::common::{PAUSE, Place, Running, SKEP, TIMEOUT, free_port, repository, request};
 
 fn order() -> String {
     repository()
@@ -340,4 +341,29 @@ fn each_command_explains_its_usage() {
         );
     }
     assert_eq!(place.fails(&["no-such-command"]).0, 2);
+}
+
+#[test]
+fn broker_is_not_ready_before_it_listens_to_clients() {
+    // A silent identity provider delays the start after the management port is bound.
+    let provider = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let issuer = format!("http://{}", provider.local_addr().unwrap());
+    let mut place = Place::without_store(1);
+    let rest = place.serve_rest();
+    for (name, value) in [
+        ("MODE", "OIDC"),
+        ("OIDC_ISSUER", &issuer),
+        ("OIDC_AUDIENCE", "skep"),
+    ] {
+        let below = "ZEEBE_BROKER_GATEWAY_SECURITY_AUTHENTICATION";
+        place.set(&format!("{below}_{name}"), value);
+    }
+    let _broker = Running::spawn_until(place.command(SKEP).arg("broker"), "management API");
+    let end = Instant::now() + TIMEOUT;
+    while ["/ready", "/startup"].map(|path| place.get(path).0) == [503; 2] {
+        assert!(Instant::now() < end, "the broker never gets ready");
+        std::thread::sleep(PAUSE);
+    }
+    TcpStream::connect(place.variable("ZEEBE_ADDRESS")).unwrap();
+    TcpStream::connect(("127.0.0.1", rest)).unwrap();
 }
