@@ -20,10 +20,10 @@ const SETTINGS: &[(&str, &str)] = &[
     ("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true"),
     ("ZEEBE_BROKER_DATA_BACKUP_SCHEDULE", "0 */2 * * * *"),
     ("ZEEBE_BROKER_DATA_BACKUP_RETENTION_WINDOW", "PT4M"),
-    // Between uploads: during one, unused chunks are not deleted.
+    // Between uploads: during one, unused chunks are not deleted. Both need time under load.
     (
         "ZEEBE_BROKER_DATA_BACKUP_RETENTION_CLEANUPSCHEDULE",
-        "45 1/2 * * * *",
+        "15 1/2 * * * *",
     ),
     ("ZEEBE_BROKER_INDEX_RETENTION_MINIMUMAGE", "2m"),
 ];
@@ -49,8 +49,10 @@ pub async fn measure(arguments: &SoakArguments) -> Result<Table, Failure> {
         figures.extend([
             ("data, MB", place.data_bytes()? as f64 / 1e6),
             ("index of broker 0, MB", megabytes(&place, "data-0/index")?),
+            ("log of broker 0, MB", megabytes(&place, "data-0/log")?),
             ("backup store, MB", place.backup_bytes()? as f64 / 1e6),
             ("its chunks, MB", megabytes(&place, "backups/chunks")?),
+            ("its log archive, MB", megabytes(&place, "backups/journal")?),
             (
                 "index lag, records",
                 place.metric("skep_index_records_behind")?,

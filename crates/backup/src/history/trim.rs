@@ -1,8 +1,8 @@
 //! Deletes the segments of the log archive that no restore point needs any longer.
 //!
-//! Log indexes decide what is needed (`protection`). In addition, a segment must have been stored a
-//! day before the oldest needed backup, so that restores in progress keep theirs. The last segment
-//! of a needed log stays, because the next leader continues there.
+//! Log indexes decide what is needed (`protection`). In addition, a segment must have been stored some
+//! time before the oldest needed backup, so that restores in progress keep theirs. One that takes
+//! longer fails. The last segment of a needed log stays, because the next leader continues there.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -20,7 +20,8 @@ use crate::journal::names::{JOURNAL, JournalName, SUSPECT, SegmentName};
 use crate::limits::{DELETED_AT_ONCE, SEGMENTS_TRIMMED_MAX};
 use crate::retry::RetryPolicy;
 
-const MARGIN: Duration = Duration::from_secs(24 * 60 * 60);
+/// That time is the retention window, up to this limit.
+const MARGIN_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// What was deleted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -55,7 +56,8 @@ pub async fn trim(
     let Some((spans, oldest)) = needed_archive(&recorded, since_ms) else {
         return Ok(report);
     };
-    let before = UNIX_EPOCH + Duration::from_millis(oldest.begun_ms).saturating_sub(MARGIN);
+    let margin = Duration::from_millis(now_ms.saturating_sub(since_ms)).min(MARGIN_MAX);
+    let before = UNIX_EPOCH + Duration::from_millis(oldest.begun_ms).saturating_sub(margin);
     let mut needed = Vec::new();
     for span in spans {
         let manifests = match span.after {
