@@ -86,15 +86,28 @@ impl Drop for Upkeep {
 
 /// Merges as often as the thread is woken, but looks less often at what may go.
 fn work(shared: &Shared, expired_at: &mut Option<Instant>) -> Result<(), IndexError> {
-    // Also between merges: if they fall behind, there is always another one.
+    let expire_all = || {
+        let now = SystemTime::now().duration_since(UNIX_EPOCH);
+        let now = now.map_or(0, |now| now.as_millis() as i64);
+        while expire(shared, now)? {}
+        Ok(())
+    };
+    alternate(expired_at, Instant::now, expire_all, || merge(shared))
+}
+
+/// Retention also runs between merges: if they fall behind, there is always another one.
+fn alternate(
+    expired_at: &mut Option<Instant>,
+    now: impl Fn() -> Instant,
+    mut expire: impl FnMut() -> Result<(), IndexError>,
+    mut merge: impl FnMut() -> Result<bool, IndexError>,
+) -> Result<(), IndexError> {
     loop {
-        if expired_at.is_none_or(|at| at.elapsed() >= UPKEEP) {
-            let now = SystemTime::now().duration_since(UNIX_EPOCH);
-            let now = now.map_or(0, |now| now.as_millis() as i64);
-            while expire(shared, now)? {}
-            *expired_at = Some(Instant::now());
+        if expired_at.is_none_or(|at| now() - at >= UPKEEP) {
+            expire()?;
+            *expired_at = Some(now());
         }
-        if !merge(shared)? {
+        if !merge()? {
             return Ok(());
         }
     }
@@ -108,5 +121,25 @@ fn failed(shared: &Shared, error: &IndexError) {
             reason = error.to_string(),
             "files of the index cannot be merged for now; it takes more room meanwhile"
         ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    #[test]
+    fn retention_keeps_its_interval_while_merges_are_behind() {
+        let (begun, merges, mut expired_after) = (Instant::now(), Cell::new(0), Vec::new());
+        let now = || begun + UPKEEP / 2 * merges.get();
+        let expire = || {
+            expired_after.push(merges.get());
+            Ok(())
+        };
+        let merge = || Ok(merges.replace(merges.get() + 1) < 5);
+        alternate(&mut None, now, expire, merge).unwrap();
+        assert_eq!(expired_after, [0, 2, 4]);
     }
 }

@@ -236,3 +236,72 @@ fn release(directory: &Path) {
         warn!(directory = %directory.display(), %error, "an index that was kept for a backup cannot be removed; it takes room until the next backup");
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::task::{Context, Waker};
+
+    use bytes::Bytes;
+    use skep_exporter::{CommittedLog, Filter, Progress, Source, Worker};
+    use skep_index::Settings;
+    use skep_partition::FlowControl;
+    use skep_protocol::{Epoch, Index, PartitionId, Sequence};
+    use skep_raft::Subscribers;
+
+    use super::*;
+
+    const NEXT: Index = Index(3);
+
+    struct EmptyLog;
+
+    impl CommittedLog for EmptyLog {
+        fn first(&self) -> Result<Index, String> {
+            Ok(NEXT)
+        }
+
+        fn end(&self) -> Result<Index, String> {
+            Ok(NEXT)
+        }
+
+        fn read(&mut self, _: Index, _: Index, _: usize) -> Result<Vec<(Index, Bytes)>, String> {
+            Ok(Vec::new())
+        }
+
+        fn release(&mut self, _: Index) {}
+    }
+
+    #[tokio::test]
+    async fn flush_is_requested_only_once_the_index_has_the_position() {
+        let root = tempfile::tempdir().unwrap();
+        let (directory, position) = (root.path().join("1"), root.path().join("position"));
+        let (writer, index) = skep_index::open(&directory, Settings::default()).unwrap();
+        let source = Source {
+            partition: PartitionId(1),
+            log: Box::new(EmptyLog),
+            begin: Progress {
+                next: NEXT,
+                epoch: Epoch(1),
+                sequence: Sequence(1),
+                position: Position(7),
+            },
+            position: position.clone(),
+        };
+        let mut worker =
+            Worker::new(source, Box::new(writer), Filter::default(), OFFER_TIMEOUT).unwrap();
+        worker.open().unwrap();
+        let shown = Arc::<Shown>::default();
+        shown.set(Some((index, worker.status())));
+        let (inbox, _receiver) = skep_partition::inbox(FlowControl::default());
+        let (backlog, _) = Backlog::subscribe(&mut Subscribers::new(Box::new(inbox), NEXT), 640);
+        let pins = Pins::new(directory, position, (shown, backlog));
+        for (asked, is_wanted) in [(8, false), (7, true)] {
+            let offer = std::pin::pin!(pins.now(Position(asked)));
+            assert!(
+                offer
+                    .poll(&mut Context::from_waker(Waker::noop()))
+                    .is_pending()
+            );
+            assert_eq!(pins.is_wanted(), is_wanted);
+        }
+    }
+}
