@@ -13,7 +13,7 @@ use std::task::Poll;
 use std::thread;
 
 use skep_blob::due;
-use skep_governor::{Kind, Work, has_commands, is_governed, stand_back, work, work_due};
+use skep_governor::{Kind, Work, has_commands, is_governed, work, work_due};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -42,14 +42,14 @@ pub(crate) struct Background<T>(JoinHandle<Result<T, BackgroundError>>);
 impl<T: Send + 'static> Background<T> {
     /// Starts the work. It continues even if nobody waits for it.
     pub(crate) fn begin(run: impl FnOnce() -> T + Send + 'static) -> Self {
-        Self::begin_as(Kind::Backup, lower_priority, run)
+        Self::begin_as(Kind::Backup, run)
     }
 
-    fn begin_as(kind: Kind, prepare: fn(), run: impl FnOnce() -> T + Send + 'static) -> Self {
+    fn begin_as(kind: Kind, run: impl FnOnce() -> T + Send + 'static) -> Self {
         Self(spawn_blocking(move || {
             let thread = thread::Builder::new().name("backup".to_owned());
             let thread = thread.spawn(move || {
-                prepare();
+                lower_priority();
                 let _work = work(kind);
                 run()
             })?;
@@ -68,9 +68,7 @@ pub async fn run_as<T: Send + 'static>(
     kind: Kind,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, BackgroundError> {
-    Background::begin_as(kind, lower_priority, work)
-        .wait()
-        .await
+    Background::begin_as(kind, work).wait().await
 }
 
 /// Runs a short piece of work for a backup, and waits for its result.
@@ -80,13 +78,7 @@ pub(crate) async fn run<T: Send + 'static>(
     if crate::testkit::runs_inline() {
         return Ok(work());
     }
-    let prepare = || {
-        lower_priority();
-        stand_back();
-    };
-    Background::begin_as(Kind::Backup, prepare, work)
-        .wait()
-        .await
+    run_as(Kind::Backup, work).await
 }
 
 /// Runs a task that deals with a whole backup or store, and not on the threads that serve commands:

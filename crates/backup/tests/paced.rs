@@ -74,7 +74,7 @@ async fn chunks_are_not_moved_by_the_threads_that_serve_commands() {
 
     let manifest = back_up_one(&store, &request(1, 1, &state)).await.unwrap();
     let chunks = manifest.chunks.len();
-    assert!(chunks > 4, "the content is read in several stretches");
+    assert!(chunks > 4, "the content has several chunks");
     assert_eq!(calls.1.load(Ordering::Relaxed), chunks);
     assert_eq!(restore(&store, &manifest).await.unwrap(), state.0);
     assert_eq!(calls.1.load(Ordering::Relaxed), chunks * 2);
@@ -118,13 +118,13 @@ async fn upload_and_verification_can_pause_after_every_piece() {
 
     let upload = PausePoints::of(Kind::Backup);
     back_up(&store, 1, &parts).await.unwrap();
-    // Hash, compression, checksum and write.
-    upload.assert_at_least(4 * pieces);
+    // Compression and write.
+    upload.assert_at_least(2 * pieces);
 
     let verification = PausePoints::of(Kind::Backup);
     verify(&store, 1).await.unwrap();
-    // Read, checksum, decompression and hash.
-    verification.assert_at_least(4 * pieces);
+    // Read and decompression.
+    verification.assert_at_least(2 * pieces);
 }
 
 #[tokio::test]

@@ -19,7 +19,6 @@ use object_store::client::{
     HttpResponseBody, HttpService,
 };
 use object_store::{BackoffConfig, ClientOptions, RetryConfig};
-use skep_governor::{pieces, step_aside};
 use skep_http_client::{Client, Error, ErrorKind, Protocol, Proxies, ProxyUse, Tls};
 
 use crate::answers;
@@ -117,7 +116,7 @@ impl HttpService for Connector {
 
 /// The value of `Content-MD5` for this body.
 pub(crate) fn content_md5(body: &[u8]) -> HeaderValue {
-    let sum = step_aside(|| pieces(body).fold(Md5::new(), Md5::chain_update).finalize());
+    let sum = Md5::digest(body);
     HeaderValue::from_str(&BASE64_STANDARD.encode(sum)).expect("Base64 is text")
 }
 

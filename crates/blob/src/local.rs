@@ -27,7 +27,7 @@ use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
-use skep_governor::{PIECE_BYTES, Work, give_way, read_in_pieces, step_aside, write_in_pieces};
+use skep_governor::{PIECE_BYTES, Work, give_way, read_in_pieces, write_in_pieces};
 
 use crate::pace::Pace;
 use crate::{BlobError, BlobErrorKind, BlobMeta, BlobStore, PutOutcome, Result, Version, path};
@@ -225,7 +225,7 @@ impl Inner {
         let end = range.end.min(file.metadata()?.len());
         let length = end.saturating_sub(range.start) as usize;
         let _work = (length > PIECE_BYTES).then(|| pace.of_large_object());
-        Ok(step_aside(|| read_in_pieces(file, length))?.into())
+        Ok(read_in_pieces(file, length)?.into())
     }
 
     fn delete(&self, path: &str, parents: &mut BTreeSet<PathBuf>) -> io::Result<()> {
@@ -365,7 +365,7 @@ impl BlobStore for LocalBlobStore {
             let (inner, pace) = (Arc::clone(&store.inner), Pace::of_call());
             let read = tokio::task::spawn_blocking(move || {
                 let _work = pace.of_many_objects();
-                let metas = step_aside(|| inner.read_page(&mut pending))?;
+                let metas = inner.read_page(&mut pending)?;
                 Ok((metas, pending))
             });
             let stopped = |e| store.inner.error("", &io::Error::other(e));
@@ -390,7 +390,7 @@ impl BlobStore for LocalBlobStore {
             let (inner, pace) = (Arc::clone(&store.inner), Pace::of_call());
             let read = tokio::task::spawn_blocking(move || {
                 let _work = pace.of_many_objects();
-                Ok((step_aside(|| walk.next_batch(&inner))?, walk))
+                Ok((walk.next_batch(&inner)?, walk))
             });
             let stopped = |e| store.inner.error("", &io::Error::other(e));
             let (batch, walk) = read.await.unwrap_or_else(|e| Err(stopped(e)))?;
@@ -438,7 +438,7 @@ fn write(file: &File, bytes: &[u8], pace: Pace) -> io::Result<()> {
         return write();
     }
     let _work = pace.of_large_object();
-    step_aside(|| write().map(|()| leave_cache(file)))
+    write().map(|()| leave_cache(file))
 }
 
 /// Nobody reads a backup soon, and it would push the state out of the system's cache.

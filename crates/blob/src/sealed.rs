@@ -28,7 +28,6 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
-use skep_governor::step_aside;
 
 use crate::ordered::{Listing, sorted};
 use crate::{BlobError, BlobErrorKind, BlobMeta, BlobRef, BlobStore, PutOutcome, Result, Version};
@@ -113,7 +112,7 @@ impl SealedStore {
             let detail = "its data key is not in the key ring; restore the newest objects of sealed-keys/ from a copy or from their earlier versions";
             return Err(self.error(BlobErrorKind::Other, path, detail));
         };
-        step_aside(|| unlocked.keys.open(path, sealed)).ok_or_else(|| {
+        unlocked.keys.open(path, sealed).ok_or_else(|| {
             let detail = "it was changed, or was not written with the key of this store";
             self.error(BlobErrorKind::Damaged, path, detail)
         })
@@ -126,10 +125,7 @@ impl SealedStore {
             return Err(self.error(BlobErrorKind::Refused, path, detail));
         }
         let unlocked = self.keys.for_writing().await?;
-        Ok((
-            hide(&unlocked, path),
-            step_aside(|| unlocked.keys.seal(path, plain)),
-        ))
+        Ok((hide(&unlocked, path), unlocked.keys.seal(path, plain)))
     }
 
     fn listing(&self, prefix: &str, after: Option<String>) -> Listing {

@@ -2,21 +2,17 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::future::join_all;
 use skep_backup_service::archive::Journals;
 use skep_consumers::index::Indexes;
 use skep_engine::tables::{backups, checkpoint};
 use skep_gateway::{BrokerError, QueryError};
-use skep_governor::command_took;
 use skep_partition::{DryRun, JobWaiters, Refusal};
 use skep_protocol::node_message::{NodeAnswer, NodeRefusal, NodeRequest, UnfinishedBackup};
 use skep_protocol::preview::Preview;
-use skep_protocol::{
-    CheckpointId, Command, FeatureLevel, Intent, JobBatchIntent, PartitionId,
-    ProcessInstanceCreationIntent, Rejection, ResponseResult,
-};
+use skep_protocol::{CheckpointId, Command, FeatureLevel, PartitionId, Rejection, ResponseResult};
 use skep_query::{Answer, Question};
 use skep_raft::Rebalanced;
 use skep_state::StateError;
@@ -92,18 +88,13 @@ impl LocalPartitions {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         }
         let mut waiting = self.requests.begin(partition);
-        let begun = takes_one_commit(command.intent).then(Instant::now);
         let submitted = target.inbox.submit(command, Some(waiting.id));
         target.counters.submitted(submitted.as_ref().copied());
         submitted.map_err(|refusal| refused(partition, &refusal))?;
         let answer = (&mut waiting.answer)
             .await
             .map_err(|_| unanswered(partition))?;
-        let result = self.acknowledge(partition, answer)?;
-        if let Some(begun) = begun {
-            command_took(begun.elapsed());
-        }
-        Ok(result)
+        self.acknowledge(partition, answer)
     }
 
     /// Passes a partition's answer on, unless a drain has stopped its acknowledgements.
@@ -246,19 +237,6 @@ impl LocalPartitions {
             }
         }
     }
-}
-
-/// Whether the time of such a command tells what a commit delay costs. A request for jobs may need no
-/// commit, and the result of an instance many.
-fn takes_one_commit(intent: Intent) -> bool {
-    !matches!(
-        intent,
-        Intent::JobBatch(JobBatchIntent::Activate)
-            | Intent::Document(_)
-            | Intent::ProcessInstanceCreation(
-                ProcessInstanceCreationIntent::CreateWithAwaitingResult
-            )
-    )
 }
 
 async fn latest_checkpoint(target: &Partition) -> NodeAnswer {

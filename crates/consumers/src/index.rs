@@ -245,7 +245,6 @@ impl Indexes {
         let mut complete_at = begun;
         loop {
             let index = shown.index()?;
-            index.watched();
             let indexed = index.indexed().0;
             // On a follower the index can be ahead of what is known to be told.
             let told = partition.position.load(Ordering::Acquire);

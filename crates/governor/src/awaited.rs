@@ -53,16 +53,9 @@ impl Awaited {
         self.set(since, PATIENCE)
     }
 
-    /// Says that somebody will wait after some time, and has only so much patience then.
-    pub fn after(&self, time: Duration, patience: Duration) -> Waiting<'_> {
-        self.set(Instant::now() + time, patience)
-    }
-
-    /// Who would wait only after some time does so from now on.
-    pub fn bring_forward(&self) {
-        if let Some((since, _)) = &mut *self.waits() {
-            *since = Instant::now().min(*since);
-        }
+    /// Like [`Awaited::begin`], with another time after which the work no longer pauses.
+    pub fn within(&self, patience: Duration) -> Waiting<'_> {
+        self.set(Instant::now(), patience)
     }
 
     /// Says that somebody cannot wait, such as a client. Any number of them can at once.
@@ -87,8 +80,8 @@ impl Awaited {
         }
         match *self.waits() {
             Some((since, patience)) if now >= since + patience => Need::Urgent,
-            Some((since, _)) if now >= since => Need::Awaited,
-            _ => Need::None,
+            Some(_) => Need::Awaited,
+            None => Need::None,
         }
     }
 }
@@ -108,19 +101,6 @@ impl Drop for Hurry {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn work_is_awaited_after_its_time_or_when_somebody_comes() {
-        let (awaited, hour) = (Awaited::default(), Duration::from_secs(3_600));
-        awaited.bring_forward();
-        assert_eq!(awaited.need(Instant::now()), Need::None);
-        let _waiting = awaited.after(hour * 2, hour);
-        let need = |hours| awaited.need(Instant::now() + hour * hours);
-        let ladder = [Need::None, Need::Awaited, Need::Urgent];
-        assert_eq!([need(1), need(2), need(3)], ladder);
-        awaited.bring_forward();
-        assert_eq!([need(0), need(1)], ladder[1..]);
-    }
 
     #[test]
     fn only_who_has_waited_for_long_makes_work_urgent() {

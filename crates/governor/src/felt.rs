@@ -1,12 +1,11 @@
-//! Measures how long the threads of this process wait for a processor. Linux counts it for each
-//! thread; elsewhere it is not known.
+//! Measures how long the threads of this process wait for a processor, for a metric. Linux counts
+//! it for each thread; elsewhere it is not known.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use crate::controller::Felt;
 use crate::limits::{THREADS_EVERY, THREADS_MAX};
 
 const THREADS: &str = "/proc/self/task";
@@ -37,10 +36,16 @@ struct Thread {
     last: Felt,
 }
 
+/// How often a thread got a CPU, and its total wait for one.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+struct Felt {
+    runs: u64,
+    waited_ns: u64,
+}
+
 impl Threads {
-    /// What all threads but the given ones have felt since the last call; `None` if the system does
-    /// not tell.
-    pub fn felt(&mut self, background: &[String]) -> Option<Felt> {
+    /// The mean wait of all threads but the given ones since the last call; zero if it is unknown.
+    pub fn mean_wait(&mut self, background: &[String]) -> Duration {
         if self
             .looked_at
             .is_none_or(|at| at.elapsed() >= THREADS_EVERY)
@@ -53,14 +58,13 @@ impl Threads {
             Some(now) => {
                 felt.runs += now.runs.saturating_sub(thread.last.runs);
                 felt.waited_ns += now.waited_ns.saturating_sub(thread.last.waited_ns);
-                felt.ran_ns += now.ran_ns.saturating_sub(thread.last.ran_ns);
                 thread.last = now;
                 true
             }
             // It has ended.
             None => false,
         });
-        (!self.known.is_empty()).then_some(felt)
+        Duration::from_nanos(felt.waited_ns.checked_div(felt.runs).unwrap_or(0))
     }
 
     fn look(&mut self, background: &[String]) {
@@ -87,7 +91,7 @@ impl Threads {
     }
 }
 
-/// Reads processor time, time waited and number of runs.
+/// Reads time waited and number of runs.
 fn read(file: &File) -> Option<Felt> {
     let mut text = [0; 96];
     let length = file.read_at(&mut text, 0).ok()?;
@@ -95,13 +99,11 @@ fn read(file: &File) -> Option<Felt> {
 }
 
 fn parse(text: &str) -> Option<Felt> {
-    let mut fields = text.split_ascii_whitespace();
+    let mut fields = text.split_ascii_whitespace().skip(1);
     let mut field = || fields.next()?.parse().ok();
     Some(Felt {
-        ran_ns: field()?,
         waited_ns: field()?,
         runs: field()?,
-        ..Felt::default()
     })
 }
 
@@ -114,8 +116,6 @@ mod tests {
         let felt = Felt {
             waited_ns: 5_271_790,
             runs: 12,
-            ran_ns: 403,
-            ..Felt::default()
         };
         assert_eq!(parse("403 5271790 12\n"), Some(felt));
         assert_eq!(parse("403 5271790\n"), None);

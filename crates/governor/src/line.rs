@@ -6,18 +6,13 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use crate::class::Class;
-use crate::controller::Allowed;
-use crate::limits::{LATE_MAX, SLEEP_MAX, SLICE};
+use crate::limits::{DEPOSIT, LATE_MAX, SLEEP_MAX};
 
 /// A line. `W` names somebody who waits.
 #[derive(Debug)]
 pub struct Line<W> {
-    /// Its share is never less.
-    least: f64,
-    allowed: Allowed,
-    /// The share that counts while none is set.
-    usual: f64,
+    /// In CPUs; `None` for no limit.
+    share: Option<f64>,
     /// When the next slice may begin.
     free_at: Option<Instant>,
     /// Those who wait, the first one next.
@@ -25,12 +20,10 @@ pub struct Line<W> {
 }
 
 impl<W: PartialEq> Line<W> {
-    /// An empty line, in which nobody has to wait yet, with the least share that it ever gets.
-    pub const fn new(least: f64) -> Line<W> {
+    /// An empty line, in which nobody has to wait yet.
+    pub const fn new() -> Line<W> {
         Line {
-            least,
-            allowed: Allowed::Everything,
-            usual: 0.0,
+            share: None,
             free_at: None,
             waiting: VecDeque::new(),
         }
@@ -41,27 +34,10 @@ impl<W: PartialEq> Line<W> {
         self.waiting.iter()
     }
 
-    /// Sets the share with which slices are paid for while none is set.
-    pub fn set_usual(&mut self, share: f64) {
-        self.usual = share;
-    }
-
-    /// Sets what is allowed from now on. Returns whether that is new.
-    pub fn allow(&mut self, allowed: Allowed) -> bool {
-        let is_new = self.allowed != allowed;
-        self.allowed = allowed;
-        if allowed == Allowed::Everything {
-            self.free_at = None;
-        }
-        is_new
-    }
-
-    fn share(&self) -> f64 {
-        match self.allowed {
-            Allowed::Share(share) => share.max(self.least),
-            // It is paid with the time after the rest.
-            Allowed::Everything | Allowed::Nothing => self.usual.max(self.least),
-        }
+    /// Sets the share. Lifting the limit also cancels the debt.
+    pub fn limit(&mut self, share: Option<f64>) {
+        self.share = share;
+        self.free_at = share.and(self.free_at);
     }
 
     /// Somebody asks for a turn.
@@ -71,16 +47,12 @@ impl<W: PartialEq> Line<W> {
 
     /// How long somebody who waits has to wait at least; `None` if it is their turn.
     pub fn pause(&self, who: &W, now: Instant) -> Option<Duration> {
-        let is_first = self.waiting.front().is_none_or(|first| first == who);
-        match self.allowed {
-            Allowed::Everything => None,
-            Allowed::Nothing => Some(SLEEP_MAX),
-            Allowed::Share(_) if !is_first => Some(SLEEP_MAX),
-            Allowed::Share(_) => {
-                let pause = self.free_at?.saturating_duration_since(now);
-                (!pause.is_zero()).then_some(pause)
-            }
+        self.share?;
+        if self.waiting.front().is_some_and(|first| first != who) {
+            return Some(SLEEP_MAX);
         }
+        let pause = self.free_at?.saturating_duration_since(now);
+        (!pause.is_zero()).then_some(pause)
     }
 
     /// Somebody no longer waits. Returns who is the next.
@@ -90,35 +62,30 @@ impl<W: PartialEq> Line<W> {
     }
 
     /// Begins a slice of somebody who has waited. Returns who is the next.
-    pub fn begin(&mut self, who: &W, now: Instant, class: Class) -> Option<&W> {
-        let charged = class.cost(SLICE).div_f64(self.share());
+    pub fn begin(&mut self, who: &W, now: Instant) -> Option<&W> {
         // On busy processors a thread gets its turn late. The time is not lost, or little would be
         // left of the share.
         let earliest = now.checked_sub(LATE_MAX).unwrap_or(now);
-        self.free_at = Some(self.free_at.map_or(now, |at| at.max(earliest)) + charged);
+        let begun = self.free_at.map_or(now, |at| at.max(earliest));
+        self.free_at = self.share.map(|share| begun + DEPOSIT.div_f64(share));
         self.leave(who)
     }
 
     /// Pays for a slice that has ended with the processor time that it took.
-    pub fn pay(&mut self, used: Duration, class: Class) {
-        let cost = class.cost(used).div_f64(self.share());
-        // A slice was charged when it began.
-        let charged = class.cost(SLICE).div_f64(self.share());
-        self.free_at = self.free_at.map(|at| match cost > charged {
-            true => at + (cost - charged),
-            false => at - (charged - cost),
-        });
+    pub fn pay(&mut self, used: Duration) {
+        if let (Some(at), Some(share)) = (&mut self.free_at, self.share) {
+            *at = *at + used.div_f64(share) - DEPOSIT.div_f64(share);
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::limits::IDLE_CLASS_TIMES;
 
     fn limited(share: f64) -> Line<u32> {
-        let mut line = Line::new(0.1);
-        assert!(line.allow(Allowed::Share(share)));
+        let mut line = Line::new();
+        line.limit(Some(share));
         line
     }
 
@@ -126,54 +93,47 @@ mod tests {
     fn slices_are_as_far_apart_as_the_share_demands() {
         let (mut line, start) = (limited(0.1), Instant::now());
         assert_eq!(line.pause(&1, start), None);
-        assert_eq!(line.begin(&1, start, Class::Usual), None);
-        assert_eq!(line.pause(&1, start), Some(SLICE * 10));
-        assert_eq!(line.pause(&1, start + SLICE * 10), None);
+        assert_eq!(line.begin(&1, start), None);
+        assert_eq!(line.pause(&1, start), Some(DEPOSIT * 10));
+        assert_eq!(line.pause(&1, start + DEPOSIT * 10), None);
     }
 
     #[test]
     fn a_long_step_is_paid_for_with_a_long_pause() {
         let (mut line, start) = (limited(0.5), Instant::now());
-        line.begin(&1, start, Class::Usual);
-        line.pay(SLICE * 20, Class::Usual);
+        line.begin(&1, start);
+        line.pay(DEPOSIT * 20);
         let pause = line.pause(&1, start).unwrap_or_default();
-        assert!(pause.abs_diff(SLICE * 40) < Duration::from_micros(1));
-    }
-
-    #[test]
-    fn the_idle_class_gets_more_out_of_a_share() {
-        let (mut line, start) = (limited(0.5), Instant::now());
-        line.begin(&1, start, Class::Idle);
-        assert_eq!(line.pause(&1, start), Some(SLICE * 2 / IDLE_CLASS_TIMES));
-        line.pay(SLICE * IDLE_CLASS_TIMES, Class::Idle);
-        let pause = line.pause(&1, start).unwrap_or_default();
-        assert!(pause.abs_diff(SLICE * 2) < Duration::from_micros(1));
+        assert!(pause.abs_diff(DEPOSIT * 40) < Duration::from_micros(1));
     }
 
     #[test]
     fn what_a_late_turn_has_missed_is_made_up_for_within_a_limit() {
         let (mut line, start) = (limited(0.5), Instant::now());
-        line.begin(&1, start, Class::Usual);
-        let late = start + SLICE * 5;
-        line.begin(&1, late, Class::Usual);
+        line.begin(&1, start);
+        let late = start + DEPOSIT * 5;
+        line.begin(&1, late);
         assert_eq!(line.pause(&1, late), None, "one more is due");
-        line.begin(&1, late, Class::Usual);
-        assert_eq!(line.pause(&1, late), Some(SLICE));
+        line.begin(&1, late);
+        assert_eq!(line.pause(&1, late), Some(DEPOSIT));
         let much_later = late + LATE_MAX * 100;
         let at_once = (0..).take_while(|_| {
             let is_due = line.pause(&1, much_later).is_none();
-            line.begin(&1, much_later, Class::Usual);
+            line.begin(&1, much_later);
             is_due
         });
-        let due = LATE_MAX.div_duration_f64(SLICE * 2);
+        let due = LATE_MAX.div_duration_f64(DEPOSIT * 2);
         assert!(at_once.count() as f64 <= due + 1.0);
     }
 
     #[test]
-    fn a_line_keeps_its_least_share() {
-        let (mut line, start) = (limited(0.01), Instant::now());
-        line.begin(&1, start, Class::Usual);
-        assert_eq!(line.pause(&1, start), Some(SLICE * 10));
+    fn lifting_the_limit_cancels_the_debt() {
+        let (mut line, start) = (limited(0.5), Instant::now());
+        line.begin(&1, start);
+        line.pay(Duration::from_secs(60));
+        line.limit(None);
+        line.limit(Some(0.5));
+        assert_eq!(line.pause(&1, start), None);
     }
 
     #[test]
@@ -183,7 +143,7 @@ mod tests {
         line.join(2);
         assert_eq!(line.pause(&2, start), Some(SLEEP_MAX));
         assert_eq!(line.pause(&1, start), None);
-        assert_eq!(line.begin(&1, start, Class::Usual), Some(&2));
-        assert_eq!(line.pause(&2, start), Some(SLICE * 2));
+        assert_eq!(line.begin(&1, start), Some(&2));
+        assert_eq!(line.pause(&2, start), Some(DEPOSIT * 2));
     }
 }

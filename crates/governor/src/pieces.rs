@@ -1,4 +1,4 @@
-//! Goes through many bytes in pieces, and gives way between them.
+//! A paced reader and writer.
 
 use std::fs::File;
 use std::io::{self, Read, Write as _};
@@ -6,13 +6,8 @@ use std::io::{self, Read, Write as _};
 use crate::unsynced::Unsynced;
 use crate::work::give_way;
 
-/// So many bytes are hashed, compressed or copied in about a tenth of a millisecond.
+/// So many bytes are copied in about a tenth of a millisecond.
 pub const PIECE_BYTES: usize = 64 << 10;
-
-/// The bytes in pieces. Background work may pause before each.
-pub fn pieces(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
-    bytes.chunks(PIECE_BYTES).inspect(|_| give_way())
-}
 
 /// Reads `length` bytes, or fewer if there are no more. Background work may pause in between.
 pub fn read_in_pieces(mut reader: impl Read, length: usize) -> io::Result<Vec<u8>> {
@@ -30,7 +25,8 @@ pub fn read_in_pieces(mut reader: impl Read, length: usize) -> io::Result<Vec<u8
 /// Writes to a file. Background work may pause in between, and syncs as [`Unsynced`] says.
 pub fn write_in_pieces(mut file: &File, bytes: &[u8]) -> io::Result<()> {
     let mut unsynced = Unsynced::default();
-    for piece in pieces(bytes) {
+    for piece in bytes.chunks(PIECE_BYTES) {
+        give_way();
         file.write_all(piece)?;
         if unsynced.add(piece.len()) {
             file.sync_data()?;

@@ -1,18 +1,9 @@
-//! The governor's rules without threads and clocks, for the simulator, and a count of pauses for
-//! tests.
+//! Counts of pause points, for tests.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use crate::Kind;
-pub use crate::activity::Activity;
-pub use crate::class::Class;
-pub use crate::controller::{Allowed, Controller, Felt};
-pub use crate::limits::{
-    BEHIND_AFTER, BUSY_PER_SECOND, IDLE_CLASS_TIMES, MORE, PART_MORE, SHARE_BEHIND, SHARE_MIN,
-    SLEEP_MAX, SLICE, TICK, TICKS_AT_REST, TICKS_AT_WORK,
-};
-pub use crate::line::Line;
 
 thread_local! {
     pub(crate) static PLACES: Cell<usize> = const { Cell::new(0) };

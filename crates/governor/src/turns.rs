@@ -5,15 +5,13 @@
 //! A slice is paid for when it has ended, with the processor time that it took. So a step that
 //! cannot be interrupted costs a longer pause, and not more of the processors.
 
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
 use crate::awaited::Need;
-use crate::class::Class;
-use crate::controller::Allowed;
-use crate::limits::{SHARE_BEHIND, SHARE_MIN, SLEEP_MAX};
+use crate::limits::{SHARE_AWAITED_MIN, SLEEP_MAX};
 use crate::line::Line;
 
 /// What a thread does in the background.
@@ -43,32 +41,21 @@ impl Kind {
 }
 
 /// What the governor does at the moment, for metrics.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Status {
-    /// The processors that background work may use outside the idle class; all of them while there
-    /// are no commands.
+    /// The processors that background work may use; all of them while there are no commands.
     pub share: f64,
     /// The mean time for which a thread of the node waits for a processor, beside background work.
     pub wait_beside: Duration,
     /// The same while background work rests.
     pub wait_alone: Duration,
-    /// For how long partitions collect commands while background work runs.
-    pub commit_delay: Duration,
 }
 
 pub(crate) struct Turns {
     /// Whether anything is limited; read without the lock before every pause.
     is_limited: AtomicBool,
-    /// Whether background work has had too little for too long.
-    is_behind: AtomicBool,
-    /// Number of threads that work in the background.
-    active: AtomicUsize,
     used_ns: [AtomicU64; Kind::ALL.len()],
-    /// Processor time that the controller has not been told of, for each class.
-    untold_ns: [AtomicU64; 2],
     state: Mutex<State>,
-    /// Notified when there is background work after a time without, and at the end.
-    begun: Condvar,
 }
 
 /// A thread that waits for its turn.
@@ -89,10 +76,6 @@ struct State {
 }
 
 impl State {
-    fn lines(&mut self) -> [&mut Line<Waiter>; 2] {
-        [&mut self.usual, &mut self.awaited]
-    }
-
     /// The line of work that is needed so much, unless it takes no turns.
     fn line(&mut self, need: Need) -> Option<&mut Line<Waiter>> {
         match need {
@@ -110,22 +93,17 @@ impl Turns {
     pub(crate) const fn new() -> Turns {
         Turns {
             is_limited: AtomicBool::new(false),
-            is_behind: AtomicBool::new(false),
-            active: AtomicUsize::new(0),
             used_ns: [const { AtomicU64::new(0) }; Kind::ALL.len()],
-            untold_ns: [const { AtomicU64::new(0) }; 2],
             state: Mutex::new(State {
-                usual: Line::new(SHARE_MIN),
-                awaited: Line::new(SHARE_BEHIND),
+                usual: Line::new(),
+                awaited: Line::new(),
                 threads: Vec::new(),
                 status: Status {
                     share: 0.0,
                     wait_beside: Duration::ZERO,
                     wait_alone: Duration::ZERO,
-                    commit_delay: Duration::ZERO,
                 },
             }),
-            begun: Condvar::new(),
         }
     }
 
@@ -139,21 +117,6 @@ impl Turns {
         self.is_limited.load(Ordering::Relaxed)
     }
 
-    /// Whether threads should enter the idle class.
-    pub(crate) fn may_stand_back(&self) -> bool {
-        self.is_limited() && !self.is_behind.load(Ordering::Relaxed)
-    }
-
-    /// Sets whether background work has had too little for too long.
-    pub(crate) fn set_behind(&self, is_behind: bool) {
-        self.is_behind.store(is_behind, Ordering::Relaxed);
-    }
-
-    /// Whether any thread works in the background.
-    pub(crate) fn is_active(&self) -> bool {
-        self.active.load(Ordering::Relaxed) > 0
-    }
-
     /// The system's numbers of the background threads.
     pub(crate) fn threads(&self) -> Vec<String> {
         self.lock().threads.clone()
@@ -162,73 +125,40 @@ impl Turns {
     /// A thread begins to work in the background.
     pub(crate) fn enter(&self, thread: Option<&String>) {
         self.lock().threads.extend(thread.cloned());
-        if self.active.fetch_add(1, Ordering::Relaxed) == 0 {
-            self.begun.notify_all();
-        }
     }
 
     /// A thread has done its work.
     pub(crate) fn leave(&self, thread: Option<&String>) {
-        self.active.fetch_sub(1, Ordering::Relaxed);
         self.lock().threads.retain(|one| Some(one) != thread);
     }
 
     /// Sets what metrics show.
     pub(crate) fn show(&self, status: Status) {
+        self.lock().status = status;
+    }
+
+    /// Sets the share of background work, in CPUs; `None` for no limit.
+    pub(crate) fn limit(&self, share: Option<f64>) {
         let mut state = self.lock();
-        state.status = status;
+        self.is_limited.store(share.is_some(), Ordering::Relaxed);
+        state.usual.limit(share);
         state
-            .lines()
-            .into_iter()
-            .for_each(|line| line.set_usual(status.share));
-    }
-
-    /// Waits for some time, or until background work begins or the governor is stopped.
-    pub(crate) fn pause(&self, time: Duration, is_stopped: &AtomicBool) {
-        let state = self.lock();
-        if is_stopped.load(Ordering::Relaxed) {
-            return;
+            .awaited
+            .limit(share.map(|share| share.max(SHARE_AWAITED_MIN)));
+        if share.is_none() {
+            let waiting = state.usual.waiting().chain(state.awaited.waiting());
+            waiting.for_each(|waiter| waiter.0.unpark());
         }
-        let waited = self.begun.wait_timeout(state, time);
-        drop(waited.unwrap_or_else(PoisonError::into_inner));
-    }
-
-    /// Ends a [`Turns::pause`], after the governor was stopped.
-    pub(crate) fn wake(&self) {
-        // Who looks whether it is stopped waits before the lock is free again.
-        drop(self.lock());
-        self.begun.notify_all();
-    }
-
-    /// Sets what is allowed from now on.
-    pub(crate) fn allow(&self, allowed: Allowed) {
-        let mut state = self.lock();
-        let is_limited = allowed != Allowed::Everything;
-        self.is_limited.store(is_limited, Ordering::Relaxed);
-        let woken = if is_limited { 1 } else { usize::MAX };
-        for line in state.lines() {
-            if line.allow(allowed) {
-                let waiting = line.waiting().take(woken);
-                waiting.for_each(|waiter| waiter.0.unpark());
-            }
-        }
-    }
-
-    /// The processor time of all background work in a class since the last call.
-    pub(crate) fn take_used(&self, class: Class) -> Duration {
-        Duration::from_nanos(self.untold_ns[class as usize].swap(0, Ordering::Relaxed))
     }
 
     /// Counts the processor time of a slice that was begun with this need, and lets the others of
     /// the node have theirs.
     pub(crate) fn pay(&self, kind: Kind, need: Need, used: Duration) {
-        let (class, used_ns) = (Class::own(), used.as_nanos() as u64);
-        self.used_ns[kind as usize].fetch_add(used_ns, Ordering::Relaxed);
-        self.untold_ns[class as usize].fetch_add(used_ns, Ordering::Relaxed);
+        self.used_ns[kind as usize].fetch_add(used.as_nanos() as u64, Ordering::Relaxed);
         if self.is_limited()
             && let Some(line) = self.lock().line(need)
         {
-            line.pay(used, class);
+            line.pay(used);
         }
     }
 
@@ -257,7 +187,7 @@ impl Turns {
             };
             let next = match line.pause(&own, now) {
                 _ if !stays => line.leave(&own),
-                None => line.begin(&own, now, Class::own()),
+                None => line.begin(&own, now),
                 Some(pause) => {
                     drop(state);
                     thread::park_timeout(pause.min(SLEEP_MAX));

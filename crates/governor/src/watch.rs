@@ -1,17 +1,14 @@
-//! The thread that measures what commands feel, and sets what background work may do.
+//! The thread that limits background work while there are commands.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle, available_parallelism};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use crate::activity::{Activity, Commands};
-use crate::class::Class;
-use crate::commit_delay;
-use crate::controller::{Allowed, Controller, Felt};
 use crate::felt::Threads;
-use crate::limits::{TICK, TICK_AT_REST};
+use crate::limits::{BUSY_WITHIN, SHARE_MIN, SHARE_PER_CPU};
 use crate::turns::{Status, TURNS};
 
 /// Asks a node for its commands.
@@ -70,7 +67,7 @@ impl Drop for Governed {
         drop(nodes);
         if let Some((stop, thread)) = thread {
             stop.store(true, Ordering::Relaxed);
-            TURNS.wake();
+            thread.thread().unpark();
             // After a panic, the log has its message, and nothing is limited any more.
             let _ = thread.join();
         }
@@ -89,69 +86,36 @@ struct Lift;
 
 impl Drop for Lift {
     fn drop(&mut self) {
-        allow(Allowed::Everything, Duration::ZERO);
+        TURNS.limit(None);
     }
-}
-
-/// Commits are delayed only while background work has a share.
-fn allow(allowed: Allowed, commit_delay: Duration) {
-    TURNS.allow(allowed);
-    commit_delay::set(match allowed {
-        Allowed::Share(_) => commit_delay,
-        Allowed::Everything | Allowed::Nothing => Duration::ZERO,
-    });
 }
 
 fn watch(is_stopped: &AtomicBool) {
     let _lift = Lift;
-    let processors = available_parallelism().map_or(1, usize::from);
-    let mut controller = Controller::new(processors);
+    // This respects the CPU quota of a container.
+    let cpus = available_parallelism().map_or(1, usize::from) as f64;
+    let share = (cpus * SHARE_PER_CPU).max(SHARE_MIN);
     let mut threads = Threads::default();
     let mut activity = Activity::new(Instant::now());
+    let mut status = Status::default();
     while !is_stopped.load(Ordering::Relaxed) {
-        let used = [Class::Usual, Class::Idle].map(|class| (TURNS.take_used(class), class));
         let is_busy = activity.look(Instant::now(), commands);
-        let is_active = TURNS.is_active();
-        let (commands, took_ns) = commit_delay::take_commands();
-        let mut commit_delay = Duration::ZERO;
-        let allowed = if is_active {
-            let felt = is_busy.then(|| threads.felt(&TURNS.threads())).flatten();
-            let felt = felt.map(|felt| Felt {
-                commands,
-                took_ns,
-                ..felt
-            });
-            for (time, class) in used {
-                controller.used(time, class);
+        TURNS.limit(is_busy.then_some(share));
+        if is_busy {
+            let background = TURNS.threads();
+            let wait = threads.mean_wait(&background);
+            match background.is_empty() {
+                true => status.wait_alone = wait,
+                false => status.wait_beside = wait,
             }
-            commit_delay = controller.commit_delay();
-            controller.tick(felt, is_busy)
-        } else if is_busy {
-            // What begins next finds what the break has left of the share.
-            Allowed::Share(controller.share())
+            status.share = share;
         } else {
-            Allowed::Everything
-        };
-        allow(allowed, commit_delay);
-        TURNS.set_behind(controller.is_behind());
-        let (beside, alone) = controller.waits();
-        let wait = |nanoseconds: f64| Duration::from_nanos(nanoseconds as u64);
-        TURNS.show(Status {
-            share: match is_busy {
-                true => controller.share(),
-                false => processors as f64,
-            },
-            wait_beside: wait(beside),
-            wait_alone: wait(alone),
-            commit_delay,
-        });
-        if is_active {
-            // Work that begins meanwhile must not shorten this: the controller counts ticks as time.
-            thread::sleep(TICK);
-        } else {
-            let paused = Instant::now();
-            TURNS.pause(TICK_AT_REST, is_stopped);
-            controller.had_break(paused.elapsed());
+            status = Status {
+                share: cpus,
+                ..Status::default()
+            };
         }
+        TURNS.show(status);
+        thread::park_timeout(BUSY_WITHIN);
     }
 }

@@ -2,15 +2,12 @@
 
 use std::cell::{Cell, RefCell};
 use std::marker::PhantomData;
-use std::panic::resume_unwind;
 use std::sync::Arc;
-use std::thread;
 use std::time::{Duration, Instant};
 
 use rustix::time::{ClockId, clock_gettime};
 
 use crate::awaited::{Awaited, Need};
-use crate::class::{Class, stand_back};
 use crate::felt::own_thread;
 use crate::limits::SLICE;
 use crate::turns::{Kind, TURNS};
@@ -94,30 +91,6 @@ pub fn take_turn(kind: Kind, cost: Duration) {
     if let Some(slice) = SLICE_OF_THREAD.take() {
         slice.pay_with(cost);
     }
-}
-
-/// Runs a step of some milliseconds, which starts no threads. If this thread works for a backup that
-/// nobody waits for, and there are commands, a thread of the idle class does the step.
-pub fn step_aside<T: Send>(step: impl FnOnce() -> T + Send) -> T {
-    let is_backup = |slice: &Slice| slice.kind == Kind::Backup && slice.need == Need::None;
-    let is_worth_it = Class::own() == Class::Usual && TURNS.may_stand_back();
-    if !is_worth_it || !SLICE_OF_THREAD.get().as_ref().is_some_and(is_backup) {
-        return step();
-    }
-    let mut step = Some(step);
-    let done = thread::scope(|scope| {
-        let thread = thread::Builder::new().name("backup".to_owned());
-        let thread = thread.spawn_scoped(scope, || {
-            stand_back();
-            let _work = work(Kind::Backup);
-            step.take().map(|step| step())
-        });
-        let joined = thread.ok()?.join();
-        joined.unwrap_or_else(|panic| resume_unwind(panic))
-    });
-    // If no thread can be started, this one does the step.
-    done.or_else(|| step.map(|step| step()))
-        .expect("the step was done, or is still there")
 }
 
 fn begin(kind: Kind, awaited: Option<Arc<Awaited>>) -> Work {

@@ -67,13 +67,7 @@ impl Index {
     /// Says that a search waits for the newest records, until the result is dropped. If the index is
     /// writing its rows to a file, which comes first, it no longer pauses for commands.
     pub fn hurry(&self) -> Hurry {
-        self.shared.pace.hurry()
-    }
-
-    /// Says that somebody follows what changes, so that the index does not stay behind for more than
-    /// a second.
-    pub fn watched(&self) {
-        self.shared.pace.watched();
+        self.shared.flush_awaited.hurry()
     }
 
     /// Numbers for metrics.

@@ -13,7 +13,6 @@ pub mod limits;
 mod manifest;
 mod memory;
 mod merge;
-mod pace;
 mod part;
 mod pinned;
 mod progress;

@@ -7,21 +7,9 @@ use std::time::Duration;
 /// partition, so that most instances begin and end within.
 pub const MEMORY_BYTES: usize = 32 << 20;
 
-/// How long a flush gives way to commands once it is awaited. The index takes no records meanwhile,
+/// How long a flush gives way to commands. The index takes no records meanwhile,
 /// and the console shows changes within two seconds.
 pub const FLUSH_PATIENCE: Duration = Duration::from_secs(1);
-
-/// If nobody looks at an index, its flush is not awaited at first: for this part of the time by which
-/// its rows took longer to come than [`LEISURE_AFTER`]. At 1,000 instances a second, that is enough
-/// to write them with the least share of background work.
-pub const LEISURE_PART: u32 = 4;
-/// An index that fills sooner has no time to lose.
-pub const LEISURE_AFTER: Duration = Duration::from_secs(8);
-/// The longest such time. The next search has to wait for the records that come meanwhile.
-pub const LEISURE_MAX: Duration = Duration::from_secs(8);
-
-/// Who has looked at an index is expected to look again within this time.
-pub const WATCHED_FOR: Duration = Duration::from_secs(15);
 
 /// Bytes of decoded blocks in memory: those of the newest rows, and the dictionaries of all parts.
 pub const CACHE_BYTES: usize = 32 << 20;

@@ -12,13 +12,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use skep_exporter::Mark;
+use skep_governor::{Awaited, work_for};
 use skep_protocol::Position;
 use skep_query::Entity;
 
 use crate::flush::write_part;
+use crate::limits::FLUSH_PATIENCE;
 use crate::manifest::{self, ListedPart, Manifest};
 use crate::merge::merge;
-use crate::pace::Pace;
 use crate::part::{Cache, Part};
 use crate::pinned::part_name;
 use crate::progress::Progress;
@@ -42,7 +43,7 @@ pub struct Shared {
     /// Wakes who merges.
     pub bell: Bell,
     /// How much time a flush may take.
-    pub pace: Pace,
+    pub flush_awaited: Arc<Awaited>,
     state: Mutex<State>,
 }
 
@@ -116,7 +117,7 @@ impl Storage {
                 progress: Progress::default(),
                 is_closed: AtomicBool::new(false),
                 bell: Bell::default(),
-                pace: Pace::default(),
+                flush_awaited: Arc::default(),
                 state: Mutex::default(),
             }),
             generation: 0,
@@ -198,11 +199,9 @@ impl Storage {
         Ok((manifest, rows))
     }
 
-    /// Notes that all records up to this position are in the rows. After a flush in the background,
-    /// this may pause for commands.
+    /// Notes that all records up to this position are in the rows.
     pub fn reached(&mut self, position: Position) {
         self.shared.progress.set(position);
-        self.shared.pace.reached(position);
     }
 
     /// Changes rows.
@@ -254,7 +253,9 @@ impl Storage {
     /// The same as background work, which gives way to commands for a moment.
     pub fn flush_in_background(&mut self) -> Result<Mark, IndexError> {
         let shared = Arc::clone(&self.shared);
-        (shared.pace).flush(shared.progress.reached(), || self.flush())
+        let _waiting = shared.flush_awaited.within(FLUSH_PATIENCE);
+        let _work = work_for(skep_governor::Kind::Index, &shared.flush_awaited);
+        self.flush()
     }
 
     const fn mark(&self) -> Mark {

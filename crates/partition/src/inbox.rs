@@ -1,8 +1,8 @@
 //! A replica's event queue: bounded for clients, unbounded for answers that the replica itself has
 //! asked for.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use skep_protocol::{CheckpointId, Command, Envelope, Intent, RequestId};
@@ -89,15 +89,6 @@ struct Shared {
     commands: AtomicUsize,
     disk_full: AtomicBool,
     closed: AtomicBool,
-    /// During a commit delay, the commands that wait for its end.
-    held: Mutex<Option<Vec<Event>>>,
-}
-
-impl Shared {
-    fn held(&self) -> MutexGuard<'_, Option<Vec<Event>>> {
-        // Every change leaves the list valid.
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 /// Sends events to a replica. Clones share the queue.
@@ -123,7 +114,6 @@ pub fn inbox(limits: FlowControl) -> (Inbox, Receiver) {
         commands: AtomicUsize::new(0),
         disk_full: AtomicBool::new(false),
         closed: AtomicBool::new(false),
-        held: Mutex::new(None),
     });
     (
         Inbox {
@@ -176,14 +166,6 @@ impl Inbox {
 
     /// Queues an event that counts as a waiting command.
     fn send_counted(&self, event: Event) -> Result<(), Refusal> {
-        if let Some(held) = &mut *self.shared.held() {
-            held.push(event);
-            // Held commands count as waiting, and a delay must not get any refused.
-            if self.waiting() * 2 >= self.shared.limits.waiting_max as usize {
-                queue_all(&self.shared.events, held);
-            }
-            return Ok(());
-        }
         if self.shared.events.push(event, Urgency::Urgent) {
             return Ok(());
         }
@@ -238,16 +220,6 @@ impl ConsensusEvents for Inbox {
     }
 }
 
-/// Queues commands that were held. Returns whether there were any.
-fn queue_all(events: &EventQueue<Event>, held: &mut Vec<Event>) -> bool {
-    let has_any = !held.is_empty();
-    for event in held.drain(..) {
-        let sent = events.push(event, Urgency::Urgent);
-        assert!(sent, "an inbox without a receiver holds nothing");
-    }
-    has_any
-}
-
 /// Accepts commands that free resources even above the limits, as Zeebe does. Refusing them would
 /// lead to more records, not fewer: a job that cannot be completed times out and is worked on
 /// again. Their records still count towards the write rate.
@@ -276,25 +248,6 @@ impl Receiver {
         self.shared.events.pop_within(wait, Urgency::Urgent)
     }
 
-    /// From now on, clients' commands arrive only when they are released.
-    pub(crate) fn hold(&self) {
-        self.shared.held().get_or_insert_default();
-    }
-
-    /// Lets the commands arrive that are held. Returns whether there were any.
-    pub(crate) fn release(&self) -> bool {
-        let mut held = self.shared.held();
-        held.as_mut()
-            .is_some_and(|held| queue_all(&self.shared.events, held))
-    }
-
-    /// Lets the commands arrive that are held, and later ones at once.
-    pub(crate) fn stop_holding(&self) {
-        // The lock is kept meanwhile, so that no later command overtakes them.
-        let mut held = self.shared.held();
-        queue_all(&self.shared.events, &mut held.take().unwrap_or_default());
-    }
-
     /// Notes that a client command has left the replica's queue.
     pub fn command_taken(&self) {
         self.shared.commands.fetch_sub(1, Ordering::Relaxed);
@@ -312,7 +265,6 @@ impl Receiver {
     /// Refuses all further events.
     pub fn close(&self) {
         self.shared.closed.store(true, Ordering::Release);
-        self.stop_holding();
     }
 }
 

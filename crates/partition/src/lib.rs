@@ -28,7 +28,6 @@ mod backups;
 mod bookkeeping;
 mod boxed;
 mod clock;
-mod commit_delay;
 pub mod consensus;
 mod crash_marker;
 mod cuts;

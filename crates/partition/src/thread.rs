@@ -4,10 +4,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use skep_governor::commit_delay_ends;
 use tracing::{error, info};
 
-use crate::commit_delay::CommitDelay;
 use crate::leader::Leadership;
 use crate::limits::APPLY_DEFERRED_MAX;
 use crate::process::panic_text;
@@ -80,23 +78,18 @@ fn run<C: Consensus, E: Effects>(
         began: Instant::now(),
     };
     replica.go_by_clock();
-    let mut delay = CommitDelay::default();
     let mut is_busy = false;
     loop {
         let wait = replica.wake_in().map_or(IDLE_WAIT, |millis| {
             Duration::from_millis(millis.max(0) as u64).min(IDLE_WAIT)
         });
-        let wait = wait.min(delay.left(Instant::now()));
-        let first = match replica.leadership {
+        let mut next = match replica.leadership {
             Leadership::Follower if is_busy => {
                 receiver.next_deferring(wait.min(APPLY_DEFERRED_MAX))
             }
             _ => receiver.next_within(wait),
         };
-        is_busy = first.is_some();
-        let woken = Instant::now();
-        delay.end_if_over(receiver, woken, commit_delay_ends(woken));
-        let mut next = first.or_else(|| receiver.try_next());
+        is_busy = next.is_some();
         let now = clocks.read();
         for _ in 0..EVENTS_PER_RUN {
             match next {
@@ -116,9 +109,6 @@ fn run<C: Consensus, E: Effects>(
         let taken = replica.take_commands_taken();
         for _ in 0..taken {
             receiver.command_taken();
-        }
-        if taken > 0 {
-            delay.begin(receiver, commit_delay_ends(woken));
         }
         receiver.wrote(replica.take_records_written());
     }

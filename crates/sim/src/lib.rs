@@ -33,7 +33,6 @@ mod lives;
 mod losses;
 mod members;
 mod moments;
-mod pacing;
 mod panics;
 mod processes;
 mod random;
@@ -48,7 +47,6 @@ mod violation;
 mod world;
 
 pub use in_place::restore_in_place;
-pub use pacing::pace;
 pub use run::{Found, Report, run};
 pub use settings::{ClusterRates, ClusterSettings, JournalSettings, Plant, Rates, Settings};
 pub use violation::Violation;

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use clap::{Args, Parser, Subcommand};
 use skep_sim::histories::{BUGS, History};
-use skep_sim::{Plant, Report, Settings, describe, fresh_seed, pace, run};
+use skep_sim::{Plant, Report, Settings, describe, fresh_seed, run};
 
 /// Number of seeds after which a long run prints its progress.
 const PROGRESS_SEEDS: u64 = 200;
@@ -40,10 +40,6 @@ struct Arguments {
     /// Let activations wait at the nodes
     #[arg(long)]
     waiters: bool,
-
-    /// Simulate the pacing of background work instead of a cluster
-    #[arg(long, conflicts_with_all = ["cluster", "hours"])]
-    pacing: bool,
 
     /// Switch on a planted bug, which the simulation must find
     #[arg(long, value_enum)]
@@ -128,9 +124,6 @@ fn main() -> ExitCode {
     let first = arguments.seed.unwrap_or_else(fresh_seed);
     println!("seeds from {first} on");
     let begin = Instant::now();
-    if arguments.pacing {
-        return pace_all(&arguments, first);
-    }
     let mut total = Report::default();
     let mut seeds = 0;
     let goal_ms = arguments.hours.map(|hours| (hours * 3_600_000.0) as i64);
@@ -172,20 +165,6 @@ fn main() -> ExitCode {
         }
     }
     summary(&total, seeds, begin);
-    ExitCode::SUCCESS
-}
-
-/// Simulates the governor with each seed.
-fn pace_all(arguments: &Arguments, first: u64) -> ExitCode {
-    for seed in (0..arguments.seeds).map(|number| first.wrapping_add(number)) {
-        if let Err(violation) = pace(seed, arguments.plant) {
-            println!(
-                "{violation}\n\nreplay: cargo run --release -p skep-sim -- --pacing --seed {seed}"
-            );
-            return ExitCode::FAILURE;
-        }
-    }
-    println!("{} seeds found nothing", arguments.seeds);
     ExitCode::SUCCESS
 }
 

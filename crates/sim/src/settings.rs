@@ -49,33 +49,6 @@ pub enum Plant {
     DecisionLate,
     /// Cluster variables get another value on the way to other partitions.
     VariableChanged,
-    /// Background work goes on while the governor measures what commands feel without it. This and
-    /// the next eleven bugs are found by [`crate::pace`].
-    PaceRestless,
-    /// Background work waits until there are no commands.
-    PaceYields,
-    /// Work that others wait for takes turns with all other background work.
-    PaceOneLine,
-    /// Background work never counts as behind, however long it has gone on.
-    PaceAgeless,
-    /// A share grows although it was not used.
-    PaceUnusedGrows,
-    /// After a long break, work begins with the share of the work before.
-    PaceRemembers,
-    /// Work that is behind still enters the idle class.
-    PaceIdleForGood,
-    /// Work outside the idle class pays as little as that in it.
-    PaceCheap,
-    /// Commands count as absent while they wait for the disk.
-    PaceStallIsRest,
-    /// Commits are not delayed, although a backup gets no processor.
-    DelayNever,
-    /// Commits are delayed while the governor measures how long commands take without that.
-    DelayRestless,
-    /// Commits are delayed although it is not commands that use up the processors.
-    DelayAnywhere,
-    /// Commits are delayed for work outside the idle class too.
-    DelayForAll,
     /// Members vote before their vote is durable. This and the following bugs need the real
     /// consensus.
     VoteUnsynced,
@@ -122,7 +95,7 @@ impl Plant {
     }
 
     /// All planted bugs.
-    pub const ALL: [Plant; 44] = [
+    pub const ALL: [Plant; 31] = [
         Plant::FenceOff,
         Plant::SyncOff,
         Plant::ManifestFirst,
@@ -144,19 +117,6 @@ impl Plant {
         Plant::PromiseForgotten,
         Plant::DecisionLate,
         Plant::VariableChanged,
-        Plant::PaceRestless,
-        Plant::PaceYields,
-        Plant::PaceOneLine,
-        Plant::PaceAgeless,
-        Plant::PaceUnusedGrows,
-        Plant::PaceRemembers,
-        Plant::PaceIdleForGood,
-        Plant::PaceCheap,
-        Plant::PaceStallIsRest,
-        Plant::DelayNever,
-        Plant::DelayRestless,
-        Plant::DelayAnywhere,
-        Plant::DelayForAll,
         Plant::VoteUnsynced,
         Plant::AppendUnsynced,
         Plant::LeaseIgnored,
@@ -193,19 +153,6 @@ impl Plant {
             Plant::PromiseForgotten => "promise-forgotten",
             Plant::DecisionLate => "decision-late",
             Plant::VariableChanged => "variable-changed",
-            Plant::PaceRestless => "pace-restless",
-            Plant::PaceYields => "pace-yields",
-            Plant::PaceOneLine => "pace-one-line",
-            Plant::PaceAgeless => "pace-ageless",
-            Plant::PaceUnusedGrows => "pace-unused-grows",
-            Plant::PaceRemembers => "pace-remembers",
-            Plant::PaceIdleForGood => "pace-idle-for-good",
-            Plant::PaceCheap => "pace-cheap",
-            Plant::PaceStallIsRest => "pace-stall-is-rest",
-            Plant::DelayNever => "pace-delay-never",
-            Plant::DelayRestless => "pace-delay-restless",
-            Plant::DelayAnywhere => "pace-delay-anywhere",
-            Plant::DelayForAll => "pace-delay-for-all",
             Plant::VoteUnsynced => "vote-unsynced",
             Plant::AppendUnsynced => "append-unsynced",
             Plant::LeaseIgnored => "lease-ignored",

@@ -5,7 +5,6 @@
 //! bytes, the value. The shared part is always the longest possible, so that equal pairs encode equally.
 
 use bytes::Bytes;
-use skep_governor::{PIECE_BYTES, pieces};
 
 use super::{ChunkHash, ChunkInfo};
 use crate::limits::{PAIR_BYTES_MAX, RAW_BYTES_MAX};
@@ -91,13 +90,7 @@ impl ChunkBuilder {
             write_varint(&mut self.encoding, number as u64);
         }
         self.encoding.extend_from_slice(&key[shared..]);
-        match value.len() > PIECE_BYTES {
-            true => {
-                self.encoding.reserve(value.len());
-                pieces(value).for_each(|piece| self.encoding.extend_from_slice(piece));
-            }
-            false => self.encoding.extend_from_slice(value),
-        }
+        self.encoding.extend_from_slice(value);
         self.last_key.truncate(shared);
         self.last_key.extend_from_slice(&key[shared..]);
         self.pairs += 1;

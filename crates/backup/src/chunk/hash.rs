@@ -3,7 +3,6 @@
 use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use skep_governor::pieces;
 
 use super::ChunkInfo;
 
@@ -39,11 +38,7 @@ impl RootHasher {
 impl ChunkHash {
     /// The hash of this encoding.
     pub fn of(encoding: &[u8]) -> Self {
-        let mut hasher = blake3::Hasher::new();
-        for piece in pieces(encoding) {
-            hasher.update(piece);
-        }
-        Self(*hasher.finalize().as_bytes())
+        Self(*blake3::hash(encoding).as_bytes())
     }
 
     /// The hash with these bytes.

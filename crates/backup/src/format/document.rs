@@ -13,7 +13,6 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use skep_blob::{BlobError, BlobErrorKind, BlobStore};
-use skep_governor::{PIECE_BYTES, step_aside};
 
 use crate::error::BackupError;
 use crate::limits::MANIFEST_BYTES_MAX;
@@ -147,11 +146,7 @@ pub(crate) async fn read<T: DeserializeOwned + Send>(
             Err(DocumentError::Damaged("it is longer than any manifest can be".to_owned()).at(path))
         }
         Ok(bytes) => {
-            let body = match bytes.len() > PIECE_BYTES {
-                true => step_aside(|| decode(format, &bytes)),
-                false => decode(format, &bytes),
-            };
-            let body = body.map_err(|e| e.at(path))?;
+            let body = decode(format, &bytes).map_err(|e| e.at(path))?;
             Ok(Some((body, bytes)))
         }
     }

@@ -7,15 +7,11 @@
 //! up to the next dirty chunk.
 
 use bytes::Bytes;
-use skep_governor::step_aside;
 
 use crate::chunk::{ChunkBuilder, ChunkInfo, Cutter, EncodedChunk};
 use crate::content::{Content, ContentError, Visit};
 use crate::limits::PAIR_BYTES_MAX;
 use crate::upload::dirty::DirtyChunks;
-
-/// Chunks that are read in one go, by a thread that may be in the idle class for good.
-const STRETCH_CHUNKS: usize = 4;
 
 /// Takes each chunk, and says whether the next one is wanted.
 pub type Emit<'a> = dyn FnMut(PlannedChunk) -> Visit + Send + 'a;
@@ -126,8 +122,6 @@ struct ReadRun {
     visit: Visit,
     /// The clean slot to continue with; the number of slots at the end of the content.
     next_slot: usize,
-    /// The first key of the next chunk, if the run goes on there.
-    rest: Option<Vec<u8>>,
 }
 
 /// Reads from the start of a dirty slot (or of the content) to the next clean one (or to the end).
@@ -138,34 +132,12 @@ fn read_run(
     stats: &mut PlanStats,
 ) -> Result<ReadRun, ContentError> {
     let from = dirty.map_or(&[][..], |(dirty, slot)| dirty.index().begin(slot));
-    let mut from = from.to_vec();
     let mut candidate = dirty.map_or(0, |(_, slot)| slot + 1);
-    loop {
-        let start = (&from[..], &mut candidate);
-        let mut run = step_aside(|| read_stretch(content, dirty, start, emit, stats))?;
-        match run.rest.take() {
-            Some(rest) => from = rest,
-            None => return Ok(run),
-        }
-    }
-}
-
-/// Reads some chunks of a run. They begin at `from`, and `candidate` is the first slot at which the
-/// run may end.
-fn read_stretch(
-    content: &dyn Content,
-    dirty: Option<(&DirtyChunks, usize)>,
-    (from, candidate): (&[u8], &mut usize),
-    emit: &mut Emit<'_>,
-    stats: &mut PlanStats,
-) -> Result<ReadRun, ContentError> {
     let slots = dirty.map_or(0, |(dirty, _)| dirty.index().chunks().len());
-    let mut left = STRETCH_CHUNKS;
     let (mut cutter, mut builder) = (Cutter::default(), ChunkBuilder::default());
     let mut run = ReadRun {
         visit: Visit::Continue,
         next_slot: slots,
-        rest: None,
     };
     let mut too_long = None;
     content.scan(from, &mut |key, value| {
@@ -178,13 +150,8 @@ fn read_stretch(
             if run.visit == Visit::Stop {
                 return Visit::Stop;
             }
-            if dirty.is_some_and(|(dirty, _)| begins_clean_slot(dirty, candidate, key)) {
-                run.next_slot = *candidate;
-                return Visit::Stop;
-            }
-            left -= 1;
-            if left == 0 {
-                run.rest = Some(key.to_vec());
+            if dirty.is_some_and(|(dirty, _)| begins_clean_slot(dirty, &mut candidate, key)) {
+                run.next_slot = candidate;
                 return Visit::Stop;
             }
         }

@@ -29,28 +29,27 @@ struct Meanwhile {
 pub(crate) struct BackgroundMetrics {
     share: Seconds,
     waits: Family<Meanwhile, Seconds>,
-    commit_delay: Seconds,
     used: Family<OfWork, Counter<f64, AtomicU64>>,
 }
 
 impl BackgroundMetrics {
     /// Registers the metrics.
     pub fn register(registry: &mut Registry) -> BackgroundMetrics {
+        let _: Seconds = register(
+            registry,
+            "skep_commit_delay_seconds",
+            "Always 0: commits are not delayed",
+        );
         BackgroundMetrics {
             share: register(
                 registry,
                 "skep_background_processors",
-                "Processors that background work may use outside the idle class; all while there are no commands",
+                "Processors that background work may use; all while there are no commands",
             ),
             waits: register(
                 registry,
                 "skep_processor_wait_seconds",
                 "Mean time that a thread waits for a processor while background work runs or rests",
-            ),
-            commit_delay: register(
-                registry,
-                "skep_commit_delay_seconds",
-                "Time for which partitions collect commands, so that a backup gets a processor",
             ),
             used: register(
                 registry,
@@ -64,7 +63,6 @@ impl BackgroundMetrics {
     pub fn set(&self) {
         let status = status();
         self.share.set(status.share);
-        self.commit_delay.set(status.commit_delay.as_secs_f64());
         let waits = [("runs", status.wait_beside), ("rests", status.wait_alone)];
         for (background, wait) in waits {
             let wait = wait.as_secs_f64();

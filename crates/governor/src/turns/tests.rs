@@ -6,6 +6,13 @@ use std::sync::Arc;
 
 use super::*;
 
+/// Uses the share of ordinary work for hours to come.
+fn use_up(turns: &Turns) {
+    turns.limit(Some(0.5));
+    turns.wait(&|| Need::None);
+    turns.pay(Kind::Backup, Need::None, Duration::from_secs(3_600));
+}
+
 #[test]
 fn processor_time_is_counted_by_kind() {
     let turns = Turns::new();
@@ -16,7 +23,7 @@ fn processor_time_is_counted_by_kind() {
 #[test]
 fn urgent_work_does_not_wait() {
     let turns = Turns::new();
-    turns.allow(Allowed::Nothing);
+    use_up(&turns);
     turns.wait(&|| Need::Urgent);
     assert!(turns.lock().usual.waiting().next().is_none());
 }
@@ -24,7 +31,7 @@ fn urgent_work_does_not_wait() {
 #[test]
 fn all_threads_get_their_turns() {
     let turns = Arc::new(Turns::new());
-    turns.allow(Allowed::Share(0.5));
+    turns.limit(Some(0.5));
     let threads = (0..8).map(|_| {
         let turns = Arc::clone(&turns);
         thread::spawn(move || (0..20).for_each(|_| _ = turns.wait(&|| Need::None)))
@@ -38,13 +45,13 @@ fn all_threads_get_their_turns() {
 #[test]
 fn all_go_on_when_nothing_is_limited_any_more() {
     let turns = Arc::new(Turns::new());
-    turns.allow(Allowed::Nothing);
+    use_up(&turns);
     let theirs = Arc::clone(&turns);
     let waiting = thread::spawn(move || theirs.wait(&|| Need::None));
     while turns.lock().usual.waiting().next().is_none() {
         thread::yield_now();
     }
-    turns.allow(Allowed::Everything);
+    turns.limit(None);
     waiting.join().unwrap();
 }
 
@@ -60,7 +67,7 @@ fn is_in_debt(turns: &Turns, need: Need) -> bool {
 fn work_waits_only_for_what_its_own_line_has_used() {
     for need in [Need::None, Need::Awaited, Need::Urgent] {
         let turns = Turns::new();
-        turns.allow(Allowed::Share(0.5));
+        turns.limit(Some(0.5));
         for line in [Need::None, Need::Awaited] {
             turns.wait(&|| line);
         }
@@ -74,9 +81,7 @@ fn work_waits_only_for_what_its_own_line_has_used() {
 #[test]
 fn work_changes_its_line_when_somebody_begins_to_wait_for_it() {
     let (turns, need) = (Turns::new(), Mutex::new(Need::None));
-    turns.allow(Allowed::Share(0.5));
-    turns.wait(&|| Need::None);
-    turns.pay(Kind::Backup, Need::None, Duration::from_secs(3_600));
+    use_up(&turns);
     thread::scope(|scope| {
         let waiting = scope.spawn(|| turns.wait(&|| *need.lock().unwrap()));
         while turns.lock().usual.waiting().next().is_none() {
