@@ -176,6 +176,7 @@ fn event(key: Key, intent: impl Into<Intent>, value: impl Into<RecordValue>) -> 
         source_position: Position::NONE,
         operation_reference: OperationReference::NONE,
         actor: None,
+        tenant: skep_protocol::Tenant::default(),
         rejection: None,
         value: value.into(),
     }

@@ -6,9 +6,10 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use skep_protocol::access::Rights;
 use skep_protocol::{
     Actor, Command, Intent, Key, OperationReference, Position, Record, RecordType, RecordValue,
-    Rejection, RequestId, Response,
+    Rejection, RequestId, Response, Tenant,
 };
 use skep_state::{EVALUATION_BYTES_MAX, LimitExceeded, Txn};
 
@@ -82,6 +83,10 @@ pub(crate) struct Processing<'a> {
     pub operation_reference: OperationReference,
     /// Who has given the first command, if it is a client's.
     pub actor: Option<Arc<Actor>>,
+    /// The tenant in which the current command acts.
+    pub tenant: Tenant,
+    /// The rights of the client, while its own command is evaluated.
+    pub rights: Option<Arc<Rights>>,
     /// The request to answer for the current command.
     pub request: Option<RequestId>,
     /// Where the evaluated command was stored, if an earlier evaluation has left it.
@@ -113,6 +118,8 @@ impl<'a> Processing<'a> {
             source: Position::NONE,
             operation_reference: OperationReference::NONE,
             actor: None,
+            tenant: Tenant::default(),
+            rights: None,
             request: None,
             continuation: None,
         }
@@ -219,6 +226,7 @@ impl<'a> Processing<'a> {
             source_position: self.source,
             operation_reference: self.operation_reference,
             actor: self.actor.clone().filter(|_| is_direct),
+            tenant: self.tenant.clone(),
             rejection,
             value,
         });

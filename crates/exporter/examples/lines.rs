@@ -72,6 +72,7 @@ fn records() -> Vec<Record> {
         source_position: Position(1_234_567),
         operation_reference: OperationReference::NONE,
         actor: None,
+        tenant: skep_protocol::Tenant::default(),
         rejection: None,
         value,
     };

@@ -28,6 +28,7 @@ fn record(intent: Intent, value: RecordValue) -> Record {
         source_position: Position(11),
         operation_reference: OperationReference::NONE,
         actor: None,
+        tenant: skep_protocol::Tenant::default(),
         rejection: None,
         value,
     }

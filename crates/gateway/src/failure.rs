@@ -96,6 +96,7 @@ impl Failure {
                 // The same command would fail again in the same way, so this must be a code that
                 // clients do not retry.
                 RejectionType::ExceededBatchRecordSize => Code::InvalidArgument,
+                RejectionType::Forbidden => Code::PermissionDenied,
             },
             Failure::Broker(error) => match error {
                 BrokerError::PartitionLeaderMismatch { .. }

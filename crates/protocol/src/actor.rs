@@ -37,7 +37,7 @@ impl ActorKind {
 }
 
 /// The first bytes of the field: its number is 2047.
-const FIELD: [u8; 2] = [0xfa, 0x7f];
+pub(crate) const FIELD: [u8; 2] = [0xfa, 0x7f];
 
 #[derive(Clone, PartialEq, Message)]
 struct Signed {

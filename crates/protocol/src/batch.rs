@@ -348,6 +348,7 @@ mod tests {
                 source_position: Position(16),
                 operation_reference: OperationReference(70),
                 actor: None,
+                tenant: crate::Tenant::default(),
                 rejection: None,
                 value: values::Checkpoint {
                     checkpoint_id: 5,

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use crate::access::Rights;
 use crate::actor::{self, Actor};
 use crate::wire::{Reader, put_bytes, put_i64, put_varint};
 use crate::{
     CheckpointId, CutId, DecodeError, Intent, Key, OperationReference, PartitionId, RecordValue,
-    Rejection,
+    Rejection, Tenant,
 };
 
 /// A request to change the state.
@@ -20,6 +21,11 @@ pub struct Command {
     pub operation_reference: OperationReference,
     /// Who has given it; `None` if nobody knows, or if it is the engine's own.
     pub actor: Option<Arc<Actor>>,
+    /// The tenant that it acts in. A command by key acts in the tenant of its object instead.
+    pub tenant: Tenant,
+    /// The rights that the engine checks; `None` if nothing is checked. They are never stored, and
+    /// are not part of [`Command::encode`].
+    pub rights: Option<Arc<Rights>>,
     /// The parameters.
     pub value: RecordValue,
 }
@@ -32,6 +38,8 @@ impl Command {
             intent: intent.into(),
             operation_reference: OperationReference::NONE,
             actor: None,
+            tenant: Tenant::default(),
+            rights: None,
             value: value.into(),
         }
     }
@@ -50,6 +58,20 @@ impl Command {
         self
     }
 
+    /// Sets the tenant.
+    #[must_use]
+    pub fn in_tenant(mut self, tenant: Tenant) -> Command {
+        self.tenant = tenant;
+        self
+    }
+
+    /// Sets the rights that the engine checks.
+    #[must_use]
+    pub fn limited_to(mut self, rights: Option<Arc<Rights>>) -> Command {
+        self.rights = rights;
+        self
+    }
+
     /// Appends the encoded command.
     pub fn encode(&self, out: &mut Vec<u8>) {
         assert_eq!(
@@ -62,8 +84,10 @@ impl Command {
         put_i64(out, self.key.0);
         put_i64(out, self.operation_reference.0);
         let signature = actor::signature(self.actor.as_ref());
-        put_varint(out, (signature.len() + self.value.encoded_len()) as u64);
+        let head_bytes = signature.len() + self.tenant.field_bytes();
+        put_varint(out, (head_bytes + self.value.encoded_len()) as u64);
         out.extend(signature);
+        self.tenant.put_field(out);
         self.value.encode(out);
     }
 
@@ -74,12 +98,15 @@ impl Command {
         let operation_reference = OperationReference(reader.i64("operation reference")?);
         let value = reader.bytes("command value")?;
         let actor = actor::signed_by(value);
+        let tenant = Tenant::of_value(value)?;
         let value = RecordValue::decode(intent.value_type(), value)?;
         Ok(Command {
             key,
             intent,
             operation_reference,
             actor,
+            tenant,
+            rights: None,
             value,
         })
     }

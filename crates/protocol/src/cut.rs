@@ -75,6 +75,7 @@ mod tests {
             source_position: Position(16),
             operation_reference: OperationReference::NONE,
             actor: None,
+            tenant: crate::Tenant::default(),
             rejection: None,
             value: values::Message::default().into(),
         };

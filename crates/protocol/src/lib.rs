@@ -10,6 +10,7 @@
 //!
 //! **Absent on purpose**: I/O, async, time, and every other crate of the project.
 
+pub mod access;
 mod actor;
 mod batch;
 mod batch_records;
@@ -28,6 +29,7 @@ mod record;
 mod rejection;
 mod required_level;
 pub mod routing;
+mod tenant;
 mod timeline;
 mod unpacked;
 pub mod values;
@@ -49,5 +51,6 @@ pub use intent::*;
 pub use name::Name;
 pub use record::{Need, Record, RecordType};
 pub use rejection::{Rejection, RejectionType};
+pub use tenant::{InvalidTenant, Tenant};
 pub use timeline::TimelineName;
 pub use values::RecordValue;

@@ -6,6 +6,7 @@ use crate::actor::{self, Actor};
 use crate::wire::{Reader, put_i64, put_text, put_varint};
 use crate::{
     DecodeError, Intent, Key, OperationReference, Position, RecordValue, Rejection, RejectionType,
+    Tenant,
 };
 
 /// Type of a record.
@@ -60,6 +61,8 @@ pub struct Record {
     pub operation_reference: OperationReference,
     /// Who has given the command, if this is a client's command or directly follows from it.
     pub actor: Option<Arc<Actor>>,
+    /// The tenant of its entity; the default tenant if it has none.
+    pub tenant: Tenant,
     /// The reason, if this is a rejection.
     pub rejection: Option<Rejection>,
     /// The value.
@@ -95,8 +98,10 @@ impl Record {
             put_text(out, &rejection.reason);
         }
         let signature = actor::signature(self.actor.as_ref());
-        put_varint(out, (signature.len() + value_bytes) as u64);
+        let head_bytes = signature.len() + self.tenant.field_bytes();
+        put_varint(out, (head_bytes + value_bytes) as u64);
         out.extend(signature);
+        self.tenant.put_field(out);
     }
 
     /// Decodes a record.
@@ -117,6 +122,7 @@ impl Record {
             source_position: Position::NONE,
             operation_reference: OperationReference::NONE,
             actor: None,
+            tenant: Tenant::default(),
             rejection: None,
             value: RecordValue::decode(intent.value_type(), &[])?,
         })
@@ -162,6 +168,7 @@ impl Record {
         };
         let value = reader.bytes("record value")?;
         self.actor = actor::signed_by(value);
+        self.tenant = Tenant::of_value(value)?;
         Ok(value)
     }
 

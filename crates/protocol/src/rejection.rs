@@ -18,6 +18,8 @@ pub enum RejectionType {
     ProcessingError = 5,
     /// The records and writes of the command would not fit into one batch.
     ExceededBatchRecordSize = 6,
+    /// The caller lacks a permission, or names a tenant that is not its own.
+    Forbidden = 7,
 }
 
 impl RejectionType {
@@ -30,6 +32,7 @@ impl RejectionType {
             RejectionType::InvalidState => "INVALID_STATE",
             RejectionType::ProcessingError => "PROCESSING_ERROR",
             RejectionType::ExceededBatchRecordSize => "EXCEEDED_BATCH_RECORD_SIZE",
+            RejectionType::Forbidden => "FORBIDDEN",
         }
     }
 
@@ -47,6 +50,7 @@ impl RejectionType {
             4 => RejectionType::InvalidState,
             5 => RejectionType::ProcessingError,
             6 => RejectionType::ExceededBatchRecordSize,
+            7 => RejectionType::Forbidden,
             _ => return None,
         })
     }

@@ -38,6 +38,7 @@ fn log(letters: &str) -> MemoryLog {
         source_position: Position::NONE,
         operation_reference: OperationReference::NONE,
         actor: None,
+        tenant: skep_protocol::Tenant::default(),
         rejection: None,
         value: values::Message::default().into(),
     };

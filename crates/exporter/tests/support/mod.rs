@@ -101,6 +101,7 @@ fn batch(epoch: u64, sequence: u64, position: i64, records: usize) -> Bytes {
         source_position: Position::NONE,
         operation_reference: OperationReference::NONE,
         actor: None,
+        tenant: skep_protocol::Tenant::default(),
         rejection: None,
         value: Variable {
             name: "x".repeat(at % 50),

@@ -161,6 +161,7 @@ fn record(key: u64) -> Record {
         source_position: Position::NONE,
         operation_reference: OperationReference::NONE,
         actor: None,
+        tenant: skep_protocol::Tenant::default(),
         rejection: None,
         value: values::Message::default().into(),
     }
