@@ -8,7 +8,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use skep_bpmn::model;
-use skep_protocol::{Key, values};
+use skep_protocol::{Key, Name, Tenant, values};
 use skep_state::{Read, StateError};
 
 use crate::compiled::Compiled;
@@ -21,6 +21,8 @@ use crate::tables::{decisions, processes};
 pub(crate) struct Definition {
     /// Its key.
     pub key: Key,
+    /// Its tenant, and that of its instances.
+    pub tenant: Tenant,
     /// Version of its process id.
     pub version: i32,
     /// The deployment that created it.
@@ -89,6 +91,16 @@ impl Definitions {
         Ok(Some(self.processes.keep(key, definition, resource_bytes)))
     }
 
+    /// The tenant and id of the process with this key. This never compiles, so it is safe for
+    /// banned instances and after a panic.
+    pub fn tenant_and_id(&mut self, state: &dyn Read, key: Key) -> Result<Option<(Tenant, Name)>> {
+        if let Some(compiled) = self.processes.get(key) {
+            return Ok(Some((compiled.tenant.clone(), (&compiled.id).into())));
+        }
+        let stored = processes::get(state, key)?;
+        Ok(stored.map(|it| (Tenant::from_stored(&it.tenant), it.bpmn_process_id.into())))
+    }
+
     /// The decision requirements graph with this key.
     pub fn decisions(
         &mut self,
@@ -115,9 +127,10 @@ impl Definitions {
     pub fn latest(
         &mut self,
         state: &dyn Read,
+        tenant: &Tenant,
         bpmn_process_id: &str,
     ) -> Result<Option<Arc<Definition>>> {
-        match processes::latest(state, bpmn_process_id)? {
+        match processes::latest(state, tenant, bpmn_process_id)? {
             Some(version) => self.process(state, version.key()),
             None => Ok(None),
         }
@@ -127,10 +140,11 @@ impl Definitions {
     pub fn version(
         &mut self,
         state: &dyn Read,
+        tenant: &Tenant,
         bpmn_process_id: &str,
         version: i32,
     ) -> Result<Option<Arc<Definition>>> {
-        match processes::version(state, bpmn_process_id, version)? {
+        match processes::version(state, tenant, bpmn_process_id, version)? {
             Some(version) => self.process(state, version.key()),
             None => Ok(None),
         }
@@ -163,6 +177,7 @@ fn compile(state: &dyn Read, stored: &values::Process) -> Result<(Definition, us
     Ok((
         Definition {
             key,
+            tenant: Tenant::from_stored(&stored.tenant),
             version: stored.version,
             deployment,
             has_compensation: has_compensation(&process),

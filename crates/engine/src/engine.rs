@@ -2,6 +2,7 @@
 
 mod dry_run;
 mod ends;
+mod unknown;
 
 use std::borrow::Cow;
 
@@ -11,6 +12,7 @@ use skep_protocol::{
 };
 use skep_state::{LimitExceeded, Read, StateError, Txn};
 
+use crate::access::{self, Admission, Refusal};
 use crate::banned::Banned;
 use crate::behaviours::{banned, batch_operations, messages, start_requests, suspension};
 use crate::definitions::Definitions;
@@ -20,7 +22,7 @@ use crate::processors;
 use crate::processors::channel::Received;
 use crate::remembered::Remembered;
 use crate::subject::{Subject, Unwatched, Watch};
-use crate::tables::{continuations, jobs, timers};
+use crate::tables::{continuations, jobs, processes, tenants, timers};
 use crate::{Context, EngineConfig, Outcome, limits};
 
 pub use dry_run::Tried;
@@ -282,6 +284,7 @@ impl Engine {
         }
         due_timers(state, now, &mut due)?;
         due_jobs(state, now, &mut due)?;
+        set_tenants(state, &mut due)?;
         messages::due(state, now, &mut due)?;
         processors::document::due(state, now, &mut due)?;
         Ok(due)
@@ -373,28 +376,40 @@ fn own_command(input: &Input) -> Option<&Command> {
 struct Accepted<'a> {
     command: Cow<'a, Command>,
     position: Position,
+    admission: Admission,
 }
 
 /// Begins with an input; `None` if there is nothing to evaluate.
 fn accept<'a>(p: &mut Processing, input: &'a Input) -> Result<Option<Accepted<'a>>> {
+    let mut admission = Admission::Unchecked;
     let command = match input {
         Input::Client { command, request } => {
+            admission = access::locate(p, command)?;
+            p.rights.clone_from(&command.rights);
             p.actor.clone_from(&command.actor);
             p.request = *request;
             Cow::Borrowed(command)
         }
-        Input::Internal(command) => Cow::Borrowed(command),
+        Input::Internal(command) => {
+            admission = access::locate(p, command)?;
+            Cow::Borrowed(command)
+        }
         Input::Continuation { position, command } => {
             // Its record already exists.
             p.take_continuation(*position);
+            p.tenant.clone_from(&command.tenant);
             p.operation_reference = command.operation_reference;
             return Ok(Some(Accepted {
                 command: Cow::Borrowed(command),
                 position: *position,
+                admission,
             }));
         }
         Input::Envelope(envelope) => match processors::channel::receive(p, envelope)? {
-            Received::Command(command) => Cow::Owned(command),
+            Received::Command(command) => {
+                p.tenant.clone_from(&command.tenant);
+                Cow::Owned(command)
+            }
             Received::Nothing => return Ok(None),
         },
         Input::Ban { .. } => return Ok(None),
@@ -407,7 +422,11 @@ fn accept<'a>(p: &mut Processing, input: &'a Input) -> Result<Option<Accepted<'a
         recorded(&command),
         None,
     );
-    Ok(Some(Accepted { command, position }))
+    Ok(Some(Accepted {
+        command,
+        position,
+        admission,
+    }))
 }
 
 /// Evaluates a command and its follow-up commands, up to the limits.
@@ -418,7 +437,17 @@ fn evaluate(
     watched: &mut Watched,
 ) -> Result<()> {
     p.source = first.position;
+    if let Err(refusal) = access::check(p, &first.command, &first.admission)? {
+        let rejection = match refusal {
+            Refusal::Forbidden(rejection) => rejection,
+            Refusal::Unknown => unknown::rejection(p, &first.command)?,
+        };
+        p.reject(&first.command, rejection);
+        return Ok(());
+    }
     step(p, &first.command, subject, watched)?;
+    // What a process does by itself needs no permission.
+    p.rights = None;
     for evaluated in 1.. {
         if evaluated > limits::FOLLOW_UPS_MAX || p.is_long() {
             p.leave_follow_ups();
@@ -427,6 +456,7 @@ fn evaluate(
             break;
         };
         p.source = next.position;
+        p.tenant.clone_from(&next.command.tenant);
         subject = subject.of_follow_up(&next.command, p);
         step(p, &next.command, subject, watched)?;
     }
@@ -502,6 +532,7 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         Of::Process(_) => to::process_deletion::process(p, command),
         Of::Checkpoint(_) => to::checkpoint::process(p, command),
         Of::Purge(_) => to::purge::process(p, command),
+        Of::Identity(_) => to::identity::process(p, command),
         Of::Clock(_) => to::clock::process(p, command),
         Of::ClusterVariable(_) => to::cluster_variable::process(p, command),
         Of::Expression(_) => to::expression::process(p, command),
@@ -517,6 +548,12 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         | Of::Resource(_)
         | Of::RuntimeInstruction(_)
         | Of::AgentHistory(_)
+        | Of::User(_)
+        | Of::Group(_)
+        | Of::Role(_)
+        | Of::Tenant(_)
+        | Of::MappingRule(_)
+        | Of::Authorization(_)
         | Of::AsyncRequest(_)
         | Of::ProcessEvent(_)
         | Of::Decision(_)
@@ -543,6 +580,22 @@ fn give_up(
     batch_operations::gave_up(p, &failed.command, &rejection.reason)?;
     start_requests::gave_up(p, &failed.command)?;
     banned::give_message_back(p, &failed.command)
+}
+
+/// Gives due timers and jobs the tenants of their definitions.
+fn set_tenants(state: &dyn Read, due: &mut Due) -> Result<()> {
+    if due.commands.is_empty() || !tenants::are_in_use(state)? {
+        return Ok(());
+    }
+    for command in &mut due.commands {
+        let definition = match &command.value {
+            RecordValue::Timer(timer) => timer.process_definition_key,
+            RecordValue::Job(job) => job.process_definition_key,
+            _ => continue,
+        };
+        command.tenant = processes::tenant(state, Key(definition))?.unwrap_or_default();
+    }
+    Ok(())
 }
 
 fn due_timers(state: &dyn Read, now: i64, due: &mut Due) -> Result<()> {

@@ -14,6 +14,7 @@
 mod batches;
 mod definitions;
 mod instances;
+mod tenants;
 
 use prost::Message;
 use skep_protocol::{
@@ -84,10 +85,21 @@ impl Inventory {
                 continue;
             }
             let mut records: Vec<Record> = Vec::with_capacity(entries.len());
+            let has_tenants = crate::tables::tenants::are_in_use(state)?;
             let mut bytes = 0;
             for entry in entries {
                 let told = records.len();
                 self.tell(state, table, &entry, &mut records)?;
+                if let Some(first) = records.get(told) {
+                    match tenants::of(state, &first.value, has_tenants)? {
+                        Some(tenant) => {
+                            for record in &mut records[told..] {
+                                record.tenant.clone_from(&tenant);
+                            }
+                        }
+                        None => records.truncate(told),
+                    }
+                }
                 // The first possible key after this one.
                 self.from = [&entry.key[..], &[0][..]].concat();
                 // Resources and long lists are not in the entry itself.

@@ -15,6 +15,7 @@
 //!
 //! **Absent on purpose**: async, threads, files, network, clocks, Raft, the store, gRPC.
 
+mod access;
 mod banned;
 mod behaviours;
 mod census;

@@ -71,8 +71,9 @@ pub const DUE_COMMANDS_MAX: usize = 256;
 /// Number of unacknowledged commands sent again at once, per target.
 pub const RESEND_MAX: usize = 256;
 
-/// Number of compiled processes, and of compiled decision requirements graphs, kept in memory.
-pub const COMPILED_PROCESSES_MAX: usize = 1000;
+/// Number of compiled processes, and of compiled decision requirements graphs, kept in memory:
+/// ten for each of a thousand tenants, which share none.
+pub const COMPILED_PROCESSES_MAX: usize = 10_000;
 
 /// Total size of the resources whose compiled definitions are kept in memory, per kind. A compiled
 /// model takes a small multiple of its XML.
@@ -232,3 +233,7 @@ pub const JOIN_BYTES_MAX: usize = 256 << 10;
 /// Number of records, and of follow-up commands, for which the engine keeps room between
 /// evaluations: about 64 KiB each.
 pub(crate) const RECORDS_KEPT_MAX: usize = 128;
+
+/// Subscriptions that are checked before the broadcast of a caller without a wildcard grant is
+/// accepted: a few milliseconds. Later ones are checked when the signal reaches them.
+pub const SIGNAL_CHECKS_MAX: usize = 10_000;

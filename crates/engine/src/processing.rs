@@ -9,7 +9,7 @@ use std::sync::Arc;
 use skep_protocol::access::Rights;
 use skep_protocol::{
     Actor, Command, Intent, Key, OperationReference, Position, Record, RecordType, RecordValue,
-    Rejection, RequestId, Response, Tenant,
+    Rejection, RequestId, Response, ResponseResult, Tenant,
 };
 use skep_state::{EVALUATION_BYTES_MAX, LimitExceeded, Txn};
 
@@ -17,7 +17,7 @@ use crate::banned::Banned;
 use crate::definitions::Definitions;
 use crate::instances::{ElementInstance, Instances};
 use crate::remembered::Remembered;
-use crate::tables::{continuations, keys};
+use crate::tables::{continuations, keys, tenants};
 use crate::{Context, EngineConfig, Outcome, limits};
 
 pub(crate) use crate::result::Result;
@@ -150,6 +150,25 @@ impl<'a> Processing<'a> {
             .unwrap_or_else(|| panic!("element instance {key} is referred to but does not exist")))
     }
 
+    /// Whether any definition may belong to another tenant than the default one.
+    pub fn has_tenants(&mut self) -> Result<bool> {
+        Ok(match self.remembered.has_tenants {
+            Some(known) => known,
+            None => *self
+                .remembered
+                .has_tenants
+                .insert(tenants::are_in_use(self.txn)?),
+        })
+    }
+
+    /// Must accompany every new definition of the current tenant.
+    pub fn mark_tenant_in_use(&mut self) {
+        if !self.tenant.is_default() {
+            tenants::mark_in_use(self.txn);
+            self.remembered.has_tenants = Some(true);
+        }
+    }
+
     /// Assigns a new key.
     pub fn next_key(&mut self) -> Result<Key> {
         let given = match self.keys_given {
@@ -248,6 +267,7 @@ impl<'a> Processing<'a> {
     /// Appends a command to be evaluated after this one, in the same transaction if there is room.
     pub fn follow_up(&mut self, mut command: Command) {
         command.operation_reference = self.operation_reference;
+        command.tenant.clone_from(&self.tenant);
         let position = self.record(
             RecordType::Command,
             command.key,
@@ -261,7 +281,9 @@ impl<'a> Processing<'a> {
     /// Appends a command that needs an evaluation of its own: neither its failure nor its size
     /// concerns what is evaluated now.
     pub fn follow_up_alone(&mut self, command: Command) {
-        let command = command.referred_to_as(self.operation_reference);
+        let command = command
+            .referred_to_as(self.operation_reference)
+            .in_tenant(self.tenant.clone());
         let value = command.value.clone();
         let position = self.record(
             RecordType::Command,
@@ -294,11 +316,16 @@ impl<'a> Processing<'a> {
             let event = Command::new(key, intent, value).referred_to_as(self.operation_reference);
             // Mostly the only one, and room for four would be a large allocation.
             self.outcome.responses.reserve_exact(1);
-            self.outcome.responses.push(Response {
-                request,
-                result: Ok(event),
-            });
+            self.respond_to(request, Ok(event));
         }
+    }
+
+    /// Answers a request, which may have waited since an earlier command.
+    pub fn respond_to(&mut self, request: RequestId, mut result: ResponseResult) {
+        if let Ok(event) = &mut result {
+            event.tenant.clone_from(&self.tenant);
+        }
+        self.outcome.responses.push(Response { request, result });
     }
 
     /// Rejects a command of a client or a batch operation after it has been started: reverts all
@@ -369,6 +396,7 @@ pub(crate) fn recorded(command: &Command) -> RecordValue {
     match &command.value {
         RecordValue::ProcessInstanceCreation(value) => value.without_past().into(),
         RecordValue::Document(value) => value.for_record().into(),
+        RecordValue::Identity(value) => value.for_record().into(),
         value => value.clone(),
     }
 }

@@ -32,8 +32,12 @@ pub(crate) struct Remembered {
     waiting_tokens: FxHashMap<Key, u32>,
     /// Whether any process instance is suspended, if that is known.
     pub any_suspended: Option<bool>,
+    /// Whether tenants other than the default one are in use, if that is known.
+    pub has_tenants: Option<bool>,
     /// Whether a purge is running, if that is known.
     pub is_purging: Option<bool>,
+    /// The directory, on partition 1 after its first change.
+    pub directory: Option<skep_identity::Directory>,
     /// The listeners of all user tasks, in the order in which they run, once they were needed.
     pub global_listeners: Option<Arc<[values::GlobalListener]>>,
     /// Parsed values of large variables.

@@ -92,7 +92,7 @@ impl Subject {
             key,
             content: match key.is_some() {
                 true => 0,
-                false => hash(&command.value),
+                false => hash(command),
             },
             process_instance: process_instance_of(command).unwrap_or(Key::NONE),
             bans: !is_clients && is_step(command),
@@ -158,9 +158,10 @@ impl Subject {
 }
 
 /// This must give the same result in every process that runs the same release.
-fn hash(value: &RecordValue) -> u64 {
+fn hash(Command { value, tenant, .. }: &Command) -> u64 {
     let mut bytes = Vec::with_capacity(value.encoded_len());
     value.encode(&mut bytes);
+    bytes.extend(tenant.stored().as_bytes());
     let mut hasher = FxHasher::default();
     hasher.write(&bytes);
     hasher.finish()

@@ -8,8 +8,14 @@ use crate::{
 impl Command {
     /// The lowest feature level at which every broker understands this client command.
     pub fn required_level(&self) -> FeatureLevel {
+        // Earlier releases ignore the tenant, and cannot decode the rejection FORBIDDEN.
+        let of_header = match self.tenant.is_default() && self.rights.is_none() {
+            true => FeatureLevel::INITIAL,
+            false => FeatureLevel::TIMELINES,
+        };
         let of_type = level_of_value_type(self.intent.value_type());
         of_type
+            .max(of_header)
             .max(level_of_intent(self.intent))
             .max(level_of_fields(&self.value))
     }
@@ -37,7 +43,8 @@ const fn level_of_value_type(value_type: ValueType) -> FeatureLevel {
         | V::Expression | V::GlobalListener | V::MessageStartProcessInstanceRequest
         | V::MessageStartCorrelationKeyLockRelease | V::ProcessInstanceBusinessId
         | V::SecretReference | V::BufferedCommand | V::Resource => FeatureLevel::ZEEBE_8_10,
-        V::Document | V::Purge | V::AgentInstance | V::AgentHistory => FeatureLevel::TIMELINES,
+        V::Identity | V::User | V::Group | V::Role | V::Tenant | V::MappingRule | V::Authorization
+        | V::Document | V::Purge | V::AgentInstance | V::AgentHistory => FeatureLevel::TIMELINES,
     }
 }
 
@@ -57,6 +64,11 @@ const fn level_of_intent(intent: Intent) -> FeatureLevel {
 fn level_of_fields(value: &RecordValue) -> FeatureLevel {
     match value {
         RecordValue::Checkpoint(checkpoint) if checkpoint.generation > 0 => FeatureLevel::TIMELINES,
+        RecordValue::BatchOperationCreation(creation)
+            if !creation.tenant_ids.is_empty() || !creation.permitted_ids.is_empty() =>
+        {
+            FeatureLevel::TIMELINES
+        }
         _ if has_fields_of_zeebe_8_10(value) => FeatureLevel::ZEEBE_8_10,
         _ => FeatureLevel::INITIAL,
     }

@@ -47,6 +47,14 @@ impl TableKey {
         self
     }
 
+    /// Appends a byte.
+    #[must_use]
+    #[inline]
+    pub fn u8(mut self, value: u8) -> TableKey {
+        self.bytes.extend(&[value]);
+        self
+    }
+
     /// Appends a text.
     #[must_use]
     pub fn text(mut self, text: &str) -> TableKey {

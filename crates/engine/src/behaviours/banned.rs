@@ -13,7 +13,7 @@ use skep_protocol::{
 
 use crate::behaviours::{batch_operations, channel, messages, suspension};
 use crate::processing::{Processing, Result};
-use crate::tables::{banned, element_instances, jobs, timers};
+use crate::tables::{banned, element_instances, jobs, processes, timers};
 
 /// The process instance that a command names. A client's command about a job, an incident or a
 /// variable names none; its processor finds the instance and calls [`refuses`].
@@ -68,6 +68,11 @@ pub(crate) fn ban(
 ) -> Result<()> {
     banned::ban(p.txn, process_instance);
     p.banned.add(process_instance);
+    if let Some(instance) = element_instances::get(p.txn, process_instance)?
+        && let Some(tenant) = processes::tenant(p.txn, Key(instance.process_definition_key))?
+    {
+        p.tenant = tenant;
+    }
     write_error(p, process_instance, position, reason)
 }
 

@@ -52,29 +52,29 @@ pub(crate) fn find(
 impl Bound {
     fn latest(self, p: &Processing, id: &str) -> Result<Option<Key>> {
         let latest = match self {
-            Bound::Process => processes::latest(p.txn, id)?,
-            Bound::Decision => decisions::latest(p.txn, id)?,
-            Bound::Form => forms::latest(p.txn, id)?,
-            Bound::Resource => plain_resources::latest(p.txn, id)?,
+            Bound::Process => processes::latest(p.txn, &p.tenant, id)?,
+            Bound::Decision => decisions::latest(p.txn, &p.tenant, id)?,
+            Bound::Form => forms::latest(p.txn, &p.tenant, id)?,
+            Bound::Resource => plain_resources::latest(p.txn, &p.tenant, id)?,
         };
         Ok(latest.map(|version| version.key()))
     }
 
     fn in_deployment(self, p: &Processing, id: &str, deployment: Key) -> Result<Option<Key>> {
         match self {
-            Bound::Process => processes::in_deployment(p.txn, id, deployment),
-            Bound::Decision => decisions::in_deployment(p.txn, id, deployment),
-            Bound::Form => forms::in_deployment(p.txn, id, deployment),
-            Bound::Resource => plain_resources::in_deployment(p.txn, id, deployment),
+            Bound::Process => processes::in_deployment(p.txn, &p.tenant, id, deployment),
+            Bound::Decision => decisions::in_deployment(p.txn, &p.tenant, id, deployment),
+            Bound::Form => forms::in_deployment(p.txn, &p.tenant, id, deployment),
+            Bound::Resource => plain_resources::in_deployment(p.txn, &p.tenant, id, deployment),
         }
     }
 
     fn tagged(self, p: &Processing, id: &str, tag: &str) -> Result<Option<Key>> {
         match self {
-            Bound::Process => processes::tagged(p.txn, id, tag),
-            Bound::Decision => decisions::tagged(p.txn, id, tag),
-            Bound::Form => forms::tagged(p.txn, id, tag),
-            Bound::Resource => plain_resources::tagged(p.txn, id, tag),
+            Bound::Process => processes::tagged(p.txn, &p.tenant, id, tag),
+            Bound::Decision => decisions::tagged(p.txn, &p.tenant, id, tag),
+            Bound::Form => forms::tagged(p.txn, &p.tenant, id, tag),
+            Bound::Resource => plain_resources::tagged(p.txn, &p.tenant, id, tag),
         }
     }
 

@@ -28,14 +28,14 @@ fn counted(instance: &ElementInstance) -> Option<&str> {
 /// Notes a new process instance.
 pub(crate) fn instance_began(p: &mut Processing, instance: &ElementInstance) {
     if let Some(id) = counted(instance) {
-        business_ids::insert(p.txn, &instance.process.id, id, instance.key);
+        business_ids::insert(p.txn, &p.tenant, &instance.process.id, id, instance.key);
     }
 }
 
 /// Notes the end of a process instance.
 pub(crate) fn instance_ended(p: &mut Processing, instance: &ElementInstance) {
     if let Some(id) = counted(instance) {
-        business_ids::remove(p.txn, &instance.process.id, id, instance.key);
+        business_ids::remove(p.txn, &p.tenant, &instance.process.id, id, instance.key);
     }
 }
 
@@ -47,8 +47,8 @@ pub(crate) fn instance_migrated(
     bpmn_process_id: &str,
 ) {
     if let Some(id) = counted(before) {
-        business_ids::remove(p.txn, &before.process.id, id, before.key);
-        business_ids::insert(p.txn, bpmn_process_id, id, before.key);
+        business_ids::remove(p.txn, &p.tenant, &before.process.id, id, before.key);
+        business_ids::insert(p.txn, &p.tenant, bpmn_process_id, id, before.key);
     }
 }
 
@@ -60,7 +60,7 @@ pub(crate) fn taken(
 ) -> Result<Option<Rejection>> {
     let is_free = business_id.is_empty()
         || !p.config.has_unique_business_ids
-        || !business_ids::is_taken(p.txn, bpmn_process_id, business_id)?;
+        || !business_ids::is_taken(p.txn, &p.tenant, bpmn_process_id, business_id)?;
     let reason = || {
         format!(
             "Expected to create instance of process '{bpmn_process_id}' with business id '{business_id}', but an active \
@@ -155,7 +155,13 @@ pub(crate) fn assign(
             instance.given = Some(Arc::clone(&given));
         });
     }
-    business_ids::insert(p.txn, &root.process.id, business_id, process_instance);
+    business_ids::insert(
+        p.txn,
+        &p.tenant,
+        &root.process.id,
+        business_id,
+        process_instance,
+    );
     let intent = ProcessInstanceBusinessIdIntent::Assigned;
     p.event(process_instance, intent, value.clone());
     Ok(value)

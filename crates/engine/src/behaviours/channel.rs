@@ -41,7 +41,9 @@ pub(crate) fn send(p: &mut Processing, target: PartitionId, command: Command) ->
         p.follow_up(command);
         return Ok(());
     }
-    let command = command.referred_to_as(OperationReference::NONE);
+    let command = command
+        .referred_to_as(OperationReference::NONE)
+        .in_tenant(p.tenant.clone());
     let mut channel = channels::get(p.txn, target)?;
     channel.sent += 1;
     channels::set(p.txn, target, &channel);

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use skep_bpmn::model::{Element, Trigger};
 use skep_feel::{Environment, Expression, Failure, Value};
+use skep_protocol::access::{Permission, ResourceType};
 use skep_protocol::values::{BpmnElementType, ConditionalSubscription, StartedInstance};
 use skep_protocol::{ConditionalSubscriptionIntent as Intent, Key, Rejection, RejectionType};
 
@@ -43,12 +44,14 @@ pub(crate) fn definition_deployed(p: &mut Processing, definition: Key) -> Result
     let Some(definition) = p.definitions.process(p.txn, definition)? else {
         return Ok(());
     };
-    if let Some(before) = processes::version_below(p.txn, &definition.id, definition.version)? {
+    if let Some(before) =
+        processes::version_below(p.txn, &p.tenant, &definition.id, definition.version)?
+    {
         close(p, before.key())?;
     }
     for subscription in starts(&definition) {
         let key = p.next_key()?;
-        subscriptions::insert_start(p.txn, key, &subscription);
+        subscriptions::insert_start(p.txn, &p.tenant, key, &subscription);
         p.event(key, Intent::Created, subscription);
     }
     Ok(())
@@ -56,8 +59,8 @@ pub(crate) fn definition_deployed(p: &mut Processing, definition: Key) -> Result
 
 /// Closes the conditional start events of a process definition.
 pub(crate) fn close(p: &mut Processing, definition: Key) -> Result<()> {
-    for (key, subscription) in subscriptions::starts_of(p.txn, definition)? {
-        subscriptions::delete_start(p.txn, key, &subscription);
+    for (key, subscription) in subscriptions::starts_of(p.txn, &p.tenant, definition)? {
+        subscriptions::delete_start(p.txn, &p.tenant, key, &subscription);
         p.event(key, Intent::Deleted, subscription);
     }
     Ok(())
@@ -73,7 +76,7 @@ pub(crate) fn evaluate(
 ) -> Result<std::result::Result<Vec<StartedInstance>, Rejection>> {
     let mut met = match &definition {
         Some(definition) => starts(definition),
-        None => subscriptions::starts(p.txn, limits::CONDITIONAL_STARTS_MAX + 1)?,
+        None => subscriptions::starts(p.txn, &p.tenant, limits::CONDITIONAL_STARTS_MAX + 1)?,
     };
     if met.len() > limits::CONDITIONAL_STARTS_MAX {
         return Ok(Err(too_much(format!(
@@ -97,6 +100,16 @@ pub(crate) fn evaluate(
             "Expected to evaluate conditional start events, but their conditions take too long together. \
              Name a process definition, or send fewer variables",
         )));
+    }
+    if let Some(rights) = &p.rights {
+        let (resource, permission) = (
+            ResourceType::ProcessDefinition,
+            Permission::CreateProcessInstance,
+        );
+        let mut ids = met.iter().map(|start| &start.bpmn_process_id);
+        if let Err(forbidden) = ids.try_for_each(|id| rights.require(resource, permission, id)) {
+            return Ok(Err(forbidden.into()));
+        }
     }
     let bytes = variables.len().saturating_mul(met.len());
     if bytes > limits::CORRELATION_BYTES_MAX {

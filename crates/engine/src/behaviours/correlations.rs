@@ -9,7 +9,7 @@
 
 use skep_protocol::{
     Command, Key, MessageCorrelationIntent, MessageIntent, MessageSubscriptionIntent, Rejection,
-    RejectionType, Response, ResponseResult, values,
+    RejectionType, ResponseResult, values,
 };
 
 use crate::behaviours::{business_ids, message_starts, messages};
@@ -41,7 +41,7 @@ pub(crate) fn wrong_business_id(message: &values::Message) -> Option<Rejection> 
 /// One waiting instance of each process; new instances are started only for processes without a
 /// waiting one.
 pub(crate) fn receivers(p: &Processing, message: &values::Message) -> Result<Receivers> {
-    let waiting = message_subscriptions::waiting(p.txn, message)?;
+    let waiting = message_subscriptions::waiting(p.txn, &p.tenant, message)?;
     let mut taken = Vec::with_capacity(waiting.len());
     for &key in &waiting {
         let subscription = message_subscriptions::get(p.txn, key)?
@@ -186,7 +186,7 @@ fn try_next(
     mut waiting: AwaitedCorrelation,
     process_id: &str,
 ) -> Result<()> {
-    let next = message_subscriptions::waiting_of(p.txn, &waiting.message, process_id)?;
+    let next = message_subscriptions::waiting_of(p.txn, &p.tenant, &waiting.message, process_id)?;
     if let Some(next) = next {
         return messages::correlate_awaited(p, next, key, &waiting.message);
     }
@@ -214,6 +214,6 @@ fn end(p: &mut Processing, key: Key, waiting: &AwaitedCorrelation, result: Respo
     awaited::delete(p.txn, key);
     expired(p, key, &waiting.message);
     if let Some(request) = waiting.request_id() {
-        p.outcome.responses.push(Response { request, result });
+        p.respond_to(request, result);
     }
 }

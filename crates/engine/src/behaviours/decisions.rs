@@ -19,7 +19,7 @@ pub(crate) struct Found {
 
 /// The latest version of a decision id.
 pub(crate) fn latest(p: &mut Processing, decision_id: &str) -> Result<Option<Found>> {
-    match decisions::latest(p.txn, decision_id)? {
+    match decisions::latest(p.txn, &p.tenant, decision_id)? {
         Some(version) => by_key(p, version.key()),
         None => Ok(None),
     }

@@ -100,7 +100,9 @@ fn delete_process(
     deployments::close_starts_of(p, key)?;
     p.definitions.forget(key);
     let was_latest = processes::unlist(p.txn, &process)?;
-    if was_latest && let Some(latest) = processes::latest(p.txn, &process.bpmn_process_id)? {
+    if was_latest
+        && let Some(latest) = processes::latest(p.txn, &p.tenant, &process.bpmn_process_id)?
+    {
         deployments::open_starts_of(p, latest.key())?;
     }
     if element_instances::any_of(p.txn, key)? {

@@ -66,6 +66,7 @@ pub(crate) fn is_known(p: &Processing, new: &values::Deployment) -> Result<bool>
 
 /// Stores resources and definitions.
 pub(crate) fn keep(p: &mut Processing, key: Key, new: &values::Deployment) -> Result<()> {
+    p.mark_tenant_in_use();
     for resource in &new.resources {
         let name = &resource.resource_name;
         let definitions = definitions_in(new, name);
@@ -114,6 +115,7 @@ fn keep_process(
     process: &values::ProcessMetadata,
 ) -> Result<()> {
     let mut definition = values::Process {
+        tenant: p.tenant.stored().to_owned(),
         bpmn_process_id: process.bpmn_process_id.clone(),
         version: process.version,
         process_definition_key: process.process_definition_key,
@@ -140,6 +142,7 @@ fn keep_requirements(
     graph: &values::DecisionRequirementsMetadata,
 ) -> Result<()> {
     let mut requirements = values::DecisionRequirements {
+        tenant: p.tenant.stored().to_owned(),
         decision_requirements_id: graph.decision_requirements_id.clone(),
         decision_requirements_name: graph.decision_requirements_name.clone(),
         version: graph.version,
@@ -163,6 +166,7 @@ fn keep_decision(
     metadata: &values::DecisionMetadata,
 ) -> Result<()> {
     let decision = values::Decision {
+        tenant: p.tenant.stored().to_owned(),
         decision_id: metadata.decision_id.clone(),
         decision_name: metadata.decision_name.clone(),
         version: metadata.version,
@@ -184,7 +188,7 @@ fn keep_form(
     new: &values::Deployment,
     metadata: &values::FormMetadata,
 ) -> Result<()> {
-    let mut form = form_behaviour::of_metadata(deployment, metadata);
+    let mut form = form_behaviour::of_metadata(&p.tenant, deployment, metadata);
     forms::insert(p.txn, &form)?;
     form.resource = content(new, &metadata.resource_name).to_vec();
     p.event(Key(metadata.form_key), FormIntent::Created, form);
@@ -197,7 +201,7 @@ fn keep_plain_resource(
     new: &values::Deployment,
     metadata: &values::ResourceMetadata,
 ) -> Result<()> {
-    let mut resource = linked_resources::of_metadata(deployment, metadata);
+    let mut resource = linked_resources::of_metadata(&p.tenant, deployment, metadata);
     plain_resources::insert(p.txn, &resource)?;
     resource.resource = content(new, &metadata.resource_name).to_vec();
     let key = Key(metadata.resource_key);

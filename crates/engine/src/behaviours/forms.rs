@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use serde::Deserialize;
 use skep_bpmn::Kind;
-use skep_protocol::{Key, names, values};
+use skep_protocol::{Key, Tenant, names, values};
 
 /// The fields that the engine needs. Only applications that show the form need the rest.
 #[derive(Debug, Deserialize)]
@@ -53,7 +53,11 @@ fn not_a_form(what: impl Display) -> String {
 }
 
 /// The FORM CREATED record for a form of a deployment.
-pub(crate) fn of_metadata(deployment: Key, metadata: &values::FormMetadata) -> values::Form {
+pub(crate) fn of_metadata(
+    tenant: &Tenant,
+    deployment: Key,
+    metadata: &values::FormMetadata,
+) -> values::Form {
     values::Form {
         form_id: metadata.form_id.clone(),
         version: metadata.version,
@@ -62,6 +66,7 @@ pub(crate) fn of_metadata(deployment: Key, metadata: &values::FormMetadata) -> v
         checksum: metadata.checksum.clone(),
         resource: Vec::new(),
         deployment_key: deployment.0,
+        tenant: tenant.stored().to_owned(),
         version_tag: metadata.version_tag.clone(),
     }
 }

@@ -7,17 +7,14 @@
 use std::sync::Arc;
 
 use skep_feel::Value;
-use skep_protocol::Key;
 use skep_protocol::values::ClusterVariable;
+use skep_protocol::{Key, Tenant};
 use skep_state::{Read, StateError};
 
 use crate::behaviours::incidents::{Failure, Step};
 use crate::limits::CLUSTER_VARIABLES_AT_ONCE_BYTES_MAX;
 use crate::processing::{Processing, Result};
 use crate::tables::cluster_variables;
-
-/// The only tenant.
-pub(crate) const TENANT: &str = "<default>";
 
 /// Whether an expression gets references to secrets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,6 +28,7 @@ pub(crate) enum Secrets {
 /// What an expression can read besides cluster variables.
 #[derive(Debug)]
 pub(crate) struct HostNames {
+    tenant: Tenant,
     process_instance: Key,
     business_id: String,
     secrets: Secrets,
@@ -47,6 +45,7 @@ impl HostNames {
             false => (Key::NONE, String::new()),
         };
         Ok(HostNames {
+            tenant: p.tenant.clone(),
             process_instance,
             business_id,
             secrets,
@@ -57,7 +56,7 @@ impl HostNames {
     pub fn value(&self, state: &dyn Read, path: &[Arc<str>]) -> Step<Option<(Value, usize)>> {
         let name = |at: usize| path.get(at).map(|name| &**name);
         let found = match (name(0), name(1)) {
-            (Some("vars"), Some(level)) => return variable(state, level, name(2)),
+            (Some("vars"), Some(level)) => return variable(state, &self.tenant, level, name(2)),
             (Some("processInstance"), Some("key")) if self.process_instance.is_some() => {
                 Value::from(self.process_instance.0)
             }
@@ -80,22 +79,23 @@ pub(crate) fn reference(secret: &str) -> String {
 }
 
 /// The tenants whose variables a level has, the most important first.
-fn tenants_of(level: &str) -> &'static [&'static str] {
+fn tenants_of<'a>(tenant: &'a Tenant, level: &str) -> Vec<&'a str> {
     match level {
-        "env" => &[TENANT, ""],
-        "tenant" => &[TENANT],
-        "cluster" => &[""],
-        _ => &[],
+        "env" => vec![tenant.id(), ""],
+        "tenant" => vec![tenant.id()],
+        "cluster" => vec![""],
+        _ => Vec::new(),
     }
 }
 
 /// The variable that an expression sees at a level.
 pub(crate) fn find(
     state: &dyn Read,
+    tenant: &Tenant,
     level: &str,
     name: &str,
 ) -> std::result::Result<Option<ClusterVariable>, StateError> {
-    for tenant in tenants_of(level) {
+    for tenant in tenants_of(tenant, level) {
         if let Some(variable) = cluster_variables::get(state, tenant, name)? {
             return Ok(Some(variable));
         }
@@ -103,14 +103,19 @@ pub(crate) fn find(
     Ok(None)
 }
 
-fn variable(state: &dyn Read, level: &str, name: Option<&str>) -> Step<Option<(Value, usize)>> {
+fn variable(
+    state: &dyn Read,
+    tenant: &Tenant,
+    level: &str,
+    name: Option<&str>,
+) -> Step<Option<(Value, usize)>> {
     let Some(name) = name else {
-        return match tenants_of(level) {
+        return match &tenants_of(tenant, level)[..] {
             [] => Ok(None),
             tenants => Ok(Some((whole_level(state, level, tenants)?, 2))),
         };
     };
-    match find(state, level, name)? {
+    match find(state, tenant, level, name)? {
         Some(variable) => Ok(Some((read(&variable)?, 3))),
         None => Ok(None),
     }

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use skep_bpmn::model::LinkedResource;
-use skep_protocol::{Key, names, values};
+use skep_protocol::{Key, Tenant, names, values};
 
 use crate::behaviours::bindings::{self, Bound};
 use crate::behaviours::expressions;
@@ -76,6 +76,7 @@ pub(crate) fn header(
 
 /// The RESOURCE CREATED record for a file of a deployment.
 pub(crate) fn of_metadata(
+    tenant: &Tenant,
     deployment: Key,
     metadata: &values::ResourceMetadata,
 ) -> values::Resource {
@@ -87,6 +88,7 @@ pub(crate) fn of_metadata(
         checksum: metadata.checksum.clone(),
         resource: Vec::new(),
         deployment_key: deployment.0,
+        tenant: tenant.stored().to_owned(),
         version_tag: metadata.version_tag.clone(),
     }
 }

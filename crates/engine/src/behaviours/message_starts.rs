@@ -58,7 +58,9 @@ pub(crate) fn definition_deployed(p: &mut Processing, definition: Key) -> Result
     let Some(definition) = p.definitions.process(p.txn, definition)? else {
         return Ok(());
     };
-    if let Some(before) = processes::version_below(p.txn, &definition.id, definition.version)? {
+    if let Some(before) =
+        processes::version_below(p.txn, &p.tenant, &definition.id, definition.version)?
+    {
         close(p, before.key())?;
     }
     let environment = p.config.environment(&p.context);
@@ -70,7 +72,7 @@ pub(crate) fn definition_deployed(p: &mut Processing, definition: Key) -> Result
         };
         let key = p.next_key()?;
         let subscription = subscription(&definition, start, message_name);
-        start_events::insert(p.txn, key, &subscription);
+        start_events::insert(p.txn, &p.tenant, key, &subscription);
         p.event(key, Intent::Created, subscription);
     }
     Ok(())
@@ -78,8 +80,8 @@ pub(crate) fn definition_deployed(p: &mut Processing, definition: Key) -> Result
 
 /// Closes the message start events of a process definition.
 pub(crate) fn close(p: &mut Processing, definition: Key) -> Result<()> {
-    for (key, subscription) in start_events::of_process(p.txn, definition)? {
-        start_events::delete(p.txn, &subscription);
+    for (key, subscription) in start_events::of_process(p.txn, &p.tenant, definition)? {
+        start_events::delete(p.txn, &p.tenant, &subscription);
         p.event(key, Intent::Deleted, subscription);
     }
     Ok(())
@@ -110,7 +112,7 @@ pub(crate) fn matching(
     taken: &[String],
 ) -> Result<Vec<(Key, values::MessageStartEventSubscription)>> {
     let mut found: Vec<(Key, values::MessageStartEventSubscription)> = Vec::new();
-    for (key, subscription) in start_events::of_name(p.txn, &message.name)? {
+    for (key, subscription) in start_events::of_name(p.txn, &p.tenant, &message.name)? {
         let id = &subscription.bpmn_process_id;
         let again =
             taken.contains(id) || found.iter().any(|(_, other)| other.bpmn_process_id == *id);
@@ -126,7 +128,7 @@ pub(crate) fn matching(
 
 fn is_free(p: &Processing, bpmn_process_id: &str, correlation_key: &str) -> Result<bool> {
     Ok(correlation_key.is_empty()
-        || !start_events::is_started(p.txn, bpmn_process_id, correlation_key)?)
+        || !start_events::is_started(p.txn, &p.tenant, bpmn_process_id, correlation_key)?)
 }
 
 /// Starts an instance at a message start event, and returns its key. If another partition has to do
@@ -177,7 +179,7 @@ fn start_here(
     let (process_id, correlation_key) = (&subscription.bpmn_process_id, &message.correlation_key);
     match key_partition {
         _ if correlation_key.is_empty() => {}
-        None => start_events::set_started(p.txn, process_id, correlation_key, instance),
+        None => start_events::set_started(p.txn, &p.tenant, process_id, correlation_key, instance),
         Some(other) => {
             let txn = &mut *p.txn;
             start_events::set_started_for_other(txn, process_id, correlation_key, instance, other);
@@ -203,10 +205,16 @@ fn request(
 ) -> Result<()> {
     let process_id = &subscription.bpmn_process_id;
     if !message.correlation_key.is_empty() {
-        start_events::occupy(p.txn, process_id, &message.correlation_key, message_key);
+        start_events::occupy(
+            p.txn,
+            &p.tenant,
+            process_id,
+            &message.correlation_key,
+            message_key,
+        );
     }
     let mut others_wait = false;
-    for other in business_ids_table::messages(p.txn, &message.business_id)? {
+    for other in business_ids_table::messages(p.txn, &p.tenant, &message.business_id)? {
         if messages::is_waiting(p.txn, other, process_id)? {
             others_wait = true;
             break;
@@ -238,7 +246,7 @@ pub(crate) fn requested(
     let asking = distribution::partition_of(message_key);
     if business_ids::taken(p, process_id, business_id)?.is_some() {
         if request.is_buffered || request.others_wait {
-            business_ids_table::wait(p.txn, process_id, business_id, asking)?;
+            business_ids_table::wait(p.txn, &p.tenant, process_id, business_id, asking)?;
         }
         return start_requests::answer(p, request, RequestIntent::RejectUniqueness, Key::NONE);
     }
@@ -255,7 +263,7 @@ pub(crate) fn requested(
     };
     let instance = start_here(p, key, subscription, message_key, &message, Some(asking))?;
     if request.others_wait {
-        business_ids_table::wait(p.txn, process_id, business_id, asking)?;
+        business_ids_table::wait(p.txn, &p.tenant, process_id, business_id, asking)?;
     }
     start_requests::answer(p, request, RequestIntent::Start, instance)
 }
@@ -266,7 +274,7 @@ fn of_process(
     message_name: &str,
     bpmn_process_id: &str,
 ) -> Result<Option<(Key, values::MessageStartEventSubscription)>> {
-    let mut starts = start_events::of_name(p.txn, message_name)?.into_iter();
+    let mut starts = start_events::of_name(p.txn, &p.tenant, message_name)?.into_iter();
     Ok(starts.find(|(_, start)| start.bpmn_process_id == bpmn_process_id))
 }
 
@@ -275,7 +283,13 @@ pub(crate) fn started(p: &mut Processing, request: &values::MessageStartProcessI
     let instance = Key(request.process_instance_key);
     let correlation_key = &request.correlation_key;
     if !correlation_key.is_empty() {
-        start_events::pass_on(p.txn, &request.bpmn_process_id, correlation_key, instance);
+        start_events::pass_on(
+            p.txn,
+            &p.tenant,
+            &request.bpmn_process_id,
+            correlation_key,
+            instance,
+        );
     }
 }
 
@@ -289,13 +303,15 @@ pub(crate) fn refused(
     let buffered = messages::get(p.txn, key)?;
     if let Some(message) = buffered.filter(|message| message.deadline > p.now()) {
         correlation::take_back(p, key, queue(p, &message, process_id));
-        match message_subscriptions::waiting_of(p.txn, &message, process_id)? {
+        match message_subscriptions::waiting_of(p.txn, &p.tenant, &message, process_id)? {
             Some(subscription) => correlation::correlate(p, subscription, key, &message)?,
             None => messages::mark_waiting(p.txn, key, process_id),
         }
     }
     let correlation_key = &request.correlation_key;
-    if !correlation_key.is_empty() && start_events::free(p.txn, process_id, correlation_key, key)? {
+    if !correlation_key.is_empty()
+        && start_events::free(p.txn, &p.tenant, process_id, correlation_key, key)?
+    {
         start_next(p, process_id, correlation_key)?;
     }
     Ok(())
@@ -311,12 +327,12 @@ pub(crate) fn released(
         return start_waiting(p, process_id, &release.business_id);
     }
     let instance = Key(release.process_instance_key);
-    if !start_events::free(p.txn, process_id, correlation_key, instance)? {
+    if !start_events::free(p.txn, &p.tenant, process_id, correlation_key, instance)? {
         return Ok(());
     }
     let next = &release.next_bpmn_process_id;
-    if !next.is_empty() && !start_events::is_started(p.txn, next, correlation_key)? {
-        start_events::occupy(p.txn, next, correlation_key, instance);
+    if !next.is_empty() && !start_events::is_started(p.txn, &p.tenant, next, correlation_key)? {
+        start_events::occupy(p.txn, &p.tenant, next, correlation_key, instance);
     }
     start_next(p, process_id, correlation_key)
 }
@@ -324,7 +340,7 @@ pub(crate) fn released(
 /// Starts an instance for the oldest message that waits for a business id of another partition.
 /// Those whose correlation key is occupied now wait for that.
 fn start_waiting(p: &mut Processing, bpmn_process_id: &str, business_id: &str) -> Result<()> {
-    for key in business_ids_table::messages(p.txn, business_id)? {
+    for key in business_ids_table::messages(p.txn, &p.tenant, business_id)? {
         let Some(message) = messages::get(p.txn, key)? else {
             continue;
         };
@@ -359,7 +375,7 @@ fn queue<'a>(
 /// Handles the end of a process instance. If a message with a correlation key had started it, the
 /// oldest waiting message with this key starts the next instance, of the latest version.
 pub(crate) fn instance_ended(p: &mut Processing, process_instance: Key) -> Result<()> {
-    let Some(ended) = start_events::set_ended(p.txn, process_instance)? else {
+    let Some(ended) = start_events::set_ended(p.txn, &p.tenant, process_instance)? else {
         return Ok(());
     };
     match ended.other_partition() {
@@ -388,7 +404,7 @@ pub(crate) fn business_id_is_free(p: &mut Processing, ended: &ElementInstance) -
     if business_id.is_empty() {
         return Ok(());
     }
-    for key in business_ids_table::messages(p.txn, &business_id)? {
+    for key in business_ids_table::messages(p.txn, &p.tenant, &business_id)? {
         let Some(message) = messages::get(p.txn, key)? else {
             continue;
         };
@@ -401,7 +417,7 @@ pub(crate) fn business_id_is_free(p: &mut Processing, ended: &ElementInstance) -
             return start(p, start_key, subscription, key, &message).map(drop);
         }
     }
-    for other in business_ids_table::take_waiting(p.txn, &process_id, &business_id)? {
+    for other in business_ids_table::take_waiting(p.txn, &p.tenant, &process_id, &business_id)? {
         let release = values::MessageStartCorrelationKeyLockRelease {
             process_instance_key: ended.key.0,
             bpmn_process_id: process_id.clone(),
@@ -420,7 +436,7 @@ pub(crate) fn instance_migrated(
     process_instance: Key,
     bpmn_process_id: &str,
 ) -> Result<()> {
-    let Some(before) = start_events::set_ended(p.txn, process_instance)? else {
+    let Some(before) = start_events::set_ended(p.txn, &p.tenant, process_instance)? else {
         return Ok(());
     };
     let correlation_key = &before.correlation_key;
@@ -442,19 +458,25 @@ pub(crate) fn instance_migrated(
         };
         return start_requests::release(p, other, release);
     }
-    if !start_events::is_started(p.txn, bpmn_process_id, correlation_key)? {
-        start_events::set_started(p.txn, bpmn_process_id, correlation_key, process_instance);
+    if !start_events::is_started(p.txn, &p.tenant, bpmn_process_id, correlation_key)? {
+        start_events::set_started(
+            p.txn,
+            &p.tenant,
+            bpmn_process_id,
+            correlation_key,
+            process_instance,
+        );
     }
     start_next(p, &before.bpmn_process_id, correlation_key)
 }
 
 /// Starts an instance for the oldest message that waits for this correlation key.
 fn start_next(p: &mut Processing, bpmn_process_id: &str, correlation_key: &str) -> Result<()> {
-    let Some(latest) = processes::latest(p.txn, bpmn_process_id)? else {
+    let Some(latest) = processes::latest(p.txn, &p.tenant, bpmn_process_id)? else {
         return Ok(());
     };
     let mut next = None;
-    for (key, subscription) in start_events::of_process(p.txn, latest.key())? {
+    for (key, subscription) in start_events::of_process(p.txn, &p.tenant, latest.key())? {
         let queue = messages::Queue {
             name: &subscription.message_name,
             correlation_key,

@@ -218,7 +218,13 @@ fn send(
 ) -> Result<()> {
     let mut subscription = message_subscriptions::get(p.txn, key)?
         .expect("a waiting subscription is found by its key");
-    message_subscriptions::set_correlating(p.txn, key, &mut subscription, Some(message_key));
+    message_subscriptions::set_correlating(
+        p.txn,
+        &p.tenant,
+        key,
+        &mut subscription,
+        Some(message_key),
+    );
     messages::mark_correlated(p.txn, message_key, &subscription.bpmn_process_id)?;
     subscription.is_awaited = is_awaited;
     let value = values::MessageSubscription {
@@ -239,9 +245,9 @@ pub(crate) fn oldest_buffered(
     p: &mut Processing,
     queue: messages::Queue<'_>,
 ) -> Result<Option<(Key, values::Message)>> {
-    let name = queue.key();
+    let name = queue.key(&p.tenant);
     let from = p.remembered.front(&name);
-    let oldest = messages::oldest_for(p.txn, p.now(), queue, from)?;
+    let oldest = messages::oldest_for(p.txn, &p.tenant, p.now(), queue, from)?;
     if oldest.passed > 0 {
         let next = Key(oldest.last_passed.0 + 1);
         p.remembered.passed(&name, oldest.passed, next);
@@ -256,7 +262,7 @@ pub(crate) fn oldest_buffered(
 /// Makes a message available again for a process whose instance has refused it.
 pub(crate) fn take_back(p: &mut Processing, key: Key, queue: messages::Queue<'_>) {
     messages::unmark_correlated(p.txn, key, queue.bpmn_process_id);
-    p.remembered.is_back(&queue.key(), key);
+    p.remembered.is_back(&queue.key(&p.tenant), key);
 }
 
 /// Sends the oldest buffered message to a waiting subscription. Returns whether there was one.

@@ -1,6 +1,6 @@
 //! Results of process instances for waiting clients.
 
-use skep_protocol::{Command, ProcessInstanceResultIntent, Response, values};
+use skep_protocol::{Command, ProcessInstanceResultIntent, values};
 
 use crate::behaviours::variables;
 use crate::instances::ElementInstance;
@@ -45,9 +45,6 @@ pub(crate) fn send(
     let key = p.next_key()?;
     p.event(key, ProcessInstanceResultIntent::Completed, result.clone());
     let event = Command::new(key, ProcessInstanceResultIntent::Completed, result);
-    p.outcome.responses.push(Response {
-        request: awaited.request_id(),
-        result: Ok(event),
-    });
+    p.respond_to(awaited.request_id(), Ok(event));
     Ok(())
 }

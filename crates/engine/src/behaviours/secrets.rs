@@ -44,7 +44,7 @@ fn of_variable(
     inner: &[&str],
     found: &mut Vec<SecretPlace>,
 ) -> Result<()> {
-    let Some(variable) = host_names::find(&*p.txn, level, name)? else {
+    let Some(variable) = host_names::find(&*p.txn, &p.tenant, level, name)? else {
         return Ok(());
     };
     if variable.kind() != ClusterVariableKind::SecretReference {

@@ -9,7 +9,10 @@
 
 use skep_bpmn::model::{self, Element, Trigger};
 use skep_feel::Environment;
-use skep_protocol::{Command, Key, SignalIntent, SignalSubscriptionIntent as Intent, values};
+use skep_protocol::access::{Forbidden, Permission, ResourceType};
+use skep_protocol::{
+    Command, Key, RecordType, SignalIntent, SignalSubscriptionIntent as Intent, values,
+};
 
 use crate::behaviours::{events, instances, start_names, suspension};
 use crate::instances::ElementInstance;
@@ -40,7 +43,9 @@ pub(crate) fn definition_deployed(p: &mut Processing, definition: Key) -> Result
     let Some(definition) = p.definitions.process(p.txn, definition)? else {
         return Ok(());
     };
-    if let Some(before) = processes::version_below(p.txn, &definition.id, definition.version)? {
+    if let Some(before) =
+        processes::version_below(p.txn, &p.tenant, &definition.id, definition.version)?
+    {
         close_where(p, before.key(), &|_| true)?;
     }
     let environment = p.config.environment(&p.context);
@@ -80,7 +85,7 @@ pub(crate) fn open(
 
 fn create(p: &mut Processing, subscription: values::SignalSubscription) -> Result<()> {
     let key = p.next_key()?;
-    subscriptions::insert(p.txn, key, &subscription);
+    subscriptions::insert(p.txn, &p.tenant, key, &subscription);
     p.event(key, Intent::Created, subscription);
     Ok(())
 }
@@ -93,7 +98,7 @@ pub(crate) fn close_where(
 ) -> Result<()> {
     for (key, subscription) in subscriptions::of(p.txn, owner)? {
         if is_meant(&subscription.catch_event_id) {
-            subscriptions::delete(p.txn, key, &subscription);
+            subscriptions::delete(p.txn, &p.tenant, key, &subscription);
             p.event(key, Intent::Deleted, subscription);
         }
     }
@@ -114,7 +119,13 @@ pub(crate) fn schedule_broadcast(p: &mut Processing, signal_name: &str, variable
 pub(crate) fn trigger_next(p: &mut Processing, key: Key, signal: &values::Signal) -> Result<()> {
     let room = limits::CORRELATION_BYTES_MAX / (signal.variables.len() + 1);
     let count = room.clamp(1, limits::SIGNALLED_MAX);
-    let found = subscriptions::to(p.txn, &signal.signal_name, Key(signal.reached), count)?;
+    let found = subscriptions::to(
+        p.txn,
+        &p.tenant,
+        &signal.signal_name,
+        Key(signal.reached),
+        count,
+    )?;
     let may_be_more = found.len() == count;
     let mut reached = signal.reached;
     for (subscription_key, subscription) in found {
@@ -140,11 +151,21 @@ fn trigger(
     subscription: &values::SignalSubscription,
 ) -> Result<()> {
     let instance = Key(subscription.catch_event_instance_key);
+    let (permission, permitted) = match instance.is_some() {
+        true => (Permission::UpdateProcessInstance, &signal.may_update),
+        false if signal.is_distributed => return Ok(()),
+        false => (Permission::CreateProcessInstance, &signal.may_start),
+    };
+    let process_id = &subscription.bpmn_process_id;
+    if permitted
+        .as_ref()
+        .is_some_and(|only| only.ids.binary_search(process_id).is_err())
+    {
+        record_refusal(p, permission, subscription);
+        return Ok(());
+    }
     if !instance.is_some() {
-        return match signal.is_distributed {
-            true => Ok(()),
-            false => start(p, signal, subscription),
-        };
+        return start(p, signal, subscription);
     }
     let waits = p.existing_instance(instance)?;
     let of = waits.process_instance_key;
@@ -175,4 +196,28 @@ fn start(
         instances::Start::Event(start, &signal.variables),
     )?;
     Ok(())
+}
+
+/// The sender already has its answer, so only the record stream can show the skipped event.
+fn record_refusal(
+    p: &mut Processing,
+    permission: Permission,
+    subscription: &values::SignalSubscription,
+) {
+    let forbidden = Forbidden::Permission {
+        resource_type: ResourceType::ProcessDefinition,
+        permission,
+        id: subscription.bpmn_process_id.clone(),
+    };
+    let signal = values::Signal {
+        signal_name: subscription.signal_name.clone(),
+        ..values::Signal::default()
+    };
+    p.record(
+        RecordType::CommandRejection,
+        Key(subscription.catch_event_instance_key),
+        SignalIntent::Broadcast.into(),
+        signal.into(),
+        Some(forbidden.into()),
+    );
 }

@@ -45,7 +45,9 @@ pub(crate) fn definition_deployed(p: &mut Processing, definition: Key) -> Result
     let Some(definition) = p.definitions.process(p.txn, definition)? else {
         return Ok(());
     };
-    if let Some(before) = processes::version_below(p.txn, &definition.id, definition.version)? {
+    if let Some(before) =
+        processes::version_below(p.txn, &p.tenant, &definition.id, definition.version)?
+    {
         timers::cancel_where(p, before.key(), &|_| true)?;
     }
     let environment = p.config.environment(&p.context);

@@ -22,11 +22,12 @@ use skep_protocol::{
 };
 use skep_state::{StateError, Txn};
 
-use super::{Engine, Failure, Input, Watched, accept, evaluate};
+use super::{Engine, Failure, Input, Watched, accept, evaluate, unknown};
+use crate::access::{self, Refusal};
 use crate::definitions::Definitions;
 use crate::past::PastInstance;
 use crate::processing::Processing;
-use crate::processors::batch_operation_execution;
+use crate::processors::{batch_operation_execution, identity};
 use crate::remembered::Remembered;
 use crate::subject::{Subject, Unwatched};
 use crate::tables::channels;
@@ -57,6 +58,9 @@ impl Engine {
         txn: &mut dyn Txn,
         context: &Context,
     ) -> Result<Tried, StateError> {
+        if let Some(query) = command.identity_query() {
+            return identity::fetch(txn, &query);
+        }
         if let RecordValue::CommandDistribution(_) = command.value {
             return backlogs(txn).map(Ok);
         }
@@ -82,13 +86,18 @@ impl Engine {
             &mut remembered,
             *context,
         );
+        match access::check_query(&mut p, &command)? {
+            Ok(()) => {}
+            Err(Refusal::Unknown) => return unknown::dry_run(&p, command),
+            Err(Refusal::Forbidden(rejection)) => return Ok(Err(rejection)),
+        }
         if command.intent == ProcessInstanceIntent::ActivateElement.into() {
             return joins::waiting(&mut p, command.key).map(Ok);
         }
         let command = match &command.value {
             RecordValue::BatchOperationCreation(creation) => {
                 match batch_operation_execution::command_for(&mut p, creation, command.key)? {
-                    Ok(command) => command,
+                    Ok(of_item) => of_item.limited_to(command.rights.clone()),
                     Err(rejection) => return Ok(Err(rejection)),
                 }
             }

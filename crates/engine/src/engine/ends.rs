@@ -9,6 +9,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use skep_protocol::{
     Batch, Command, Intent, Key, Position, ProcessInstanceIntent, Record, RecordType, RecordValue,
+    RejectionType,
 };
 use skep_state::{Read, StateError};
 
@@ -112,6 +113,28 @@ fn owner(record: &Record) -> Option<Key> {
     }))
 }
 
+/// Whether the records begin with a client's command that was refused for its rights or its key.
+/// It changed nothing, and cannot be repeated because rights are not stored.
+fn is_refused(records: &[Record]) -> bool {
+    let [
+        command,
+        Record {
+            rejection: Some(rejection),
+            ..
+        },
+        ..,
+    ] = records
+    else {
+        return false;
+    };
+    command.record_type == RecordType::Command
+        && command.actor.is_some()
+        && matches!(
+            rejection.rejection_type,
+            RejectionType::Forbidden | RejectionType::NotFound
+        )
+}
+
 /// Repeats the evaluation that begins at a record. Returns its writes and its number of records, or
 /// `None` if the result differs, for example because of a random number.
 fn evaluate(
@@ -122,10 +145,15 @@ fn evaluate(
 ) -> Result<Option<(Changes, usize)>, StateError> {
     let logged = &batch.records[index..];
     let first = &logged[0];
+    if is_refused(logged) {
+        return Ok(Some((Draft::new(state).changes, 2)));
+    }
     let input = match (first.source_position, first.record_type) {
         (Position::NONE, RecordType::Command) => {
             let command = Command::new(first.key, first.intent, first.value.clone());
-            let command = command.given_by(first.actor.clone());
+            let command = command
+                .given_by(first.actor.clone())
+                .in_tenant(first.tenant.clone());
             Some(Input::Client {
                 command,
                 request: None,

@@ -12,7 +12,9 @@ use super::{Entry, event};
 use crate::tables::element_instances::{self, ElementState, StoredElementInstance};
 use crate::tables::jobs::{JobState, StoredJob};
 use crate::tables::suspensions::{self, Phase, Suspension};
-use crate::tables::{process_message_subscriptions, processes, task_transitions, variables};
+use crate::tables::{
+    last_field, process_message_subscriptions, processes, task_transitions, variables,
+};
 
 /// The type of its event is not stored, and left out.
 pub(super) fn element(
@@ -182,9 +184,7 @@ pub(super) fn message(entry: &Entry, records: &mut Vec<Record>) -> Result<(), St
 }
 
 pub(super) fn signal(entry: &Entry, records: &mut Vec<Record>) -> Result<(), StateError> {
-    let mut fields = KeyReader::new(&entry.key);
-    fields.text();
-    let key = Key(fields.i64());
+    let key = last_field(&entry.key);
     let subscription: values::SignalSubscription = entry.decode()?;
     records.push(event(key, SignalSubscriptionIntent::Created, subscription));
     Ok(())

@@ -24,7 +24,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
 }
 
 fn publish(p: &mut Processing, command: &Command, message: &values::Message) -> Result<()> {
-    if messages::is_duplicate(p.txn, message)? {
+    if messages::is_duplicate(p.txn, &p.tenant, message)? {
         let reason = format!(
             "Expected to publish a new message with id '{}', but a message with that id was already published",
             message.message_id
@@ -64,7 +64,7 @@ fn publish(p: &mut Processing, command: &Command, message: &values::Message) -> 
     p.respond(key, MessageIntent::Published, answer);
     let is_buffered = message.time_to_live > 0;
     if is_buffered {
-        messages::insert(p.txn, key, &message);
+        messages::insert(p.txn, &p.tenant, key, &message);
     }
     for subscription in receivers.subscriptions {
         correlation::correlate(p, subscription, key, &message)?;
@@ -99,7 +99,8 @@ fn expire_one(p: &mut Processing, key: Key) -> Result<bool> {
     let Some(message) = messages::get(p.txn, key)? else {
         return Ok(false);
     };
-    messages::delete(p.txn, key, &message)?;
+    p.tenant = messages::tenant(p.txn, key, &message)?;
+    messages::delete(p.txn, &p.tenant, key, &message)?;
     correlations::expired(p, key, &message);
     Ok(true)
 }

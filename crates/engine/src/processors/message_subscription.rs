@@ -56,7 +56,7 @@ fn create(
         );
     }
     let key = p.next_key()?;
-    subscriptions::insert(p.txn, key, value);
+    subscriptions::insert(p.txn, &p.tenant, key, value);
     p.event(key, MessageSubscriptionIntent::Created, value.clone());
     if correlation::correlate_buffered(p, key, value)? {
         return Ok(());
@@ -86,10 +86,10 @@ fn correlated(
         subscription.clone(),
     );
     if subscription.interrupting {
-        subscriptions::delete(p.txn, key, &subscription);
+        subscriptions::delete(p.txn, &p.tenant, key, &subscription);
         return Ok(());
     }
-    subscriptions::set_correlating(p.txn, key, &mut subscription, None);
+    subscriptions::set_correlating(p.txn, &p.tenant, key, &mut subscription, None);
     correlation::correlate_buffered(p, key, &subscription)?;
     Ok(())
 }
@@ -127,7 +127,7 @@ fn rejected(
         MessageSubscriptionIntent::Rejected,
         value.clone(),
     );
-    match subscriptions::waiting_of(p.txn, &message, process_id)? {
+    match subscriptions::waiting_of(p.txn, &p.tenant, &message, process_id)? {
         Some(next) => correlation::correlate(p, next, message_key, &message),
         None => Ok(()),
     }
@@ -165,7 +165,7 @@ fn move_to(
     if before.correlating && before.bpmn_process_id != after.bpmn_process_id {
         messages::mark_correlated(p.txn, Key(before.message_key), &after.bpmn_process_id)?;
     }
-    subscriptions::replace(p.txn, key, &before, &after);
+    subscriptions::replace(p.txn, &p.tenant, key, &before, &after);
     p.event(key, MessageSubscriptionIntent::Migrated, after);
     Ok(())
 }
@@ -179,7 +179,7 @@ fn delete(
 ) -> Result<()> {
     match subscriptions::of_process_key(p.txn, value.process_subscription_key)? {
         Some((key, subscription)) => {
-            subscriptions::delete(p.txn, key, &subscription);
+            subscriptions::delete(p.txn, &p.tenant, key, &subscription);
             p.event(key, MessageSubscriptionIntent::Deleted, subscription);
         }
         None => not_found(p, command, value, "close"),

@@ -50,6 +50,7 @@ pub(crate) fn delete_history(p: &mut Processing, kind: BatchOperationType, searc
     let creation = BatchOperationCreation {
         batch_operation_type: kind.into(),
         entity_filter: search.to_owned(),
+        tenant_ids: Vec::from_iter((!p.tenant.is_default()).then(|| p.tenant.id().to_owned())),
         ..Default::default()
     };
     let intent = BatchOperationCreationIntent::Create;

@@ -151,16 +151,16 @@ fn find(
     };
     let version = value.version;
     Ok(if !id.is_empty() && !tag.is_empty() {
-        let found = match processes::tagged(p.txn, id, tag)? {
+        let found = match processes::tagged(p.txn, &p.tenant, id, tag)? {
             Some(key) => p.definitions.process(p.txn, key)?,
             None => None,
         };
         found.ok_or_else(|| missing(format_args!("process ID '{id}' and version tag '{tag}'")))
     } else if !id.is_empty() && version >= 0 {
-        let found = p.definitions.version(p.txn, id, version)?;
+        let found = p.definitions.version(p.txn, &p.tenant, id, version)?;
         found.ok_or_else(|| missing(format_args!("process ID '{id}' and version '{version}'")))
     } else if !id.is_empty() {
-        let found = p.definitions.latest(p.txn, id)?;
+        let found = p.definitions.latest(p.txn, &p.tenant, id)?;
         found.ok_or_else(|| missing(format_args!("process ID '{id}'")))
     } else if value.process_definition_key >= 0 {
         let key = Key(value.process_definition_key);

@@ -105,7 +105,9 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     };
     let target = Key(value.target_process_definition_key);
     let found = p.definitions.process(p.txn, target)?;
-    let Some(target) = found.filter(|target| !target.is_deleting) else {
+    let Some(target) =
+        found.filter(|target| !target.is_deleting && target.tenant == root.process.tenant)
+    else {
         let reason = format!(
             "Expected to migrate process instance to process definition but no process definition found with key '{target}'"
         );

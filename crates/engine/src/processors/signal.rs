@@ -1,5 +1,6 @@
 //! SIGNAL: broadcasts a signal of a client, a process instance or another partition.
 
+use skep_protocol::access::{IdSet, Permission, ResourceType};
 use skep_protocol::{Command, Key, RecordValue, Rejection, SignalIntent, names, values};
 
 use crate::behaviours::{distribution, signals};
@@ -25,6 +26,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     };
     p.event(key, SignalIntent::Broadcasted, signal.clone());
     p.respond(key, SignalIntent::Broadcasted, signal.clone());
+    let signal = &restricted(p, signal.clone());
     match signal.is_distributed {
         true => distribution::acknowledge(p, command)?,
         false => distribute(p, key, signal)?,
@@ -53,4 +55,20 @@ fn check(signal: &values::Signal) -> std::result::Result<(), Rejection> {
         .map_err(|error| Rejection::invalid_argument(error.to_string()))?;
     Document::from_client(&signal.variables)?;
     Ok(())
+}
+
+/// Adds the sender's permissions, because the broadcast continues in later commands and on other
+/// partitions.
+fn restricted(p: &Processing, mut signal: values::Signal) -> values::Signal {
+    if let Some(rights) = &p.rights {
+        let permitted = |permission| match rights.ids(ResourceType::ProcessDefinition, permission) {
+            IdSet::All => None,
+            IdSet::Only(ids) => Some(values::ProcessIds {
+                ids: ids.iter().cloned().collect(),
+            }),
+        };
+        signal.may_start = permitted(Permission::CreateProcessInstance);
+        signal.may_update = permitted(Permission::UpdateProcessInstance);
+    }
+    signal
 }

@@ -32,6 +32,8 @@ pub const fn is_taken(table: u8) -> bool {
         table,
         prefix::CLOCK
             | prefix::PURGE
+            | prefix::IDENTITY_HEAD..=prefix::IDENTITY_DELTAS
+            | prefix::TENANTS_IN_USE
             | prefix::PROCESSES..=prefix::PROCESS_VERSIONS
             | prefix::MESSAGE_START_EVENTS
             | prefix::RESOURCES..=prefix::SIGNAL_SUBSCRIPTIONS

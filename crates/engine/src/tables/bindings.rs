@@ -4,10 +4,10 @@
 //! can no longer be used for new instances.
 
 use prost::Message;
-use skep_protocol::Key;
+use skep_protocol::{Key, Tenant};
 use skep_state::{Read, StateError, TableKey, Txn, Visit};
 
-use super::{decode, delete, insert, read, scan};
+use super::{decode, delete, insert, read, scan, tenant_key};
 
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 struct Bound {
@@ -16,8 +16,10 @@ struct Bound {
 }
 
 /// A version with its deployment and tag.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(crate) struct Origin<'a> {
+    /// Its tenant.
+    pub tenant: Tenant,
     /// Id of the process, decision or form.
     pub id: &'a str,
     /// Number of the version.
@@ -38,17 +40,19 @@ pub(crate) struct Bindings {
 }
 
 impl Bindings {
-    fn deployment_key(self, id: &str, deployment: Key) -> TableKey {
-        TableKey::new(self.by_deployment).text(id).i64(deployment.0)
+    fn deployment_key(self, tenant: &Tenant, id: &str, deployment: Key) -> TableKey {
+        tenant_key(self.by_deployment, tenant)
+            .text(id)
+            .i64(deployment.0)
     }
 
-    fn of_tag(self, id: &str, tag: &str) -> TableKey {
-        TableKey::new(self.by_tag).text(id).text(tag)
+    fn of_tag(self, tenant: &Tenant, id: &str, tag: &str) -> TableKey {
+        tenant_key(self.by_tag, tenant).text(id).text(tag)
     }
 
     /// Later versions come first.
     fn tag_key(self, origin: &Origin<'_>) -> TableKey {
-        self.of_tag(origin.id, origin.tag)
+        self.of_tag(&origin.tenant, origin.id, origin.tag)
             .i64(-i64::from(origin.version))
     }
 
@@ -56,17 +60,24 @@ impl Bindings {
     pub fn in_deployment(
         self,
         state: &dyn Read,
+        tenant: &Tenant,
         id: &str,
         deployment: Key,
     ) -> Result<Option<Key>, StateError> {
-        let bound: Option<Bound> = read(state, &self.deployment_key(id, deployment))?;
+        let bound: Option<Bound> = read(state, &self.deployment_key(tenant, id, deployment))?;
         Ok(bound.map(|bound| Key(bound.key)))
     }
 
     /// The latest version with a tag.
-    pub fn tagged(self, state: &dyn Read, id: &str, tag: &str) -> Result<Option<Key>, StateError> {
+    pub fn tagged(
+        self,
+        state: &dyn Read,
+        tenant: &Tenant,
+        id: &str,
+        tag: &str,
+    ) -> Result<Option<Key>, StateError> {
         let mut found = None;
-        scan(state, &self.of_tag(id, tag), |key, value| {
+        scan(state, &self.of_tag(tenant, id, tag), |key, value| {
             let bound: Bound = decode(key, value)?;
             found = Some(Key(bound.key));
             Ok(Visit::Stop)
@@ -77,7 +88,7 @@ impl Bindings {
     /// Adds a version.
     pub fn insert(self, txn: &mut dyn Txn, origin: &Origin<'_>, key: Key) {
         let bound = Bound { key: key.0 };
-        let by_deployment = self.deployment_key(origin.id, origin.deployment);
+        let by_deployment = self.deployment_key(&origin.tenant, origin.id, origin.deployment);
         insert(txn, &by_deployment, &bound);
         if !origin.tag.is_empty() {
             insert(txn, &self.tag_key(origin), &bound);
@@ -86,7 +97,10 @@ impl Bindings {
 
     /// Removes a version.
     pub fn remove(self, txn: &mut dyn Txn, origin: &Origin<'_>) {
-        delete(txn, &self.deployment_key(origin.id, origin.deployment));
+        delete(
+            txn,
+            &self.deployment_key(&origin.tenant, origin.id, origin.deployment),
+        );
         if !origin.tag.is_empty() {
             delete(txn, &self.tag_key(origin));
         }

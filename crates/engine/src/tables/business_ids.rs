@@ -9,10 +9,10 @@
 //!   is the one that comes before all of its messages.
 
 use prost::Message;
-use skep_protocol::{Key, PartitionId};
-use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
+use skep_protocol::{Key, PartitionId, Tenant};
+use skep_state::{Read, StateError, TableKey, Txn, Visit};
 
-use super::{decode, delete, prefix, put, read, scan};
+use super::{decode, delete, last_field, prefix, put, read, scan, tenant_key};
 
 /// For whose instances the messages of another partition wait.
 #[derive(Clone, PartialEq, Message)]
@@ -23,8 +23,8 @@ struct Waiting {
 
 const MESSAGES: &str = "";
 
-fn of_process(bpmn_process_id: &str, business_id: &str) -> TableKey {
-    TableKey::new(prefix::BUSINESS_IDS)
+fn of_process(tenant: &Tenant, bpmn_process_id: &str, business_id: &str) -> TableKey {
+    tenant_key(prefix::BUSINESS_IDS, tenant)
         .text(business_id)
         .text(bpmn_process_id)
 }
@@ -32,22 +32,24 @@ fn of_process(bpmn_process_id: &str, business_id: &str) -> TableKey {
 /// Whether an instance of a process has a business id.
 pub(crate) fn is_taken(
     state: &dyn Read,
+    tenant: &Tenant,
     bpmn_process_id: &str,
     business_id: &str,
 ) -> Result<bool, StateError> {
-    Ok(holder(state, bpmn_process_id, business_id)?.is_some())
+    Ok(holder(state, tenant, bpmn_process_id, business_id)?.is_some())
 }
 
 /// The oldest instance of a process that has a business id.
 pub(crate) fn holder(
     state: &dyn Read,
+    tenant: &Tenant,
     bpmn_process_id: &str,
     business_id: &str,
 ) -> Result<Option<Key>, StateError> {
     let mut found = None;
     scan(
         state,
-        &of_process(bpmn_process_id, business_id),
+        &of_process(tenant, bpmn_process_id, business_id),
         |pair, _| {
             found = Some(last_field(pair));
             Ok(Visit::Stop)
@@ -57,55 +59,69 @@ pub(crate) fn holder(
 }
 
 /// Adds an instance.
-pub(crate) fn insert(txn: &mut dyn Txn, bpmn_process_id: &str, business_id: &str, instance: Key) {
-    let key = of_process(bpmn_process_id, business_id).i64(instance.0);
+pub(crate) fn insert(
+    txn: &mut dyn Txn,
+    tenant: &Tenant,
+    bpmn_process_id: &str,
+    business_id: &str,
+    instance: Key,
+) {
+    let key = of_process(tenant, bpmn_process_id, business_id).i64(instance.0);
     txn.insert(key.as_bytes(), Vec::new());
 }
 
 /// Removes an instance.
-pub(crate) fn remove(txn: &mut dyn Txn, bpmn_process_id: &str, business_id: &str, instance: Key) {
-    let key = of_process(bpmn_process_id, business_id).i64(instance.0);
+pub(crate) fn remove(
+    txn: &mut dyn Txn,
+    tenant: &Tenant,
+    bpmn_process_id: &str,
+    business_id: &str,
+    instance: Key,
+) {
+    let key = of_process(tenant, bpmn_process_id, business_id).i64(instance.0);
     delete(txn, &key);
 }
 
 /// Adds a buffered message.
-pub(crate) fn insert_message(txn: &mut dyn Txn, business_id: &str, message: Key) {
-    insert(txn, MESSAGES, business_id, message);
+pub(crate) fn insert_message(txn: &mut dyn Txn, tenant: &Tenant, business_id: &str, message: Key) {
+    insert(txn, tenant, MESSAGES, business_id, message);
 }
 
 /// Removes a message that is no longer buffered.
-pub(crate) fn remove_message(txn: &mut dyn Txn, business_id: &str, message: Key) {
-    remove(txn, MESSAGES, business_id, message);
+pub(crate) fn remove_message(txn: &mut dyn Txn, tenant: &Tenant, business_id: &str, message: Key) {
+    remove(txn, tenant, MESSAGES, business_id, message);
 }
 
 /// The buffered messages with a business id, oldest first.
-pub(crate) fn messages(state: &dyn Read, business_id: &str) -> Result<Vec<Key>, StateError> {
+pub(crate) fn messages(
+    state: &dyn Read,
+    tenant: &Tenant,
+    business_id: &str,
+) -> Result<Vec<Key>, StateError> {
     let mut found = Vec::new();
-    scan(state, &of_process(MESSAGES, business_id), |pair, _| {
-        let key = last_field(pair);
-        if key.counter() > 0 {
-            found.push(key);
-        }
-        Ok(Visit::Next)
-    })?;
+    scan(
+        state,
+        &of_process(tenant, MESSAGES, business_id),
+        |pair, _| {
+            let key = last_field(pair);
+            if key.counter() > 0 {
+                found.push(key);
+            }
+            Ok(Visit::Next)
+        },
+    )?;
     Ok(found)
-}
-
-fn last_field(pair: &[u8]) -> Key {
-    let mut fields = KeyReader::new(pair);
-    fields.text();
-    fields.text();
-    Key(fields.i64())
 }
 
 /// Notes that messages of another partition wait until no instance of a process has a business id.
 pub(crate) fn wait(
     txn: &mut dyn Txn,
+    tenant: &Tenant,
     bpmn_process_id: &str,
     business_id: &str,
     partition: PartitionId,
 ) -> Result<(), StateError> {
-    let key = of_process(MESSAGES, business_id).i64(Key::new(partition, 0).0);
+    let key = of_process(tenant, MESSAGES, business_id).i64(Key::new(partition, 0).0);
     let mut waiting: Waiting = read(txn, &key)?.unwrap_or_default();
     let ids = &mut waiting.bpmn_process_ids;
     if !ids.iter().any(|id| id == bpmn_process_id) {
@@ -119,11 +135,12 @@ pub(crate) fn wait(
 /// id.
 pub(crate) fn take_waiting(
     txn: &mut dyn Txn,
+    tenant: &Tenant,
     bpmn_process_id: &str,
     business_id: &str,
 ) -> Result<Vec<PartitionId>, StateError> {
     let mut found = Vec::new();
-    let prefix = of_process(MESSAGES, business_id);
+    let prefix = of_process(tenant, MESSAGES, business_id);
     scan(txn, &prefix, |pair, value| {
         let key = last_field(pair);
         if key.counter() == 0 {

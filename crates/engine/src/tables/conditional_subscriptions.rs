@@ -9,13 +9,14 @@
 use std::collections::BTreeMap;
 
 use prost::Message;
-use skep_protocol::Key;
 use skep_protocol::names::NAME_BYTES_MAX;
 use skep_protocol::values::{ConditionalSubscription, VariableChange};
+use skep_protocol::{Key, Tenant};
 use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
 
 use super::{
-    decode, delete as delete_value, insert as insert_value, prefix, put, read, scan_range,
+    decode, delete as delete_value, insert as insert_value, last_field, prefix, put, read,
+    scan_range, tenant_end, tenant_key,
 };
 
 #[derive(Clone, PartialEq, Message)]
@@ -45,8 +46,8 @@ fn of_variable(scope: Key, name: &str) -> TableKey {
         .text(name)
 }
 
-fn of_definition(definition: Key) -> TableKey {
-    TableKey::new(prefix::CONDITIONAL_START_EVENTS).i64(definition.0)
+fn of_definition(tenant: &Tenant, definition: Key) -> TableKey {
+    tenant_key(prefix::CONDITIONAL_START_EVENTS, tenant).i64(definition.0)
 }
 
 fn instance(subscription: &ConditionalSubscription) -> Key {
@@ -163,33 +164,55 @@ pub(crate) fn concerned(
 }
 
 /// Adds the subscription of a start event.
-pub(crate) fn insert_start(txn: &mut dyn Txn, key: Key, subscription: &ConditionalSubscription) {
+pub(crate) fn insert_start(
+    txn: &mut dyn Txn,
+    tenant: &Tenant,
+    key: Key,
+    subscription: &ConditionalSubscription,
+) {
     let definition = Key(subscription.process_definition_key);
-    insert_value(txn, &of_definition(definition).i64(key.0), subscription);
+    insert_value(
+        txn,
+        &of_definition(tenant, definition).i64(key.0),
+        subscription,
+    );
 }
 
 /// Deletes the subscription of a start event.
-pub(crate) fn delete_start(txn: &mut dyn Txn, key: Key, subscription: &ConditionalSubscription) {
+pub(crate) fn delete_start(
+    txn: &mut dyn Txn,
+    tenant: &Tenant,
+    key: Key,
+    subscription: &ConditionalSubscription,
+) {
     let definition = Key(subscription.process_definition_key);
-    delete_value(txn, &of_definition(definition).i64(key.0));
+    delete_value(txn, &of_definition(tenant, definition).i64(key.0));
 }
 
 /// The subscriptions of the start events of a process definition.
 pub(crate) fn starts_of(
     state: &dyn Read,
+    tenant: &Tenant,
     definition: Key,
 ) -> Result<Vec<(Key, ConditionalSubscription)>, StateError> {
-    super::entries_with_prefix(state, &of_definition(definition), second)
+    let mut found = Vec::new();
+    super::scan(state, &of_definition(tenant, definition), |key, value| {
+        found.push((last_field(key), decode(key, value)?));
+        Ok(Visit::Next)
+    })?;
+    Ok(found)
 }
 
-/// The subscriptions of all start events, up to `limit`.
+/// The subscriptions of a tenant's start events, up to `limit`.
 pub(crate) fn starts(
     state: &dyn Read,
+    tenant: &Tenant,
     limit: usize,
 ) -> Result<Vec<ConditionalSubscription>, StateError> {
-    let table = TableKey::new(prefix::CONDITIONAL_START_EVENTS);
+    let table = tenant_key(prefix::CONDITIONAL_START_EVENTS, tenant);
     let mut found = Vec::new();
-    super::scan(state, &table, |key, value| {
+    let end = tenant_end(prefix::CONDITIONAL_START_EVENTS, tenant);
+    scan_range(state, table.as_bytes(), &end, |key, value| {
         if found.len() == limit {
             return Ok(Visit::Stop);
         }

@@ -7,7 +7,7 @@
 //! - The `resource` of a stored graph is empty: resources have a table of their own.
 //! - A decision belongs to the graph in the same resource.
 
-use skep_protocol::{Key, values};
+use skep_protocol::{Key, Tenant, values};
 use skep_state::{Read, StateError, TableKey, Txn};
 
 use super::bindings::{Bindings, Origin};
@@ -31,6 +31,7 @@ const BINDINGS: Bindings = Bindings {
 
 fn origin(decision: &values::Decision) -> Origin<'_> {
     Origin {
+        tenant: Tenant::from_stored(&decision.tenant),
         id: &decision.decision_id,
         version: decision.version,
         deployment: Key(decision.deployment_key),
@@ -56,27 +57,37 @@ pub(crate) fn get(state: &dyn Read, key: Key) -> Result<Option<values::Decision>
 }
 
 /// The latest version of a decision id.
-pub(crate) fn latest(state: &dyn Read, id: &str) -> Result<Option<Version>, StateError> {
-    DECISIONS.latest(state, id)
+pub(crate) fn latest(
+    state: &dyn Read,
+    tenant: &Tenant,
+    id: &str,
+) -> Result<Option<Version>, StateError> {
+    DECISIONS.latest(state, tenant, id)
 }
 
 /// The version of a decision id that belongs to a deployment.
 pub(crate) fn in_deployment(
     state: &dyn Read,
+    tenant: &Tenant,
     id: &str,
     deployment: Key,
 ) -> Result<Option<Key>, StateError> {
-    BINDINGS.in_deployment(state, id, deployment)
+    BINDINGS.in_deployment(state, tenant, id, deployment)
 }
 
 /// The latest version of a decision id with a tag.
-pub(crate) fn tagged(state: &dyn Read, id: &str, tag: &str) -> Result<Option<Key>, StateError> {
-    BINDINGS.tagged(state, id, tag)
+pub(crate) fn tagged(
+    state: &dyn Read,
+    tenant: &Tenant,
+    id: &str,
+    tag: &str,
+) -> Result<Option<Key>, StateError> {
+    BINDINGS.tagged(state, tenant, id, tag)
 }
 
 /// Number of the next version of a decision id.
-pub(crate) fn next_version(state: &dyn Read, id: &str) -> Result<i32, StateError> {
-    DECISIONS.next(state, id)
+pub(crate) fn next_version(state: &dyn Read, tenant: &Tenant, id: &str) -> Result<i32, StateError> {
+    DECISIONS.next(state, tenant, id)
 }
 
 /// The decisions of a graph.
@@ -104,14 +115,19 @@ pub(crate) fn requirements(
 /// The latest version of a graph's id.
 pub(crate) fn latest_requirements(
     state: &dyn Read,
+    tenant: &Tenant,
     id: &str,
 ) -> Result<Option<Version>, StateError> {
-    GRAPHS.latest(state, id)
+    GRAPHS.latest(state, tenant, id)
 }
 
 /// Number of the next version of a graph's id.
-pub(crate) fn next_requirements_version(state: &dyn Read, id: &str) -> Result<i32, StateError> {
-    GRAPHS.next(state, id)
+pub(crate) fn next_requirements_version(
+    state: &dyn Read,
+    tenant: &Tenant,
+    id: &str,
+) -> Result<i32, StateError> {
+    GRAPHS.next(state, tenant, id)
 }
 
 /// Adds a decision, which becomes the latest of its id if its version is the highest.
@@ -121,7 +137,8 @@ pub(crate) fn insert(txn: &mut dyn Txn, decision: &values::Decision) -> Result<(
     let of_requirements = of_requirements_key(Key(decision.decision_requirements_key));
     txn.insert(of_requirements.i64(key.0).as_bytes(), Vec::new());
     BINDINGS.insert(txn, &origin(decision), key);
-    DECISIONS.insert(txn, &decision.decision_id, decision.version, key)
+    let tenant = &Tenant::from_stored(&decision.tenant);
+    DECISIONS.insert(txn, tenant, &decision.decision_id, decision.version, key)
 }
 
 /// Deletes a decision.
@@ -131,7 +148,8 @@ pub(crate) fn delete(txn: &mut dyn Txn, decision: &values::Decision) -> Result<(
     let of_requirements = of_requirements_key(Key(decision.decision_requirements_key));
     delete_value(txn, &of_requirements.i64(key.0));
     BINDINGS.remove(txn, &origin(decision));
-    DECISIONS.remove(txn, &decision.decision_id, decision.version)?;
+    let tenant = &Tenant::from_stored(&decision.tenant);
+    DECISIONS.remove(txn, tenant, &decision.decision_id, decision.version)?;
     Ok(())
 }
 
@@ -147,7 +165,8 @@ pub(crate) fn insert_requirements(
     let key = Key(requirements.decision_requirements_key);
     insert_value(txn, &requirements_key(key), requirements);
     let id = &requirements.decision_requirements_id;
-    GRAPHS.insert(txn, id, requirements.version, key)
+    let tenant = &Tenant::from_stored(&requirements.tenant);
+    GRAPHS.insert(txn, tenant, id, requirements.version, key)
 }
 
 /// Deletes a graph.
@@ -158,6 +177,7 @@ pub(crate) fn delete_requirements(
     let key = Key(requirements.decision_requirements_key);
     delete_value(txn, &requirements_key(key));
     let id = &requirements.decision_requirements_id;
-    GRAPHS.remove(txn, id, requirements.version)?;
+    let tenant = &Tenant::from_stored(&requirements.tenant);
+    GRAPHS.remove(txn, tenant, id, requirements.version)?;
     Ok(())
 }

@@ -4,7 +4,7 @@
 //! **Invariant**: on every partition, a form has the key that the deployment partition has
 //! assigned.
 
-use skep_protocol::{Key, values};
+use skep_protocol::{Key, Tenant, values};
 use skep_state::{Read, StateError, TableKey, Txn};
 
 use super::bindings::{Bindings, Origin};
@@ -22,6 +22,7 @@ const BINDINGS: Bindings = Bindings {
 
 fn origin(form: &values::Form) -> Origin<'_> {
     Origin {
+        tenant: Tenant::from_stored(&form.tenant),
         id: &form.form_id,
         version: form.version,
         deployment: Key(form.deployment_key),
@@ -39,31 +40,41 @@ pub(crate) fn get(state: &dyn Read, key: Key) -> Result<Option<values::Form>, St
 }
 
 /// The latest version of a form id.
-pub(crate) fn latest(state: &dyn Read, form_id: &str) -> Result<Option<Version>, StateError> {
-    VERSIONS.latest(state, form_id)
+pub(crate) fn latest(
+    state: &dyn Read,
+    tenant: &Tenant,
+    form_id: &str,
+) -> Result<Option<Version>, StateError> {
+    VERSIONS.latest(state, tenant, form_id)
 }
 
 /// Number of the next version of a form id.
-pub(crate) fn next_version(state: &dyn Read, form_id: &str) -> Result<i32, StateError> {
-    VERSIONS.next(state, form_id)
+pub(crate) fn next_version(
+    state: &dyn Read,
+    tenant: &Tenant,
+    form_id: &str,
+) -> Result<i32, StateError> {
+    VERSIONS.next(state, tenant, form_id)
 }
 
 /// The version of a form id that belongs to a deployment.
 pub(crate) fn in_deployment(
     state: &dyn Read,
+    tenant: &Tenant,
     form_id: &str,
     deployment: Key,
 ) -> Result<Option<Key>, StateError> {
-    BINDINGS.in_deployment(state, form_id, deployment)
+    BINDINGS.in_deployment(state, tenant, form_id, deployment)
 }
 
 /// The latest version of a form id with a tag.
 pub(crate) fn tagged(
     state: &dyn Read,
+    tenant: &Tenant,
     form_id: &str,
     tag: &str,
 ) -> Result<Option<Key>, StateError> {
-    BINDINGS.tagged(state, form_id, tag)
+    BINDINGS.tagged(state, tenant, form_id, tag)
 }
 
 /// Adds a form.
@@ -74,13 +85,15 @@ pub(crate) fn insert(txn: &mut dyn Txn, form: &values::Form) -> Result<(), State
     );
     insert_value(txn, &by_key(Key(form.form_key)), form);
     BINDINGS.insert(txn, &origin(form), Key(form.form_key));
-    VERSIONS.insert(txn, &form.form_id, form.version, Key(form.form_key))
+    let tenant = &Tenant::from_stored(&form.tenant);
+    VERSIONS.insert(txn, tenant, &form.form_id, form.version, Key(form.form_key))
 }
 
 /// Deletes a form.
 pub(crate) fn delete(txn: &mut dyn Txn, form: &values::Form) -> Result<(), StateError> {
     delete_value(txn, &by_key(Key(form.form_key)));
     BINDINGS.remove(txn, &origin(form));
-    VERSIONS.remove(txn, &form.form_id, form.version)?;
+    let tenant = &Tenant::from_stored(&form.tenant);
+    VERSIONS.remove(txn, tenant, &form.form_id, form.version)?;
     Ok(())
 }

@@ -9,10 +9,12 @@
 //!   key it was started. They differ if business ids are unique.
 
 use prost::Message;
-use skep_protocol::{Key, PartitionId, values::MessageStartEventSubscription};
+use skep_protocol::{Key, PartitionId, Tenant, values::MessageStartEventSubscription};
 use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
 
-use super::{decode, delete as delete_value, insert as insert_value, prefix, put, read, scan};
+use super::{
+    decode, delete as delete_value, insert as insert_value, prefix, put, read, scan, tenant_key,
+};
 
 #[derive(Clone, PartialEq, Message)]
 struct Stored {
@@ -53,8 +55,8 @@ impl StartedFor {
     }
 }
 
-fn by_name(message_name: &str, definition: i64, start_event: &str) -> TableKey {
-    TableKey::new(prefix::MESSAGE_START_EVENTS)
+fn by_name(tenant: &Tenant, message_name: &str, definition: i64, start_event: &str) -> TableKey {
+    tenant_key(prefix::MESSAGE_START_EVENTS, tenant)
         .text(message_name)
         .i64(definition)
         .text(start_event)
@@ -64,8 +66,8 @@ fn of_definition(definition: i64) -> TableKey {
     TableKey::new(prefix::MESSAGE_START_EVENTS_BY_PROCESS).i64(definition)
 }
 
-fn started(bpmn_process_id: &str, correlation_key: &str) -> TableKey {
-    TableKey::new(prefix::MESSAGE_STARTED_INSTANCES)
+fn started(tenant: &Tenant, bpmn_process_id: &str, correlation_key: &str) -> TableKey {
+    tenant_key(prefix::MESSAGE_STARTED_INSTANCES, tenant)
         .text(bpmn_process_id)
         .text(correlation_key)
 }
@@ -84,7 +86,12 @@ pub(crate) fn unpack(
 }
 
 /// Adds a start event.
-pub(crate) fn insert(txn: &mut dyn Txn, key: Key, subscription: &MessageStartEventSubscription) {
+pub(crate) fn insert(
+    txn: &mut dyn Txn,
+    tenant: &Tenant,
+    key: Key,
+    subscription: &MessageStartEventSubscription,
+) {
     let (name, definition) = (
         &subscription.message_name,
         subscription.process_definition_key,
@@ -95,7 +102,7 @@ pub(crate) fn insert(txn: &mut dyn Txn, key: Key, subscription: &MessageStartEve
     };
     insert_value(
         txn,
-        &by_name(name, definition, &subscription.start_event_id),
+        &by_name(tenant, name, definition, &subscription.start_event_id),
         &stored,
     );
     insert_value(
@@ -108,14 +115,18 @@ pub(crate) fn insert(txn: &mut dyn Txn, key: Key, subscription: &MessageStartEve
 }
 
 /// Deletes a start event.
-pub(crate) fn delete(txn: &mut dyn Txn, subscription: &MessageStartEventSubscription) {
+pub(crate) fn delete(
+    txn: &mut dyn Txn,
+    tenant: &Tenant,
+    subscription: &MessageStartEventSubscription,
+) {
     let (name, definition) = (
         &subscription.message_name,
         subscription.process_definition_key,
     );
     delete_value(
         txn,
-        &by_name(name, definition, &subscription.start_event_id),
+        &by_name(tenant, name, definition, &subscription.start_event_id),
     );
     delete_value(
         txn,
@@ -128,12 +139,13 @@ pub(crate) fn delete(txn: &mut dyn Txn, subscription: &MessageStartEventSubscrip
 /// The start events for messages with this name, oldest definition first.
 pub(crate) fn of_name(
     state: &dyn Read,
+    tenant: &Tenant,
     message_name: &str,
 ) -> Result<Vec<(Key, MessageStartEventSubscription)>, StateError> {
     let mut found = Vec::new();
     scan(
         state,
-        &TableKey::new(prefix::MESSAGE_START_EVENTS).text(message_name),
+        &tenant_key(prefix::MESSAGE_START_EVENTS, tenant).text(message_name),
         |key, value| {
             found.push(unpack(key, value)?);
             Ok(Visit::Next)
@@ -145,6 +157,7 @@ pub(crate) fn of_name(
 /// The start events of a process definition.
 pub(crate) fn of_process(
     state: &dyn Read,
+    tenant: &Tenant,
     definition: Key,
 ) -> Result<Vec<(Key, MessageStartEventSubscription)>, StateError> {
     let mut names = Vec::new();
@@ -156,7 +169,7 @@ pub(crate) fn of_process(
     })?;
     let mut found = Vec::new();
     for (name, start_event) in names {
-        let key = by_name(&name, definition.0, &start_event);
+        let key = by_name(tenant, &name, definition.0, &start_event);
         if let Some(value) = state.get(key.as_bytes())? {
             found.push(unpack(key.as_bytes(), &value)?);
         }
@@ -167,30 +180,40 @@ pub(crate) fn of_process(
 /// Whether an active instance of a process was started for a correlation key of this partition.
 pub(crate) fn is_started(
     state: &dyn Read,
+    tenant: &Tenant,
     bpmn_process_id: &str,
     correlation_key: &str,
 ) -> Result<bool, StateError> {
-    Ok(holder(state, bpmn_process_id, correlation_key)?.is_some())
+    Ok(holder(state, tenant, bpmn_process_id, correlation_key)?.is_some())
 }
 
 /// The instance or message that occupies a correlation key of this partition.
 pub(crate) fn holder(
     state: &dyn Read,
+    tenant: &Tenant,
     bpmn_process_id: &str,
     correlation_key: &str,
 ) -> Result<Option<Key>, StateError> {
-    let occupied: Option<Occupied> = read(state, &started(bpmn_process_id, correlation_key))?;
+    let occupied: Option<Occupied> =
+        read(state, &started(tenant, bpmn_process_id, correlation_key))?;
     Ok(occupied.map(|occupied| Key(occupied.by)))
 }
 
 /// Notes that an instance of a process was started for a correlation key of this partition.
 pub(crate) fn set_started(
     txn: &mut dyn Txn,
+    tenant: &Tenant,
     bpmn_process_id: &str,
     correlation_key: &str,
     process_instance: Key,
 ) {
-    occupy(txn, bpmn_process_id, correlation_key, process_instance);
+    occupy(
+        txn,
+        tenant,
+        bpmn_process_id,
+        correlation_key,
+        process_instance,
+    );
     set_started_for(txn, bpmn_process_id, correlation_key, process_instance, 0);
 }
 
@@ -229,8 +252,14 @@ fn set_started_for(
 
 /// Occupies a correlation key for an instance on another partition, or for the message that is to
 /// start one there.
-pub(crate) fn occupy(txn: &mut dyn Txn, bpmn_process_id: &str, correlation_key: &str, by: Key) {
-    let key = started(bpmn_process_id, correlation_key);
+pub(crate) fn occupy(
+    txn: &mut dyn Txn,
+    tenant: &Tenant,
+    bpmn_process_id: &str,
+    correlation_key: &str,
+    by: Key,
+) {
+    let key = started(tenant, bpmn_process_id, correlation_key);
     insert_value(txn, &key, &Occupied { by: by.0 });
 }
 
@@ -238,6 +267,7 @@ pub(crate) fn occupy(txn: &mut dyn Txn, bpmn_process_id: &str, correlation_key: 
 /// correlation key.
 pub(crate) fn pass_on(
     txn: &mut dyn Txn,
+    tenant: &Tenant,
     bpmn_process_id: &str,
     correlation_key: &str,
     process_instance: Key,
@@ -245,7 +275,7 @@ pub(crate) fn pass_on(
     let by = process_instance.0;
     put(
         txn,
-        &started(bpmn_process_id, correlation_key),
+        &started(tenant, bpmn_process_id, correlation_key),
         &Occupied { by },
     );
 }
@@ -253,11 +283,12 @@ pub(crate) fn pass_on(
 /// Frees a correlation key from what occupies it. Returns false if that was something else.
 pub(crate) fn free(
     txn: &mut dyn Txn,
+    tenant: &Tenant,
     bpmn_process_id: &str,
     correlation_key: &str,
     by: Key,
 ) -> Result<bool, StateError> {
-    let key = started(bpmn_process_id, correlation_key);
+    let key = started(tenant, bpmn_process_id, correlation_key);
     let is_own = read::<Occupied>(txn, &key)?.is_some_and(|occupied| occupied.by == by.0);
     if is_own {
         delete_value(txn, &key);
@@ -277,6 +308,7 @@ pub(crate) fn started_for(
 /// free again unless it belongs to another partition.
 pub(crate) fn set_ended(
     txn: &mut dyn Txn,
+    tenant: &Tenant,
     process_instance: Key,
 ) -> Result<Option<StartedFor>, StateError> {
     let Some(ended) = started_for(txn, process_instance)? else {
@@ -286,7 +318,7 @@ pub(crate) fn set_ended(
     if ended.partition == 0 {
         delete_value(
             txn,
-            &started(&ended.bpmn_process_id, &ended.correlation_key),
+            &started(tenant, &ended.bpmn_process_id, &ended.correlation_key),
         );
     }
     Ok(Some(ended))

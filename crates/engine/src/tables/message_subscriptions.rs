@@ -7,12 +7,13 @@
 //! - Its variables are those of the message in flight; they are not stored here.
 
 use prost::Message;
-use skep_protocol::Key;
 use skep_protocol::values::{self, MessageSubscription};
+use skep_protocol::{Key, Tenant};
 use skep_state::{KeyBytes, KeyReader, Read, StateError, TableKey, Txn, Visit};
 
 use super::{
     decode, delete as delete_value, insert as insert_value, prefix, put, read, scan_range,
+    tenant_key,
 };
 
 #[derive(Clone, PartialEq, Message)]
@@ -45,16 +46,20 @@ fn by_process_key(process_subscription_key: i64) -> TableKey {
     TableKey::new(prefix::MESSAGE_SUBSCRIPTIONS_BY_PROCESS_KEY).i64(process_subscription_key)
 }
 
-fn waiting_prefix(name: &str, correlation_key: &str) -> TableKey {
-    TableKey::new(prefix::WAITING_MESSAGE_SUBSCRIPTIONS)
+fn waiting_prefix(tenant: &Tenant, name: &str, correlation_key: &str) -> TableKey {
+    tenant_key(prefix::WAITING_MESSAGE_SUBSCRIPTIONS, tenant)
         .text(name)
         .text(correlation_key)
 }
 
-fn waiting_key(key: Key, subscription: &MessageSubscription) -> TableKey {
-    waiting_prefix(&subscription.message_name, &subscription.correlation_key)
-        .text(&subscription.bpmn_process_id)
-        .i64(key.0)
+fn waiting_key(tenant: &Tenant, key: Key, subscription: &MessageSubscription) -> TableKey {
+    waiting_prefix(
+        tenant,
+        &subscription.message_name,
+        &subscription.correlation_key,
+    )
+    .text(&subscription.bpmn_process_id)
+    .i64(key.0)
 }
 
 /// The subscription with this key.
@@ -74,7 +79,12 @@ pub(crate) fn of_process_key(
 }
 
 /// Adds a waiting subscription.
-pub(crate) fn insert(txn: &mut dyn Txn, key: Key, subscription: &MessageSubscription) {
+pub(crate) fn insert(
+    txn: &mut dyn Txn,
+    tenant: &Tenant,
+    key: Key,
+    subscription: &MessageSubscription,
+) {
     assert!(!subscription.correlating, "a new subscription waits");
     insert_value(txn, &by_key(key), subscription);
     insert_value(
@@ -84,7 +94,7 @@ pub(crate) fn insert(txn: &mut dyn Txn, key: Key, subscription: &MessageSubscrip
     );
     insert_value(
         txn,
-        &waiting_key(key, subscription),
+        &waiting_key(tenant, key, subscription),
         &Waiting::of(subscription),
     );
 }
@@ -92,6 +102,7 @@ pub(crate) fn insert(txn: &mut dyn Txn, key: Key, subscription: &MessageSubscrip
 /// Sets the message in flight to a subscription; with `None`, the subscription waits again.
 pub(crate) fn set_correlating(
     txn: &mut dyn Txn,
+    tenant: &Tenant,
     key: Key,
     subscription: &mut MessageSubscription,
     message: Option<Key>,
@@ -100,10 +111,10 @@ pub(crate) fn set_correlating(
     subscription.message_key = message.unwrap_or(Key::NONE).0;
     put(txn, &by_key(key), subscription);
     match message {
-        Some(_) => delete_value(txn, &waiting_key(key, subscription)),
+        Some(_) => delete_value(txn, &waiting_key(tenant, key, subscription)),
         None => put(
             txn,
-            &waiting_key(key, subscription),
+            &waiting_key(tenant, key, subscription),
             &Waiting::of(subscription),
         ),
     }
@@ -112,6 +123,7 @@ pub(crate) fn set_correlating(
 /// Stores a changed subscription; whether it waits must be the same.
 pub(crate) fn replace(
     txn: &mut dyn Txn,
+    tenant: &Tenant,
     key: Key,
     before: &MessageSubscription,
     after: &MessageSubscription,
@@ -119,22 +131,31 @@ pub(crate) fn replace(
     assert_eq!(before.correlating, after.correlating, "it waits as before");
     put(txn, &by_key(key), after);
     if !before.correlating {
-        delete_value(txn, &waiting_key(key, before));
-        put(txn, &waiting_key(key, after), &Waiting::of(after));
+        delete_value(txn, &waiting_key(tenant, key, before));
+        put(txn, &waiting_key(tenant, key, after), &Waiting::of(after));
     }
 }
 
 /// Deletes a subscription.
-pub(crate) fn delete(txn: &mut dyn Txn, key: Key, subscription: &MessageSubscription) {
+pub(crate) fn delete(
+    txn: &mut dyn Txn,
+    tenant: &Tenant,
+    key: Key,
+    subscription: &MessageSubscription,
+) {
     delete_value(txn, &by_key(key));
     delete_value(txn, &by_process_key(subscription.process_subscription_key));
-    delete_value(txn, &waiting_key(key, subscription));
+    delete_value(txn, &waiting_key(tenant, key, subscription));
 }
 
 /// The longest waiting subscription of each process for a message. If the message has a business id,
 /// those of instances with another one don't count.
-pub(crate) fn waiting(state: &dyn Read, message: &values::Message) -> Result<Vec<Key>, StateError> {
-    let prefix = waiting_prefix(&message.name, &message.correlation_key);
+pub(crate) fn waiting(
+    state: &dyn Read,
+    tenant: &Tenant,
+    message: &values::Message,
+) -> Result<Vec<Key>, StateError> {
+    let prefix = waiting_prefix(tenant, &message.name, &message.correlation_key);
     let end = prefix.end();
     let mut from = KeyBytes::from(prefix.as_bytes());
     let mut found = Vec::new();
@@ -148,10 +169,11 @@ pub(crate) fn waiting(state: &dyn Read, message: &values::Message) -> Result<Vec
 /// The same of one process.
 pub(crate) fn waiting_of(
     state: &dyn Read,
+    tenant: &Tenant,
     message: &values::Message,
     bpmn_process_id: &str,
 ) -> Result<Option<Key>, StateError> {
-    let prefix = waiting_prefix(&message.name, &message.correlation_key);
+    let prefix = waiting_prefix(tenant, &message.name, &message.correlation_key);
     let of_process = prefix.clone().text(bpmn_process_id);
     let found = first(
         state,

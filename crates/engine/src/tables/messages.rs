@@ -9,12 +9,12 @@
 //!   business id is taken there. Until then, only instances get it.
 //! - A message past its deadline may still be here, but is never correlated.
 
-use skep_protocol::{Key, values::Message};
+use skep_protocol::{Key, Tenant, values::Message};
 use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
 
 use super::{
     business_ids, decode, delete as delete_value, insert as insert_value, prefix, put, read, scan,
-    scan_range,
+    scan_range, tenant_key,
 };
 
 /// What a search needs to know of a message.
@@ -29,6 +29,13 @@ struct Head {
 #[derive(Clone, PartialEq, prost::Message)]
 struct Present {}
 
+/// An entry of the queue of deadlines, which all tenants share.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Expiry {
+    #[prost(string, tag = "1")]
+    tenant: String,
+}
+
 /// What happened to a message in a process.
 #[derive(Clone, PartialEq, prost::Message)]
 struct Mark {
@@ -41,14 +48,14 @@ fn by_key(key: Key) -> TableKey {
     TableKey::new(prefix::MESSAGES).i64(key.0)
 }
 
-fn by_name(name: &str, correlation_key: &str) -> TableKey {
-    TableKey::new(prefix::MESSAGES_BY_NAME)
+fn by_name(tenant: &Tenant, name: &str, correlation_key: &str) -> TableKey {
+    tenant_key(prefix::MESSAGES_BY_NAME, tenant)
         .text(name)
         .text(correlation_key)
 }
 
-fn by_id(message: &Message) -> TableKey {
-    TableKey::new(prefix::MESSAGE_IDS)
+fn by_id(tenant: &Tenant, message: &Message) -> TableKey {
+    tenant_key(prefix::MESSAGE_IDS, tenant)
         .text(&message.name)
         .text(&message.correlation_key)
         .text(&message.message_id)
@@ -69,13 +76,23 @@ pub(crate) fn get(state: &dyn Read, key: Key) -> Result<Option<Message>, StateEr
     read(state, &by_key(key))
 }
 
+/// The tenant of a buffered message.
+pub(crate) fn tenant(state: &dyn Read, key: Key, message: &Message) -> Result<Tenant, StateError> {
+    let expiry: Option<Expiry> = read(state, &by_deadline(message.deadline, key))?;
+    Ok(Tenant::from_stored(&expiry.unwrap_or_default().tenant))
+}
+
 /// Whether a message with the same name, correlation key and id is buffered.
-pub(crate) fn is_duplicate(state: &dyn Read, message: &Message) -> Result<bool, StateError> {
-    Ok(!message.message_id.is_empty() && state.get(by_id(message).as_bytes())?.is_some())
+pub(crate) fn is_duplicate(
+    state: &dyn Read,
+    tenant: &Tenant,
+    message: &Message,
+) -> Result<bool, StateError> {
+    Ok(!message.message_id.is_empty() && state.get(by_id(tenant, message).as_bytes())?.is_some())
 }
 
 /// Stores a message.
-pub(crate) fn insert(txn: &mut dyn Txn, key: Key, message: &Message) {
+pub(crate) fn insert(txn: &mut dyn Txn, tenant: &Tenant, key: Key, message: &Message) {
     insert_value(txn, &by_key(key), message);
     let head = Head {
         deadline: message.deadline,
@@ -83,31 +100,39 @@ pub(crate) fn insert(txn: &mut dyn Txn, key: Key, message: &Message) {
     };
     insert_value(
         txn,
-        &by_name(&message.name, &message.correlation_key).i64(key.0),
+        &by_name(tenant, &message.name, &message.correlation_key).i64(key.0),
         &head,
     );
     if !message.business_id.is_empty() {
-        business_ids::insert_message(txn, &message.business_id, key);
+        business_ids::insert_message(txn, tenant, &message.business_id, key);
     }
-    insert_value(txn, &by_deadline(message.deadline, key), &Present {});
+    let expiry = Expiry {
+        tenant: tenant.stored().to_owned(),
+    };
+    insert_value(txn, &by_deadline(message.deadline, key), &expiry);
     if !message.message_id.is_empty() {
-        put(txn, &by_id(message), &Present {});
+        put(txn, &by_id(tenant, message), &Present {});
     }
 }
 
 /// Deletes a message and its marks.
-pub(crate) fn delete(txn: &mut dyn Txn, key: Key, message: &Message) -> Result<(), StateError> {
+pub(crate) fn delete(
+    txn: &mut dyn Txn,
+    tenant: &Tenant,
+    key: Key,
+    message: &Message,
+) -> Result<(), StateError> {
     delete_value(txn, &by_key(key));
     delete_value(
         txn,
-        &by_name(&message.name, &message.correlation_key).i64(key.0),
+        &by_name(tenant, &message.name, &message.correlation_key).i64(key.0),
     );
     delete_value(txn, &by_deadline(message.deadline, key));
     if !message.business_id.is_empty() {
-        business_ids::remove_message(txn, &message.business_id, key);
+        business_ids::remove_message(txn, tenant, &message.business_id, key);
     }
     if !message.message_id.is_empty() {
-        delete_value(txn, &by_id(message));
+        delete_value(txn, &by_id(tenant, message));
     }
     let mut marks = Vec::new();
     scan(txn, &correlated(key), |mark, _| {
@@ -147,16 +172,21 @@ pub(crate) enum Taker<'a> {
 
 impl Queue<'_> {
     /// Key prefix that identifies the queue.
-    pub fn key(&self) -> TableKey {
-        by_name(self.name, self.correlation_key).text(self.bpmn_process_id)
+    pub fn key(&self, tenant: &Tenant) -> TableKey {
+        by_name(tenant, self.name, self.correlation_key).text(self.bpmn_process_id)
     }
 
-    fn takes(&self, state: &dyn Read, business_id: &str) -> Result<bool, StateError> {
+    fn takes(
+        &self,
+        state: &dyn Read,
+        tenant: &Tenant,
+        business_id: &str,
+    ) -> Result<bool, StateError> {
         match self.taker {
             _ if business_id.is_empty() => Ok(true),
             Taker::Instance(own) => Ok(own == business_id),
             Taker::Start { has_unique_ids } => Ok(!has_unique_ids
-                || !business_ids::is_taken(state, self.bpmn_process_id, business_id)?),
+                || !business_ids::is_taken(state, tenant, self.bpmn_process_id, business_id)?),
         }
     }
 }
@@ -176,13 +206,14 @@ pub(crate) struct Oldest {
 /// business id are left out, but don't count as skipped: somebody else may take them.
 pub(crate) fn oldest_for(
     state: &dyn Read,
+    tenant: &Tenant,
     now: i64,
     queue: Queue<'_>,
     from: Key,
 ) -> Result<Oldest, StateError> {
     let mut oldest = Oldest::default();
     let mut leaves_out = false;
-    let prefix = by_name(queue.name, queue.correlation_key);
+    let prefix = by_name(tenant, queue.name, queue.correlation_key);
     let begin = prefix.clone().i64(from.0);
     scan_range(state, begin.as_bytes(), &prefix.end(), |pair, value| {
         let key = Key(KeyReader::new(&pair[prefix.as_bytes().len() - 1..]).i64());
@@ -197,7 +228,7 @@ pub(crate) fn oldest_for(
             return Ok(Visit::Next);
         }
         let is_start = matches!(queue.taker, Taker::Start { .. });
-        if (is_start && is_waiting) || !queue.takes(state, &head.business_id)? {
+        if (is_start && is_waiting) || !queue.takes(state, tenant, &head.business_id)? {
             leaves_out = true;
             return Ok(Visit::Next);
         }

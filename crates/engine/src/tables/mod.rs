@@ -27,6 +27,7 @@ pub mod element_instances;
 pub mod event_triggers;
 pub(crate) mod forms;
 pub mod global_listeners;
+pub mod identity;
 pub(crate) mod inboxes;
 pub mod incidents;
 pub mod jobs;
@@ -44,6 +45,7 @@ pub(crate) mod signal_subscriptions;
 pub mod suspensions;
 pub mod taken_sequence_flows;
 pub mod task_transitions;
+pub(crate) mod tenants;
 pub mod timers;
 pub mod user_tasks;
 pub mod variables;
@@ -51,11 +53,14 @@ pub(crate) mod versions;
 
 use prost::Message;
 use skep_protocol::names::NAME_BYTES_MAX;
+use skep_protocol::{Key, Tenant};
 use skep_state::{KeyBytes, KeyRange, KeyReader, Read, StateError, TableKey, Txn, Visit};
 
-// The longest keys contain three names, each with two bytes at its end, between a prefix and a
-// number.
-const _: () = assert!(1 + 3 * (NAME_BYTES_MAX + 2) + 8 <= skep_state::KEY_BYTES_MAX);
+// The longest keys contain three names, each with two bytes at its end, between a prefix with its
+// tenant and a number.
+const _: () = assert!(
+    1 + (Tenant::ID_BYTES_MAX + 3) + 3 * (NAME_BYTES_MAX + 2) + 8 <= skep_state::KEY_BYTES_MAX
+);
 
 /// Prefix bytes. Never reuse one: existing data directories and backups contain them.
 pub mod prefix {
@@ -220,6 +225,13 @@ pub mod prefix {
     /// The progress of the latest purge.
     pub const PURGE: u8 = 130;
 
+    /// The version of the directory of users and authorizations.
+    pub const IDENTITY_HEAD: u8 = 140;
+    /// Its entries, by path.
+    pub const IDENTITY_ENTRIES: u8 = 141;
+    /// Its latest changes, in a ring by version.
+    pub const IDENTITY_DELTAS: u8 = 142;
+
     /// Batch operations, as they were created.
     pub const BATCH_OPERATIONS: u8 = 90;
     /// How far this partition is with each batch operation.
@@ -258,10 +270,47 @@ pub mod prefix {
     /// Bookkeeping of agents' reports: (process instance, kind, owner, item).
     pub const AGENT_REPORTS: u8 = 121;
 
+    /// Marks a state that has had definitions of tenants other than the default one.
+    pub const TENANTS_IN_USE: u8 = 150;
     /// Suspended process instances.
     pub const SUSPENDED_INSTANCES: u8 = 94;
     /// What waits until a process instance is resumed: (process instance, kind, position or key).
     pub const WAITING_FOR_RESUMPTION: u8 = 95;
+}
+
+/// Precedes the tenant in a key. No UTF-8 text and no definition key begins with this byte.
+const TENANT_MARK: u8 = 0xff;
+
+/// Starts a key of a table that is separate for each tenant. The default tenant adds no bytes, so
+/// its keys are those of releases without tenants, and sort before all others.
+#[inline]
+pub(crate) fn tenant_key(table: u8, tenant: &Tenant) -> TableKey {
+    match tenant.is_default() {
+        true => TableKey::new(table),
+        false => TableKey::new(table).u8(TENANT_MARK).text(tenant.stored()),
+    }
+}
+
+/// The first possible key after all keys of a tenant in a table.
+pub(crate) fn tenant_end(table: u8, tenant: &Tenant) -> KeyBytes {
+    match tenant.is_default() {
+        true => KeyBytes::from(&[table, TENANT_MARK][..]),
+        false => tenant_key(table, tenant).end(),
+    }
+}
+
+/// The tenant of a key that was started with [`tenant_key`].
+pub(crate) fn tenant_in(key: &[u8]) -> Tenant {
+    match key {
+        [_, TENANT_MARK, ..] => Tenant::from_stored(&KeyReader::new(&key[1..]).borrowed_text()),
+        _ => Tenant::default(),
+    }
+}
+
+/// The entity key with which a table key ends.
+pub(crate) fn last_field(key: &[u8]) -> Key {
+    // A reader skips one byte.
+    Key(KeyReader::new(&key[key.len() - 9..]).i64())
 }
 
 /// Reads and decodes a value.

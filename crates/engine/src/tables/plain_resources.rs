@@ -3,7 +3,7 @@
 //!
 //! **Invariant**: on every partition, a file has the key that the deployment partition has assigned.
 
-use skep_protocol::{Key, values};
+use skep_protocol::{Key, Tenant, values};
 use skep_state::{Read, StateError, TableKey, Txn};
 
 use super::bindings::{Bindings, Origin};
@@ -24,6 +24,7 @@ const BINDINGS: Bindings = Bindings {
 
 fn origin(resource: &values::Resource) -> Origin<'_> {
     Origin {
+        tenant: Tenant::from_stored(&resource.tenant),
         id: &resource.resource_id,
         version: resource.version,
         deployment: Key(resource.deployment_key),
@@ -41,27 +42,37 @@ pub(crate) fn get(state: &dyn Read, key: Key) -> Result<Option<values::Resource>
 }
 
 /// The latest version of an id.
-pub(crate) fn latest(state: &dyn Read, id: &str) -> Result<Option<Version>, StateError> {
-    VERSIONS.latest(state, id)
+pub(crate) fn latest(
+    state: &dyn Read,
+    tenant: &Tenant,
+    id: &str,
+) -> Result<Option<Version>, StateError> {
+    VERSIONS.latest(state, tenant, id)
 }
 
 /// Number of the next version of an id.
-pub(crate) fn next_version(state: &dyn Read, id: &str) -> Result<i32, StateError> {
-    VERSIONS.next(state, id)
+pub(crate) fn next_version(state: &dyn Read, tenant: &Tenant, id: &str) -> Result<i32, StateError> {
+    VERSIONS.next(state, tenant, id)
 }
 
 /// The version of an id that belongs to a deployment.
 pub(crate) fn in_deployment(
     state: &dyn Read,
+    tenant: &Tenant,
     id: &str,
     deployment: Key,
 ) -> Result<Option<Key>, StateError> {
-    BINDINGS.in_deployment(state, id, deployment)
+    BINDINGS.in_deployment(state, tenant, id, deployment)
 }
 
 /// The latest version of an id with a tag.
-pub(crate) fn tagged(state: &dyn Read, id: &str, tag: &str) -> Result<Option<Key>, StateError> {
-    BINDINGS.tagged(state, id, tag)
+pub(crate) fn tagged(
+    state: &dyn Read,
+    tenant: &Tenant,
+    id: &str,
+    tag: &str,
+) -> Result<Option<Key>, StateError> {
+    BINDINGS.tagged(state, tenant, id, tag)
 }
 
 /// Adds a file.
@@ -73,13 +84,15 @@ pub(crate) fn insert(txn: &mut dyn Txn, resource: &values::Resource) -> Result<(
     let key = Key(resource.resource_key);
     insert_value(txn, &by_key(key), resource);
     BINDINGS.insert(txn, &origin(resource), key);
-    VERSIONS.insert(txn, &resource.resource_id, resource.version, key)
+    let tenant = &Tenant::from_stored(&resource.tenant);
+    VERSIONS.insert(txn, tenant, &resource.resource_id, resource.version, key)
 }
 
 /// Deletes a file.
 pub(crate) fn delete(txn: &mut dyn Txn, resource: &values::Resource) -> Result<(), StateError> {
     delete_value(txn, &by_key(Key(resource.resource_key)));
     BINDINGS.remove(txn, &origin(resource));
-    VERSIONS.remove(txn, &resource.resource_id, resource.version)?;
+    let tenant = &Tenant::from_stored(&resource.tenant);
+    VERSIONS.remove(txn, tenant, &resource.resource_id, resource.version)?;
     Ok(())
 }

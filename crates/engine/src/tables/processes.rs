@@ -10,7 +10,7 @@
 //!   of a stored definition is empty.
 
 use prost::Message;
-use skep_protocol::{Key, values};
+use skep_protocol::{Key, Tenant, values};
 use skep_state::{Read, StateError, TableKey, Txn, Visit};
 
 use super::bindings::{Bindings, Origin};
@@ -28,6 +28,7 @@ const BINDINGS: Bindings = Bindings {
 
 fn origin(definition: &values::Process) -> Origin<'_> {
     Origin {
+        tenant: Tenant::from_stored(&definition.tenant),
         id: &definition.bpmn_process_id,
         version: definition.version,
         deployment: Key(definition.deployment_key),
@@ -59,53 +60,67 @@ pub(crate) fn get(state: &dyn Read, key: Key) -> Result<Option<values::Process>,
     read(state, &by_key(key))
 }
 
+/// The tenant of a definition.
+pub(crate) fn tenant(state: &dyn Read, key: Key) -> Result<Option<Tenant>, StateError> {
+    Ok(get(state, key)?.map(|definition| Tenant::from_stored(&definition.tenant)))
+}
+
 /// The latest version of a process id.
 pub(crate) fn latest(
     state: &dyn Read,
+    tenant: &Tenant,
     bpmn_process_id: &str,
 ) -> Result<Option<Version>, StateError> {
-    VERSIONS.latest(state, bpmn_process_id)
+    VERSIONS.latest(state, tenant, bpmn_process_id)
 }
 
 /// Number of the next version of a process id.
-pub(crate) fn next_version(state: &dyn Read, bpmn_process_id: &str) -> Result<i32, StateError> {
-    VERSIONS.next(state, bpmn_process_id)
+pub(crate) fn next_version(
+    state: &dyn Read,
+    tenant: &Tenant,
+    bpmn_process_id: &str,
+) -> Result<i32, StateError> {
+    VERSIONS.next(state, tenant, bpmn_process_id)
 }
 
 /// A specific version of a process id.
 pub(crate) fn version(
     state: &dyn Read,
+    tenant: &Tenant,
     bpmn_process_id: &str,
     version: i32,
 ) -> Result<Option<Version>, StateError> {
-    VERSIONS.get(state, bpmn_process_id, version)
+    VERSIONS.get(state, tenant, bpmn_process_id, version)
 }
 
 /// The version of a process id that belongs to a deployment.
 pub(crate) fn in_deployment(
     state: &dyn Read,
+    tenant: &Tenant,
     bpmn_process_id: &str,
     deployment: Key,
 ) -> Result<Option<Key>, StateError> {
-    BINDINGS.in_deployment(state, bpmn_process_id, deployment)
+    BINDINGS.in_deployment(state, tenant, bpmn_process_id, deployment)
 }
 
 /// The latest version of a process id with a tag.
 pub(crate) fn tagged(
     state: &dyn Read,
+    tenant: &Tenant,
     bpmn_process_id: &str,
     tag: &str,
 ) -> Result<Option<Key>, StateError> {
-    BINDINGS.tagged(state, bpmn_process_id, tag)
+    BINDINGS.tagged(state, tenant, bpmn_process_id, tag)
 }
 
 /// The highest version of a process id below a number.
 pub(crate) fn version_below(
     state: &dyn Read,
+    tenant: &Tenant,
     bpmn_process_id: &str,
     version: i32,
 ) -> Result<Option<Version>, StateError> {
-    VERSIONS.below(state, bpmn_process_id, version)
+    VERSIONS.below(state, tenant, bpmn_process_id, version)
 }
 
 /// Adds a definition, which becomes the latest of its process id if its version is the highest.
@@ -117,14 +132,22 @@ pub(crate) fn insert(txn: &mut dyn Txn, definition: &values::Process) -> Result<
     let key = Key(definition.process_definition_key);
     insert_value(txn, &by_key(key), definition);
     BINDINGS.insert(txn, &origin(definition), key);
-    VERSIONS.insert(txn, &definition.bpmn_process_id, definition.version, key)
+    let tenant = &Tenant::from_stored(&definition.tenant);
+    VERSIONS.insert(
+        txn,
+        tenant,
+        &definition.bpmn_process_id,
+        definition.version,
+        key,
+    )
 }
 
 /// Removes a definition from the versions of its process id, but keeps the definition itself.
 /// Returns whether it was the latest version.
 pub(crate) fn unlist(txn: &mut dyn Txn, definition: &values::Process) -> Result<bool, StateError> {
     BINDINGS.remove(txn, &origin(definition));
-    VERSIONS.remove(txn, &definition.bpmn_process_id, definition.version)
+    let tenant = &Tenant::from_stored(&definition.tenant);
+    VERSIONS.remove(txn, tenant, &definition.bpmn_process_id, definition.version)
 }
 
 /// Marks a definition to be deleted when its last instance has ended.

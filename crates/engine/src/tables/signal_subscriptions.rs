@@ -6,22 +6,25 @@
 //! - Its owner is the element instance or, for a start event, the process definition.
 
 use prost::Message;
-use skep_protocol::Key;
 use skep_protocol::values::SignalSubscription;
-use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
+use skep_protocol::{Key, Tenant};
+use skep_state::{Read, StateError, TableKey, Txn, Visit};
 
 use super::{
-    decode, delete as delete_value, insert as insert_value, prefix, put, read, scan_range,
+    decode, delete as delete_value, insert as insert_value, last_field, prefix, put, read,
+    scan_range, tenant_in, tenant_key,
 };
 
 #[derive(Clone, PartialEq, Message)]
 struct Name {
     #[prost(string, tag = "1")]
     signal_name: String,
+    #[prost(string, tag = "2")]
+    tenant: String,
 }
 
-fn by_name(signal_name: &str, key: Key) -> TableKey {
-    TableKey::new(prefix::SIGNAL_SUBSCRIPTIONS)
+fn by_name(tenant: &Tenant, signal_name: &str, key: Key) -> TableKey {
+    tenant_key(prefix::SIGNAL_SUBSCRIPTIONS, tenant)
         .text(signal_name)
         .i64(key.0)
 }
@@ -46,37 +49,65 @@ pub(crate) fn is_of_start_event(subscription: &SignalSubscription) -> bool {
 
 /// Makes the table by owner anew, of a state that has none.
 pub(crate) fn note_owners(txn: &mut dyn Txn) -> Result<(), StateError> {
+    let mut entries = Vec::new();
     let all = TableKey::new(prefix::SIGNAL_SUBSCRIPTIONS);
-    let subscriptions = super::entries_with_prefix(txn, &all, |fields| {
-        fields.text();
-        Key(fields.i64())
+    super::scan(txn, &all, |key, value| {
+        let subscription: SignalSubscription = decode(key, value)?;
+        let entry = of_owner(owner(&subscription)).i64(last_field(key).0);
+        let name = Name {
+            signal_name: subscription.signal_name,
+            tenant: tenant_in(key).stored().to_owned(),
+        };
+        entries.push((entry, name));
+        Ok(Visit::Next)
     })?;
-    for (key, subscription) in subscriptions {
-        let subscription: SignalSubscription = subscription;
-        let owner = of_owner(owner(&subscription)).i64(key.0);
-        let signal_name = subscription.signal_name;
-        put(txn, &owner, &Name { signal_name });
+    for (entry, name) in entries {
+        put(txn, &entry, &name);
     }
     Ok(())
 }
 
 /// Adds a subscription.
-pub(crate) fn insert(txn: &mut dyn Txn, key: Key, subscription: &SignalSubscription) {
-    insert_value(txn, &by_name(&subscription.signal_name, key), subscription);
+pub(crate) fn insert(
+    txn: &mut dyn Txn,
+    tenant: &Tenant,
+    key: Key,
+    subscription: &SignalSubscription,
+) {
+    insert_value(
+        txn,
+        &by_name(tenant, &subscription.signal_name, key),
+        subscription,
+    );
     let name = Name {
         signal_name: subscription.signal_name.clone(),
+        tenant: tenant.stored().to_owned(),
     };
     insert_value(txn, &of_owner(owner(subscription)).i64(key.0), &name);
 }
 
 /// Stores a changed subscription of an element instance; its signal name must be the same.
-pub(crate) fn update(txn: &mut dyn Txn, key: Key, subscription: &SignalSubscription) {
-    put(txn, &by_name(&subscription.signal_name, key), subscription);
+pub(crate) fn update(
+    txn: &mut dyn Txn,
+    tenant: &Tenant,
+    key: Key,
+    subscription: &SignalSubscription,
+) {
+    put(
+        txn,
+        &by_name(tenant, &subscription.signal_name, key),
+        subscription,
+    );
 }
 
 /// Deletes a subscription.
-pub(crate) fn delete(txn: &mut dyn Txn, key: Key, subscription: &SignalSubscription) {
-    delete_value(txn, &by_name(&subscription.signal_name, key));
+pub(crate) fn delete(
+    txn: &mut dyn Txn,
+    tenant: &Tenant,
+    key: Key,
+    subscription: &SignalSubscription,
+) {
+    delete_value(txn, &by_name(tenant, &subscription.signal_name, key));
     delete_value(txn, &of_owner(owner(subscription)).i64(key.0));
 }
 
@@ -92,7 +123,8 @@ pub(crate) fn of(
     let mut found = Vec::with_capacity(keys.len());
     for (key, name) in keys {
         let name: Name = name;
-        if let Some(subscription) = read(state, &by_name(&name.signal_name, key))? {
+        let tenant = &Tenant::from_stored(&name.tenant);
+        if let Some(subscription) = read(state, &by_name(tenant, &name.signal_name, key))? {
             found.push((key, subscription));
         }
     }
@@ -102,12 +134,13 @@ pub(crate) fn of(
 /// The subscriptions for a signal with keys above `after`, oldest first, up to `limit`.
 pub(crate) fn to(
     state: &dyn Read,
+    tenant: &Tenant,
     signal_name: &str,
     after: Key,
     limit: usize,
 ) -> Result<Vec<(Key, SignalSubscription)>, StateError> {
-    let from = by_name(signal_name, Key(after.0 + 1));
-    let end = TableKey::new(prefix::SIGNAL_SUBSCRIPTIONS)
+    let from = by_name(tenant, signal_name, Key(after.0 + 1));
+    let end = tenant_key(prefix::SIGNAL_SUBSCRIPTIONS, tenant)
         .text(signal_name)
         .end();
     let mut found = Vec::new();
@@ -115,9 +148,7 @@ pub(crate) fn to(
         if found.len() == limit {
             return Ok(Visit::Stop);
         }
-        let mut fields = KeyReader::new(pair);
-        fields.text();
-        found.push((Key(fields.i64()), decode(pair, value)?));
+        found.push((last_field(pair), decode(pair, value)?));
         Ok(Visit::Next)
     })?;
     Ok(found)

@@ -6,10 +6,10 @@
 //! - The latest version is the highest existing one.
 
 use prost::Message;
-use skep_protocol::Key;
+use skep_protocol::{Key, Tenant};
 use skep_state::{Read, StateError, TableKey, Txn};
 
-use super::{delete, insert, put, read};
+use super::{delete, insert, put, read, tenant_key};
 
 /// A version of an id.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
@@ -56,19 +56,24 @@ impl Versions {
         Versions { latest, numbered }
     }
 
-    fn latest_key(self, id: &str) -> TableKey {
-        TableKey::new(self.latest).text(id)
+    fn latest_key(self, tenant: &Tenant, id: &str) -> TableKey {
+        tenant_key(self.latest, tenant).text(id)
     }
 
-    fn numbered_key(self, id: &str, version: i32) -> TableKey {
-        TableKey::new(self.numbered)
+    fn numbered_key(self, tenant: &Tenant, id: &str, version: i32) -> TableKey {
+        tenant_key(self.numbered, tenant)
             .text(id)
             .i64(i64::from(version))
     }
 
     /// The latest version of an id.
-    pub fn latest(self, state: &dyn Read, id: &str) -> Result<Option<Version>, StateError> {
-        let latest: Option<Latest> = read(state, &self.latest_key(id))?;
+    pub fn latest(
+        self,
+        state: &dyn Read,
+        tenant: &Tenant,
+        id: &str,
+    ) -> Result<Option<Version>, StateError> {
+        let latest: Option<Latest> = read(state, &self.latest_key(tenant, id))?;
         Ok(latest
             .filter(|latest| latest.version > 0)
             .map(|latest| Version {
@@ -78,8 +83,8 @@ impl Versions {
     }
 
     /// Number of the next version of an id.
-    pub fn next(self, state: &dyn Read, id: &str) -> Result<i32, StateError> {
-        let latest: Option<Latest> = read(state, &self.latest_key(id))?;
+    pub fn next(self, state: &dyn Read, tenant: &Tenant, id: &str) -> Result<i32, StateError> {
+        let latest: Option<Latest> = read(state, &self.latest_key(tenant, id))?;
         Ok(latest.map_or(0, |latest| latest.version.max(latest.given)) + 1)
     }
 
@@ -87,21 +92,23 @@ impl Versions {
     pub fn get(
         self,
         state: &dyn Read,
+        tenant: &Tenant,
         id: &str,
         version: i32,
     ) -> Result<Option<Version>, StateError> {
-        read(state, &self.numbered_key(id, version))
+        read(state, &self.numbered_key(tenant, id, version))
     }
 
     /// The highest version of an id below a number.
     pub fn below(
         self,
         state: &dyn Read,
+        tenant: &Tenant,
         id: &str,
         version: i32,
     ) -> Result<Option<Version>, StateError> {
         for number in (1..version).rev() {
-            if let Some(found) = self.get(state, id, number)? {
+            if let Some(found) = self.get(state, tenant, id, number)? {
                 return Ok(Some(found));
             }
         }
@@ -112,6 +119,7 @@ impl Versions {
     pub fn insert(
         self,
         txn: &mut dyn Txn,
+        tenant: &Tenant,
         id: &str,
         version: i32,
         key: Key,
@@ -120,34 +128,40 @@ impl Versions {
             version,
             key: key.0,
         };
-        insert(txn, &self.numbered_key(id, version), &numbered);
-        if self.next(txn, id)? <= version {
+        insert(txn, &self.numbered_key(tenant, id, version), &numbered);
+        if self.next(txn, tenant, id)? <= version {
             let latest = Latest {
                 version,
                 key: key.0,
                 given: 0,
             };
-            put(txn, &self.latest_key(id), &latest);
+            put(txn, &self.latest_key(tenant, id), &latest);
         }
         Ok(())
     }
 
     /// Removes a version. If it was the latest, the previous one becomes the latest. Returns
     /// whether it was.
-    pub fn remove(self, txn: &mut dyn Txn, id: &str, version: i32) -> Result<bool, StateError> {
-        delete(txn, &self.numbered_key(id, version));
-        let given = self.next(txn, id)? - 1;
+    pub fn remove(
+        self,
+        txn: &mut dyn Txn,
+        tenant: &Tenant,
+        id: &str,
+        version: i32,
+    ) -> Result<bool, StateError> {
+        delete(txn, &self.numbered_key(tenant, id, version));
+        let given = self.next(txn, tenant, id)? - 1;
         let was_latest = self
-            .latest(txn, id)?
+            .latest(txn, tenant, id)?
             .is_some_and(|latest| latest.version == version);
         if was_latest {
-            let before = self.below(txn, id, version)?;
+            let before = self.below(txn, tenant, id, version)?;
             let latest = Latest {
                 version: before.map_or(0, |before| before.version),
                 key: before.map_or(0, |before| before.key),
                 given,
             };
-            put(txn, &self.latest_key(id), &latest);
+            put(txn, &self.latest_key(tenant, id), &latest);
         }
         Ok(was_latest)
     }

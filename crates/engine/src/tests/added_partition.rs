@@ -42,7 +42,7 @@ fn table(content: &Content, table: u8) -> Pairs {
 }
 
 /// What a restore gives to a new partition.
-fn added(first: &Content) -> Content {
+pub fn added(first: &Content) -> Content {
     let mut content = Content::default();
     for (key, value) in (0..u8::MAX).flat_map(|number| table(first, number)) {
         if added_partition::takes(&key, &value).unwrap() {

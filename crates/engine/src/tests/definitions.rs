@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use skep_protocol::{Key, values};
+use skep_protocol::{Key, Tenant, values};
 
 use super::content::Content;
 use crate::definitions::{Definition, Definitions};
@@ -40,19 +40,33 @@ fn a_definition_is_found_by_key_by_id_and_by_version() {
     let mut definitions = Definitions::default();
     assert_eq!(&*process(&mut definitions, &content, 7).id, "p7");
     assert_eq!(
-        definitions.latest(&content, "p7").unwrap().unwrap().key,
+        definitions
+            .latest(&content, &Tenant::default(), "p7")
+            .unwrap()
+            .unwrap()
+            .key,
         Key(7)
     );
     assert_eq!(
         definitions
-            .version(&content, "p7", 1)
+            .version(&content, &Tenant::default(), "p7", 1)
             .unwrap()
             .unwrap()
             .version,
         1
     );
-    assert!(definitions.version(&content, "p7", 2).unwrap().is_none());
-    assert!(definitions.latest(&content, "p8").unwrap().is_none());
+    assert!(
+        definitions
+            .version(&content, &Tenant::default(), "p7", 2)
+            .unwrap()
+            .is_none()
+    );
+    assert!(
+        definitions
+            .latest(&content, &Tenant::default(), "p8")
+            .unwrap()
+            .is_none()
+    );
     assert!(definitions.process(&content, Key(8)).unwrap().is_none());
 }
 

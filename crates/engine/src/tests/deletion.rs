@@ -3,7 +3,7 @@
 use skep_protocol::{
     Command, CommandDistributionIntent, DeploymentIntent, Key, OperationReference,
     ProcessInstanceCreationIntent, ProcessInstanceIntent, ProcessIntent, RecordValue,
-    RejectionType, ResourceDeletionIntent, ResponseResult, values,
+    RejectionType, ResourceDeletionIntent, ResponseResult, Tenant, values,
 };
 
 use super::world::World;
@@ -104,7 +104,11 @@ fn deleted_definition_stays_until_remote_instances_end() {
     delete(&mut world, key).unwrap();
     world.settle();
     assert_eq!(left(&world, 1), 0);
-    assert!(processes::latest(world.content(2), "p").unwrap().is_none());
+    assert!(
+        processes::latest(world.content(2), &Tenant::default(), "p")
+            .unwrap()
+            .is_none()
+    );
     let rejection = create(&mut world, 2, key).unwrap_err();
     assert_eq!(rejection.rejection_type, RejectionType::NotFound);
     for (index, instance) in instances.into_iter().enumerate() {

@@ -1,6 +1,6 @@
 use skep_protocol::{
     Command, CommandDistributionIntent, DeploymentIntent, Key, MessageStartEventSubscriptionIntent,
-    PartitionId, ProcessIntent, RecordValue, Rejection, RejectionType, values,
+    PartitionId, ProcessIntent, RecordValue, Rejection, RejectionType, Tenant, values,
 };
 
 use super::world::World;
@@ -104,7 +104,9 @@ fn versions_grow_and_unchanged_resources_are_recognised() {
         6
     );
     assert_eq!(world.partition(1).events(ProcessIntent::Created).len(), 4);
-    let latest = processes::latest(world.content(1), "p").unwrap().unwrap();
+    let latest = processes::latest(world.content(1), &Tenant::default(), "p")
+        .unwrap()
+        .unwrap();
     assert_eq!((latest.version, latest.key().0), (4, keys[5]));
 }
 
@@ -311,21 +313,28 @@ fn deployment_reaches_all_partitions_despite_network_faults() {
         world.settle();
         for id in 1..=3 {
             let content = world.content(id);
-            let m = processes::latest(content, "m").unwrap().unwrap();
+            let m = processes::latest(content, &Tenant::default(), "m")
+                .unwrap()
+                .unwrap();
             assert_eq!(m.version, 2, "seed {seed} partition {id}");
             assert_eq!(
-                message_start_events::of_name(content, "hello").unwrap(),
+                message_start_events::of_name(content, &Tenant::default(), "hello").unwrap(),
                 [],
                 "seed {seed} partition {id}"
             );
             assert_eq!(
-                message_start_events::of_name(content, "bye").unwrap().len(),
+                message_start_events::of_name(content, &Tenant::default(), "bye")
+                    .unwrap()
+                    .len(),
                 1,
                 "seed {seed} partition {id}"
             );
             for process in ["p", "q", "m"] {
-                let here = processes::latest(content, process).unwrap();
-                assert_eq!(here, processes::latest(world.content(1), process).unwrap());
+                let here = processes::latest(content, &Tenant::default(), process).unwrap();
+                assert_eq!(
+                    here,
+                    processes::latest(world.content(1), &Tenant::default(), process).unwrap()
+                );
             }
             assert_eq!(
                 processes::resource(content, first, "both.bpmn")
@@ -431,7 +440,7 @@ fn a_message_start_event_needs_a_name_without_variables() {
         )],
     );
     assert_eq!(
-        message_start_events::of_name(world.content(1), "hello")
+        message_start_events::of_name(world.content(1), &Tenant::default(), "hello")
             .unwrap()
             .len(),
         1

@@ -20,5 +20,6 @@ mod process_side;
 mod purge;
 mod returns;
 mod signals;
+mod tenants;
 mod unique_business_ids;
 mod world;

@@ -30,6 +30,8 @@ pub struct World {
     /// Percentage of lost envelopes, and of duplicated ones.
     pub lost: u64,
     pub doubled: u64,
+    /// Whether envelopes arrive in order, and before the next due command is evaluated.
+    pub is_ordered: bool,
 }
 
 impl World {
@@ -48,6 +50,7 @@ impl World {
             requests: 0,
             lost: 0,
             doubled: 0,
+            is_ordered: false,
         }
     }
 
@@ -184,6 +187,9 @@ impl World {
             if let Some(input) = partition.evaluator.next(&partition.content, self.time) {
                 found = true;
                 self.evaluate(id, input);
+                if self.is_ordered {
+                    break;
+                }
             }
         }
         found
@@ -192,7 +198,10 @@ impl World {
     /// Delivers some of the messages in flight, in random order.
     pub fn deliver(&mut self, count: usize) {
         for _ in 0..count.min(self.network.len()) {
-            let at = self.random(self.network.len() as u64) as usize;
+            let at = match self.is_ordered {
+                true => 0,
+                false => self.random(self.network.len() as u64) as usize,
+            };
             let (target, envelope) = self.network.remove(at).unwrap();
             self.evaluate(target.0, Input::Envelope(envelope));
         }

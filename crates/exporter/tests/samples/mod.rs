@@ -223,6 +223,8 @@ fn events() -> Vec<(Intent, RecordValue)> {
         is_distributed: true,
         up_to: 8,
         reached: 7,
+        may_start: None,
+        may_update: None,
     };
     let subscription = SignalSubscription {
         signal_name: text("alarm"),

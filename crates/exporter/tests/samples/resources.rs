@@ -74,6 +74,7 @@ fn deployment() -> Deployment {
 
 fn deployed() -> Vec<(Intent, RecordValue)> {
     let process = Process {
+        tenant: String::new(),
         bpmn_process_id: text("order"),
         version: 2,
         process_definition_key: 5,
@@ -87,6 +88,7 @@ fn deployed() -> Vec<(Intent, RecordValue)> {
         is_whole: true,
     };
     let form = Form {
+        tenant: String::new(),
         form_id: text("address"),
         version: 1,
         form_key: 8,
@@ -97,6 +99,7 @@ fn deployed() -> Vec<(Intent, RecordValue)> {
         version_tag: text("v1"),
     };
     let plain = Resource {
+        tenant: String::new(),
         resource_id: text("robot"),
         version: 1,
         resource_key: 9,
@@ -130,6 +133,7 @@ fn deployed() -> Vec<(Intent, RecordValue)> {
 
 fn decisions() -> Vec<(Intent, RecordValue)> {
     let decision = Decision {
+        tenant: String::new(),
         decision_id: text("discount"),
         decision_name: text("Discount"),
         version: 1,
@@ -140,6 +144,7 @@ fn decisions() -> Vec<(Intent, RecordValue)> {
         version_tag: text("v3"),
     };
     let requirements = DecisionRequirements {
+        tenant: String::new(),
         decision_requirements_id: text("prices"),
         decision_requirements_name: text("Prices"),
         version: 1,

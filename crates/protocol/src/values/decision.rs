@@ -88,6 +88,9 @@ pub struct Decision {
     /// Version tag for bindings; empty if there is none.
     #[prost(string, tag = "8")]
     pub version_tag: String,
+    /// Its tenant in stored form: empty for the default tenant.
+    #[prost(string, tag = "9")]
+    pub tenant: String,
 }
 
 /// A deployed decision requirements graph.
@@ -120,6 +123,9 @@ pub struct DecisionRequirements {
     /// The deployment that created it.
     #[prost(int64, tag = "9")]
     pub deployment_key: i64,
+    /// Its tenant in stored form: empty for the default tenant.
+    #[prost(string, tag = "10")]
+    pub tenant: String,
 }
 
 /// The evaluation of a decision, requested by a client or a business rule task.

@@ -104,4 +104,7 @@ pub struct Process {
     /// a part.
     #[prost(bool, tag = "11")]
     pub is_whole: bool,
+    /// Its tenant in stored form: empty for the default tenant.
+    #[prost(string, tag = "12")]
+    pub tenant: String,
 }

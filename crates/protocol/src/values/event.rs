@@ -35,6 +35,20 @@ pub struct Signal {
     /// During the broadcast: the subscription that was triggered last; 0 if none was.
     #[prost(int64, tag = "5")]
     pub reached: i64,
+    /// The processes that the sender may start; `None` for all.
+    #[prost(message, optional, tag = "6")]
+    pub may_start: Option<ProcessIds>,
+    /// The processes whose instances the sender may update; `None` for all.
+    #[prost(message, optional, tag = "7")]
+    pub may_update: Option<ProcessIds>,
+}
+
+/// A set of processes.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct ProcessIds {
+    /// Their ids, sorted.
+    #[prost(string, repeated, tag = "1")]
+    pub ids: Vec<String>,
 }
 
 /// A subscription for a signal.

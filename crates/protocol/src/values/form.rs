@@ -56,4 +56,7 @@ pub struct Form {
     /// Version tag for bindings; empty if there is none.
     #[prost(string, tag = "8")]
     pub version_tag: String,
+    /// Its tenant in stored form: empty for the default tenant.
+    #[prost(string, tag = "9")]
+    pub tenant: String,
 }

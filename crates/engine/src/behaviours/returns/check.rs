@@ -8,6 +8,7 @@ use std::fmt::Display;
 
 use serde::de::IgnoredAny;
 use skep_bpmn::model::Process;
+use skep_protocol::access::{Permission, ResourceType};
 use skep_protocol::values::{self, BpmnElementType};
 use skep_protocol::{
     Command, Intent, Key, ProcessInstanceIntent, RecordValue, Rejection, RejectionType,
@@ -49,6 +50,9 @@ pub(super) fn check(p: &mut Processing, past: &PastInstance) -> Result<Checked<V
         let reason = "its content is no process instance";
         return Ok(refuse(RejectionType::InvalidArgument, key, reason));
     };
+    if let Err(refused) = check_access(p, past, &steps)? {
+        return Ok(Err(refused));
+    }
     if key.partition() != i64::from(p.config.partition.0) {
         let reason = format!(
             "it belongs to partition {}",
@@ -98,6 +102,76 @@ pub(super) fn check(p: &mut Processing, past: &PastInstance) -> Result<Checked<V
     Ok(Ok(steps))
 }
 
+/// Keeps an instance within the command's tenant. Jobs, timers and the like get their tenant from the
+/// definition that they name, so all of these are checked.
+fn check_access(p: &Processing, past: &PastInstance, steps: &[Command]) -> Result<Checked<()>> {
+    let given: BTreeMap<i64, _> = past
+        .definitions
+        .iter()
+        .rev()
+        .map(|one| (one.process_definition_key, one))
+        .collect();
+    let mut keys = past.definition_keys();
+    keys.extend(given.keys());
+    for element in &past.elements {
+        keys.extend(element.job.iter().map(|one| one.job.process_definition_key));
+        keys.extend(
+            element
+                .timers
+                .iter()
+                .map(|one| one.value.process_definition_key),
+        );
+        keys.extend(
+            element
+                .signals
+                .iter()
+                .map(|one| one.value.process_definition_key),
+        );
+        keys.extend(
+            element
+                .conditions
+                .iter()
+                .map(|one| one.value.process_definition_key),
+        );
+    }
+    for step in steps {
+        if let RecordValue::ProcessInstance(value) = &step.value {
+            keys.insert(value.process_definition_key);
+        }
+    }
+    for key in keys {
+        let stored = processes::get(p.txn, Key(key))?;
+        let Some(definition) = stored.as_ref().or_else(|| given.get(&key).copied()) else {
+            continue;
+        };
+        if definition.tenant != p.tenant.stored() {
+            let reason = format!("tenant '{}' has no process definition '{key}'", p.tenant);
+            return Ok(refuse(RejectionType::NotFound, past.key(), reason));
+        }
+        if key == past.elements[0].instance.process_definition_key
+            && let Err(rejection) = require_creation(p, &definition.bpmn_process_id)
+        {
+            return Ok(Err(Refused { rejection }));
+        }
+    }
+    Ok(Ok(()))
+}
+
+/// Restoring an instance needs the same permission as starting one.
+pub(crate) fn require_creation(
+    p: &Processing,
+    process_id: &str,
+) -> std::result::Result<(), Rejection> {
+    let (on, permission) = (
+        ResourceType::ProcessDefinition,
+        Permission::CreateProcessInstance,
+    );
+    match &p.rights {
+        Some(rights) => Ok(rights.require(on, permission, process_id)?),
+        None => Ok(()),
+    }
+}
+
 /// Stores the definitions that this partition has deleted.
 fn bring_definitions_back(p: &mut Processing, past: &PastInstance) -> Result<Checked<()>> {
     for definition in &past.definitions {
@@ -110,6 +184,7 @@ fn bring_definitions_back(p: &mut Processing, past: &PastInstance) -> Result<Che
             return Ok(refuse(RejectionType::InvalidArgument, past.key(), reason));
         }
         processes::bring_back(p.txn, definition)?;
+        p.mark_tenant_in_use();
     }
     Ok(Ok(()))
 }

@@ -33,13 +33,13 @@ pub(crate) fn of_claim(p: &Processing, claim: &Claim) -> Result<Option<String>> 
     } = claim;
     if p.config.has_unique_business_ids
         && !business_id.is_empty()
-        && let Some(holder) = business_ids::holder(p.txn, process_id, business_id)?
+        && let Some(holder) = business_ids::holder(p.txn, &p.tenant, process_id, business_id)?
     {
         return Ok(Some(format!(
             "active process instance '{holder}' has its business id. Cancel that instance first"
         )));
     }
-    let holder = message_start_events::holder(p.txn, process_id, correlation_key)?;
+    let holder = message_start_events::holder(p.txn, &p.tenant, process_id, correlation_key)?;
     Ok(holder.map(|holder| format!(
         "active process instance '{holder}' was started by a message with the same correlation key. Cancel that instance first"
     )))

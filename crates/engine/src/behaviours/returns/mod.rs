@@ -31,6 +31,7 @@ use skep_protocol::{
 use skep_protocol::values::JobListenerEventType;
 
 use self::check::Refused;
+pub(crate) use self::check::require_creation;
 use self::keys::Keys;
 use crate::behaviours::{
     agents, business_ids, channel, conditions, events, jobs as job_behaviour, messages, suspension,
@@ -219,7 +220,7 @@ fn keep(p: &mut Processing, instance: &ElementInstance, element: PastElement) ->
         p.event(Key(timer.key), TimerIntent::Created, timer.value);
     }
     for signal in element.signals {
-        signal_subscriptions::insert(p.txn, Key(signal.key), &signal.value);
+        signal_subscriptions::insert(p.txn, &p.tenant, Key(signal.key), &signal.value);
         let intent = SignalSubscriptionIntent::Created;
         p.event(Key(signal.key), intent, signal.value);
     }
@@ -318,8 +319,8 @@ fn occupy(p: &mut Processing, instance: &ElementInstance, correlation_key: &str)
     }
     let partition = routing::message_partition(correlation_key, p.config.message_partitions);
     if partition == p.config.partition {
-        if !message_start_events::is_started(p.txn, id, correlation_key)? {
-            message_start_events::set_started(p.txn, id, correlation_key, instance.key);
+        if !message_start_events::is_started(p.txn, &p.tenant, id, correlation_key)? {
+            message_start_events::set_started(p.txn, &p.tenant, id, correlation_key, instance.key);
         }
         return Ok(());
     }

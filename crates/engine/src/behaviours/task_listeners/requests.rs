@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use skep_protocol::values::AsyncRequest;
 use skep_protocol::{
-    AsyncRequestIntent, Command, Intent, Key, OperationReference, RecordValue, Rejection,
-    RequestId, Response,
+    AsyncRequestIntent, Command, Intent, Key, OperationReference, RecordValue, Rejection, RequestId,
 };
 
 use crate::processing::{Processing, Result};
@@ -86,9 +85,6 @@ pub(super) fn refuse(p: &mut Processing, asked: Option<Asked>, rejection: Reject
 }
 
 fn respond(p: &mut Processing, asked: Asked, result: skep_protocol::ResponseResult) {
-    p.outcome.responses.push(Response {
-        request: asked.request.request(),
-        result,
-    });
+    p.respond_to(asked.request.request(), result);
     p.event(Key(asked.key), AsyncRequestIntent::Processed, asked.request);
 }

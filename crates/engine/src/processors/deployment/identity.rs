@@ -98,7 +98,7 @@ fn same_process(
     identity: &Identity<'_>,
     process: &model::Process,
 ) -> Result<Option<Same>> {
-    let Some(latest) = processes::latest(p.txn, &process.id)? else {
+    let Some(latest) = processes::latest(p.txn, &p.tenant, &process.id)? else {
         return Ok(None);
     };
     let deployed = processes::get(p.txn, latest.key())?;
@@ -110,7 +110,7 @@ fn same_process(
 }
 
 fn same_requirements(p: &Processing, identity: &Identity<'_>, id: &str) -> Result<Option<Same>> {
-    let Some(latest) = decisions::latest_requirements(p.txn, id)? else {
+    let Some(latest) = decisions::latest_requirements(p.txn, &p.tenant, id)? else {
         return Ok(None);
     };
     let deployed = decisions::requirements(p.txn, latest.key())?;
@@ -119,7 +119,7 @@ fn same_requirements(p: &Processing, identity: &Identity<'_>, id: &str) -> Resul
 }
 
 fn same_form(p: &Processing, identity: &Identity<'_>, id: &str) -> Result<Option<Same>> {
-    let Some(latest) = forms::latest(p.txn, id)? else {
+    let Some(latest) = forms::latest(p.txn, &p.tenant, id)? else {
         return Ok(None);
     };
     let deployed = forms::get(p.txn, latest.key())?;
@@ -128,7 +128,7 @@ fn same_form(p: &Processing, identity: &Identity<'_>, id: &str) -> Result<Option
 }
 
 fn same_plain(p: &Processing, identity: &Identity<'_>, id: &str) -> Result<Option<Same>> {
-    let Some(latest) = plain_resources::latest(p.txn, id)? else {
+    let Some(latest) = plain_resources::latest(p.txn, &p.tenant, id)? else {
         return Ok(None);
     };
     let deployed = plain_resources::get(p.txn, latest.key())?;
@@ -211,7 +211,10 @@ fn identify_process(
 ) -> Result<values::ProcessMetadata> {
     let (version, key) = match same {
         Some(same) => (same.version, same.key),
-        None => (processes::next_version(p.txn, &process.id)?, p.next_key()?),
+        None => (
+            processes::next_version(p.txn, &p.tenant, &process.id)?,
+            p.next_key()?,
+        ),
     };
     Ok(values::ProcessMetadata {
         bpmn_process_id: process.id.to_string(),
@@ -234,7 +237,7 @@ fn identify_requirements(
     let (version, key) = match same {
         Some(same) => (same.version, same.key),
         None => {
-            let version = decisions::next_requirements_version(p.txn, model.id())?;
+            let version = decisions::next_requirements_version(p.txn, &p.tenant, model.id())?;
             (version, p.next_key()?)
         }
     };
@@ -278,7 +281,7 @@ fn identify_decision(
             return Ok(metadata);
         }
     }
-    metadata.version = decisions::next_version(p.txn, decision.id())?;
+    metadata.version = decisions::next_version(p.txn, &p.tenant, decision.id())?;
     metadata.decision_key = p.next_key()?.0;
     Ok(metadata)
 }
@@ -291,7 +294,10 @@ fn identify_form(
 ) -> Result<values::FormMetadata> {
     let (version, key) = match same {
         Some(same) => (same.version, same.key),
-        None => (forms::next_version(p.txn, form.id())?, p.next_key()?),
+        None => (
+            forms::next_version(p.txn, &p.tenant, form.id())?,
+            p.next_key()?,
+        ),
     };
     Ok(values::FormMetadata {
         form_id: form.id().to_owned(),
@@ -314,7 +320,7 @@ fn identify_plain(
     let (version, key) = match same {
         Some(same) => (same.version, same.key),
         None => (
-            plain_resources::next_version(p.txn, &head.id)?,
+            plain_resources::next_version(p.txn, &p.tenant, &head.id)?,
             p.next_key()?,
         ),
     };

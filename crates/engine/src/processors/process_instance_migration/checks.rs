@@ -36,7 +36,7 @@ pub(super) fn correlation_key(
     };
     let key = &started.correlation_key;
     if started.other_partition().is_some()
-        || !message_start_events::is_started(p.txn, &target.id, key)?
+        || !message_start_events::is_started(p.txn, &p.tenant, &target.id, key)?
     {
         return Ok(None);
     }

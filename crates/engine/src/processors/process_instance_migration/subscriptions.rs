@@ -106,7 +106,7 @@ fn migrate_signals(
             subscription.catch_event_id = id;
             subscription.process_definition_key = instance.process.key.0;
             subscription.bpmn_process_id = instance.process.id.to_string();
-            signal_subscriptions::update(p.txn, key, &subscription);
+            signal_subscriptions::update(p.txn, &p.tenant, key, &subscription);
             p.event(key, SignalSubscriptionIntent::Migrated, subscription);
         }
     }

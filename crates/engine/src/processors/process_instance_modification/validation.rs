@@ -148,7 +148,7 @@ fn ancestors(
         if key.0 <= 0 {
             continue;
         }
-        let found = p.instance(key)?;
+        let found = p.instance(key)?.filter(|it| it.process.tenant == p.tenant);
         let Some(ancestor) = found.filter(is_usable) else {
             inactive.push(key.to_string());
             continue;
