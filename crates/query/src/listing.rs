@@ -4,8 +4,9 @@
 use serde_json::{Map, Value as Json};
 
 use crate::body::object;
+use crate::field::{Class, Field};
 use crate::page::put_page;
-use crate::{Condition, Entity, Item, Order, Paging, RequestError, Value, filter};
+use crate::{Condition, Entity, Item, Order, Paging, RequestError, Sort, Test, Value, filter};
 
 /// A request for a page of a computed list.
 #[derive(Debug, Clone, PartialEq)]
@@ -46,15 +47,35 @@ impl ListRequest {
         filter::condition(entity, &rest, "filter")
     }
 
-    /// Whether a row passes a filter of plain strings on these fields.
-    pub fn matches(&self, row: &Json, fields: &[&str]) -> Result<bool, RequestError> {
-        let mut given = self.filter.iter().filter(|(_, asked)| !asked.is_null());
-        given.try_fold(true, |all, (name, asked)| {
-            match asked.is_string() && fields.contains(&name.as_str()) {
-                true => Ok(all && row[name] == *asked),
-                false => Err(RequestError::property(&format!("filter.{name}"))),
-            }
-        })
+    /// The filter as a test of rows that have these text fields.
+    pub fn text_filter(
+        &self,
+        fields: &[&'static str],
+    ) -> Result<impl Fn(&Json) -> bool + use<>, RequestError> {
+        let mut all = Vec::new();
+        for (name, asked) in self.filter.iter().filter(|(_, asked)| !asked.is_null()) {
+            let path = format!("filter.{name}");
+            let known = fields.iter().find(|field| *field == name);
+            let field = Field::text(known.ok_or_else(|| RequestError::property(&path))?);
+            all.extend(filter::operators::tests(
+                name,
+                &field,
+                Class::Text,
+                asked,
+                &path,
+            )?);
+        }
+        Ok(move |row: &Json| all.iter().all(|condition| holds(condition, row)))
+    }
+
+    /// Sorts by a unique field last, so that a cursor skips no row when others are deleted.
+    #[must_use]
+    pub fn then_by(mut self, field: &str) -> ListRequest {
+        self.order.sort.push(Sort {
+            field: field.to_owned(),
+            descending: false,
+        });
+        self
     }
 
     /// The JSON of the page. Rows with equal sort values stay in the order in which they are given.
@@ -89,6 +110,20 @@ impl ListRequest {
         }
         items.truncate(limit);
         Ok(put_page(&items, total, false, true))
+    }
+}
+
+fn holds(condition: &Condition, row: &Json) -> bool {
+    match condition {
+        Condition::Not(condition) => !holds(condition, row),
+        Condition::Field(field, test) => row[field].as_str().is_some_and(|text| match test {
+            Test::Exists => true,
+            Test::OneOf(values) => values.contains(&Value::from(text)),
+            Test::Like(pattern) => pattern.matches(text),
+            Test::ILike(pattern) => pattern.matches_ignoring_case(text),
+            _ => unreachable!("a text field has no other test"),
+        }),
+        _ => unreachable!("an operator tests one field"),
     }
 }
 

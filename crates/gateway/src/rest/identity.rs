@@ -1,202 +1,111 @@
-//! Users, groups, roles, tenants, mapping rules and authorizations. Skep has no identity management:
-//! searches find nobody but the default tenant, and changes are refused.
+//! The routes of users, groups, roles, tenants, mapping rules and authorizations.
+
+mod bodies;
+mod entities;
+mod explanation;
+mod own;
+mod searches;
+
+use std::sync::Arc;
 
 use axum::http::Method;
-use skep_query::ListRequest;
+use skep_identity::{Directory, Kind};
+use skep_protocol::IdentityIntent;
+use skep_protocol::access::Permission::{Create, Delete, Read, Update};
+use skep_protocol::access::ResourceType;
 
-use super::asked::{Asked, Json, JsonText};
-use super::cluster::{Tenant, default_tenant};
+use self::bodies::{
+    AuthorizationRequest, Body, GroupRequest, MappingRuleRequest, RoleRequest, TenantRequest,
+    UserRequest,
+};
+use super::asked::Asked;
 use super::problem::Problem;
 use super::routes::Route;
-use super::shape::answers;
-use crate::commands::DEFAULT_TENANT;
+use crate::access::Rule;
 
-answers! {
-    /// A page of something that the cluster does not have.
-    EmptyPage { items: Vec<Tenant>, page: PageInfo }
-    /// There are no authorizations: every client may do everything.
-    OwnAuthorizations { items: Vec<Tenant>, page: PageInfo, authorizations_enabled: bool }
-    /// Where a page stands.
-    PageInfo {
-        total_items: u64,
-        has_more_total_items: bool,
-        start_cursor: Option<String>,
-        end_cursor: Option<String>,
+/// The path of a kind's collection, and the field that has its id.
+const fn names(kind: Kind) -> (&'static str, &'static str) {
+    match kind {
+        Kind::User => ("users", "username"),
+        Kind::Client => ("clients", "clientId"),
+        Kind::MappingRule => ("mapping-rules", "mappingRuleId"),
+        Kind::Group => ("groups", "groupId"),
+        Kind::Role => ("roles", "roleId"),
+        Kind::Tenant => ("tenants", "tenantId"),
+        Kind::Authorization => ("authorizations", "authorizationKey"),
+        Kind::Marker | Kind::Unspecified => panic!("this kind has no routes"),
     }
 }
 
-fn page(items: Vec<Tenant>) -> Json<EmptyPage> {
-    let page = PageInfo {
-        total_items: items.len() as u64,
-        has_more_total_items: false,
-        start_cursor: None,
-        end_cursor: None,
+fn resource_type(kind: Kind) -> ResourceType {
+    ResourceType::from_name(kind.name()).expect("every stored kind is a resource type")
+}
+
+/// The latest directory, for a request about this kind.
+async fn directory(asked: &Asked, kind: Kind) -> Result<Arc<Directory>, Problem> {
+    check_enabled(asked, kind)?;
+    Ok(asked.gateway.directory.refresh().await?)
+}
+
+fn check_enabled(asked: &Asked, kind: Kind) -> Result<(), Problem> {
+    match kind == Kind::Tenant && !asked.gateway.config.tenants_api {
+        true => Err(Problem::forbidden(
+            "The routes of tenants are disabled by camunda.security.multiTenancy.apiEnabled",
+        )),
+        false => Ok(()),
+    }
+}
+
+/// A text of the route table, which is built once.
+macro_rules! text {
+    ($format:literal) => {
+        &*format!($format).leak()
     };
-    Json(EmptyPage { items, page })
 }
 
-async fn nobody(_: Asked, (): ()) -> Result<Json<EmptyPage>, Problem> {
-    Ok(page(Vec::new()))
-}
-
-/// Searches the client's own authorizations.
-pub async fn own_authorizations(_: Asked, (): ()) -> Result<Json<OwnAuthorizations>, Problem> {
-    let EmptyPage { items, page } = page(Vec::new()).0;
-    Ok(Json(OwnAuthorizations {
-        items,
-        page,
-        authorizations_enabled: false,
-    }))
-}
-
-async fn tenants(_: Asked, JsonText(body): JsonText) -> Result<String, Problem> {
-    let request = ListRequest::read(&body, &["key", "name", "tenantId"])?;
-    let tenant = serde_json::json!(default_tenant());
-    let matches = request.matches(&tenant, &["name", "tenantId"])?;
-    let row = tenant.as_object().filter(|_| matches).cloned();
-    Ok(request.page(Vec::from_iter(row))?)
-}
-
-async fn tenant(asked: Asked, (): ()) -> Result<Json<Tenant>, Problem> {
-    match asked.parameter(0) {
-        DEFAULT_TENANT => Ok(Json(default_tenant())),
-        id => Err(Problem::not_found(format!("There is no tenant '{id}'"))),
+#[rustfmt::skip]
+fn routes_of<B: Body>() -> Vec<Route> {
+    let (kind, on, (all, id)) = (B::KIND, resource_type(B::KIND), names(B::KIND));
+    let one = text!("/{all}/{{{id}}}");
+    let a = if kind == Kind::Authorization { "an" } else { "a" };
+    let mut routes = vec![
+        Route::new(Method::POST, text!("/{all}"), Rule::All(on, Create), text!("Create {a} {kind}"), entities::create::<B>),
+        Route::new(Method::GET, one, Rule::Path(on, Read), text!("Show {a} {kind}"), entities::show::<B>),
+        Route::new(Method::DELETE, one, Rule::Path(on, Delete), text!("Delete {a} {kind}"), entities::delete::<B>),
+        Route::new(Method::POST, text!("/{all}/search"), Rule::Filtered(on, Read), text!("Find {kind}s"), move |asked, body| searches::entities(asked, kind, body)),
+        match kind {
+            Kind::Authorization => Route::new(Method::PUT, one, Rule::Path(on, Update), "Change an authorization", entities::update_authorization),
+            _ => Route::new(Method::PUT, one, Rule::Path(on, Update), text!("Change a {kind}"), entities::update::<B>),
+        },
+    ];
+    for &member in kind.members() {
+        let (members, member_id) = names(member);
+        let path = text!("{one}/{members}/{{{member_id}}}");
+        let change = |intent| move |asked, ()| entities::change_membership(asked, intent, kind, member);
+        routes.extend([
+            Route::new(Method::PUT, path, Rule::Path(on, Update), text!("Add a {member} to a {kind}"), change(IdentityIntent::Create)),
+            Route::new(Method::DELETE, path, Rule::Path(on, Update), text!("Remove a {member} from a {kind}"), change(IdentityIntent::Delete)),
+            Route::new(Method::POST, text!("{one}/{members}/search"), Rule::Filtered(on, Read), text!("Find the {member}s of a {kind}"), move |asked, body| searches::members(asked, kind, member, body)),
+        ]);
     }
-}
-
-async fn unknown(asked: Asked, (): ()) -> Result<(), Problem> {
-    let id = asked.parameter(0);
-    Err(Problem::not_found(format!(
-        "There is no '{id}': the cluster has no identity management"
-    )))
-}
-
-async fn refuse(_: Asked, (): ()) -> Result<(), Problem> {
-    Err(Problem::forbidden(
-        "The cluster has no identity management. Who may use it is configured: see docs/guides/security.md",
-    ))
-}
-
-/// The routes of a kind of entity, as far as they are the same for all.
-macro_rules! changes {
-    ($name:literal, $one:literal, $id:literal) => {{
-        let item = concat!("/", $name, "/{", $id, "}");
-        [
-            Route::new(
-                Method::POST,
-                concat!("/", $name),
-                concat!("Refused: create ", $one),
-                refuse,
-            ),
-            Route::new(Method::PUT, item, concat!("Refused: change ", $one), refuse),
-            Route::new(
-                Method::DELETE,
-                item,
-                concat!("Refused: delete ", $one),
-                refuse,
-            ),
-        ]
-    }};
-}
-
-/// The routes that find entities, of which there are none.
-macro_rules! searches {
-    ($name:literal, $one:literal, $id:literal) => {{
-        let (search, item) = (
-            concat!("/", $name, "/search"),
-            concat!("/", $name, "/{", $id, "}"),
-        );
-        [
-            Route::new(
-                Method::POST,
-                search,
-                concat!("Find ", $name, ": there are none"),
-                nobody,
-            ),
-            Route::new(
-                Method::GET,
-                item,
-                concat!("Show ", $one, ": there is none"),
-                unknown,
-            ),
-        ]
-    }};
-}
-
-/// The routes for the members of an entity.
-macro_rules! members {
-    ($name:literal, $one:literal, $id:literal) => {{
-        let search = concat!("/", $name, "/{", $id, "}/{members}/search");
-        let member = concat!("/", $name, "/{", $id, "}/{members}/{member}");
-        [
-            Route::new(
-                Method::POST,
-                search,
-                concat!("Find members of ", $one, ": none"),
-                nobody,
-            ),
-            Route::new(
-                Method::PUT,
-                member,
-                concat!("Refused: add a member to ", $one),
-                refuse,
-            ),
-            Route::new(
-                Method::DELETE,
-                member,
-                concat!("Refused: take a member from ", $one),
-                refuse,
-            ),
-        ]
-    }};
+    routes
 }
 
 /// All routes about identities.
+#[rustfmt::skip]
 pub fn routes() -> Vec<Route> {
-    let mut routes = Vec::new();
-    routes.extend(changes!("users", "a user", "username"));
-    routes.extend(searches!("users", "a user", "username"));
-    routes.extend(changes!("groups", "a group", "groupId"));
-    routes.extend(searches!("groups", "a group", "groupId"));
-    routes.extend(members!("groups", "a group", "groupId"));
-    routes.extend(changes!("roles", "a role", "roleId"));
-    routes.extend(searches!("roles", "a role", "roleId"));
-    routes.extend(members!("roles", "a role", "roleId"));
-    routes.extend(changes!("mapping-rules", "a mapping rule", "mappingRuleId"));
-    routes.extend(searches!(
-        "mapping-rules",
-        "a mapping rule",
-        "mappingRuleId"
-    ));
-    routes.extend(changes!(
-        "authorizations",
-        "an authorization",
-        "authorizationKey"
-    ));
-    routes.extend(searches!(
-        "authorizations",
-        "an authorization",
-        "authorizationKey"
-    ));
-    routes.extend(changes!("tenants", "a tenant", "tenantId"));
-    routes.extend(members!("tenants", "a tenant", "tenantId"));
-    let administrator = "Refused: create the first administrator";
-    routes.push(Route::new(
-        Method::POST,
-        "/setup/user",
-        administrator,
-        refuse,
-    ));
-    for route in &mut routes {
-        route.is_offered = false;
-    }
-    let find = "Find tenants: there is only `<default>`";
-    routes.push(Route::new(Method::POST, "/tenants/search", find, tenants));
-    routes.push(Route::new(
-        Method::GET,
-        "/tenants/{tenantId}",
-        "Show a tenant",
-        tenant,
-    ));
+    let mut routes = vec![
+        Route::new(Method::POST, "/setup/user", Rule::Open, "Create the first administrator", entities::set_up),
+        Route::new(Method::POST, "/authorizations/explanation", Rule::Authenticated, "Explain why a caller may or may not do something", explanation::explain),
+        Route::new(Method::GET, "/authentication/me", Rule::Authenticated, "Who the client is", own::me),
+        Route::new(Method::GET, "/authentication/me/permissions", Rule::Authenticated, "The client's effective permissions", own::permissions),
+        Route::new(Method::POST, "/authentication/me/authorizations/search", Rule::Authenticated, "Find the client's authorizations", searches::own_authorizations),
+    ];
+    routes.extend(routes_of::<UserRequest>());
+    routes.extend(routes_of::<GroupRequest>());
+    routes.extend(routes_of::<RoleRequest>());
+    routes.extend(routes_of::<TenantRequest>());
+    routes.extend(routes_of::<MappingRuleRequest>());
+    routes.extend(routes_of::<AuthorizationRequest>());
     routes
 }
