@@ -8,8 +8,12 @@ import "./instance.css";
 import "./processes.css";
 import "./lists.css";
 import "./charts.css";
+import "./identity.css";
 import "./cards.css";
 import { type FunctionComponent, render } from "preact";
+import { useState } from "preact/hooks";
+import { Guard } from "./access/guard.tsx";
+import { RightsLoader } from "./api/me.ts";
 import { listen, useLoaded } from "./live.ts";
 import { followLinks, type Place, usePlace } from "./router.ts";
 import { Shell } from "./shell.tsx";
@@ -46,6 +50,7 @@ const views: Record<string, View> = {
   decisions: later("decisions"),
   backups: later("backups"),
   cluster: later("cluster"),
+  identity: later("identity"),
   ...signInView,
 };
 
@@ -55,7 +60,28 @@ function App() {
   const names = place.path[1] ? [`${name}/`, name] : [name];
   const found = names.find((one) => Object.hasOwn(views, one));
   const View = found === undefined ? undefined : views[found];
-  return <Shell>{View ? <View place={place} /> : <NotFound />}</Shell>;
+  const [loaded, setLoaded] = useState<number | Error>(0);
+  const view = View ? <View place={place} /> : <NotFound />;
+  if (name === "sign-in") return <Shell>{view}</Shell>;
+  return (
+    <Shell>
+      <RightsLoader changed={setLoaded} />
+      {loaded instanceof Error ? (
+        <Unavailable error={loaded} />
+      ) : (
+        loaded > 0 && <Guard place={place}>{view}</Guard>
+      )}
+    </Shell>
+  );
+}
+
+function Unavailable({ error }: { error: Error }) {
+  return (
+    <>
+      <Title>Your permissions cannot be loaded</Title>
+      <Failure error={error} />
+    </>
+  );
 }
 
 function NotFound() {

@@ -121,7 +121,9 @@ export function useLoaded<T>(
       } catch (error) {
         if (!end.signal.aborted) {
           const known = error instanceof Error ? error : new Error(String(error));
-          setState((before) => ({ ...(before.of === of ? before : {}), error: known, of }));
+          // What the caller may no longer read must disappear. Another tenant's objects give 404.
+          const isGone = "status" in known && (known.status === 403 || known.status === 404);
+          setState((before) => ({ ...(before.of === of && !isGone && before), error: known, of }));
         }
       }
       if (options.pause) await new Promise((resolve) => setTimeout(resolve, options.pause));

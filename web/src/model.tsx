@@ -5,6 +5,7 @@ import { backupsView } from "./views/backups/index.tsx";
 import { clusterView } from "./views/cluster.tsx";
 import { decisionViews } from "./views/decisions/index.tsx";
 import { deployView } from "./views/deploy/index.tsx";
+import { identityView } from "./views/identity/index.tsx";
 import { instanceView } from "./views/instance/index.tsx";
 import { operationViews } from "./views/operations/index.tsx";
 import { processesView } from "./views/processes/index.tsx";
@@ -14,6 +15,7 @@ import { taskViews } from "./views/tasks/index.tsx";
 export const views: Record<string, View> = {
   ...backupsView,
   ...clusterView,
+  ...identityView,
   ...operationViews,
   ...searchView,
   ...instanceView,

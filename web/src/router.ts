@@ -1,7 +1,7 @@
 // The address of the page is the view: its path says what, its query the filter. So an address can
 // be sent to a colleague, and back and forward work.
 
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 
 /** Where the page is. */
 export interface Place {
@@ -28,10 +28,13 @@ function current(): Place {
 
 const moved = new EventTarget();
 
-/** Goes to an address of this page. */
+/** Goes to an address of this page, in the same tenant unless it names another. */
 export function go(address: string, options: { replace?: boolean } = {}): void {
-  if (options.replace) history.replaceState(null, "", address);
-  else history.pushState(null, "", address);
+  const url = new URL(address, location.href);
+  const tenant = current().query.get("tenant");
+  if (tenant && !url.searchParams.has("tenant")) url.searchParams.set("tenant", tenant);
+  if (options.replace) history.replaceState(null, "", url);
+  else history.pushState(null, "", url);
   moved.dispatchEvent(new Event("moved"));
   if (!options.replace) scrollTo(0, 0);
 }
@@ -60,7 +63,7 @@ export function refine(change: Record<string, string | undefined>): void {
 /** The place where the page is, also after it moves. */
 export function usePlace(): Place {
   const [place, setPlace] = useState(current);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const update = () => setPlace(current());
     addEventListener("popstate", update);
     moved.addEventListener("moved", update);

@@ -2,10 +2,14 @@
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { OWN_PERMISSIONS } from "./access/guard.tsx";
+import { rights } from "./access/rights.ts";
+import { isPerTenant, mayOpen } from "./access/views.ts";
 import { leaderlessPartitions } from "./api/leaders.ts";
-import { signedInUser } from "./api/me.ts";
+import { features } from "./api/me.ts";
 import { useFreshness, useLoaded } from "./live.ts";
 import { go, usePlace } from "./router.ts";
+import { TenantSelect } from "./ui/tenant.tsx";
 import { duration } from "./ui/time.tsx";
 
 /** Path, label and icon of each view, in groups. Icons are outlines in a box of 16 by 16. */
@@ -25,6 +29,7 @@ const groups = [
   [
     ["backups", "Backups", "M2 2.5h12V6H2zM3 6v8h10V6M6.5 9h3"],
     ["cluster", "Cluster", "M2 2h12v5H2zm0 7h12v5H2zm2.5-4.5h1m-1 7h1"],
+    ["identity", "Identity", "M8 2a3 3 0 1 0 0 6 3 3 0 0 0 0-6M2.5 14c0-5 11-5 11 0z"],
   ],
 ] as const;
 
@@ -53,6 +58,9 @@ export function Shell({ children }: { children: ComponentChildren }) {
   useLayoutEffect(() => {
     side.current?.togglePopover(false);
   }, [place]);
+  const offered = groups
+    .map((views) => views.filter(([path]) => !isSigningIn && mayOpen(path)))
+    .filter((views) => views.length > 0);
   return (
     <div class="shell">
       <a class="skip" href="#main">
@@ -64,8 +72,8 @@ export function Shell({ children }: { children: ComponentChildren }) {
           Skep
         </a>
         <nav aria-label="Views">
-          {groups.map((views) => (
-            <ul key={views[0][0]}>
+          {offered.map((views) => (
+            <ul key={views[0]?.[0]}>
               {views.map(([path, name, icon]) => (
                 <li key={path}>
                   <a href={`/${path}`} aria-current={path === here ? "page" : undefined}>
@@ -78,7 +86,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
           ))}
         </nav>
         <footer>
-          <User />
+          {!isSigningIn && <User />}
           <Theme />
         </footer>
       </aside>
@@ -87,7 +95,8 @@ export function Shell({ children }: { children: ComponentChildren }) {
           <button type="button" popovertarget="side" aria-label="Menu">
             <Icon path="M2 3.5h12M2 8h12M2 12.5h12" />
           </button>
-          <SearchBox />
+          {!isSigningIn && mayOpen("search") && <SearchBox />}
+          {isPerTenant(here) && <TenantSelect view={here} />}
           <Live lacksLeader={leaderless.length > 0} />
         </header>
         <main id="main" tabIndex={-1}>
@@ -95,7 +104,12 @@ export function Shell({ children }: { children: ComponentChildren }) {
             <p class="notice" role="alert">
               No leader for {leaderless.length > 1 ? "partitions" : "partition"}{" "}
               {leaderless.join(", ")}. This page may be outdated or incomplete, and changes may
-              fail. See <a href="/cluster">Cluster</a>.
+              fail.{" "}
+              {mayOpen("cluster") && (
+                <>
+                  See <a href="/cluster">Cluster</a>.
+                </>
+              )}
             </p>
           )}
           {children}
@@ -109,7 +123,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
 function SearchBox() {
   const place = usePlace();
   const input = useRef<HTMLInputElement>(null);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const focus = (event: KeyboardEvent) => {
       const isTyping = (event.target as Element).closest("input, textarea, select, dialog");
       if (event.key !== "/" || isTyping || event.metaKey || event.ctrlKey) return;
@@ -163,10 +177,7 @@ function Live({ lacksLeader }: { lacksLeader: boolean }) {
 
 /** Who is signed in, where people have to. */
 function User() {
-  const [name, setName] = useState<string | null>(null);
-  useEffect(() => {
-    signedInUser().then(setName);
-  }, []);
+  const name = rights().username;
   if (!name) return null;
   const leave = async () => {
     // Drafts of tasks must not stay behind for the next user.
@@ -176,10 +187,17 @@ function User() {
   };
   return (
     <span>
-      {name} ·{" "}
-      <button type="button" class="plain" onClick={leave}>
-        Sign out
-      </button>
+      <a href={OWN_PERMISSIONS} title="My permissions">
+        {name}
+      </a>
+      {features().canLogout && (
+        <>
+          {" · "}
+          <button type="button" class="plain" onClick={leave}>
+            Sign out
+          </button>
+        </>
+      )}
     </span>
   );
 }

@@ -139,7 +139,7 @@ export function wordsOf(query: URLSearchParams, meanings: readonly Meaning[]): W
 }
 
 /** What an address may have besides words. */
-const others = new Set(["sort", "columns"]);
+const others = new Set(["tenant", "sort", "columns"]);
 
 /**
  * Why an address cannot be a filter. A condition that nobody understands must not be left out: what

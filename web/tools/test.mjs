@@ -1,5 +1,6 @@
 // Runs the tests: those without a browser, or with the argument `browser` those that drive one
-// against the broker at SKEP_CONSOLE. Further arguments choose files by a part of their names.
+// against the broker at SKEP_CONSOLE. Those of `access` need a broker with authorizations and
+// tenants. Further arguments choose files by a part of their names.
 
 import { spawnSync } from "node:child_process";
 import { mkdir, readdir } from "node:fs/promises";
@@ -8,9 +9,9 @@ import { build } from "esbuild";
 import { web } from "./options.mjs";
 
 const [first, ...rest] = process.argv.slice(2);
-const isBrowser = first === "browser";
+const isBrowser = first === "browser" || first === "access";
 const parts = isBrowser || !first ? rest : [first, ...rest];
-const folder = join(web, "test", isBrowser ? "browser" : "");
+const folder = join(web, "test", isBrowser ? first : "");
 const isChosen = (name) => parts.length === 0 || parts.some((part) => name.includes(part));
 const names = (await readdir(folder)).filter((name) => name.endsWith(".test.ts") && isChosen(name));
 if (names.length === 0) {

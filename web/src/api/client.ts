@@ -1,5 +1,6 @@
 // Asks the REST API, as any client does.
 
+import { inTenant, selectedTenant } from "../access/tenant.ts";
 import { write } from "../json.ts";
 import { noteChange } from "../live.ts";
 import { go } from "../router.ts";
@@ -81,7 +82,7 @@ function isQuestion(method: string, path: string): boolean {
   const plain = path.replace(/\?.*/, "");
   return (
     method === "GET" ||
-    /\/(search|statistics\/.*|expression\/evaluation)$/.test(plain) ||
+    /\/(search|explanation|statistics\/.*|expression\/evaluation)$/.test(plain) ||
     /dryRun=true/.test(path)
   );
 }
@@ -95,7 +96,8 @@ async function send(method: string, path: string, options: Options): Promise<Res
   const request: RequestInit = { method, headers };
   if (options.signal) request.signal = options.signal;
   if (options.body !== undefined) {
-    request.body = isForm ? (options.body as FormData) : write(options.body);
+    const body = inTenant(selectedTenant(), path, options.body);
+    request.body = body instanceof FormData ? body : write(body);
   }
   const response = await fetch(`/v2${path}`, request).catch((error: unknown) => {
     if (error instanceof DOMException) throw error;

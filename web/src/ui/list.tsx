@@ -3,6 +3,7 @@
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { rightsVersion } from "../access/rights.ts";
 import type { Page } from "../api/client.ts";
 import { useLoaded } from "../live.ts";
 import { Failure } from "./parts.tsx";
@@ -64,8 +65,9 @@ interface Properties<T> {
  * list does not move while somebody points at it, chooses rows or has read on.
  */
 export function List<T>(props: Properties<T>) {
-  const of = JSON.stringify(props.inputs);
-  const loaded = useLoaded((signal) => props.load({ limit: PAGE }, signal), props.inputs);
+  const inputs = [...props.inputs, rightsVersion()];
+  const of = JSON.stringify(inputs);
+  const loaded = useLoaded((signal) => props.load({ limit: PAGE }, signal), inputs);
   const box = useRef<HTMLDivElement>(null);
   const [later, setLater] = useState<{ of: string; pages: Page<T>[] }>({ of, pages: [] });
   const [failure, setFailure] = useState<Error>();

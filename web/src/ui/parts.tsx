@@ -79,12 +79,13 @@ export function counted(value: number, one: string, many = `${one}s`): string {
  */
 export function Dialog(props: {
   title: string;
-  action: string;
+  action?: string;
   isDanger?: boolean;
   isReady?: boolean;
   /** What is on the button that changes nothing. */
   dismissal?: string;
-  submit: () => Promise<void>;
+  /** Absent if the dialog only shows something. */
+  submit?: () => Promise<void>;
   close: () => void;
   children: ComponentChildren;
 }) {
@@ -97,7 +98,7 @@ export function Dialog(props: {
     setBusy(true);
     setError(undefined);
     try {
-      await props.submit();
+      await props.submit?.();
       props.close();
     } catch (failure) {
       setError(failure instanceof Error ? failure : new Error(String(failure)));
@@ -114,15 +115,17 @@ export function Dialog(props: {
           <button type="button" onClick={() => dialog.current?.close()}>
             {props.dismissal ?? "Close"}
           </button>
-          <button
-            type="submit"
-            class={props.isDanger ? "primary danger" : "primary"}
-            disabled={isBusy || props.isReady === false}
-            // A double click must not answer a question that its first click raises.
-            onClick={(event) => event.detail > 1 && event.preventDefault()}
-          >
-            {isBusy ? "Working…" : props.action}
-          </button>
+          {props.submit && (
+            <button
+              type="submit"
+              class={props.isDanger ? "primary danger" : "primary"}
+              disabled={isBusy || props.isReady === false}
+              // A double click must not answer a question that its first click raises.
+              onClick={(event) => event.detail > 1 && event.preventDefault()}
+            >
+              {isBusy ? "Working…" : props.action}
+            </button>
+          )}
         </div>
       </form>
     </dialog>

@@ -1,6 +1,7 @@
 // The search box's page: everything that a text can mean.
 
 import { useEffect, useState } from "preact/hooks";
+import { rightsVersion } from "../access/rights.ts";
 import { search } from "../api/client.ts";
 import type { View } from "../app.tsx";
 import { destination, type Guess, guesses, type Hit, type Item } from "../guess.ts";
@@ -78,7 +79,9 @@ function distinct(all: Found[]): Found[] {
 
 const Search: View = ({ place }) => {
   const text = place.query.get("q") ?? "";
-  const { data, error } = useLoaded((signal) => lookAll(text, signal), [text], { live: false });
+  const { data, error } = useLoaded((signal) => lookAll(text, signal), [text, rightsVersion()], {
+    live: false,
+  });
   const to = data && destination(data);
   useEffect(() => {
     if (to) go(to, { replace: true });

@@ -313,8 +313,9 @@ test("a draft belongs to its user and ends at sign-out", async () => {
   const { userTaskKey } = await taskOf(await start(await deployTask(note)));
   await withPage("/tasks", async (page) => {
     const noteOf = async (username: string) => {
+      await page.goto("about:blank");
       await page.route("**/authentication/me", (route) =>
-        route.fulfill({ json: { username, canLogout: true } }),
+        route.fulfill({ json: { username, canLogout: true, groups: [], roles: [] } }),
       );
       await page.goto(`/tasks/${userTaskKey}`);
       return page.getByLabel("note").inputValue();

@@ -79,6 +79,7 @@ test("every view is accessible and fits a phone", async () => {
     [`/operations/${keys.operation}`, "text=failed again"],
     ["/backups", "text=Work at risk"],
     ["/cluster", "text=Cluster is healthy"],
+    ["/identity/roles", "td"],
     ["/deploy", "text=Drop files here"],
     [`/search?q=${run}`, "text=Variables with this value"],
     ["/sign-in", "text=You are signed in"],

@@ -3,12 +3,27 @@
 import assert from "node:assert/strict";
 import { address } from "./page.ts";
 
+let credentials = "";
+
+/** Sets the caller of all later requests. */
+export function setCredentials(username: string, password: string): void {
+  credentials = `${username}:${password}`;
+}
+
 /** Sends a request to the API and gives the JSON of its answer. */
-export async function api<T>(method: string, path: string, body?: unknown): Promise<T> {
+export async function api<T>(
+  method: string,
+  path: string,
+  body?: unknown,
+  caller = credentials,
+): Promise<T> {
   const isForm = body instanceof FormData;
   const answer = await fetch(`${address}/v2${path}`, {
     method,
-    headers: isForm || body === undefined ? {} : { "Content-Type": "application/json" },
+    headers: {
+      ...(!isForm && body !== undefined && { "Content-Type": "application/json" }),
+      ...(caller && { Authorization: `Basic ${btoa(caller)}` }),
+    },
     body: isForm ? body : body === undefined ? null : JSON.stringify(body),
   });
   const text = await answer.text();
@@ -17,8 +32,9 @@ export async function api<T>(method: string, path: string, body?: unknown): Prom
 }
 
 /** Deploys files, given by their names and contents. */
-export async function deploy(files: Record<string, string>): Promise<void> {
+export async function deploy(files: Record<string, string>, tenantId?: string): Promise<void> {
   const form = new FormData();
+  if (tenantId) form.append("tenantId", tenantId);
   for (const [name, text] of Object.entries(files))
     form.append("resources", new Blob([text]), name);
   await api("POST", "/deployments", form);

@@ -1,22 +1,35 @@
-//! The console in a real browser (web/test/browser), on a real broker.
+//! The console in a real browser (web/test/browser and web/test/access), on a real broker.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
 use crate::common::{Place, repository, text_of};
+use crate::search_access::with_checks;
 
 #[test]
 #[ignore = "needs Chromium and the libraries of web/, which ./test installs"]
 fn console_works_in_a_browser() {
     let mut place = Place::new(2);
-    place.serve_rest();
     place.set("ZEEBE_BROKER_INDEX_HIDDENVARIABLES", "hidden*");
+    run_suite(place, "browser");
+}
+
+#[test]
+#[ignore = "needs Chromium and the libraries of web/, which ./test installs"]
+fn console_offers_only_what_a_role_permits() {
+    let mut place = Place::new(2);
+    with_checks(&mut place);
+    run_suite(place, "access");
+}
+
+fn run_suite(mut place: Place, suite: &str) {
+    place.serve_rest();
     let address = place.variable("CAMUNDA_REST_ADDRESS").to_owned();
     let broker = place.start();
     let output = place
         .command("node")
         .env("SKEP_CONSOLE", address)
         .arg(repository().join("web/tools/test.mjs"))
-        .arg("browser")
+        .arg(suite)
         .output()
         .unwrap();
     let text = text_of(&output);

@@ -1,5 +1,6 @@
 // Backups and the recovery status, as the REST API reports them.
 
+import { may } from "../../access/rights.ts";
 import { call, callForText, Problem } from "../../api/client.ts";
 import { plain, read } from "../../json.ts";
 import { useLoaded } from "../../live.ts";
@@ -77,8 +78,10 @@ export function backupProblems(
 
 /** The current backup problems; undefined until they are known. */
 export function useBackupProblems(): string[] | undefined {
+  const isPermitted = may("BACKUP", "READ", "*");
   const { data, error } = useLoaded(
     async (signal) => {
+      if (!isPermitted) return [];
       const status = await recoveryStatus(signal);
       // The list would only time out if the store is down.
       return backupProblems(
@@ -86,7 +89,7 @@ export function useBackupProblems(): string[] | undefined {
         status.problem && !status.restorable ? [] : await listBackups(signal),
       );
     },
-    [],
+    [isPermitted],
     { live: false, every: EVERY },
   );
   if (!error) return data;

@@ -1,6 +1,7 @@
 // The Backups page: the recovery status, the timelines and the list of backups.
 
 import { useEffect, useRef, useState } from "preact/hooks";
+import { may } from "../../access/rights.ts";
 import { call, Problem } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
@@ -83,7 +84,8 @@ const Backups: View = ({ place }) => {
     <>
       <Title
         actions={
-          backups.data && (
+          backups.data &&
+          may("BACKUP", "CREATE", "*") && (
             <button type="button" class="primary" onClick={() => setTaking(true)}>
               Take a backup
             </button>

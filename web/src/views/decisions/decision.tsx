@@ -1,6 +1,7 @@
 // One decision: its table, what it decided, and what it would decide.
 
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { may, rightsVersion } from "../../access/rights.ts";
 import { call, callForText, search } from "../../api/client.ts";
 import { write } from "../../json.ts";
 import { useLoaded } from "../../live.ts";
@@ -29,7 +30,7 @@ export function Decision({ id, query }: { id: string; query: URLSearchParams }) 
       evaluatedKey
         ? call<Evaluated & Explanation>("GET", `/decision-instances/${evaluatedKey}`, { signal })
         : undefined,
-    [evaluatedKey],
+    [evaluatedKey, rightsVersion()],
     { live: false },
   );
   const [tried, setTried] = useState<Explanation>();
@@ -48,6 +49,7 @@ export function Decision({ id, query }: { id: string; query: URLSearchParams }) 
   if (versions.error && !versions.data) return <Failure error={versions.error} />;
   if (!versions.data) return null;
   if (!shown) return <Empty title={`No decision has the ID ${id}.`} />;
+  const mayTest = may("DECISION_DEFINITION", "CREATE_DECISION_INSTANCE", id);
   const explanation = evaluated.data ?? tried;
   return (
     <>
@@ -69,24 +71,29 @@ export function Decision({ id, query }: { id: string; query: URLSearchParams }) 
         )}
       </section>
       <div class="columns">
-        <section class="panel" aria-labelledby="why">
-          <header>
-            <h2 id="why">{evaluated.data ? "Inputs and result" : "Test decision"}</h2>
-            {evaluated.data && <Time at={evaluated.data.evaluationDate} />}
-            {evaluated.data && <a href={address(["decisions", id])}>Test with other inputs</a>}
-          </header>
-          <div class="inside">
-            <Failure error={evaluated.error} />
-            {evaluated.data?.evaluationFailure && (
-              <Failure error={new Error(evaluated.data.evaluationFailure)} />
-            )}
-            {evaluated.data ? (
-              <Explained {...evaluated.data} />
-            ) : (
-              xml.data && <Try key={key} definition={shown} xml={xml.data} tried={setTried} />
-            )}
-          </div>
-        </section>
+        {(evaluatedKey || mayTest) && (
+          <section class="panel" aria-labelledby="why">
+            <header>
+              <h2 id="why">{evaluated.data ? "Inputs and result" : "Test decision"}</h2>
+              {evaluated.data && <Time at={evaluated.data.evaluationDate} />}
+              {evaluated.data && mayTest && (
+                <a href={address(["decisions", id])}>Test with other inputs</a>
+              )}
+            </header>
+            <div class="inside">
+              <Failure error={evaluated.error} />
+              {evaluated.data?.evaluationFailure && (
+                <Failure error={new Error(evaluated.data.evaluationFailure)} />
+              )}
+              {evaluated.data ? (
+                <Explained {...evaluated.data} />
+              ) : (
+                mayTest &&
+                xml.data && <Try key={key} definition={shown} xml={xml.data} tried={setTried} />
+              )}
+            </div>
+          </section>
+        )}
         <EvaluatedList
           filter={{ decisionDefinitionId: id }}
           {...(evaluatedKey ? { open: evaluatedKey } : {})}

@@ -1,5 +1,6 @@
 // Decisions: what is deployed, and what was decided.
 
+import { mayOpen } from "../../access/views.ts";
 import { search } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { address } from "../../router.ts";
@@ -43,7 +44,7 @@ const Decisions: View = ({ place }) => {
           ]}
           empty={
             <Empty title="No decision is deployed.">
-              <a href="/deploy">Deploy a DMN file</a>
+              {mayOpen("deploy") && <a href="/deploy">Deploy a DMN file</a>}
             </Empty>
           }
         />

@@ -1,5 +1,6 @@
 // Files that somebody wants to deploy. They can be dropped on any view, which then shows them.
 
+import { mayOpen } from "../../access/views.ts";
 import { go } from "../../router.ts";
 
 /** A file with its text. */
@@ -58,7 +59,7 @@ export function acceptDrops(): void {
   addEventListener("dragover", (event) => {
     if (!hasFiles(event)) return;
     event.preventDefault();
-    root.dataset.drop = "files";
+    if (mayOpen("deploy")) root.dataset.drop = "files";
   });
   addEventListener("dragleave", (event) => {
     if (event.relatedTarget === null) delete root.dataset.drop;
@@ -67,6 +68,7 @@ export function acceptDrops(): void {
     delete root.dataset.drop;
     if (!hasFiles(event)) return;
     event.preventDefault();
+    if (!mayOpen("deploy")) return;
     const files = [...(event.dataTransfer?.files ?? [])];
     choose(files).then(() => {
       if (location.pathname !== "/deploy") go("/deploy");

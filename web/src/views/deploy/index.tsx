@@ -1,6 +1,8 @@
 // Deploys files, shows what was refused where it is, and starts what was deployed.
 
 import { useEffect, useMemo, useState } from "preact/hooks";
+import { mayOnInstances } from "../../access/rights.ts";
+import { selectedTenant } from "../../access/tenant.ts";
 import { call, Problem as Refused } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import type { Mark, ModelElement } from "../../diagram.ts";
@@ -63,9 +65,12 @@ const Deploy: View = () => {
     }
     setBusy(false);
   };
+  const tenant = selectedTenant();
   const action = files.length > 0 && (
     <button type="button" class="primary" disabled={isBusy} onClick={deploy}>
-      {isBusy ? "Deploying…" : `Deploy ${counted(files.length, "file")}`}
+      {isBusy
+        ? "Deploying…"
+        : `Deploy ${counted(files.length, "file")}${tenant ? ` to ${tenant}` : ""}`}
     </button>
   );
   return (
@@ -200,12 +205,14 @@ function Done({ deployment }: { deployment: Deployment }) {
             </h2>
             <span class="muted">version {process.processDefinitionVersion}</span>
           </header>
-          <div class="inside">
-            <Start
-              definition={process.processDefinitionKey}
-              process={process.processDefinitionId}
-            />
-          </div>
+          {mayOnInstances("CREATE", process.processDefinitionId) && (
+            <div class="inside">
+              <Start
+                definition={process.processDefinitionKey}
+                process={process.processDefinitionId}
+              />
+            </div>
+          )}
         </section>
       ))}
       {decisions.map((decision) => (

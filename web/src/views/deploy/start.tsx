@@ -1,6 +1,7 @@
 // Starts an instance: with the start form, with JSON, or with the variables of an earlier one.
 
 import { useRef, useState } from "preact/hooks";
+import { mayOpenInstance } from "../../access/views.ts";
 import { call, search } from "../../api/client.ts";
 import { allVariables, type FormInput, formInput, startForm } from "../../form/sources.ts";
 import { withDocuments } from "../../form/upload.ts";
@@ -21,6 +22,7 @@ export function Start({ definition, process }: { definition: string; process: st
   const [isBusy, setBusy] = useState(false);
   const [like, setLike] = useState("");
   const [businessId, setBusinessId] = useState("");
+  const [startedKey, setStartedKey] = useState<string>();
   const content = useLoaded(
     async (signal) => {
       const schema = await startForm(definition, process, signal).catch(setError);
@@ -55,12 +57,14 @@ export function Start({ definition, process }: { definition: string; process: st
         businessId: businessId.trim() || undefined,
       };
       const started = await call<Instance>("POST", "/process-instances", { body });
-      go(address(["instances", started.processInstanceKey]));
+      if (mayOpenInstance(started)) go(address(["instances", started.processInstanceKey]));
+      else setStartedKey(started.processInstanceKey);
     } catch (failure) {
       setError(failure as Error);
       setBusy(false);
     }
   };
+  if (startedKey) return <p role="status">Started instance {startedKey}.</p>;
   if (!content.data) return <Failure error={content.error} />;
   const { data, hidden = [] } = initial.data ?? {};
   const { schema, earlier } = content.data;

@@ -1,16 +1,19 @@
 // The home page: what is stuck and why, then what runs.
 
+import { mayOpen } from "../../access/views.ts";
 import type { Total } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
 import { address } from "../../router.ts";
 import { Head } from "../../ui/head.tsx";
 import { Copy, counted, Failure, number, Title } from "../../ui/parts.tsx";
+import { OtherTenants } from "../../ui/tenant.tsx";
 import { useBackupProblems } from "../backups/data.ts";
 import { BackupProblems } from "../backups/status.tsx";
 import { Activity } from "../charts/activity.tsx";
 import { Causes } from "../incidents/causes.tsx";
 import { causes } from "../incidents/data.ts";
+import { SkippedWorkers } from "../skipped-workers.tsx";
 import { type Overview, overview, PAUSE } from "./data.ts";
 
 /** Causes and processes on this page; others have pages of their own. */
@@ -31,7 +34,7 @@ const Home: View = () => {
   // After a failed request, the previous result may no longer be true.
   const current = all.error ? undefined : all.data;
   const problems = useBackupProblems();
-  if (all.data?.total === 0) return <Welcome problems={problems} />;
+  if (all.data?.items.length === 0 && mayOpen("deploy")) return <Welcome problems={problems} />;
   return (
     <>
       <Title name={current?.stuck.count ? `${number(current.stuck.count)} stuck` : "Home"}>
@@ -40,6 +43,8 @@ const Home: View = () => {
       </Title>
       <Failure error={stuck.error ?? all.error} />
       <BackupProblems problems={problems} hasLink />
+      <SkippedWorkers />
+      <IncidentsElsewhere />
       {found > 0 && (
         <section class="panel" aria-label="Causes">
           <Causes items={stuck.data?.items ?? []} words={[]} />
@@ -55,6 +60,12 @@ const Home: View = () => {
     </>
   );
 };
+
+function IncidentsElsewhere() {
+  return (
+    <OtherTenants label="Open incidents" view="" path="/incidents" filter={{ state: "ACTIVE" }} />
+  );
+}
 
 function headline({ count, isMore }: Total): string {
   if (count === 0) return "No open incidents";
@@ -132,6 +143,7 @@ function Welcome({ problems }: { problems: string[] | undefined }) {
     <>
       <Title name="Home">Welcome to Skep</Title>
       <BackupProblems problems={problems} hasLink />
+      <IncidentsElsewhere />
       <section class="panel welcome">
         <div class="inside">
           <h2>Deploy your first process</h2>

@@ -1,6 +1,7 @@
 // The list of causes, for the home page and that of incidents.
 
 import { useState } from "preact/hooks";
+import { mayBatch } from "../../access/rights.ts";
 import { headline } from "../../outcome.ts";
 import { address } from "../../router.ts";
 import { Head } from "../../ui/head.tsx";
@@ -65,13 +66,15 @@ export function Causes(props: { items: readonly Cause[]; words: readonly Word[];
                 <Ago at={item.lastCreationTime} />
               </td>
               <td class="number">
-                <button
-                  type="button"
-                  aria-label={`Retry: ${item.message ?? item.cause}`}
-                  onClick={() => setRetried(item)}
-                >
-                  Retry…
-                </button>
+                {item.processDefinitionIds.some((id) => mayBatch("retry", id)) && (
+                  <button
+                    type="button"
+                    aria-label={`Retry: ${item.message ?? item.cause}`}
+                    onClick={() => setRetried(item)}
+                  >
+                    Retry…
+                  </button>
+                )}
               </td>
             </tr>
           ))}

@@ -4,6 +4,7 @@ import { call, callForText, type Page, search } from "../../api/client.ts";
 
 export interface Instance {
   processInstanceKey: string;
+  tenantId: string;
   processDefinitionId: string;
   processDefinitionName: string | null;
   processDefinitionVersion: number;

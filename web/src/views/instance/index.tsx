@@ -1,6 +1,7 @@
 // One instance: where it is, what it waits for, what has gone wrong, and how to fix it.
 
 import { useState } from "preact/hooks";
+import { may, mayOnInstances } from "../../access/rights.ts";
 import { call } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import type { ModelElement } from "../../diagram.ts";
@@ -9,7 +10,9 @@ import { address, type Place, refine } from "../../router.ts";
 import { Diagram } from "../../ui/diagram.tsx";
 import { Copy, Failure, Title } from "../../ui/parts.tsx";
 import { InstanceState } from "../../ui/state.tsx";
+import { useTenantOf } from "../../ui/tenant.tsx";
 import { Time } from "../../ui/time.tsx";
+import { SkippedWorkers } from "../skipped-workers.tsx";
 import { countsOf } from "./counts.ts";
 import { type Instance as Data, incidentsOf, takenBy, xmlOf } from "./data.ts";
 import { Details } from "./details.tsx";
@@ -36,6 +39,7 @@ function Page({ instance: key, place }: { instance: string; place: Place }) {
     [key],
   );
   const instance = loaded.data;
+  useTenantOf(instance);
   if (!instance) {
     return (
       <>
@@ -107,6 +111,7 @@ function Shown({ instance, place }: { instance: Data; place: Place }) {
         )}
         <Failure error={xml.error ?? overview.error} />
       </section>
+      {instance.state === "ACTIVE" && <SkippedWorkers process={instance.processDefinitionId} />}
       <div class="panes">
         <div class="pane">
           {open === "move" && counts && (
@@ -165,41 +170,35 @@ function Head({ instance, open }: { instance: Data; open: (what: Open) => void }
       ))}
     </>
   );
-  const restore = instance.state === "TERMINATED" && (
-    <button type="button" onClick={() => open("restore")}>
-      Restore
-    </button>
-  );
-  const actions = isRunning && (
-    <>
-      {instance.state === "SUSPENDED" ? (
-        <button type="button" onClick={() => open("resume")}>
-          Resume
-        </button>
-      ) : (
-        <>
-          <button type="button" onClick={() => open("move")}>
-            Move token
-          </button>
-          <button type="button" onClick={() => open("migrate")}>
-            Migrate
-          </button>
-          <button type="button" onClick={() => open("suspend")}>
-            Suspend
-          </button>
-        </>
-      )}
-      <button type="button" class="danger" onClick={() => open("cancel")}>
-        Cancel instance
+  const isSuspended = instance.state === "SUSPENDED";
+  const isActive = isRunning && !isSuspended;
+  const mayRestore = may("BACKUP", "READ", "*") && may("BACKUP", "RESTORE", "*");
+  const all = [
+    ["resume", "Resume", "SUSPEND", isSuspended],
+    ["move", "Move token", "MODIFY", isActive],
+    ["migrate", "Migrate", "UPDATE", isActive],
+    ["suspend", "Suspend", "SUSPEND", isActive],
+    ["cancel", "Cancel instance", "CANCEL", isRunning],
+    ["restore", "Restore", "CREATE", instance.state === "TERMINATED" && mayRestore],
+  ] as const;
+  const actions = all
+    .filter(([, , permission, applies]) => applies && mayOnInstances(permission, id))
+    .map(([action, label]) => (
+      <button
+        key={action}
+        type="button"
+        class={action === "cancel" ? "danger" : undefined}
+        onClick={() => open(action)}
+      >
+        {label}
       </button>
-    </>
-  );
+    ));
   return (
     <div class="head">
       <Title
         name={`${instance.processDefinitionName || id} ${instance.processInstanceKey}`}
         trail={trail}
-        actions={actions || restore}
+        actions={actions.length > 0 && actions}
       >
         {instance.processDefinitionName || id} <InstanceState {...instance} />
       </Title>

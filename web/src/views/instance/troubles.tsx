@@ -1,6 +1,8 @@
 // What keeps an instance from going on, what to do about it, and what came of a retry.
 
 import { useEffect, useState } from "preact/hooks";
+import { mayBatch, mayOnInstances } from "../../access/rights.ts";
+import { mayOpen } from "../../access/views.ts";
 import { call, type Page, search } from "../../api/client.ts";
 import { inLines, preview } from "../../api/preview.ts";
 import type { ModelElement } from "../../diagram.ts";
@@ -47,7 +49,13 @@ export function Troubles({ instance, incidents, model, select }: Properties) {
   };
   return (
     <section class="panel troubles" aria-label="Incidents">
-      {open.length > 1 && <All instance={instance} count={open.length + more} />}
+      {open.length > 1 && (
+        <All
+          instance={instance}
+          count={open.length + more}
+          isPermitted={open.some((one) => mayBatch("retry", one.processDefinitionId))}
+        />
+      )}
       <ul>
         {retried.map((incident) => (
           <Retried
@@ -86,7 +94,8 @@ async function stuckBelow(instance: string): Promise<string[]> {
 }
 
 /** Retries all at once; the view of the operation then tells what has come of each. */
-function All({ instance, count }: { instance: string; count: number }) {
+function All(props: { instance: string; count: number; isPermitted: boolean }) {
+  const { instance, count, isPermitted } = props;
   const [error, setError] = useState<Error>();
   const retry = async () => {
     setError(undefined);
@@ -97,7 +106,7 @@ function All({ instance, count }: { instance: string; count: number }) {
       const body = { filter: { processInstanceKey: { $in: keys } } };
       const path = "/process-instances/incident-resolution";
       const begun = await call<{ batchOperationKey: string }>("POST", path, { body });
-      go(address(["operations", begun.batchOperationKey]));
+      if (mayOpen("operations")) go(address(["operations", begun.batchOperationKey]));
     } catch (failure) {
       setError(failure as Error);
     }
@@ -105,9 +114,11 @@ function All({ instance, count }: { instance: string; count: number }) {
   return (
     <header>
       <h2>{counted(count, "incident")}</h2>
-      <button type="button" onClick={retry}>
-        Retry all
-      </button>
+      {isPermitted && (
+        <button type="button" onClick={retry}>
+          Retry all
+        </button>
+      )}
       <Failure error={error} />
     </header>
   );
@@ -146,6 +157,7 @@ function Trouble(props: {
       setBusy(false);
     }
   };
+  const mayRetry = mayOnInstances("UPDATE", incident.processDefinitionId);
   const short = firstLine(incident.errorMessage);
   return (
     <li>
@@ -185,28 +197,30 @@ function Trouble(props: {
           </button>
         )}
         {props.hasAdvice && <p class="muted">{adviceFor(incident)}</p>}
-        {!hasJob(incident) && <Expected incident={incident} />}
+        {mayRetry && !hasJob(incident) && <Expected incident={incident} />}
         <Failure error={error} />
       </div>
-      <form onSubmit={retry}>
-        <button type="submit" class="primary" disabled={isBusy}>
-          {isBusy ? "Retrying…" : "Retry"}
-        </button>
-        {hasJob(incident) && (
-          <label class="inline">
-            up to
-            <input
-              type="number"
-              min="1"
-              max="1000"
-              required
-              value={retries}
-              onInput={(event) => setRetries(Math.max(1, Number(event.currentTarget.value)))}
-            />
-            {retries === 1 ? "time" : "times"}
-          </label>
-        )}
-      </form>
+      {mayRetry && (
+        <form onSubmit={retry}>
+          <button type="submit" class="primary" disabled={isBusy}>
+            {isBusy ? "Retrying…" : "Retry"}
+          </button>
+          {hasJob(incident) && (
+            <label class="inline">
+              up to
+              <input
+                type="number"
+                min="1"
+                max="1000"
+                required
+                value={retries}
+                onInput={(event) => setRetries(Math.max(1, Number(event.currentTarget.value)))}
+              />
+              {retries === 1 ? "time" : "times"}
+            </label>
+          )}
+        </form>
+      )}
     </li>
   );
 }

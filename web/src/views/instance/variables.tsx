@@ -1,6 +1,7 @@
 // Variables and how they are changed.
 
 import { useState } from "preact/hooks";
+import { mayOnInstances } from "../../access/rights.ts";
 import { call, type Page, search } from "../../api/client.ts";
 import { useLoaded } from "../../live.ts";
 import { Head } from "../../ui/head.tsx";
@@ -42,8 +43,9 @@ export function Variables({ instance, at, nameOf }: Scoped) {
     },
     [key, at, limit],
   );
-  const isRunning = instance.endDate === null;
-  const add = isRunning && (
+  const isEditable =
+    instance.endDate === null && mayOnInstances("UPDATE", instance.processDefinitionId);
+  const add = isEditable && (
     <p class="more">
       <button type="button" onClick={() => setEdited({ scopeKey: scope })}>
         Add variable
@@ -67,7 +69,7 @@ export function Variables({ instance, at, nameOf }: Scoped) {
               variable={variable}
               witnesses={data.witnesses}
               nameOf={nameOf}
-              edit={isRunning ? () => setEdited(variable) : undefined}
+              edit={isEditable ? () => setEdited(variable) : undefined}
             />
           ))}
         </table>

@@ -1,6 +1,7 @@
 // Process instances: found by words, shown in columns, and repaired together.
 
 import { useMemo, useState } from "preact/hooks";
+import { mayBatch, mayOnInstances } from "../../access/rights.ts";
 import type { Search } from "../../api/client.ts";
 import { search } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
@@ -43,6 +44,7 @@ const Instances: View = ({ place }) => {
     const found = await search<Instance>(INSTANCES, { ...query, page: page ?? {} }, signal);
     return { ...found, items: await complete(found.items, wanted, signal) };
   };
+  const mayChange = (["set", "cancel", "move", "suspend"] as const).some((one) => mayBatch(one));
   const fault = faultIn(place.query, instanceWords);
   if (fault)
     return <Refused name="Instances" fault={fault} meanings={instanceWords} known={known} />;
@@ -80,16 +82,18 @@ const Instances: View = ({ place }) => {
           />
         </header>
         <HiddenVariables words={words} />
-        <header class="tools">
-          <Scope
-            words={words}
-            keys={keys}
-            total={total}
-            filter={query.filter ?? {}}
-            clear={() => setSelected({ of: asked, keys: none })}
-            open={(action, filter) => setDialog({ action, filter })}
-          />
-        </header>
+        {mayChange && (
+          <header class="tools">
+            <Scope
+              words={words}
+              keys={keys}
+              total={total}
+              filter={query.filter ?? {}}
+              clear={() => setSelected({ of: asked, keys: none })}
+              open={(action, filter) => setDialog({ action, filter })}
+            />
+          </header>
+        )}
         <List<Instance>
           name="Process instances"
           inputs={[asked, sorting, names]}
@@ -100,11 +104,15 @@ const Instances: View = ({ place }) => {
           sorting={sorting}
           onSort={(next) => refine({ sort: `${next.order === "DESC" ? "-" : ""}${next.field}` })}
           onTotal={(count, isMore) => setTotal({ count, isMore })}
-          selection={{
-            keys,
-            change: (next) => setSelected({ of: asked, keys: next }),
-            nameOf: (item) => `${item.processDefinitionId} ${item.processInstanceKey}`,
-          }}
+          selection={
+            mayChange
+              ? {
+                  keys,
+                  change: (next) => setSelected({ of: asked, keys: next }),
+                  nameOf: (item) => `${item.processDefinitionId} ${item.processInstanceKey}`,
+                }
+              : undefined
+          }
           empty={<Nothing isFiltered={words.length > 0} />}
         />
       </section>
@@ -171,7 +179,7 @@ function Nothing({ isFiltered }: { isFiltered: boolean }) {
   }
   return (
     <Empty title="No process instances yet.">
-      <a href="/processes">Start an instance</a>
+      {mayOnInstances("CREATE") && <a href="/processes">Start an instance</a>}
     </Empty>
   );
 }

@@ -1,6 +1,7 @@
 // One batch operation. It stays open until it is known what came of each item.
 
 import { useState } from "preact/hooks";
+import { may } from "../../access/rights.ts";
 import { call, Problem, search } from "../../api/client.ts";
 import { useLoaded } from "../../live.ts";
 import type { Group, Result } from "../../outcome.ts";
@@ -79,7 +80,8 @@ function Actions({ operation, reload }: { operation: Operation; reload: () => vo
     reload();
   };
   const isOpen = ["CREATED", "ACTIVE", "SUSPENDED"].includes(operation.state);
-  if (!isOpen) return <Failure error={error} />;
+  if (!isOpen || !may("BATCH", "UPDATE", operation.batchOperationKey))
+    return <Failure error={error} />;
   return (
     <>
       <Failure error={error} />

@@ -1,5 +1,6 @@
 // Processes: what is deployed, with how much of it runs and is stuck.
 
+import { mayOpen } from "../../access/views.ts";
 import { call, type Page, type Search, search } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
@@ -74,9 +75,11 @@ function All() {
                 fields={columns}
               />
             )}
-            <a class="button" href="/deploy">
-              Deploy
-            </a>
+            {mayOpen("deploy") && (
+              <a class="button" href="/deploy">
+                Deploy
+              </a>
+            )}
           </>
         }
       >
@@ -92,9 +95,11 @@ function All() {
           columns={columns}
           empty={
             <Empty title="No process is deployed yet.">
-              <p>
-                Drop a BPMN file anywhere on this page, or <a href="/deploy">choose one</a>.
-              </p>
+              {mayOpen("deploy") && (
+                <p>
+                  Drop a BPMN file anywhere on this page, or <a href="/deploy">choose one</a>.
+                </p>
+              )}
             </Empty>
           }
         />

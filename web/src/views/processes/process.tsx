@@ -1,6 +1,7 @@
 // One process: a version of it with what happens on its elements, over all running instances.
 
 import { useEffect, useState } from "preact/hooks";
+import { mayOnInstances } from "../../access/rights.ts";
 import { call, type Page, search } from "../../api/client.ts";
 import type { ModelElement } from "../../diagram.ts";
 import { useLoaded } from "../../live.ts";
@@ -98,9 +99,11 @@ function Version({ definition, versions, running, query }: Properties) {
           ))}
         </select>
       </label>
-      <button type="button" class="primary" onClick={openStart}>
-        Start an instance
-      </button>
+      {mayOnInstances("CREATE", id) && (
+        <button type="button" class="primary" onClick={openStart}>
+          Start an instance
+        </button>
+      )}
     </>
   );
   return (

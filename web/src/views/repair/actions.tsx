@@ -1,6 +1,7 @@
 // The operations that apply to a selection of instances: one main action and a menu.
 
 import { useRef } from "preact/hooks";
+import { mayBatch } from "../../access/rights.ts";
 import { useLoaded } from "../../live.ts";
 import { type Repair, repairable } from "../../repair.ts";
 import { Menu } from "../../ui/menu.tsx";
@@ -41,9 +42,14 @@ export function Actions({
     ["cancel", "Cancel instances…", hasRunning || hasSuspended],
   ];
   const items = all
-    .filter(([, , applies]) => applies)
-    .map(([action, label]) => ({ label, run: () => open(action), isDanger: action === "cancel" }));
-  const main = hasIncident || hasSuspended ? items.shift() : undefined;
+    .filter(([action, , applies]) => applies && mayBatch(action))
+    .map(([action, label]) => ({
+      action,
+      label,
+      run: () => open(action),
+      isDanger: action === "cancel",
+    }));
+  const main = ["retry", "resume"].includes(items[0]?.action ?? "") ? items.shift() : undefined;
   return (
     <>
       {main && (

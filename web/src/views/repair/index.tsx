@@ -1,6 +1,8 @@
 // The dialog of a batch operation: which instances it changes, which it skips, and its preview.
 
 import { useRef, useState } from "preact/hooks";
+import { mayBatch } from "../../access/rights.ts";
+import { mayOpen } from "../../access/views.ts";
 import type { Total } from "../../api/client.ts";
 import { useLoaded } from "../../live.ts";
 import type { Repair } from "../../repair.ts";
@@ -98,7 +100,7 @@ function Confirmation({ repair, filter, close, resume }: Properties & { resume: 
       if (!started.has(batch)) started.set(batch, await begin(repair, batch));
     }
     const [key, second] = started.values();
-    go(second ? "/operations" : `/operations/${key}`);
+    if (mayOpen("operations")) go(second ? "/operations" : `/operations/${key}`);
   };
   const count = batches.reduce((sum, batch) => sum + countOf(batch), 0);
   const isMore = batches.some((batch) => batch.isMore);
@@ -144,7 +146,7 @@ function Skipped({
     <p class="notice">
       {skipped > 0 && `${counted(skipped, "instance is", "instances are")} skipped. `}
       {scope}{" "}
-      {!!suspended?.count && (
+      {!!suspended?.count && mayBatch("resume") && (
         <button type="button" class="plain" onClick={() => resume(suspended.filter)}>
           Resume {amount(suspended, "suspended instance")}…
         </button>

@@ -1,6 +1,8 @@
 // The assignee of a task, or the reason why it cannot be worked on.
 
 import { useState } from "preact/hooks";
+import { mayOnTask } from "../../access/rights.ts";
+import { mayOpenInstance } from "../../access/views.ts";
 import { Dialog, Failure } from "../../ui/parts.tsx";
 import { Time } from "../../ui/time.tsx";
 import { assign, unassign } from "./data.ts";
@@ -20,6 +22,9 @@ export function Assignment({ task, user, isReadOnly, onClaimed }: Properties) {
   if (isEnded(task)) return <Ended task={task} />;
   if (task.state !== "CREATED") return <Blocked task={task} />;
   const isOthers = isAssignedToOther(task, user);
+  const mayUpdate = mayOnTask("UPDATE", task);
+  const mayTakeOver = isReadOnly && isOthers && mayUpdate;
+  const mayToggle = task.assignee ? mayUpdate : mayOnTask("CLAIM", task);
   const claim = async (allowOverride: boolean) => {
     if (!task.isJobBased) {
       if (!user) throw new Error("Enter your username at the top of the page first.");
@@ -39,9 +44,11 @@ export function Assignment({ task, user, isReadOnly, onClaimed }: Properties) {
           <strong>
             {task.assignee ? `Assigned to ${isOthers ? task.assignee : "me"}` : "Unassigned"}
           </strong>
-          {isReadOnly && <span class="muted"> · read-only until you take it over</span>}
+          {isReadOnly && (
+            <span class="muted"> · read-only{mayTakeOver && " until you take it over"}</span>
+          )}
         </span>
-        {isReadOnly && (
+        {mayTakeOver && (
           <button type="button" onClick={() => setQuestion("Take over")}>
             Take over
           </button>
@@ -51,9 +58,11 @@ export function Assignment({ task, user, isReadOnly, onClaimed }: Properties) {
             Job-based task: claiming requires <code>zeebe:userTask</code> in the model.
           </small>
         ) : (
-          <button type="button" onClick={toggle}>
-            {task.assignee ? "Unassign" : "Claim"}
-          </button>
+          mayToggle && (
+            <button type="button" onClick={toggle}>
+              {task.assignee ? "Unassign" : "Claim"}
+            </button>
+          )
         )}
       </p>
       <Failure error={error} />
@@ -102,7 +111,9 @@ function Blocked({ task }: { task: Task }) {
     <p class="notice">
       {REASONS[task.state] ??
         `This task is waiting for its ${task.state.toLowerCase()} listener. If this takes long, check the listener's job worker.`}{" "}
-      <a href={`/instances/${task.processInstanceKey}`}>View the instance</a>
+      {mayOpenInstance(task) && (
+        <a href={`/instances/${task.processInstanceKey}`}>View the instance</a>
+      )}
     </p>
   );
 }

@@ -1,6 +1,8 @@
 // The requests of the task views.
 
-import { call, type Page, search } from "../../api/client.ts";
+import { mayOnTask } from "../../access/rights.ts";
+import { ANY_TENANT } from "../../access/tenant.ts";
+import { call, type Page, Problem, search } from "../../api/client.ts";
 import {
   allVariables,
   deployedForm,
@@ -13,7 +15,6 @@ import {
 } from "../../form/sources.ts";
 import type { Variables } from "../../form/values.ts";
 import { type Criteria, comparator, filterOf, isKey, matches, searchesOf } from "./criteria.ts";
-import { openDrafts } from "./drafts.ts";
 import { JOBS_MAX, jobTask, jobTasks } from "./jobs.ts";
 import { isAssignedToOther, type Task } from "./task.ts";
 
@@ -43,7 +44,6 @@ export async function loadInbox(
 ): Promise<Inbox> {
   if (criteria.show === "mine" && !criteria.user)
     return { tasks: [], total: 0, isMore: false, isPartial: false };
-  await openDrafts();
   const [jobs, ...pages] = await Promise.all([
     matchingJobs(criteria, signal),
     ...searchesOf(criteria).map((query) =>
@@ -81,10 +81,10 @@ export async function exportPage(
 /** The user task or job-based task with this key. */
 export async function loadTask(key: string, signal: AbortSignal): Promise<Task> {
   const find = async () =>
-    (await search<Task>(TASKS, { filter: { userTaskKey: key } }, signal)).items[0] ??
+    (await search<Task>(TASKS, { filter: { ...ANY_TENANT, userTaskKey: key } }, signal)).items[0] ??
     jobTask(key, signal);
   const task = isKey(key) && (await find());
-  if (!task) throw new Error(`There is no task with the key ${key}.`);
+  if (!task) throw new Problem(404, "NOT_FOUND", `There is no task with the key ${key}.`);
   return (await markSuspended([task], signal))[0] ?? task;
 }
 
@@ -123,7 +123,7 @@ export interface Content extends FormInput {
 
 export async function loadContent(task: Task, signal: AbortSignal): Promise<Content> {
   const schema = isKey(task.formKey ?? "")
-    ? deployedForm(`/forms/${task.formKey}`, signal)
+    ? deployedForm(task.isJobBased ? `/forms/${task.formKey}` : `${pathOf(task)}/form`, signal)
     : embeddedForm(task.processDefinitionKey, task.externalFormReference, signal);
   const [form, variables] = await Promise.all([
     schema.then(
@@ -131,7 +131,6 @@ export async function loadContent(task: Task, signal: AbortSignal): Promise<Cont
       (formError: Error) => ({ schema: undefined, formError }),
     ),
     loadVariables(task, signal),
-    openDrafts(),
   ]);
   return { ...form, ...variables };
 }
@@ -155,7 +154,8 @@ export async function complete(task: Task, user: string, variables: Variables): 
     // The page may be out of date, and a listener may correct the claim.
     const reload = () => call<Task>("GET", pathOf(task));
     let current = await reload();
-    if (!current.assignee && user) current = await assign(task, user, false).then(reload);
+    if (!current.assignee && user && mayOnTask("CLAIM", current))
+      current = await assign(task, user, false).then(reload);
     if (isAssignedToOther(current, user)) {
       throw new Error(
         `The task was not completed, because it is now assigned to ${current.assignee}.`,

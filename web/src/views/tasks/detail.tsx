@@ -2,6 +2,7 @@
 
 import type { RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { mayOpenInstance } from "../../access/views.ts";
 import { variablesUsed } from "../../form/components.ts";
 import { afterEffects } from "../../form/effects.ts";
 import { changedVariables } from "../../form/sources.ts";
@@ -10,6 +11,7 @@ import { changes } from "../../form/values.ts";
 import { useLoaded } from "../../live.ts";
 import type { Values } from "../../ui/form.tsx";
 import { Failure } from "../../ui/parts.tsx";
+import { useTenantOf } from "../../ui/tenant.tsx";
 import { Ago } from "../../ui/time.tsx";
 import { Assignment } from "./assignment.tsx";
 import { type Content, complete, loadContent, loadTask, loadVariables } from "./data.ts";
@@ -51,6 +53,7 @@ function focusTask(panel: HTMLElement | null): void {
 export function Detail(props: Properties) {
   const { taskKey } = props;
   const { data: task, error } = useLoaded((signal) => loadTask(taskKey, signal), [taskKey]);
+  useTenantOf(task);
   const panel = useRef<HTMLElement>(null);
   useLayoutEffect(() => focusTask(panel.current), [props.openings]);
   const { before = [], after = [] } = task ? props.around(task) : {};
@@ -111,15 +114,18 @@ export function Detail(props: Properties) {
 }
 
 function Facts({ task }: { task: Task }) {
+  const instance = `${processOf(task)} · ${caseOf(task)}`;
   const candidates = (kind: string, names: string[]) =>
     names.length > 0 && (
       <span>{`Candidate ${kind}${names.length > 1 ? "s" : ""}: ${names.join(", ")}`}</span>
     );
   return (
     <p class="task-facts muted">
-      <a href={`/instances/${task.processInstanceKey}`}>
-        {processOf(task)} · {caseOf(task)}
-      </a>
+      {mayOpenInstance(task) ? (
+        <a href={`/instances/${task.processInstanceKey}`}>{instance}</a>
+      ) : (
+        <span>{instance}</span>
+      )}
       <span>
         Created <Ago at={task.creationDate} />
       </span>

@@ -1,7 +1,7 @@
 // Input that has not been submitted. It lasts until sign-out or until the browser tab is closed.
 // Files and the values of hidden variables stay in memory, so they do not survive a reload.
 
-import { signedInUser } from "../../api/me.ts";
+import { rights } from "../../access/rights.ts";
 import { variablesUsed } from "../../form/components.ts";
 import { changedVariables, type Versions } from "../../form/sources.ts";
 import { mapStrings, member, type Variables } from "../../form/values.ts";
@@ -21,15 +21,9 @@ export interface Draft {
 
 const drafts = new Map<string, Draft>();
 
-let owner = "";
-
-/** Selects the drafts of the signed-in user. After a session expires, another user may sign in. */
-export async function openDrafts(): Promise<void> {
-  owner = (await signedInUser()) ?? "";
-}
-
-/** Keys repeat after the cluster's data is purged. */
-const idOf = (task: Task) => `draft:${owner}:${task.userTaskKey}:${task.creationDate}`;
+/** Another user may sign in after a session expires. Keys repeat after the cluster's data is purged. */
+const idOf = (task: Task) =>
+  `draft:${rights().username ?? ""}:${task.userTaskKey}:${task.creationDate}`;
 
 export function draftOf(task: Task): Draft | undefined {
   return (

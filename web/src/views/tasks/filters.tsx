@@ -5,7 +5,7 @@ import { useLoaded } from "../../live.ts";
 import { refine } from "../../router.ts";
 import { latest } from "../definitions.ts";
 import { type Criteria, orders, shows } from "./criteria.ts";
-import type { Task } from "./task.ts";
+import { processOf, type Task } from "./task.ts";
 
 /** Milliseconds without a keystroke before a typed filter applies. */
 const DEBOUNCE = 250;
@@ -15,6 +15,9 @@ export function Filters({ criteria, tasks }: { criteria: Criteria; tasks: Task[]
   const processes = new Map<string, string>(
     criteria.process ? [[criteria.process, criteria.process]] : [],
   );
+  // A task worker cannot read process definitions.
+  for (const task of definitions.length === 0 ? tasks : [])
+    processes.set(task.processDefinitionId, processOf(task));
   for (const { processDefinitionId: id, name } of definitions) {
     const isAmbiguous = definitions.filter((other) => other.name === name).length > 1;
     processes.set(id, name && isAmbiguous ? `${name} (${id})` : name || id);

@@ -6,6 +6,7 @@ import { useLoaded } from "../../live.ts";
 import { address, go, refine } from "../../router.ts";
 import { Export } from "../../ui/export.tsx";
 import { counted, Empty, Failure, Title } from "../../ui/parts.tsx";
+import { OtherTenants } from "../../ui/tenant.tsx";
 import { type Criteria, comparator, criteriaOf, filterOf } from "./criteria.ts";
 import { exportPage, loadInbox, TASKS, TOO_MANY_JOBS } from "./data.ts";
 import { Detail } from "./detail.tsx";
@@ -101,7 +102,21 @@ const Tasks: View = ({ place }) => {
   };
   return (
     <div class="tasks" data-open={selected ? "" : undefined}>
-      <Title name="Tasks" actions={user.isOpen && <Name {...user} />}>
+      <Title
+        name="Tasks"
+        actions={
+          user.isOpen ? (
+            <Name {...user} />
+          ) : (
+            <OtherTenants
+              label="Open tasks"
+              view="tasks"
+              path={TASKS}
+              filter={{ state: "CREATED" }}
+            />
+          )
+        }
+      >
         Tasks
       </Title>
       <Filters criteria={criteria} tasks={tasks} />

@@ -1,5 +1,7 @@
 // Job-based user tasks: those without `zeebe:userTask`, for which the engine creates a job.
 
+import { rightsVersion } from "../../access/rights.ts";
+import { ANY_TENANT, selectedTenant } from "../../access/tenant.ts";
 import { count, Problem, type Search, search } from "../../api/client.ts";
 import { modelOf, searchUpTo } from "../../form/sources.ts";
 import { isKey } from "./criteria.ts";
@@ -9,6 +11,7 @@ interface Job
   extends Pick<
     Task,
     | "state"
+    | "tenantId"
     | "elementId"
     | "elementInstanceKey"
     | "businessId"
@@ -52,6 +55,7 @@ function taskOf(job: Job, model: Document | undefined): Task {
   return {
     userTaskKey: job.jobKey,
     isJobBased: true,
+    tenantId: job.tenantId,
     name: element?.getAttribute("name") ?? null,
     elementId: job.elementId,
     elementInstanceKey: job.elementInstanceKey,
@@ -74,21 +78,25 @@ function taskOf(job: Job, model: Document | undefined): Task {
   };
 }
 
-/** For `catch`: turns "not found" into `undefined`. */
-function ignoreNotFound(error: unknown): undefined {
-  if (error instanceof Problem && error.status === 404) return undefined;
+/** For `catch`: turns "forbidden" and "not found" into `undefined`. */
+function ignoreUnreadable(error: unknown): undefined {
+  if (error instanceof Problem && [403, 404].includes(error.status)) return undefined;
   throw error;
 }
 
 async function tasksOf(jobs: Job[], signal: AbortSignal): Promise<Task[]> {
   const keys = [...new Set(jobs.map((job) => job.processDefinitionKey))];
-  // A deleted definition has no model.
-  const models = await Promise.all(keys.map((key) => modelOf(key, signal).catch(ignoreNotFound)));
+  // A deleted definition has no model, and reading one needs a permission of its own.
+  const models = await Promise.all(keys.map((key) => modelOf(key, signal).catch(ignoreUnreadable)));
   return jobs.map((job) => taskOf(job, models[keys.indexOf(job.processDefinitionKey)]));
 }
 
 export async function jobTask(jobKey: string, signal: AbortSignal): Promise<Task | undefined> {
-  const { items } = await search<Job>("/jobs", { filter: { ...USER_TASK_JOBS, jobKey } }, signal);
+  const { items } = await search<Job>(
+    "/jobs",
+    { filter: { ...USER_TASK_JOBS, ...ANY_TENANT, jobKey } },
+    signal,
+  );
   return (await tasksOf(items, signal))[0];
 }
 
@@ -108,7 +116,7 @@ export async function jobTasks(
     ...all,
     ...(isCompleted ? { state: "COMPLETED" } : { endTime: { $exists: false } }),
   };
-  const scope = JSON.stringify(filter);
+  const scope = JSON.stringify([filter, selectedTenant(), rightsVersion()]);
   const total = (await count("/jobs", filter, signal)).count;
   const isPartial = total > JOBS_MAX;
   if (total === 0) return { tasks: [], isPartial };

@@ -1,11 +1,13 @@
 // User tasks of both implementations in one shape, and what a user can do with them.
 
+import { mayOnTask } from "../../access/rights.ts";
 import type { Field } from "../../table.ts";
 
 export interface Task {
   /** The key of the user task, or that of the job for a job-based one. */
   userTaskKey: string;
   isJobBased?: true;
+  tenantId: string;
   name: string | null;
   elementId: string;
   elementInstanceKey: string;
@@ -39,7 +41,7 @@ export const isEnded = (task: Task) => task.state === "COMPLETED" || task.state 
 export const isAssignedToOther = (task: Task, user: string) =>
   !!task.assignee && task.assignee !== user;
 export const canComplete = (task: Task, user: string) =>
-  task.state === "CREATED" && !isAssignedToOther(task, user);
+  task.state === "CREATED" && !isAssignedToOther(task, user) && mayOnTask("COMPLETE", task);
 
 /** The columns of an export. */
 export const fields: readonly Field<Task>[] = [
