@@ -406,6 +406,8 @@ server:
   address: 0.0.0.0
   # Host names that the REST API and the management API accept besides localhost and IP addresses, such as skep.example.com or *.example.com; * for all. If not given, only loopback listeners without TLS check the Host header.
   allowedHosts:
+  # Addresses or networks of reverse proxies, such as 10.1.0.0/16, for the gRPC, REST and management APIs. Failed logins are counted by their X-Forwarded-For header, and their new connections are not rate-limited.
+  trustedProxies:
   ssl:
     # Whether the REST API uses TLS if it has a certificate.
     enabled: true
@@ -426,15 +428,41 @@ camunda:
       enabled: true
   security:
     authentication:
-      # How clients of brokers and standalone gateways authenticate: basic, oidc or none. docs/guides/security.md lists the supported keys below camunda.security.
+      # How clients of brokers and standalone gateways authenticate: basic, oidc or none. It is basic if only checks or initial entities are configured. docs/guides/sign-in.md explains it.
       method:
       # true serves clients without credentials whatever the method; false requires them.
       unprotectedApi:
+      oidc:
+        # The claim that names a user, by name or as a JSONPath. If not given, sub.
+        usernameClaim:
+        # The claim that names a client. If not given, every caller is a user.
+        clientIdClaim:
+        # Whether a token with both claims stands for the user instead of the client.
+        preferUsernameClaim: false
+        # The claim that lists a caller's groups. If not given, groups are managed in the cluster.
+        groupsClaim:
+        # A token is refused unless it has one of these claims with its value, such as roles=skep-user,azp=worker.
+        requiredClaims:
+        # The identity provider's authorization endpoint, with tokenUri. If not given, both are found through the issuer.
+        authorizationUri:
+        # The identity provider's token endpoint.
+        tokenUri:
+        # The flow of console sign-in; no other is supported.
+        grantType: authorization_code
+        # Resource indicators (RFC 8707) that console sign-in requests. Any other parameter is set as authorizeRequest.additionalParameters.NAME beside this key.
+        resource:
     authorizations:
-      # Only false is supported: every authenticated client has full access. Settings for roles are then ignored instead of refused.
+      # Whether callers need permissions. If not given, they do, unless authentication is off or is set with Zeebe's security.authentication.mode.
       enabled:
+    multiTenancy:
+      # Whether data belongs to tenants, and callers reach only those of which they are members. Needs authentication.
+      checksEnabled: false
+      # Whether tenants can be managed over the REST API.
+      apiEnabled: true
+      # Requests per second that each tenant may make at each gateway; 0 for no limit.
+      rateLimit: 0
     initialization:
-      # Users of the method basic: a list such as [{username: demo, password: secret}].
+      # Users that are created at the start, such as [{username: demo, password: secret}]. docs/guides/sign-in.md lists the keys for roles, groups, tenants, mapping rules and authorizations.
       users:
   processing:
     # Whether the correlation key of a boundary event is evaluated with the input mappings of its activity. false as up to Zeebe 8.9. The same on all brokers.

@@ -5,6 +5,8 @@
 //! - Only the browser that began can end it: what it has to bring back is in a cookie of its own.
 //! - Several requests with the same expired token renew it once, even if the first of them is
 //!   cancelled, since a provider can take the second attempt for theft.
+//! - A session that is too large for a proxy keeps only its refresh token in the cookie. Each gateway
+//!   gets an access token with it, and caches that.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -14,17 +16,19 @@ use std::time::{Duration, Instant};
 use base64::Engine;
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
 use blake3::Hash;
+use quick_cache::sync::Cache;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use tokio::sync::OnceCell;
 use tracing::warn;
 
-use crate::Denied;
 use crate::fetch::Documents;
-use crate::oidc::Provider;
+use crate::limits::{CACHED_TOKENS_MAX, SESSION_BYTES_TARGET};
+use crate::oidc::{Provider, unchecked_claims};
 use crate::seal::{LateSealer, Sealer, random};
 use crate::session::{Session, now};
+use crate::{Denied, Resumed};
 
 /// How long somebody may take to sign in at the provider, in seconds.
 pub const SIGN_IN_SECONDS: u64 = 600;
@@ -40,7 +44,7 @@ const RENEWALS_MAX: usize = 10_000;
 const PURPOSE: &str = "sign-in";
 
 /// As whom the cluster is known to the provider.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct ClientOptions {
     /// The client's id.
     pub id: String,
@@ -50,6 +54,10 @@ pub struct ClientOptions {
     pub scope: String,
     /// Where the provider sends people back to.
     pub redirect: String,
+    /// Further parameters of the authorization request, such as `audience`.
+    pub parameters: Vec<(String, String)>,
+    /// The authorization and token endpoints, if they are not found through the issuer.
+    pub endpoints: Option<(String, String)>,
 }
 
 impl fmt::Debug for ClientOptions {
@@ -144,6 +152,8 @@ pub(crate) struct CodeFlow {
     sealer: LateSealer,
     /// By the hash of the token that renews.
     renewals: Mutex<HashMap<Hash, Arc<Renewal>>>,
+    /// The headers that do not fit into their cookies, by the id of the session.
+    headers: Cache<u64, String>,
 }
 
 impl CodeFlow {
@@ -156,6 +166,7 @@ impl CodeFlow {
             known: Mutex::default(),
             sealer: LateSealer::default(),
             renewals: Mutex::default(),
+            headers: Cache::new(CACHED_TOKENS_MAX),
         }
     }
 
@@ -174,6 +185,13 @@ impl CodeFlow {
     }
 
     async fn endpoints(&self) -> Result<Endpoints, SignInError> {
+        if let Some((authorization_endpoint, token_endpoint)) = self.options.endpoints.clone() {
+            return Ok(Endpoints {
+                authorization_endpoint,
+                token_endpoint,
+                token_endpoint_auth_methods_supported: Vec::new(),
+            });
+        }
         let known = || self.known.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((read, endpoints)) = &*known()
             && read.elapsed() < DESCRIPTION_TIME
@@ -200,7 +218,7 @@ impl CodeFlow {
             until: now() + SIGN_IN_SECONDS,
         };
         let challenge = digest(&SHA256, attempt.verifier.as_bytes());
-        let query = form(&[
+        let mut query = form(&[
             ("response_type", "code"),
             ("client_id", &self.options.id),
             ("redirect_uri", &self.options.redirect),
@@ -210,6 +228,9 @@ impl CodeFlow {
             ("code_challenge", &BASE64_URL_SAFE_NO_PAD.encode(challenge)),
             ("code_challenge_method", "S256"),
         ]);
+        for (name, value) in &self.options.parameters {
+            query += &format!("&{}={}", escaped(name), escaped(value));
+        }
         let page = self.endpoints().await?.authorization_endpoint;
         let separator = if page.contains('?') { '&' } else { '?' };
         let plain = serde_json::to_vec(&attempt).expect("texts and a number can be written");
@@ -225,7 +246,7 @@ impl CodeFlow {
         &self,
         provider: &Provider,
         cookie: &str,
-        (state, code): (&str, &str),
+        (state, code): (&str, Result<&str, &str>),
     ) -> Result<Ended, SignInError> {
         let sealer = self.sealer().await?;
         let plain = sealer.open(PURPOSE, cookie).ok_or(SignInError::Expired)?;
@@ -235,6 +256,10 @@ impl CodeFlow {
         if !is_same || attempt.until < now() {
             return Err(SignInError::Expired);
         }
+        let code = code.map_err(|error| {
+            warn!(error, "the identity provider has refused a sign-in");
+            SignInError::Refused
+        })?;
         let tokens = self
             .tokens(&[
                 ("grant_type", "authorization_code"),
@@ -246,30 +271,51 @@ impl CodeFlow {
         let id_token = tokens.id_token.as_deref().unwrap_or_default();
         let claims = provider
             .claims::<IdClaims>(id_token.as_bytes(), std::slice::from_ref(&self.options.id));
-        let claims = claims.map_err(SignInError::Token)?;
+        let claims = claims.map_err(|denied| {
+            warn!(reason = %denied, "sign-in failed: the identity provider's ID token is missing or invalid");
+            SignInError::Token(denied)
+        })?;
         if claims.nonce.as_ref() != Some(&attempt.nonce) {
             return Err(SignInError::Expired);
         }
         let session = with_tokens(provider, tokens, None)?;
+        let session = self.seal(session, sealer);
+        if session.len() > SESSION_BYTES_TARGET {
+            warn!(
+                bytes = session.len(),
+                "a session cookie may be too large for a reverse proxy: have the provider issue refresh tokens (scope offline_access), or raise the proxy's header buffer (nginx: proxy_buffer_size 16k)"
+            );
+        }
         Ok(Ended {
-            session: session.seal(sealer),
+            session,
             to: attempt.to,
             is_secure: self.is_secure(),
         })
     }
 
-    /// Opens a session, with a new token if the one in it has expired. Says whether it has one.
-    pub async fn open(
+    /// Opens a session, with a new token if the one in it has expired.
+    pub async fn resume(
         self: &Arc<Self>,
         provider: &Arc<Provider>,
         cookie: &str,
-    ) -> Option<(Session, bool)> {
-        let session = Session::open(self.sealer().await.ok()?, cookie)?;
-        if expiry(&session.authorization) > now() + EARLY_SECONDS {
-            return Some((session, false));
+    ) -> Option<Resumed> {
+        let sealer = self.sealer().await.ok()?;
+        let mut session = Session::open(sealer, cookie)?;
+        if let Some(id) = session.id {
+            session.authorization = self.headers.get(&id).unwrap_or_default();
         }
-        let renewed = self.renewed(provider, &session).await;
-        Some(renewed.map_or((session, false), |renewed| (renewed, true)))
+        if expiry(&session.authorization) <= now() + EARLY_SECONDS
+            && let Some(renewed) = self.renewed(provider, &session).await
+        {
+            return Some(Resumed {
+                authorization: renewed.authorization.clone(),
+                session: Some(self.seal(renewed, sealer)),
+            });
+        }
+        Some(Resumed {
+            authorization: Some(session.authorization).filter(|header| !header.is_empty())?,
+            session: None,
+        })
     }
 
     /// The session with a new token, if the provider gives one.
@@ -297,8 +343,19 @@ impl CodeFlow {
         renewing.await.ok()?
     }
 
-    pub async fn seal(&self, session: &Session) -> Option<String> {
-        Some(session.seal(self.sealer().await.ok()?))
+    fn seal(&self, mut session: Session, sealer: &Sealer) -> String {
+        if session.id.is_none() {
+            let whole = session.seal(sealer);
+            if whole.len() <= SESSION_BYTES_TARGET || session.refresh.is_none() {
+                return whole;
+            }
+        }
+        let id = *session
+            .id
+            .get_or_insert_with(|| u64::from_le_bytes(random()));
+        let header = std::mem::take(&mut session.authorization);
+        self.headers.insert(id, header);
+        session.seal(sealer)
     }
 
     /// The renewal by this token, which all who have it share; `None` if there are too many.
@@ -327,6 +384,13 @@ impl CodeFlow {
         let in_form = has("client_secret_post") && !has("client_secret_basic");
         let id = &self.options.id;
         let mut fields = fields.to_vec();
+        // RFC 8707 has this parameter in both requests.
+        let resources = self
+            .options
+            .parameters
+            .iter()
+            .filter(|(name, _)| name == "resource");
+        fields.extend(resources.map(|(name, value)| (&**name, &**value)));
         let mut authorization = None;
         match &self.options.secret {
             Some(secret) if !in_form => {
@@ -355,12 +419,14 @@ fn with_tokens(
     // Some providers have access tokens that only they can read.
     let id_token = tokens
         .id_token
-        .filter(|token| provider.check(token.as_bytes()).is_ok());
+        .filter(|token| checked.is_err() && provider.check(token.as_bytes()).is_ok());
     let token = match (checked, id_token) {
-        (Ok(()), _) => tokens.access_token,
+        (Ok(_), _) => tokens.access_token,
         (Err(_), Some(id_token)) => id_token,
         (Err(denied), None) => {
-            warn!(reason = %denied, "somebody has signed in at the identity provider, whose token is not valid for this cluster");
+            let is_opaque = unchecked_claims(tokens.access_token.as_bytes()).is_null();
+            let advice = is_opaque.then_some("the access token is no JWT: request the audience with oidc.scope or oidc.authorizeRequest");
+            warn!(reason = %denied, advice, "somebody has signed in at the identity provider, whose token is not valid for this cluster");
             return Err(SignInError::Token(denied));
         }
     };
@@ -368,20 +434,15 @@ fn with_tokens(
     let mut session = Session::new(format!("Bearer {token}"), tokens.refresh_token.or(known));
     if let Some(earlier) = earlier {
         session.until = earlier.until;
+        session.id = earlier.id;
     }
     Ok(session)
 }
 
 /// When the token in a header expires, in seconds since 1970; 0 if it does not say so.
 fn expiry(authorization: &str) -> u64 {
-    #[derive(Deserialize)]
-    struct Claims {
-        exp: f64,
-    }
-    let claims = authorization.split('.').nth(1).unwrap_or_default();
-    let claims = BASE64_URL_SAFE_NO_PAD.decode(claims).unwrap_or_default();
-    let claims = serde_json::from_slice::<Claims>(&claims);
-    claims.map_or(0, |claims| claims.exp as u64)
+    let claims = unchecked_claims(authorization.as_bytes());
+    claims["exp"].as_f64().unwrap_or_default() as u64
 }
 
 /// Names and values as a form has them.

@@ -11,6 +11,8 @@ use skep_http_client::{
     Client, ClientIdentity, Connector, Protocol, Proxies, ProxyUse, Tls, causes,
 };
 
+use crate::limits::PROVIDER_ERROR_CHARS_MAX;
+
 /// Timeout for one document.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Largest document. A provider's keys take a few kilobytes.
@@ -34,7 +36,7 @@ impl Documents {
         self.read(Request::get(address), Bytes::new()).await
     }
 
-    /// Sends a form, and reads the document that answers it. No error contains either.
+    /// Sends a form, and reads the document that answers it. No error contains the form.
     pub(crate) async fn post<T: DeserializeOwned>(
         &self,
         address: &str,
@@ -60,9 +62,26 @@ impl Documents {
             .await
             .map_err(|error| causes(&error))?;
         if answer.status() != StatusCode::OK {
-            return Err(format!("the answer is {}", answer.status()));
+            let body: serde_json::Value = serde_json::from_slice(answer.body()).unwrap_or_default();
+            let reason = provider_error(|name| body[name].as_str().map(str::to_owned));
+            let reason = reason.map_or_else(String::new, |reason| format!(": {reason}"));
+            return Err(format!("the answer is {}{reason}", answer.status()));
         }
         serde_json::from_slice(answer.body())
             .map_err(|error| format!("it is not the JSON that is expected: {error}"))
     }
+}
+
+/// One line for the log from the fields of an OAuth error (RFC 6749, sections 4.1.2.1 and 5.2).
+pub fn provider_error(field: impl Fn(&str) -> Option<String>) -> Option<String> {
+    let mut text = field("error")?;
+    if let Some(description) = field("error_description") {
+        text = format!("{text} ({description})");
+    }
+    let shown = text.chars().take(PROVIDER_ERROR_CHARS_MAX);
+    Some(
+        shown
+            .map(|c| if c.is_control() { ' ' } else { c })
+            .collect(),
+    )
 }

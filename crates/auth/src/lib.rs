@@ -2,65 +2,54 @@
 //! (RFC 7617), or a signed token (RFC 6750, RFC 7519). People with a browser sign in, and it keeps
 //! that header for them, encrypted.
 //!
-//! Owns: users and their passwords, the keys of an identity provider and their refresh, the limit of
-//! failed attempts per address, and the texts that browsers keep.
+//! Owns: password hashes, the keys of an identity provider and their refresh, the caches of verified
+//! credentials, the limit of failed attempts per address, and the texts that browsers keep.
 //!
 //! Invariants:
-//! - No error or log shows anything that a client sent, or any secret.
-//! - The server remembers nobody who has signed in: any node with the same configuration can open
-//!   what a browser keeps.
-//! - Checking never waits: keys are fetched in the background. A token without a matching key is
-//!   refused.
+//! - No error or log shows a secret, or anything of a token that the provider has not signed.
+//! - A session needs no state on the server: any node with the same configuration can open what a
+//!   browser keeps.
+//! - Checking waits only for a password that is not cached. Keys are fetched in the background, and
+//!   a token without a matching key is refused.
 //! - An unavailable identity provider does not prevent a start.
 //! - Only signatures by a private key are accepted (RSA, ECDSA, EdDSA); `none` and shared secrets
 //!   never are.
 //!
-//! Deliberately absent: authorization. Every authenticated client may do everything.
+//! Deliberately absent: authorization, which `skep-identity` derives from the principal.
 
+mod authenticator;
 mod basic;
 mod browser;
+mod claims;
 mod code_flow;
 mod fetch;
+mod limits;
 mod oidc;
+mod password;
 mod peer;
 mod seal;
 mod session;
 mod signatures;
+mod verified;
 
-use std::fmt;
-use std::sync::Arc;
-use std::time::Instant;
-
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
 use thiserror::Error;
 
+pub use authenticator::Authenticator;
 pub use basic::User;
 pub use browser::{AllowedHosts, is_cross_site};
+pub use claims::{ClaimMapping, NameClaims};
 pub use code_flow::{Begun, ClientOptions, Ended, SIGN_IN_SECONDS, SignInError};
+pub use fetch::provider_error;
+pub use limits::PASSWORD_BYTES_MAX;
 pub use oidc::{KeySource, OidcOptions};
+pub use password::{hash_password, hash_password_blocking};
 pub use peer::Peer;
 pub use session::SESSION_TIME;
-
-use crate::basic::Users;
-use crate::code_flow::CodeFlow;
-use crate::oidc::Provider;
-use crate::peer::Wrong;
+pub use verified::Verified;
 
 /// Marks a request with an operator's valid credentials, which take the place of a client's.
 #[derive(Debug, Clone, Copy)]
 pub struct Operator;
-
-/// Authenticates requests.
-pub struct Authenticator {
-    kind: Kind,
-    wrong: Wrong,
-}
-
-enum Kind {
-    Basic(Users),
-    Oidc(Arc<Provider>, Option<Arc<CodeFlow>>),
-}
 
 /// How people sign in with a browser.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -124,150 +113,22 @@ pub enum Denied {
     /// Too many attempts from this address have failed.
     #[error("Too many wrong passwords or tokens from this address; try again later")]
     TooOften,
+    /// The token names no caller, or lacks a required claim.
+    #[error("The token lacks a claim that this cluster requires; the gateway's log names it")]
+    Claim,
+    /// The stored users are not known at present.
+    #[error(
+        "Passwords cannot be checked, because the users cannot be read from any partition; try again later"
+    )]
+    Unavailable,
+    /// Too many password hashes wait to be computed.
+    #[error("Too many passwords are being checked; try again later")]
+    Busy,
 }
 
-impl fmt::Debug for Authenticator {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match &self.kind {
-            Kind::Basic(_) => "by users",
-            Kind::Oidc(..) => "by tokens",
-        })
-    }
-}
-
-impl Authenticator {
-    /// Authenticates by user and password.
-    pub fn basic(users: &[User]) -> Authenticator {
-        Authenticator::new(Kind::Basic(Users::new(users)))
-    }
-
-    /// Authenticates by tokens of an identity provider, whose keys are refreshed on the current
-    /// tokio runtime. A provider that does not answer is asked again and again; a key file must
-    /// exist.
-    pub async fn oidc(options: OidcOptions) -> Result<Authenticator, AuthError> {
-        let flow = options.client.clone();
-        let flow = flow.map(|client| CodeFlow::new(client, &options.issuer));
-        let provider = Provider::open(options).await?;
-        let kind = Kind::Oidc(Arc::new(provider), flow.map(Arc::new));
-        Ok(Authenticator::new(kind))
-    }
-
-    fn new(kind: Kind) -> Authenticator {
-        let wrong = Wrong::new();
-        Authenticator { kind, wrong }
-    }
-
-    /// Checks the header of a request that arrived on the connection `peer`.
-    pub fn check(&self, header: Option<&[u8]>, peer: &Peer) -> Result<(), Denied> {
-        let header = header.ok_or(Denied::Missing)?;
-        let now = Instant::now();
-        self.wrong.check(peer, now, || match &self.kind {
-            Kind::Basic(users) => users.check(after(header, "Basic ")?),
-            Kind::Oidc(provider, _) => provider.check(after(header, "Bearer ")?),
-        })
-    }
-
-    /// Whether the header names a user of Basic authentication. The password is not checked.
-    pub fn has_user(&self, header: &[u8]) -> bool {
-        match &self.kind {
-            Kind::Basic(users) => after(header, "Basic ").is_ok_and(|given| users.has_name(given)),
-            Kind::Oidc(..) => false,
-        }
-    }
-
-    /// The `WWW-Authenticate` header of an answer with status 401 (RFC 9110, section 11.6.1).
-    pub fn challenge(&self) -> &'static str {
-        match &self.kind {
-            Kind::Basic(_) => "Basic realm=\"skep\", charset=\"UTF-8\"",
-            Kind::Oidc(..) => "Bearer realm=\"skep\"",
-        }
-    }
-
-    /// The identity provider, if there is one.
-    pub fn issuer(&self) -> Option<&str> {
-        match &self.kind {
-            Kind::Basic(_) => None,
-            Kind::Oidc(provider, _) => Some(provider.issuer()),
-        }
-    }
-
-    /// How people sign in with a browser; `None` if they cannot.
-    pub fn sign_in_way(&self) -> Option<SignInWay> {
-        match &self.kind {
-            Kind::Basic(_) => Some(SignInWay::Basic),
-            Kind::Oidc(_, flow) => flow.as_ref().map(|_| SignInWay::Oidc),
-        }
-    }
-
-    /// Signs somebody in by user and password. Returns what the browser has to keep.
-    pub async fn sign_in(&self, name: &str, password: &str, peer: &Peer) -> Result<String, Denied> {
-        let Kind::Basic(users) = &self.kind else {
-            return Err(Denied::Scheme("Bearer"));
-        };
-        let credentials = format!("{name}:{password}");
-        let header = format!("Basic {}", BASE64_STANDARD.encode(&credentials));
-        self.check(Some(header.as_bytes()), peer)?;
-        users.seal(&credentials).await.ok_or(Denied::Unknown)
-    }
-
-    /// Begins to sign somebody in at the identity provider, who wants to go to the path `to` then.
-    pub async fn begin_sign_in(&self, to: &str) -> Result<Begun, SignInError> {
-        match &self.kind {
-            Kind::Oidc(_, Some(flow)) => flow.begin(to).await,
-            _ => Err(SignInError::NotOffered),
-        }
-    }
-
-    /// Ends it with the cookie from its begin, and `state` and `code` from the provider. Failures
-    /// count like wrong passwords.
-    pub async fn end_sign_in(
-        &self,
-        cookie: &str,
-        given: (&str, &str),
-        peer: &Peer,
-    ) -> Result<Ended, SignInError> {
-        let Kind::Oidc(provider, Some(flow)) = &self.kind else {
-            return Err(SignInError::NotOffered);
-        };
-        if !self.wrong.may_try(peer, Instant::now()) {
-            return Err(SignInError::Token(Denied::TooOften));
-        }
-        let ended = flow.end(provider, cookie, given).await;
-        if ended.is_err() {
-            self.wrong.note(peer, Instant::now());
-        }
-        ended
-    }
-
-    /// Opens what a browser has kept; `None` if it is over, or was not made with this
-    /// configuration.
-    pub async fn resume(&self, session: &str) -> Option<Resumed> {
-        match &self.kind {
-            Kind::Basic(users) => Some(Resumed {
-                authorization: users.open(session).await?.authorization,
-                session: None,
-            }),
-            Kind::Oidc(provider, flow) => {
-                let flow = flow.as_ref()?;
-                let (session, is_new) = flow.open(provider, session).await?;
-                Some(Resumed {
-                    session: match is_new {
-                        true => flow.seal(&session).await,
-                        false => None,
-                    },
-                    authorization: session.authorization,
-                })
-            }
-        }
-    }
-}
-
-/// The text after the scheme, which is compared without regard to case.
-fn after<'a>(header: &'a [u8], scheme: &'static str) -> Result<&'a [u8], Denied> {
-    match header.split_at_checked(scheme.len()) {
-        Some((given, rest)) if given.eq_ignore_ascii_case(scheme.as_bytes()) => {
-            Ok(rest.trim_ascii())
-        }
-        _ => Err(Denied::Scheme(scheme.trim_ascii_end())),
+impl Denied {
+    /// Whether the credentials could not be checked, and may be right.
+    pub fn is_unavailable(self) -> bool {
+        matches!(self, Denied::NoKeys | Denied::Unavailable | Denied::Busy)
     }
 }

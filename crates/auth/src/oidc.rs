@@ -1,21 +1,31 @@
 //! Tokens of an identity provider (OpenID Connect Core 1.0, OpenID Connect Discovery 1.0).
 
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
+use base64::Engine;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use blake3::Hash;
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::jwk::{Jwk, JwkSet};
 use jsonwebtoken::{Algorithm, DecodingKey, Validation, decode, decode_header};
+use quick_cache::sync::Cache;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
+use crate::claims::ClaimMapping;
 use crate::code_flow::ClientOptions;
 use crate::fetch::Documents;
+use crate::limits::{CACHED_FAILURES_MAX, CACHED_TOKENS_MAX};
+use crate::session::now;
+use crate::verified::{Validity, Verified};
 use crate::{AuthError, Denied};
 
 /// Longest time between two refreshes of the keys.
@@ -44,10 +54,10 @@ const ALGORITHMS: [Algorithm; 9] = [
 ];
 
 /// An identity provider, and the tokens of it that are accepted.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct OidcOptions {
-    /// Required `iss` of tokens. The provider's keys are found through
-    /// `/.well-known/openid-configuration` below it, unless `keys` is set.
+    /// Accepted values of `iss`, separated by commas. The provider's keys are found through
+    /// `/.well-known/openid-configuration` below the first, unless `keys` is set.
     pub issuer: String,
     /// Audiences, separated by commas; the `aud` of a token must contain one.
     pub audience: String,
@@ -55,6 +65,8 @@ pub struct OidcOptions {
     pub keys: Option<KeySource>,
     /// As whom the cluster lets people sign in with a browser; without it they cannot.
     pub client: Option<ClientOptions>,
+    /// How a token names its caller.
+    pub claims: ClaimMapping,
 }
 
 /// Source of the keys (JWK set, RFC 7517).
@@ -69,8 +81,13 @@ pub enum KeySource {
 /// The provider with its current keys.
 pub(crate) struct Provider {
     keys: Arc<Keys>,
-    issuer: String,
+    issuers: Vec<String>,
     audiences: Vec<String>,
+    mapping: ClaimMapping,
+    /// By the digest of the token, with the generation of the keys that have verified it.
+    verified: Cache<Hash, (u64, Verified)>,
+    /// Digests of the reasons for refusals that have been logged.
+    logged: Cache<Hash, ()>,
     refreshing: JoinHandle<()>,
 }
 
@@ -78,6 +95,8 @@ pub(crate) struct Provider {
 struct Keys {
     /// `None` until the keys have been read.
     known: RwLock<Option<Vec<Jwk>>>,
+    /// Counts the changes of `known`, so that a withdrawn key ends its cached tokens.
+    generation: AtomicU64,
     /// Notified when a token names an unknown key.
     wanted: Notify,
 }
@@ -87,9 +106,17 @@ struct Discovery {
     jwks_uri: String,
 }
 
-/// The claims are validated while decoding; of an access token none is needed afterwards.
-#[derive(Deserialize)]
-struct Claims {}
+/// The claims of a token or of its header, without any check; null if it is malformed.
+pub(crate) fn unchecked_claims(token: &[u8]) -> Value {
+    let claims = token.split(|byte| *byte == b'.').nth(1).unwrap_or_default();
+    let claims = BASE64_URL_SAFE_NO_PAD.decode(claims).unwrap_or_default();
+    serde_json::from_slice(&claims).unwrap_or_default()
+}
+
+fn elements(list: &str) -> Vec<String> {
+    let elements = list.split(',').map(str::trim).filter(|one| !one.is_empty());
+    elements.map(str::to_owned).collect()
+}
 
 impl Drop for Provider {
     fn drop(&mut self) {
@@ -112,25 +139,56 @@ impl Provider {
         let _ = timeout(START_TIMEOUT, asked).await;
         Ok(Provider {
             keys,
-            issuer: options.issuer,
-            audiences: options
-                .audience
-                .split(',')
-                .map(str::trim)
-                .filter(|one| !one.is_empty())
-                .map(str::to_owned)
-                .collect(),
+            issuers: elements(&options.issuer),
+            audiences: elements(&options.audience),
+            mapping: options.claims,
+            verified: Cache::new(CACHED_TOKENS_MAX),
+            logged: Cache::new(CACHED_FAILURES_MAX),
             refreshing,
         })
     }
 
     pub(crate) fn issuer(&self) -> &str {
-        &self.issuer
+        self.issuers.first().map_or("", String::as_str)
+    }
+
+    pub(crate) fn mapping(&self) -> &ClaimMapping {
+        &self.mapping
+    }
+
+    /// The caller of the token with this digest, if it has been verified and is still valid.
+    pub(crate) fn cached(&self, digest: &Hash) -> Option<Verified> {
+        let (generation, verified) = self.verified.get(digest)?;
+        let is_valid = generation == self.keys.generation.load(Ordering::Acquire)
+            && matches!(verified.validity, Validity::Until(end) if now() < end);
+        is_valid.then_some(verified)
     }
 
     /// Checks a token.
-    pub(crate) fn check(&self, token: &[u8]) -> Result<(), Denied> {
-        self.claims(token, &self.audiences).map(|Claims {}| ())
+    pub(crate) fn check(&self, token: &[u8]) -> Result<Verified, Denied> {
+        let generation = self.keys.generation.load(Ordering::Acquire);
+        let claims: Value = self.claims(token, &self.audiences)?;
+        let expiry = claims["exp"].as_f64().unwrap_or_default() as u64;
+        let principal = self.mapping.principal(claims).map_err(|reason| {
+            self.log_refusal(&reason);
+            Denied::Claim
+        })?;
+        let verified = Verified {
+            principal: Arc::new(principal),
+            validity: Validity::Until(expiry.saturating_add(LEEWAY_SECONDS)),
+        };
+        let entry = (generation, verified.clone());
+        self.verified.insert(blake3::hash(token), entry);
+        Ok(verified)
+    }
+
+    /// Logs each reason once, since clients repeat their requests.
+    fn log_refusal(&self, reason: &str) {
+        let digest = blake3::hash(reason.as_bytes());
+        if !self.logged.contains_key(&digest) {
+            self.logged.insert(digest, ());
+            warn!("a token that the identity provider has signed is refused: {reason}");
+        }
     }
 
     /// The claims of a token for one of these audiences, once it is checked.
@@ -154,7 +212,7 @@ impl Provider {
         let mut validation = Validation::new(header.alg);
         validation.leeway = LEEWAY_SECONDS;
         validation.validate_nbf = true;
-        validation.set_issuer(&[&self.issuer]);
+        validation.set_issuer(&self.issuers);
         validation.set_audience(audiences);
         validation.set_required_spec_claims(&["exp", "iss", "aud"]);
         let mut denied = Denied::Token;
@@ -166,6 +224,14 @@ impl Provider {
                 Ok(decoded) => return Ok(decoded.claims),
                 Err(error) => denied = denied.max(reason(error.kind())),
             }
+        }
+        // This reason is given only after the signature has been verified.
+        if denied == Denied::Audience {
+            let (claims, issuers) = (unchecked_claims(token), &self.issuers);
+            self.log_refusal(&format!(
+                "its iss is {} and its aud is {}, but the accepted issuers are {issuers:?} and the accepted audiences {audiences:?}; it also needs an exp",
+                claims["iss"], claims["aud"]
+            ));
         }
         Err(denied)
     }
@@ -183,7 +249,11 @@ fn reason(kind: &ErrorKind) -> Denied {
 
 impl Keys {
     fn set(&self, keys: JwkSet) {
-        *self.known.write().unwrap_or_else(PoisonError::into_inner) = Some(keys.keys);
+        let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
+        if known.as_ref() != Some(&keys.keys) {
+            *known = Some(keys.keys);
+            self.generation.fetch_add(1, Ordering::Release);
+        }
     }
 
     /// Keys that may have signed a token: the one that it names, or all. `None` if no keys have
@@ -210,7 +280,8 @@ struct Reader {
 
 impl Reader {
     fn new(options: &OidcOptions) -> Result<Reader, AuthError> {
-        let issuer = options.issuer.trim_end_matches('/');
+        let issuer = options.issuer.split(',').next().unwrap_or_default();
+        let issuer = issuer.trim().trim_end_matches('/');
         let description = format!("{issuer}/.well-known/openid-configuration");
         let source = options.keys.clone();
         let described = source.is_none();

@@ -1,126 +1,211 @@
-//! Limits failed attempts per address.
+//! Finds a client's address, and limits failed attempts per address.
+//!
+//! **Invariants**
+//! - Only new guesses count: a client that repeats an old password does not lock out others who
+//!   share its address.
+//! - A connection is exempt from the limit only with the credentials that it has proved, so one
+//!   user cannot guess the passwords of others.
 
-use std::net::IpAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use blake3::Hash;
+use http::HeaderMap;
+use ipnet::IpNet;
+use quick_cache::sync::Cache;
 use skep_rate::{PerAddress, Rate};
 
 use crate::Denied;
+use crate::limits::CACHED_FAILURES_MAX;
 
 /// Failed attempts that an address may make: ten for typing errors, then one a second. So passwords
 /// cannot be guessed faster.
 const WRONG: Rate = Rate::new(1, 10);
 
 /// A connection on which requests arrive.
-#[derive(Debug)]
 pub struct Peer {
     address: IpAddr,
-    /// Whether a request on this connection has been authenticated.
-    is_known: AtomicBool,
+    /// The digest of the credentials that were last accepted on this connection.
+    proved: Mutex<Option<Hash>>,
+}
+
+/// A request's claim to be somebody.
+#[derive(Clone, Copy)]
+pub(crate) struct Attempt {
+    address: IpAddr,
+    pub digest: Hash,
+    is_exempt: bool,
 }
 
 impl Peer {
     /// A new connection from this address.
     pub fn new(address: IpAddr) -> Peer {
-        Peer {
+        let proved = Mutex::default();
+        Peer { address, proved }
+    }
+
+    fn proved(&self) -> MutexGuard<'_, Option<Hash>> {
+        self.proved.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether any request on this connection has been authenticated.
+    pub(crate) fn is_known(&self) -> bool {
+        self.proved().is_some()
+    }
+
+    pub(crate) fn attempt(&self, secret: &[u8], headers: &HeaderMap, proxies: &[IpNet]) -> Attempt {
+        let (digest, address) = (blake3::hash(secret), self.client(headers, proxies));
+        Attempt {
             address,
-            is_known: AtomicBool::new(false),
+            digest,
+            // A proxy sends the requests of many clients on one connection.
+            is_exempt: address == self.address && *self.proved() == Some(digest),
         }
+    }
+
+    /// The nearest hop that is no trusted proxy. What stands before it in `X-Forwarded-For` may be
+    /// forged.
+    fn client(&self, headers: &HeaderMap, proxies: &[IpNet]) -> IpAddr {
+        let is_proxy = |ip: IpAddr| proxies.iter().any(|net| net.contains(&ip.to_canonical()));
+        let mut client = self.address;
+        if !is_proxy(client) {
+            return client;
+        }
+        let lines = headers.get_all("x-forwarded-for").into_iter().rev();
+        let mut hops = lines.flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b','));
+        while is_proxy(client)
+            && let Some(hop) = hops.next().and_then(address_of)
+        {
+            client = hop;
+        }
+        client
     }
 }
 
-/// Failed attempts by address.
-pub(crate) struct Wrong(PerAddress);
+/// Some load balancers append the port.
+fn address_of(hop: &[u8]) -> Option<IpAddr> {
+    let hop = std::str::from_utf8(hop).ok()?.trim();
+    let with_port = || hop.parse().ok().map(|socket: SocketAddr| socket.ip());
+    hop.parse().ok().or_else(with_port)
+}
 
-impl Wrong {
-    pub fn new() -> Wrong {
-        Wrong(PerAddress::new(WRONG, Instant::now()))
+/// Failed attempts by address.
+pub(crate) struct Failures {
+    rates: PerAddress,
+    counted: Cache<(IpAddr, Hash), ()>,
+    clock: fn() -> Instant,
+}
+
+impl Failures {
+    pub fn new(clock: fn() -> Instant) -> Failures {
+        Failures {
+            rates: PerAddress::new(WRONG, clock()),
+            counted: Cache::new(CACHED_FAILURES_MAX),
+            clock,
+        }
     }
 
-    /// Runs `check`, unless too many attempts from the address have failed: then the request is
-    /// refused unchecked, even if its credentials are right. An authenticated connection is not
-    /// affected by others from the same address.
-    pub fn check(
-        &self,
-        peer: &Peer,
-        now: Instant,
-        check: impl FnOnce() -> Result<(), Denied>,
-    ) -> Result<(), Denied> {
-        let is_known = peer.is_known.load(Ordering::Relaxed);
-        if !self.may_try(peer, now) {
-            return Err(Denied::TooOften);
+    /// Fails if too many attempts from the address have failed: then the request is refused
+    /// unchecked, even if its credentials are right.
+    pub fn admit(&self, attempt: &Attempt) -> Result<(), Denied> {
+        let is_admitted = attempt.is_exempt
+            || self.rates.has_one(attempt.address, (self.clock)())
+            || self.is_counted(attempt);
+        is_admitted.then_some(()).ok_or(Denied::TooOften)
+    }
+
+    fn is_counted(&self, attempt: &Attempt) -> bool {
+        let key = (attempt.address, attempt.digest);
+        self.counted.get(&key).is_some()
+    }
+
+    /// Counts a failed attempt, unless it has failed before.
+    pub fn count(&self, attempt: &Attempt) {
+        if !self.is_counted(attempt) && self.rates.take(attempt.address, (self.clock)()) {
+            self.counted.insert((attempt.address, attempt.digest), ());
         }
-        let checked = check();
-        match checked {
-            Ok(()) if !is_known => peer.is_known.store(true, Ordering::Relaxed),
-            Err(Denied::Unknown | Denied::Token) => {
-                self.note(peer, now);
-            }
+    }
+
+    /// Records the result of an attempt.
+    pub fn record<T>(&self, attempt: &Attempt, peer: &Peer, result: &Result<T, Denied>) {
+        match result {
+            Ok(_) if !attempt.is_exempt => *peer.proved() = Some(attempt.digest),
+            Err(Denied::Unknown | Denied::Token) => self.count(attempt),
             _ => {}
         }
-        checked
-    }
-
-    /// Whether an attempt on this connection may be made.
-    pub fn may_try(&self, peer: &Peer, now: Instant) -> bool {
-        peer.is_known.load(Ordering::Relaxed) || self.0.has_one(peer.address, now)
-    }
-
-    /// Notes a failed attempt.
-    pub fn note(&self, peer: &Peer, now: Instant) {
-        self.0.take(peer.address, now);
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::cell::Cell;
     use std::net::Ipv4Addr;
     use std::time::Duration;
 
     use super::*;
 
+    thread_local!(static NOW: Cell<Instant> = Cell::new(Instant::now()));
+
     fn peer(number: u8) -> Peer {
         Peer::new(Ipv4Addr::new(10, 0, 0, number).into())
     }
 
-    fn wrong_ten_times(wrong: &Wrong, peer: &Peer, now: Instant) {
-        for _ in 0..10 {
-            let checked = wrong.check(peer, now, || Err(Denied::Unknown));
-            assert_eq!(checked, Err(Denied::Unknown));
-        }
+    /// Whether an attempt with this result is looked at.
+    fn tried(failures: &Failures, peer: &Peer, secret: u8, result: Result<(), Denied>) -> bool {
+        let attempt = peer.attempt(&[secret], &HeaderMap::new(), &[]);
+        let admitted = failures.admit(&attempt);
+        failures.record(&attempt, peer, &admitted.and(result));
+        admitted.is_ok()
+    }
+
+    fn guess_ten_times(failures: &Failures, peer: &Peer) {
+        assert!((0..10).all(|guess| tried(failures, peer, guess, Err(Denied::Unknown))));
     }
 
     #[test]
     fn ten_failed_logins_limit_an_address_to_one_a_second() {
-        let (wrong, now) = (Wrong::new(), Instant::now());
-        wrong_ten_times(&wrong, &peer(1), now);
-        let unseen = || panic!("nobody looks at it");
-        assert_eq!(wrong.check(&peer(1), now, unseen), Err(Denied::TooOften));
-        assert_eq!(wrong.check(&peer(2), now, || Ok(())), Ok(()));
-        let later = now + Duration::from_secs(1);
-        assert_eq!(wrong.check(&peer(1), later, || Ok(())), Ok(()));
+        let failures = Failures::new(|| NOW.get());
+        guess_ten_times(&failures, &peer(1));
+        assert!(!tried(&failures, &peer(1), 99, Ok(())));
+        assert!(tried(&failures, &peer(2), 99, Ok(())));
+        NOW.set(NOW.get() + Duration::from_secs(1));
+        assert!(tried(&failures, &peer(1), 99, Ok(())));
     }
 
     #[test]
-    fn authenticated_connection_is_exempt_from_the_rate_limit() {
-        let (wrong, now) = (Wrong::new(), Instant::now());
-        let known = peer(1);
-        assert_eq!(wrong.check(&known, now, || Ok(())), Ok(()));
-        wrong_ten_times(&wrong, &peer(1), now);
-        assert_eq!(wrong.check(&known, now, || Ok(())), Ok(()));
-        let unseen = || panic!("nobody looks at it");
-        assert_eq!(wrong.check(&peer(1), now, unseen), Err(Denied::TooOften));
+    fn connection_is_exempt_only_with_its_own_credentials() {
+        let (failures, known) = (Failures::new(|| NOW.get()), peer(1));
+        assert!(tried(&failures, &known, 99, Ok(())));
+        guess_ten_times(&failures, &known);
+        assert!(!tried(&failures, &known, 98, Ok(())));
+        assert!(tried(&failures, &known, 99, Ok(())));
+        assert!(!tried(&failures, &peer(1), 99, Ok(())));
     }
 
     #[test]
-    fn missing_or_expired_credentials_do_not_count_as_attempts() {
-        let (wrong, now) = (Wrong::new(), Instant::now());
-        for denied in [Denied::Missing, Denied::Time, Denied::Audience] {
-            for _ in 0..20 {
-                let checked = wrong.check(&peer(1), now, || Err(denied));
-                assert_eq!(checked, Err(denied));
-            }
+    fn repeated_and_expired_credentials_do_not_lock_others_out() {
+        let failures = Failures::new(|| NOW.get());
+        for round in 1..20 {
+            assert!(tried(&failures, &peer(1), 0, Err(Denied::Unknown)));
+            assert!(tried(&failures, &peer(1), round, Err(Denied::Time)));
+            assert!(tried(&failures, &peer(1), round, Err(Denied::Audience)));
+        }
+    }
+
+    #[test]
+    fn only_trusted_proxies_name_the_client() {
+        let proxies = ["10.0.0.0/30".parse().unwrap()];
+        for (from, forwarded, client) in [
+            (9, "192.0.2.1", "10.0.0.9"),
+            (1, "192.0.2.1", "192.0.2.1"),
+            (1, "192.0.2.7, 192.0.2.1:443, 10.0.0.2", "192.0.2.1"),
+            (1, "ä, 192.0.2.1", "192.0.2.1"),
+            (1, "192.0.2.7, unknown", "10.0.0.1"),
+        ] {
+            let mut headers = HeaderMap::new();
+            headers.insert("x-forwarded-for", forwarded.parse().unwrap());
+            assert_eq!(peer(from).client(&headers, &proxies).to_string(), client);
         }
     }
 }

@@ -41,6 +41,11 @@ impl Sealer {
         Sealer::new(&key)
     }
 
+    /// The key that follows from a stored password hash. Its random salt makes stretching needless.
+    pub fn of_password_hash(hash: &str) -> Sealer {
+        Sealer::new(&blake3::derive_key("skep session 1", hash.as_bytes()))
+    }
+
     /// A key that only this process has.
     pub fn random() -> Sealer {
         Sealer::new(&random::<KEY_BYTES>())

@@ -8,6 +8,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use http::{HeaderMap, header};
 use rcgen::KeyPair;
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING as ES256, EcdsaKeyPair};
@@ -100,12 +101,20 @@ fn peer() -> Peer {
     Peer::new(address.into())
 }
 
+fn checked(authenticator: &Authenticator, value: &str, peer: &Peer) -> Result<(), Denied> {
+    let headers = HeaderMap::from_iter([(header::AUTHORIZATION, value.parse().unwrap())]);
+    authenticator
+        .check_cached(&headers, peer, None)
+        .unwrap()
+        .map(drop)
+}
+
 async fn authenticator(issuer: &str) -> Authenticator {
     let options = OidcOptions {
-        issuer: issuer.to_owned(),
+        issuer: format!("{issuer}, https://second.example"),
         audience: "console-api, zeebe-api".to_owned(),
         keys: None,
-        client: None,
+        ..OidcOptions::default()
     };
     Authenticator::oidc(options).await.unwrap()
 }
@@ -132,6 +141,7 @@ async fn only_a_valid_token_of_the_provider_is_authenticated() {
     for (header, expected) in [
         (good.clone(), Ok(())),
         (good.replace("Bearer", "bearer"), Ok(())),
+        (with("iss", json!("https://second.example")), Ok(())),
         (with("exp", json!(now() - 600)), Err(Denied::Time)),
         (with("nbf", json!(now() + 600)), Err(Denied::Time)),
         (with("aud", json!("other")), Err(Denied::Audience)),
@@ -146,10 +156,11 @@ async fn only_a_valid_token_of_the_provider_is_authenticated() {
         ),
         ("Basic YTpi".to_owned(), Err(Denied::Scheme("Bearer"))),
     ] {
-        let checked = authenticator.check(Some(header.as_bytes()), &peer());
+        let checked = checked(&authenticator, &header, &peer());
         assert_eq!(checked, expected, "{header}");
     }
-    assert_eq!(authenticator.check(None, &peer()), Err(Denied::Missing));
+    let missing = authenticator.check_configured(&HeaderMap::new(), &peer());
+    assert_eq!(missing.err(), Some(Denied::Missing));
 }
 
 #[tokio::test]
@@ -159,22 +170,22 @@ async fn a_new_key_of_the_provider_is_found() {
     let issuer = provider(Arc::clone(&keys)).await;
     let authenticator = authenticator(&issuer).await;
     let token = new.sign(&claims(&issuer));
-    assert_eq!(
-        authenticator.check(Some(token.as_bytes()), &peer()),
-        Err(Denied::Token)
-    );
-    *keys.lock().unwrap() = json!({"keys": [old.public(), new.public()]});
+    assert_eq!(checked(&authenticator, &token, &peer()), Err(Denied::Token));
+    let withdrawn = old.sign(&claims(&issuer));
+    assert_eq!(checked(&authenticator, &withdrawn, &peer()), Ok(()));
+    *keys.lock().unwrap() = json!({"keys": [new.public()]});
     let found = async {
-        while authenticator
-            .check(Some(token.as_bytes()), &peer())
-            .is_err()
-        {
+        while checked(&authenticator, &token, &peer()).is_err() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
     tokio::time::timeout(Duration::from_secs(60), found)
         .await
         .expect("the new key is read when a token names it");
+    assert_eq!(
+        checked(&authenticator, &withdrawn, &peer()),
+        Err(Denied::Token)
+    );
 }
 
 #[tokio::test]
@@ -184,7 +195,7 @@ async fn a_provider_that_is_away_at_the_start_is_asked_on() {
     let issuer = provider(Arc::clone(&keys)).await;
     let authenticator = authenticator(&issuer).await;
     let (token, peer) = (key.sign(&claims(&issuer)), peer());
-    let check = || authenticator.check(Some(token.as_bytes()), &peer);
+    let check = || checked(&authenticator, &token, &peer);
     for _ in 0..20 {
         assert_eq!(check(), Err(Denied::NoKeys), "it is nobody's guess");
     }
@@ -206,8 +217,27 @@ async fn missing_provider_keys_are_reported_at_startup() {
         issuer: "https://id.example".to_owned(),
         audience: "zeebe-api".to_owned(),
         keys: Some(KeySource::File("/absent/keys.json".into())),
-        client: None,
+        ..OidcOptions::default()
     };
     let error = Authenticator::oidc(options).await.err().unwrap();
     assert!(error.to_string().contains("/absent/keys.json"), "{error}");
+}
+
+#[tokio::test]
+async fn cached_token_is_refused_once_it_has_expired() {
+    let key = Key::new("a");
+    let issuer = provider(Arc::new(Mutex::new(json!({"keys": [key.public()]})))).await;
+    let authenticator = authenticator(&issuer).await;
+    let mut claims = claims(&issuer);
+    // Within the minute that clocks may differ.
+    claims["exp"] = json!(now() - 58);
+    let token = key.sign(&claims);
+    let expired = async {
+        while checked(&authenticator, &token, &peer()) != Err(Denied::Time) {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), expired)
+        .await
+        .unwrap();
 }

@@ -1,13 +1,16 @@
 //! Authentication of the gateway's clients and of the management API.
 
+use skep_identity::{Checks, Initialization};
+
 use crate::names::{other_role, with_variable};
 use crate::patterns::INITIAL_USERS;
 use crate::properties::PROPERTIES;
-use crate::{ConfigError, Secret, Source, UserConfig, users};
+use crate::{ConfigError, OidcConfig, Source, UserConfig, initialization, users};
 
 pub(crate) const METHOD: &str = "camunda.security.authentication.method";
 pub(crate) const UNPROTECTED: &str = "camunda.security.authentication.unprotectedApi";
 pub(crate) const AUTHORIZATIONS: &str = "camunda.security.authorizations.enabled";
+pub(crate) const TENANT_CHECKS: &str = "camunda.security.multiTenancy.checksEnabled";
 
 /// Spring profiles with which Camunda requires authentication.
 const PROFILES: [&str; 4] = [
@@ -27,32 +30,10 @@ enum Mode {
 /// How clients authenticate.
 #[derive(Debug, Clone)]
 pub enum AuthenticationConfig {
-    /// By user and password.
+    /// By password: these users, and for clients also those stored in the cluster.
     Basic(Vec<UserConfig>),
     /// By tokens of an identity provider.
-    Oidc {
-        /// Required issuer of the tokens.
-        issuer: String,
-        /// Audiences, separated by commas; a token must name one.
-        audience: String,
-        /// Address or file of the provider's keys; `None` to find them through the issuer.
-        keys: Option<String>,
-        /// As whom the cluster lets people sign in with a browser; `None` if they cannot.
-        client: Option<OidcClientConfig>,
-    },
-}
-
-/// The cluster as a client of the identity provider.
-#[derive(Debug, Clone)]
-pub struct OidcClientConfig {
-    /// The client's id.
-    pub id: String,
-    /// Its secret; `None` for a public client.
-    pub secret: Option<Secret>,
-    /// What to ask the provider for.
-    pub scope: String,
-    /// Where the provider sends people back to.
-    pub redirect: String,
+    Oidc(OidcConfig),
 }
 
 impl AuthenticationConfig {
@@ -63,24 +44,17 @@ impl AuthenticationConfig {
         below: &str,
     ) -> Result<Option<AuthenticationConfig>, ConfigError> {
         let key = |name: &str| format!("{below}.security.authentication.{name}");
-        let needed = |name: &str| {
-            let key = key(name);
-            let value = source.optional_text(&key)?;
-            value.ok_or_else(|| {
-                ConfigError::Incomplete(format!(
-                    "OIDC authentication needs {}.",
-                    with_variable(&key)
-                ))
-            })
-        };
+        let has_own_mode = mode(source, &key("mode"))?.is_some();
         match client_mode(source, below)? {
             Mode::None => Ok(None),
             Mode::Basic => {
-                let (mut all, key) = (users::initial(source)?, key("basic.users"));
-                if source.given(&key)?.is_some() {
-                    all.extend(users::listed(source, &key)?);
-                }
-                if all.is_empty() {
+                let key = key("basic.users");
+                let all = match source.given(&key)? {
+                    Some(_) => users::listed(source, &key)?,
+                    None => Vec::new(),
+                };
+                if has_own_mode && all.is_empty() && initialization::read(source)?.users.is_empty()
+                {
                     return Err(ConfigError::Incomplete(format!(
                         "Basic authentication needs users: set {}, or {} to a list such as demo:secret,worker:other.",
                         INITIAL_USERS,
@@ -89,12 +63,12 @@ impl AuthenticationConfig {
                 }
                 Ok(Some(AuthenticationConfig::Basic(all)))
             }
-            Mode::Oidc => Ok(Some(AuthenticationConfig::Oidc {
-                issuer: needed("oidc.issuer")?,
-                audience: needed("oidc.audience")?,
-                keys: source.optional_text(&key("oidc.jwkSet"))?,
-                client: client(source, &key("oidc"))?,
-            })),
+            Mode::Oidc => {
+                let checks = checks(source, below)?;
+                let is_legacy = has_own_mode && !checks.authorizations && !checks.tenants;
+                let oidc = OidcConfig::from_source(source, &key("oidc"), is_legacy)?;
+                Ok(Some(AuthenticationConfig::Oidc(oidc)))
+            }
         }
     }
 
@@ -120,6 +94,25 @@ impl AuthenticationConfig {
             }
         }
     }
+}
+
+/// The checks of the gateway whose keys are below `below`.
+pub(crate) fn checks(source: &Source, below: &str) -> Result<Checks, ConfigError> {
+    let is_open = client_mode(source, below)? == Mode::None;
+    let mode_key = format!("{below}.security.authentication.mode");
+    for key in [AUTHORIZATIONS, TENANT_CHECKS] {
+        if is_open && source.switch(key)? == Some(true) {
+            return Err(ConfigError::Incomplete(format!(
+                "{} is true, but callers cannot be checked without authentication: set it to false, or remove {UNPROTECTED}=true, {METHOD}=none and {mode_key}=NONE.",
+                with_variable(key)
+            )));
+        }
+    }
+    let by_default = !is_open && mode(source, &mode_key)?.is_none();
+    Ok(Checks {
+        authorizations: source.switch(AUTHORIZATIONS)?.unwrap_or(by_default),
+        tenants: source.boolean(TENANT_CHECKS)?,
+    })
 }
 
 /// The mode that the user has set with a key.
@@ -169,8 +162,15 @@ fn client_mode(source: &Source, below: &str) -> Result<Mode, ConfigError> {
             {
                 return Err(without_mode(&with_variable(given), &key, "BASIC or OIDC"));
             }
+            if let Some(given) = chosen_below(source, "camunda.security.authentication.oidc.") {
+                return Err(without_mode(&with_variable(given), METHOD, "OIDC"));
+            }
             // Camunda's default method.
-            if unprotected == Some(false) || !users::initial(source)?.is_empty() {
+            if unprotected == Some(false)
+                || source.switch(AUTHORIZATIONS)? == Some(true)
+                || source.boolean(TENANT_CHECKS)?
+                || initialization::read(source)? != Initialization::default()
+            {
                 return Ok(Mode::Basic);
             }
             let active = source.profiles("")?;
@@ -192,8 +192,12 @@ fn asking(source: &Source, role: &str) -> Option<&'static str> {
     if mode(source, &format!("{section}mode")) == Ok(Some(Mode::None)) {
         return None;
     }
+    chosen_below(source, &section)
+}
+
+fn chosen_below(source: &Source, section: &str) -> Option<&'static str> {
     let mut keys = PROPERTIES.iter().map(|property| property.key);
-    keys.find(|key| key.starts_with(&section) && source.is_chosen(key) != Ok(false))
+    keys.find(|key| key.starts_with(section) && source.is_chosen(key) != Ok(false))
 }
 
 fn without_mode(given: &str, mode_key: &str, modes: &str) -> ConfigError {
@@ -201,36 +205,4 @@ fn without_mode(given: &str, mode_key: &str, modes: &str) -> ConfigError {
         "{given} is set, but this node would not require credentials: set {} to {modes}. To run without authentication, set that variable to NONE.",
         with_variable(mode_key)
     ))
-}
-
-/// The paths to which an identity provider sends people back: Skep's and Camunda's.
-const BACK: [&str; 2] = ["/sign-in/back", "/sso-callback"];
-
-fn client(source: &Source, below: &str) -> Result<Option<OidcClientConfig>, ConfigError> {
-    let key = |name: &str| format!("{below}.{name}");
-    let (id_key, redirect_key) = (key("clientId"), key("redirectUri"));
-    let Some(id) = source.optional_text(&id_key)? else {
-        return Ok(None);
-    };
-    let redirect = source.optional_text(&redirect_key)?.ok_or_else(|| {
-        let text = format!("{id_key} is given, so {redirect_key} must be given, too.");
-        ConfigError::Incomplete(text)
-    })?;
-    let is_address = redirect.starts_with("https://") || redirect.starts_with("http://");
-    if !is_address || !BACK.iter().any(|path| redirect.ends_with(path)) {
-        let expected = "the console's address with the path /sign-in/back, such as https://skep.example.com/sign-in/back";
-        return Err(source.wrong(&redirect_key, &redirect, expected));
-    }
-    let scope_key = key("scope");
-    let scope = source.text(&scope_key)?.replace(',', " ");
-    if !scope.split(' ').any(|one| one == "openid") {
-        return Err(source.wrong(&scope_key, &scope, "scopes with openid among them"));
-    }
-    let secret = source.optional_text(&key("clientSecret"))?;
-    Ok(Some(OidcClientConfig {
-        id,
-        secret: secret.as_deref().map(Secret::new),
-        scope,
-        redirect,
-    }))
 }

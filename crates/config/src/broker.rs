@@ -8,7 +8,8 @@ use crate::http::{self, ManagementConfig, RestConfig, address};
 use crate::tls::{TlsConfig, TlsKeys};
 use crate::{
     AuthenticationConfig, BackupConfig, ClusterConfig, ConfigError, ExporterConfig,
-    FlowControlConfig, GlobalListenerConfig, IndexConfig, SecretStoreConfig, Source,
+    FlowControlConfig, GlobalListenerConfig, IndexConfig, SecretStoreConfig, SecurityConfig,
+    Source,
 };
 
 /// All settings of a broker. A restore uses the same.
@@ -78,6 +79,8 @@ pub struct GatewayListenConfig {
     pub tls: Option<TlsConfig>,
     /// How clients authenticate, for gRPC and REST; `None` if they need not.
     pub authentication: Option<AuthenticationConfig>,
+    /// Authorizations and tenants.
+    pub security: SecurityConfig,
     /// Document directory of an earlier release; `None` if there is none.
     pub documents: Option<PathBuf>,
     /// Size of the largest document.
@@ -213,6 +216,7 @@ pub(crate) fn gateway_at(
     if !((1 << 10)..=(16 << 30)).contains(&max_document_bytes) {
         return Err(source.wrong(size_key, &source.text(size_key)?, "from 1KB to 16GB"));
     }
+    let authentication = AuthenticationConfig::from_source(source, keys)?;
     Ok(GatewayListenConfig {
         address,
         max_message_bytes: max_message_bytes as usize,
@@ -225,7 +229,8 @@ pub(crate) fn gateway_at(
                 as u32,
         },
         tls: TlsConfig::from_source(source, &TlsKeys::of_zeebe(keys))?,
-        authentication: AuthenticationConfig::from_source(source, keys)?,
+        security: SecurityConfig::from_source(source, keys, authentication.as_ref())?,
+        authentication,
         documents: None,
         max_document_bytes,
         secrets: SecretStoreConfig::from_source(source)?,

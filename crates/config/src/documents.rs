@@ -113,6 +113,18 @@ pub(crate) fn lists(
     Ok(lists)
 }
 
+/// The relaxed key of a name below a path. Parameters for an identity provider keep their spelling.
+fn below(path: &str, name: &str) -> String {
+    name.split('.')
+        .fold(path.to_owned(), |path, part| match &*path {
+            "" => relaxed(part),
+            _ if path.ends_with(".authorizerequest.additionalparameters") => {
+                format!("{path}.{part}")
+            }
+            _ => format!("{path}.{}", relaxed(part)),
+        })
+}
+
 /// Collects all values of a document by relaxed path. This is iterative, since documents can be
 /// nested deeply.
 fn flatten(root: &Value, into: &mut BTreeMap<String, String>) {
@@ -121,12 +133,7 @@ fn flatten(root: &Value, into: &mut BTreeMap<String, String>) {
         let text = match value {
             Value::Object(map) => {
                 for (name, value) in map {
-                    let name = relaxed(name);
-                    let path = match path.is_empty() {
-                        true => name,
-                        false => format!("{path}.{name}"),
-                    };
-                    open.push((path, value));
+                    open.push((below(&path, name), value));
                 }
                 continue;
             }

@@ -2,6 +2,9 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use ipnet::IpNet;
+
+use crate::security::trusted_proxies;
 use crate::tls::{TlsConfig, TlsKeys};
 use crate::{AuthenticationConfig, ConfigError, EndpointsConfig, GatewayListenConfig, Source};
 
@@ -49,6 +52,8 @@ pub struct ManagementConfig {
     pub authentication: Option<AuthenticationConfig>,
     /// Host names that it and the REST API accept, in lower case.
     pub allowed_hosts: Vec<String>,
+    /// Reverse proxies that name their clients.
+    pub trusted_proxies: Vec<IpNet>,
     /// Whether it shares `server.port` with the REST API.
     pub server_port: ServerPort,
 }
@@ -124,6 +129,7 @@ pub(crate) fn management(
         endpoints: EndpointsConfig::from_source(source)?,
         authentication: AuthenticationConfig::of_management(source)?,
         allowed_hosts: allowed_hosts(source)?,
+        trusted_proxies: trusted_proxies(source)?,
         server_port: ServerPort::Separate,
     };
     if source.is_chosen("server.port")? && !source.is_chosen("management.server.port")? {

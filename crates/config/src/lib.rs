@@ -10,7 +10,7 @@
 //! - Placeholders in values are resolved as Spring does it, or refused by name.
 //! - A [`Secret`] is never printed.
 //!
-//! **Absent on purpose**: every other crate of the project; the use of the values.
+//! **Absent on purpose**: the use of the values, and other crates apart from the types of identity.
 
 mod authentication;
 mod backup;
@@ -29,8 +29,10 @@ mod global_listeners;
 mod http;
 mod ignored;
 mod index;
+mod initialization;
 mod keeper;
 mod names;
+mod oidc;
 mod partitioning;
 mod patterns;
 mod placeholders;
@@ -39,12 +41,13 @@ pub mod properties;
 mod protection;
 mod secret;
 mod secret_store;
+mod security;
 mod source;
 mod tls;
 mod units;
 mod users;
 
-pub use authentication::{AuthenticationConfig, OidcClientConfig};
+pub use authentication::AuthenticationConfig;
 pub use backup::{BackupConfig, UploadFrom, UploadLimits};
 pub use backup_store::{
     AzureKeys, AzureStoreConfig, BackupKeyConfig, BackupStoreConfig, GcsStoreConfig,
@@ -63,9 +66,11 @@ pub use http::{HttpConfig, ManagementConfig, RestConfig, ServerPort};
 pub use index::{IndexConfig, RetentionRule};
 pub use keeper::{BackupRetention, KeeperConfig, Recurrence};
 pub use names::variable_of;
+pub use oidc::{OidcClientConfig, OidcConfig};
 pub use partitioning::Distribution;
 pub use secret::Secret;
 pub use secret_store::SecretStoreConfig;
+pub use security::SecurityConfig;
 pub use source::Source;
 pub use tls::TlsConfig;
 pub use users::UserConfig;

@@ -1,4 +1,4 @@
-//! Keys that contain an id or an index: those of exporters, users and management endpoints.
+//! Keys that contain an id or an index: those of exporters, identity and management endpoints.
 
 use crate::names::{squashed, variable_of};
 
@@ -6,6 +6,11 @@ use crate::names::{squashed, variable_of};
 pub(crate) const EXPORTERS: [&str; 2] = ["zeebe.broker.exporters.", "camunda.data.exporters."];
 /// Camunda's list of users.
 pub(crate) const INITIAL_USERS: &str = "camunda.security.initialization.users";
+/// The entities that are created at the start.
+pub(crate) const INITIALIZATION: &str = "camunda.security.initialization";
+/// Further parameters of the authorization request, by name.
+pub(crate) const PARAMETERS: &str =
+    "camunda.security.authentication.oidc.authorizeRequest.additionalParameters";
 /// Skep's endpoints.
 pub(crate) const ENDPOINTS: [&str; 9] = [
     "backups",
@@ -23,7 +28,11 @@ pub(crate) const ENDPOINTS: [&str; 9] = [
 /// or an index.
 pub(crate) fn is_read_by_pattern(name: &str) -> bool {
     let id = squashed(name);
-    is_of_exporter(name) || switched_by(&id).is_some() || id.starts_with(&squashed(INITIAL_USERS))
+    is_of_exporter(name)
+        || switched_by(&id).is_some()
+        || [INITIALIZATION, PARAMETERS]
+            .iter()
+            .any(|key| id.starts_with(&squashed(key)))
 }
 
 /// Whether a relaxed key or a variable belongs to an exporter.

@@ -5,6 +5,7 @@ mod backup_stores;
 mod backups;
 mod http;
 mod processes;
+mod security;
 mod yaml;
 
 pub use yaml::application_yaml;
@@ -71,6 +72,7 @@ const PARTS: &[&[Property]] = &[
     backups::PROPERTIES,
     AFTER_BACKUPS,
     http::PROPERTIES,
+    security::PROPERTIES,
     processes::PROPERTIES,
 ];
 

@@ -8,18 +8,17 @@
 
 use strsim::damerau_levenshtein;
 
-use crate::authentication::{AUTHORIZATIONS, METHOD, UNPROTECTED};
+use crate::authentication::{AUTHORIZATIONS, METHOD, TENANT_CHECKS, UNPROTECTED};
 use crate::names::{relaxed, squashed, with_variable};
+use crate::oidc::REQUIRED_CLAIMS;
 use crate::patterns::is_read_by_pattern;
 use crate::properties::Property;
 use crate::source::{Origin, Setting};
-use crate::{ConfigError, Source, endpoints, ignored, placeholders, units, users};
+use crate::{ConfigError, Source, endpoints, ignored, placeholders, units};
 
 const AUTHENTICATION: &str =
     "Authentication is configured with camunda.security.authentication.method (basic or oidc)";
-const ROLES: &str = "Skep has no roles or authorizations: to give every authenticated client full access, set camunda.security.authorizations.enabled=false";
-const TENANTS: &str =
-    "Skep has no multi-tenancy: run one cluster for each tenant, and set this to false";
+const TENANTS: &str = "Tenants are enforced with camunda.security.multiTenancy.checksEnabled";
 const PLUGINS: &str = "Skep runs no Java interceptors or filters; authentication is configured with camunda.security.authentication.method";
 const BACKUPS: &str =
     "Backups are encrypted with zeebe.broker.data.backup.encryption.key, .keyFile or .keyCommand";
@@ -29,8 +28,9 @@ const EXPORTERS: &str =
 /// The protective namespaces, each with what to use there. The first match applies.
 #[rustfmt::skip]
 const NAMESPACES: &[(&str, &str)] = &[
-    ("camunda.security.authorizations", ROLES),
-    ("camunda.security.initialization", ROLES),
+    ("camunda.security.authorizations", "Authorizations are enforced with camunda.security.authorizations.enabled"),
+    ("camunda.security.initialization", "Initial users and roles are listed below camunda.security.initialization"),
+    ("camunda.security.idValidationPattern", "The characters of ids are fixed: remove this setting"),
     ("camunda.security.multiTenancy", TENANTS),
     ("camunda.security.httpHeaders", "Skep's response headers are fixed: set others in a reverse proxy"),
     ("camunda.security.transportLayerSecurity", "TLS uses PEM files: camunda.security.transportLayerSecurity.cluster.certificateChainPath and .certificatePrivateKeyPath"),
@@ -82,16 +82,20 @@ const WORDS: &[(&[&str], &[&str], &str)] = &[
 ];
 
 /// Keys that restrict nothing, or ask for what Skep always does.
-const HARMLESS: [&str; 4] = [
+const HARMLESS: [&str; 2] = [
     "camunda.security.csrf.enabled",
-    "camunda.security.multiTenancy.apiEnabled",
     "camunda.security.authentication.authenticationRefreshInterval",
-    "camunda.security.idValidationPattern",
 ];
+
+/// Camunda's defaults of `idValidationPattern`.
+const ID_PATTERNS: [&str; 2] = ["^[a-zA-Z0-9_@.+-]+$", "^[a-zA-Z0-9_~@.+-]+$"];
 
 /// Groups of keys of which any one switches a protection on. An empty value, as a missing secret
 /// leaves it, would switch it off without a word.
-const SWITCHES: [&[&str]; 4] = [
+const SWITCHES: [&[&str]; 7] = [
+    &[AUTHORIZATIONS],
+    &[TENANT_CHECKS],
+    &[REQUIRED_CLAIMS],
     &[
         "zeebe.broker.data.backup.encryption.key",
         "zeebe.broker.data.backup.encryption.keyFile",
@@ -136,12 +140,6 @@ impl Source {
                 problems.extend(problem(self, &all, setting, advice)?);
             }
         }
-        if self.switch(AUTHORIZATIONS)? == Some(true) {
-            problems.push(format!(
-                "{} is true. {ROLES}.",
-                with_variable(AUTHORIZATIONS)
-            ));
-        }
         let is_set = |key: &str| self.is_explicit(key) != Ok(false);
         for group in SWITCHES {
             if let Some(key) = group.iter().find(|key| self.is_blank(key))
@@ -168,9 +166,6 @@ impl Source {
 
 /// What to use in the namespace of a name; `None` if the name is in no protective one.
 fn advice(id: &str) -> Option<&'static str> {
-    if is_of_roles(id) {
-        return Some(ROLES);
-    }
     let by_prefix = NAMESPACES.iter().find(|(prefix, _)| {
         let prefix = squashed(prefix);
         id.starts_with(&prefix) || prefix.len() >= FUZZY_PREFIX_MIN && starts_nearly(id, &prefix)
@@ -276,7 +271,10 @@ fn asks_for_nothing(setting: &Setting) -> bool {
     if starts_nearly(&setting.id, "managementendpoint") {
         return endpoints::restricts_nothing(setting);
     }
-    disabled_section(setting).is_some() || HARMLESS.iter().any(|key| squashed(key) == setting.id)
+    disabled_section(setting).is_some()
+        || HARMLESS.iter().any(|key| squashed(key) == setting.id)
+        || setting.id == "camundasecurityidvalidationpattern"
+            && ID_PATTERNS.contains(&&*setting.value)
 }
 
 /// The section that a setting switches off, if it is such a switch.
@@ -292,28 +290,6 @@ fn disabled_section(setting: &Setting) -> Option<&str> {
         .find_map(|switch| setting.id.strip_suffix(switch))
 }
 
-/// Whether a name only matters to authorizations: roles, their members, and claims that name them.
-fn is_of_roles(id: &str) -> bool {
-    let entities = [
-        "defaultroles",
-        "roles",
-        "groups",
-        "mapping",
-        "tenants",
-        "authorizations",
-    ];
-    let entity = id.strip_prefix("camundasecurityinitialization");
-    let claims = [
-        "usernameclaim",
-        "clientidclaim",
-        "groupsclaim",
-        "preferusernameclaim",
-    ];
-    let claim = id.strip_prefix("camundasecurityauthenticationoidc");
-    entity.is_some_and(|rest| entities.iter().any(|entity| rest.starts_with(entity)))
-        || claim.is_some_and(|claim| claims.contains(&claim))
-}
-
 /// Whether the user has switched off the feature that a setting belongs to.
 fn is_switched_off(
     source: &Source,
@@ -321,12 +297,9 @@ fn is_switched_off(
     setting: &Setting,
 ) -> Result<bool, ConfigError> {
     let id = &setting.id;
-    if is_of_roles(id) {
-        return Ok(source.switch(AUTHORIZATIONS)? == Some(false)
-            || source.switch(UNPROTECTED)? == Some(true)
-            || id.starts_with(users::ADMINISTRATORS)
-                && !source.text(METHOD)?.trim().eq_ignore_ascii_case("oidc")
-                && users::are_all_administrators(source)?);
+    // Zeebe's switch is redundant beside Camunda's.
+    if id.ends_with("gatewaymultitenancyenabled") {
+        return source.boolean(TENANT_CHECKS);
     }
     if id.starts_with("camundaidentity") {
         // Only the mode `identity` uses these, and it is refused.

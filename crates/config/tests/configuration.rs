@@ -454,7 +454,7 @@ fn users_and_identity_provider_are_read_and_passwords_hidden() {
     ])
     .unwrap();
     assert!(
-        matches!(oidc, Some(AuthenticationConfig::Oidc { keys: None, .. })),
+        matches!(&oidc, Some(AuthenticationConfig::Oidc(it)) if it.keys.is_none()),
         "{oidc:?}"
     );
     for (environment, names) in [

@@ -61,16 +61,11 @@ fn refused(settings: &str, named: &str) {
 
 /// Settings, and what the error names.
 const REFUSED: &str = "\
-camunda.security.authentication.method=basic > initialization.users
 camunda.security.authentication.method=oidc > oidc.issuerUri
 camunda.security.authentication.methd=basic > authentication.method
 camunda.securty.authentication.method=basic > authentication.method
-camunda.security.authentication.unprotected-api=false > initialization.users
 camunda.security.authentication.oidc.issuer-uri=https://id.example > authentication.mode
 camunda.security.initialization.users[0].password=s3cret > username
-camunda.security.initialization.roles[0].role-id=reader > authorizations.enabled=false
-camunda.security.authorizations.enabled=true > authorizations.enabled=false
-camunda.security.multi-tenancy.checks-enabled=true > multi-tenancy
 camunda.security.http-headers.hsts.disabled=false > reverse proxy
 camunda.api.grpc.ssl.certificate=a > camunda.api.grpc.ssl.enabled
 camunda.api.grpc.ssl.key-store.password=s3cret > camunda.api.grpc.ssl.certificate
@@ -93,7 +88,7 @@ zeebe.gateway.security.authentication.mode=BASIC > zeebe.broker.gateway.security
 zeebe.gateway.security.enabled=true > zeebe.broker.gateway.security.enabled
 zeebe.gateway.security.enabled=false zeebe.gateway.security.auth.mode=BASIC > not supported
 zeebe.broker.security.enabled=true > zeebe.broker.gateway.security
-zeebe.broker.gateway.multi-tenancy.enabled=true > multi-tenancy
+zeebe.broker.gateway.multi-tenancy.enabled=true > multiTenancy.checksEnabled
 zeebe.broker.gateway.interceptors[0].class-name=Auth > interceptors
 zeebe.broker.data.backup.encrytion.key=s3cret > encryption.key
 camunda.data.backup.encryption.key=s3cret > encryption.key
@@ -173,21 +168,12 @@ fn camundas_users_are_read_with_their_passwords_unchanged() {
         (standalone, password),
         (broker(USER).gateway.unwrap(), "s3cret"),
     ] {
-        let Some(AuthenticationConfig::Basic(users)) = gateway.authentication else {
-            panic!("{password}")
-        };
+        let users = gateway.security.initialization.users;
         assert_eq!(
-            (&*users[0].name, users[0].password.reveal()),
+            (&*users[0].username, &*users[0].password),
             ("demo", password)
         );
     }
-    let limited =
-        format!("{USER} camunda.security.initialization.default-roles.admin.users[0]=other");
-    refused(&limited, "authorizations.enabled=false");
-    let accepted = broker(&format!(
-        "{limited} camunda.security.authorizations.enabled=false"
-    ));
-    assert!(accepted.gateway.unwrap().authentication.is_some());
 }
 
 #[test]
@@ -195,7 +181,7 @@ fn camundas_oidc_and_cluster_tls_are_read() {
     let oidc = "@method=oidc @oidc.issuer-uri=https://id.example @oidc.audiences[0]=a @oidc.audiences[1]=b @oidc.client-id=c @oidc.redirect-uri=https://skep.example/sso-callback";
     let read = broker(&oidc.replace('@', "camunda.security.authentication."));
     assert!(
-        matches!(read.gateway.unwrap().authentication, Some(AuthenticationConfig::Oidc { audience, client: Some(_), .. }) if audience == "a,b")
+        matches!(read.gateway.unwrap().authentication, Some(AuthenticationConfig::Oidc(it)) if it.audience == "a,b" && it.client.is_some())
     );
     let tls = "zeebe.broker.gateway.enable=false @enabled=true @certificate-chain-path=file:/a @certificate-private-key-path=b";
     let tls = tls.replace('@', "camunda.security.transport-layer-security.cluster.");
@@ -314,4 +300,146 @@ fn other_ways_to_switch_endpoints_off_are_refused() {
             "{error}"
         );
     }
+}
+
+/// Expands the abbreviations of the tests below.
+fn security(settings: &str) -> String {
+    settings
+        .replace("$USER", USER)
+        .replace("$OIDC", "@authentication.method=oidc %issuer-uri=https://id.example %audiences=a")
+        .replace("$CLIENT", "%client-id=c %redirect-uri=https://a/sso-callback")
+        .replace("$GRANT", "#authorizations[0].owner-type=ROLE #authorizations[0].owner-id=clerk #authorizations[0].resource-type=MESSAGE #authorizations[0].resource-id=*")
+        .replace("$ZEEBE", "&mode=BASIC &basic.users=demo:s3cret")
+        .replace('&', "zeebe.broker.gateway.security.authentication.")
+        .replace('%', "@authentication.oidc.")
+        .replace('#', "@initialization.")
+        .replace('@', "camunda.security.")
+}
+
+#[test]
+fn authorizations_are_on_by_default_only_with_camundas_keys() {
+    for (settings, expected) in [
+        ("", [false, false, false]),
+        ("$ZEEBE", [true, false, false]),
+        (
+            "$ZEEBE @authorizations.enabled=true #default-roles.admin.users=demo",
+            [true, true, false],
+        ),
+        ("$USER", [true, true, false]),
+        ("$USER @authorizations.enabled=false", [true, false, false]),
+        (
+            "$USER @authentication.unprotected-api=true",
+            [false, false, false],
+        ),
+        (
+            "$OIDC #default-roles.admin.users=anybody",
+            [true, true, false],
+        ),
+        ("@authorizations.enabled=true", [true, true, false]),
+        ("@multi-tenancy.checks-enabled=true", [true, true, true]),
+    ] {
+        let gateway = broker(&security(settings)).gateway.unwrap();
+        let checks = gateway.security.checks;
+        assert_eq!(
+            [
+                gateway.authentication.is_some(),
+                checks.authorizations,
+                checks.tenants
+            ],
+            expected,
+            "{settings}"
+        );
+    }
+}
+
+const CONTRADICTIONS: &str = "\
+@authentication.unprotected-api=true @multi-tenancy.checks-enabled=true > without authentication
+&mode=NONE @authorizations.enabled=true > without authentication
+@multi-tenancy.rate-limit=5 > checksEnabled
+@id-validation-pattern=[a-z]+ > fixed
+$ZEEBE $USER > remove one
+$ZEEBE #default-roles.rpa.users=demo > authorizations.enabled
+$ZEEBE %required-claims=a=b > restricts nothing
+%required-claims=a=b > authentication.method
+$OIDC $USER > identity provider
+$OIDC %groups-claim=g #groups[0].group-id=a > groups come from tokens
+$OIDC %username-claim=$..a > JSONPath
+$OIDC %required-claims=roles > roles=skep-user
+$OIDC $CLIENT %token-uri=https://a > authorizationUri
+$OIDC $CLIENT %authorize-request.additional-parameters.state=a > other than
+$USER #default-roles.admin.users[0]=other > user 'other'
+$USER #default-roles.admins.users=demo > readonly-admin
+#users[0].pasword=s3cret > username, password
+#tenant[0].tenant-id=a > tenants
+#tenants[0].tenant-id=a/b > a/b
+#roles[0].role-id=a #roles[1].role-id=a > twice
+$GRANT #authorizations[0].permissions=CREATE > role 'clerk'
+$GRANT #authorizations[0].permissions=DELETE > CREATE, READ
+server.trusted-proxies=0.0.0.0/0 > networks";
+
+#[test]
+fn contradictory_and_invalid_identity_settings_are_refused() {
+    for (settings, named) in CONTRADICTIONS
+        .lines()
+        .map(|line| line.split_once(" > ").unwrap())
+    {
+        refused(&security(settings), named);
+    }
+}
+
+const ENTITIES: &str = "camunda.security.initialization:
+  roles: [{role-id: clerk, clients: [a, b]}]
+  tenants: [{tenantId: north, roles: [clerk]}]
+  mapping-rules: [{mapping-rule-id: all, claim-name: a, claim-value: 1}]
+  authorizations:
+    - {owner-type: role, owner-id: clerk, resource-type: MESSAGE, resource-id: '*', permissions: [CREATE, READ]}
+  default-roles.task-worker.mappingrules: [all]";
+
+fn entries(variables: &[(&str, &str)]) -> Vec<skep_identity::Entry> {
+    let named = |(name, value): &(&str, &str)| {
+        (
+            format!("CAMUNDA_SECURITY_INITIALIZATION_{name}"),
+            (*value).to_owned(),
+        )
+    };
+    let source = Source::new("", ENTITIES, variables.iter().map(named)).unwrap();
+    assert_eq!(source.warnings(), [""; 0]);
+    let gateway = GatewayConfig::from_source(&source).unwrap().clients;
+    gateway.security.initialization.entries
+}
+
+#[test]
+fn initial_entities_are_read_in_every_spelling() {
+    let settings = "#roles[0].role-id=clerk #roles[0].clients=a,b #tenants[0].tenant-id=north #tenants[0].roles[0]=clerk \
+        #mapping-rules[0].mapping-rule-id=all #mapping-rules[0].claim-name=a #mapping-rules[0].claim-value=1 \
+        $GRANT #authorizations[0].permissions=CREATE,READ #default-roles.task-worker.mappings[0]=all";
+    let read = broker(&security(settings)).gateway.unwrap().security;
+    assert_eq!(read.initialization.entries, entries(&[]));
+    assert_eq!(entries(&[]).len(), 8);
+}
+
+#[test]
+fn variables_replace_the_initial_lists_of_the_file() {
+    let read = entries(&[
+        ("ROLES_0_CLIENTS_0", "cn=c,o=d"),
+        ("TENANTS_0_TENANT_ID", "south"),
+    ]);
+    assert_eq!(
+        format!("{:?}", &read[1..4]),
+        "[membership of client 'cn=c,o=d' in role 'clerk', role 'clerk', tenant 'south']"
+    );
+}
+
+#[test]
+fn parameters_for_the_provider_keep_their_names() {
+    let settings = "$OIDC $CLIENT %authorize-request.additional-parameters.domain_hint=a";
+    let read = broker(&security(settings)).gateway.unwrap().authentication;
+    let Some(AuthenticationConfig::Oidc(oidc)) = read else {
+        panic!("{read:?}")
+    };
+    assert_eq!(oidc.username_claim.as_deref(), Some("sub"));
+    assert_eq!(
+        oidc.client.unwrap().parameters,
+        [("domain_hint".into(), "a".into())]
+    );
 }

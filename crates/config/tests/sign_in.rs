@@ -23,10 +23,10 @@ fn console_is_a_client_of_the_provider_if_it_has_an_id() {
             .collect();
         let all: Vec<(&str, &str)> = all.iter().map(|(name, value)| (&**name, *value)).collect();
         let authentication = config(&all)?.gateway.unwrap().authentication;
-        let Some(AuthenticationConfig::Oidc { client, .. }) = authentication else {
+        let Some(AuthenticationConfig::Oidc(oidc)) = authentication else {
             panic!("{authentication:?}");
         };
-        Ok::<_, ConfigError>(client)
+        Ok::<_, ConfigError>(oidc.client)
     };
     let (id, back) = (
         ("OIDC_CLIENTID", "skep"),

@@ -1,5 +1,7 @@
 //! The web console beside the REST API, on the same port.
 
+use std::sync::Arc;
+
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::HeaderValue;
@@ -9,6 +11,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use skep_console::Protection;
 
 use crate::config::GatewayConfig;
+use crate::identity::DirectoryFeed;
 use crate::rest::Problem;
 use crate::sign_in::{SignIn, asked_by_page};
 
@@ -29,11 +32,11 @@ pub(crate) struct Visit {
 
 impl Console {
     /// `None` if it is switched off.
-    pub fn of(config: &GatewayConfig) -> Option<Console> {
+    pub fn of(config: &GatewayConfig, directory: &Arc<DirectoryFeed>) -> Option<Console> {
         let issuer = config.authenticator.as_ref().and_then(|it| it.issuer());
         config.console.then(|| Console {
             protection: Protection::new(issuer.and_then(origin)),
-            sign_in: SignIn::of(config),
+            sign_in: SignIn::of(config, directory),
         })
     }
 
@@ -42,6 +45,8 @@ impl Console {
     pub async fn answer(&self, mut request: Request) -> Result<Response, Request> {
         if let Some(sign_in) = &self.sign_in {
             match sign_in.answer(request).await {
+                // A redirect shows nothing, and needs the room in its headers for a session.
+                Ok(response) if response.status().is_redirection() => return Ok(response),
                 Ok(mut response) => {
                     self.protection.add_to(response.headers_mut());
                     return Ok(response);

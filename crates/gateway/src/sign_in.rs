@@ -23,13 +23,18 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
-use skep_auth::{Authenticator, SESSION_TIME, SIGN_IN_SECONDS, SignInError, SignInWay};
-use tokio::time::Instant;
+use skep_auth::{
+    Authenticator, Denied, Resumed, SESSION_TIME, SIGN_IN_SECONDS, SignInError, SignInWay,
+    provider_error,
+};
+use tokio::time::{Instant, timeout};
 
 use self::cookies::{Cookie, SameSite};
 pub(crate) use self::origin::check_unasked;
 use crate::config::GatewayConfig;
+use crate::identity::DirectoryFeed;
 use crate::incoming::Client;
+use crate::limits::ADMISSION_REFRESH_TIMEOUT;
 use crate::rest::{Problem, percent_decoded, read_body, refused};
 
 /// Tells the page how to sign in, on each answer with status 401.
@@ -52,9 +57,13 @@ const ATTEMPT: Cookie = Cookie {
 /// Largest body of a request to sign in: a user and a password.
 const BODY_BYTES_MAX: usize = 16 << 10;
 
+/// Longest address to return to. With a session it fits into the 4 KiB that nginx has for headers.
+const VIEW_BYTES_MAX: usize = 800;
+
 /// Lets people sign in.
 pub(crate) struct SignIn {
     authenticator: Arc<Authenticator>,
+    directory: Arc<DirectoryFeed>,
     way: SignInWay,
     time_limit: Duration,
 }
@@ -71,11 +80,12 @@ pub(crate) type Renewed = Vec<HeaderValue>;
 
 impl SignIn {
     /// `None` if nobody needs to, or can.
-    pub fn of(config: &GatewayConfig) -> Option<SignIn> {
+    pub fn of(config: &GatewayConfig, directory: &Arc<DirectoryFeed>) -> Option<SignIn> {
         let authenticator = config.authenticator.clone()?;
         let way = authenticator.sign_in_way()?;
         Some(SignIn {
             authenticator,
+            directory: Arc::clone(directory),
             way,
             time_limit: config.request_timeout,
         })
@@ -116,7 +126,13 @@ impl SignIn {
             Problem::invalid_argument("Expected username and password, as JSON or as a form")
         })?;
         let Client(peer) = client(&head);
-        let session = self.authenticator.sign_in(&username, &password, peer).await;
+        self.refresh().await;
+        let directory = self.directory.current().ok();
+        let (given, from) = ((&*username, &*password), (&head.headers, &**peer));
+        let session = self
+            .authenticator
+            .sign_in(given, from, directory.as_deref())
+            .await;
         let session = session.map_err(|denied| refused(denied, &self.authenticator))?;
         let is_secure = origin::is_secure(&head.headers);
         let kept = SESSION.set(&session, is_secure)?;
@@ -128,7 +144,7 @@ impl SignIn {
 
     async fn start(&self, request: Request) -> Response {
         let (head, _) = request.into_parts();
-        let to = parameter(&head, "then").filter(|to| is_view(to));
+        let to = parameter(&head, "then").filter(|to| to.len() <= VIEW_BYTES_MAX && is_view(to));
         let begun = self
             .authenticator
             .begin_sign_in(to.as_deref().unwrap_or("/"));
@@ -149,20 +165,19 @@ impl SignIn {
         let (Some(cookie), Some(state)) = (cookie, state) else {
             return failed(SignInError::Expired);
         };
-        let Some(code) = code else {
-            return failed(SignInError::Refused);
-        };
+        let error = provider_error(|name| parameter(&head, name)).unwrap_or_default();
+        let given = (&*state, code.as_deref().ok_or(&*error));
         let Client(peer) = client(&head);
         let ended = self
             .authenticator
-            .end_sign_in(&cookie.value, (&state, &code), peer);
+            .end_sign_in(&cookie.value, given, (&head.headers, peer));
         let ended = match ended.await {
             Ok(ended) => ended,
             Err(error) => return failed(error),
         };
         match SESSION.set(&ended.session, ended.is_secure) {
             Ok(mut kept) => {
-                kept.extend(ATTEMPT.forget());
+                kept.extend(ATTEMPT.header(cookie.is_secure, 0, None));
                 with_cookies(see_other(&ended.to), kept)
             }
             Err(_) => failed(SignInError::Refused),
@@ -177,8 +192,10 @@ impl SignIn {
         let Some(cookie) = SESSION.of(&head.headers) else {
             return Ok(Vec::new());
         };
-        let Some(resumed) = self.authenticator.resume(&cookie.value).await else {
-            return Ok(Vec::new());
+        let resumed = match self.open(&cookie.value).await {
+            Ok(resumed) => resumed,
+            Err(Denied::Missing) => return Ok(Vec::new()),
+            Err(denied) => return Err(refused(denied, &self.authenticator)),
         };
         if head.method != Method::GET && head.method != Method::HEAD {
             origin::check(&head.headers)?;
@@ -191,6 +208,28 @@ impl SignIn {
             Some(session) => SESSION.set(&session, cookie.is_secure),
             None => Ok(Vec::new()),
         }
+    }
+
+    /// A stale directory may open a session, since the password in it is checked afterwards.
+    async fn open(&self, session: &str) -> Result<Resumed, Denied> {
+        let directory = self.directory.last();
+        let opened = self
+            .authenticator
+            .resume(session, directory.as_deref())
+            .await;
+        if opened.is_ok() || self.way == SignInWay::Oidc {
+            return opened;
+        }
+        self.refresh().await;
+        let directory = self.directory.current().ok();
+        self.authenticator
+            .resume(session, directory.as_deref())
+            .await
+    }
+
+    /// The user may just have been created or changed on another gateway.
+    async fn refresh(&self) {
+        let _ = timeout(ADMISSION_REFRESH_TIMEOUT, self.directory.refresh()).await;
     }
 
     /// Tells a client that is refused how to sign in.

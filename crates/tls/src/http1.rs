@@ -1,5 +1,6 @@
 //! An HTTP/1.1 server on a listener, with a graceful stop.
 
+mod keep_alive;
 mod unread;
 
 use std::net::SocketAddr;
@@ -11,22 +12,25 @@ use axum::http::Extensions;
 use hyper::body::Incoming;
 use hyper::server::conn::http1::Builder;
 use hyper::service::service_fn;
-use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::rt::TokioIo;
 use tokio::sync::watch;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::timeout;
 use tower_service::Service;
 use tracing::{debug, error, warn};
 
+use self::keep_alive::KeepAlive;
 use self::unread::WholeBody;
 use crate::listener::{Accepted, Listener, RequestFilter};
 
 /// Time limits of connections.
 #[derive(Clone, Copy)]
 struct Timeouts {
-    /// For the head of a request, and for a connection without a request: the same as in Zeebe's
-    /// server, to which clients are used.
+    /// For the head of a request, from its first byte: the same as in Zeebe's server.
     head: Duration,
+    /// For a connection without a request. It exceeds that of load balancers (Google's has 600 s),
+    /// which otherwise send requests on connections that are being closed.
+    idle: Duration,
     /// For open requests after the server is told to stop. Otherwise a client could delay the end
     /// of the server, and the rest of a broker's shutdown, for ever.
     end: Duration,
@@ -34,6 +38,7 @@ struct Timeouts {
 
 const TIMEOUT: Timeouts = Timeouts {
     head: Duration::from_secs(20),
+    idle: Duration::from_secs(620),
     end: Duration::from_secs(5),
 };
 
@@ -137,8 +142,8 @@ async fn converse(
         }
     });
     let serving = Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(timeouts.head)
+        .timer(KeepAlive::of(&connection, timeouts.head))
+        .header_read_timeout(timeouts.idle)
         .serve_connection(TokioIo::new(connection), answer);
     tokio::pin!(serving);
     let stopped = async {

@@ -39,6 +39,7 @@ pub use handshake::{ALERT, CLIENT_HELLO, explain, no_tls, part};
 pub use handshake_slots::{HANDSHAKE_TURN, HandshakeSlot, HandshakeSlots};
 pub use http1::serve_http1;
 pub use identity::{Acceptor, ClientIdentity, Connector, Identity, Protocol, TlsError};
+pub use ipnet::IpNet;
 pub use listener::{Accepted, HANDSHAKE_WITHIN, Listener, RequestFilter};
 pub use new_connections::NewConnections;
 pub use repoll::repolling;

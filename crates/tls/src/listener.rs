@@ -1,14 +1,16 @@
 //! Accepts connections.
 
 use std::io::{self, IoSlice};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
-use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::task::{Context, Poll, ready};
 use std::time::{Duration, Instant};
 
 use axum::http::request::Parts;
 use axum::response::Response;
+use ipnet::IpNet;
 use skep_rate::Rate;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -78,6 +80,7 @@ pub struct Listener {
     places: Arc<Semaphore>,
     /// Whether a warning was logged that the maximum is reached.
     told: bool,
+    proxies: Arc<OnceLock<Vec<IpNet>>>,
     pub(crate) filter: Option<Arc<dyn RequestFilter>>,
 }
 
@@ -90,7 +93,9 @@ struct Begun {
 /// An accepted connection, which counts towards the maximum until it is dropped.
 pub struct Accepted {
     begun: Begun,
-    _place: OwnedSemaphorePermit,
+    pub(crate) place: OwnedSemaphorePermit,
+    /// Set whenever bytes are read.
+    pub(crate) has_received: Arc<AtomicBool>,
 }
 
 impl Drop for Listener {
@@ -122,13 +127,21 @@ impl Listener {
         // Only a few connections are ready in advance, since nothing watches them until they are
         // accepted.
         let (ready, begun) = mpsc::channel(1);
-        let accepting = tokio::spawn(accept_all(limits, listener, spoken, ready));
+        let proxies = Arc::default();
+        let accepting = tokio::spawn(accept_all(
+            limits,
+            listener,
+            spoken,
+            Arc::clone(&proxies),
+            ready,
+        ));
         Ok(Listener {
             address,
             begun,
             accepting,
             places: Arc::new(Semaphore::new(connections_max)),
             told: false,
+            proxies,
             filter: None,
         })
     }
@@ -136,6 +149,12 @@ impl Listener {
     /// Has [`serve_http1`](crate::serve_http1) pass every request through a filter.
     pub fn filtered(mut self, filter: Arc<dyn RequestFilter>) -> Listener {
         self.filter = Some(filter);
+        self
+    }
+
+    /// Exempts reverse proxies from the limit of new connections per address.
+    pub fn behind(self, proxies: &[IpNet]) -> Listener {
+        self.proxies.get_or_init(|| proxies.to_vec());
         self
     }
 
@@ -149,7 +168,8 @@ impl Listener {
         };
         let accepted = Accepted {
             begun,
-            _place: place,
+            place,
+            has_received: Arc::default(),
         };
         (accepted, from)
     }
@@ -170,11 +190,14 @@ impl Listener {
     }
 }
 
-async fn accept_one(listener: &Sockets, rate: &NewConnections) -> (TcpStream, SocketAddr) {
+async fn accept_one(
+    listener: &Sockets,
+    admits: impl Fn(IpAddr) -> bool,
+) -> (TcpStream, SocketAddr) {
     loop {
         match listener.accept().await {
             // Dropped: the connection is closed before it has cost anything.
-            Ok((_, from)) if !rate.allows(from.ip(), Instant::now()) => {}
+            Ok((_, from)) if !admits(from.ip()) => {}
             Ok((stream, from)) => {
                 // Failures are harmless: they cost some latency, or the detection of a lost client.
                 let _ = stream.set_nodelay(true);
@@ -215,13 +238,21 @@ async fn accept_all(
     limits: Limits,
     listener: Sockets,
     (protocol, tls): (Protocol, Option<Acceptor>),
+    proxies: Arc<OnceLock<Vec<IpNet>>>,
     ready: mpsc::Sender<(Begun, SocketAddr)>,
 ) {
     let rate = NewConnections::new(CONNECTIONS);
+    let admits = |from| {
+        rate.allows_behind(
+            proxies.get().map_or(&[], Vec::as_slice),
+            from,
+            Instant::now(),
+        )
+    };
     let mut slots = HandshakeSlots::new(limits.handshakes_max, limits.turn);
     let mut handshakes = JoinSet::new();
     loop {
-        let (stream, from) = accept_one(&listener, &rate).await;
+        let (stream, from) = accept_one(&listener, admits).await;
         let slot = slots.take().await;
         while handshakes.try_join_next().is_some() {}
         let (tls, ready) = (tls.clone(), ready.clone());
@@ -256,10 +287,11 @@ impl AsyncRead for Accepted {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if self.begun.preface.give(buffer) {
-            return Poll::Ready(Ok(()));
+        if !self.begun.preface.give(buffer) {
+            ready!(Pin::new(&mut self.begun.connection).poll_read(context, buffer))?;
         }
-        Pin::new(&mut self.begun.connection).poll_read(context, buffer)
+        self.has_received.store(true, Ordering::Relaxed);
+        Poll::Ready(Ok(()))
     }
 }
 

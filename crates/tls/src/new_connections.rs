@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
+use ipnet::IpNet;
 use skep_rate::{PerAddress, Rate};
 use tracing::warn;
 
@@ -33,10 +34,15 @@ impl NewConnections {
         if !allowed && !self.told.swap(true, Ordering::Relaxed) {
             warn!(
                 %from,
-                "an address opens connections too fast; those above the limit are closed at once"
+                "an address opens connections too fast; those above the limit are closed at once. If it is a reverse proxy, add it to server.trustedProxies"
             );
         }
         allowed
+    }
+
+    /// The same, with an exemption for proxies, each of which stands for many clients.
+    pub(crate) fn allows_behind(&self, proxies: &[IpNet], from: IpAddr, now: Instant) -> bool {
+        proxies.iter().any(|net| net.contains(&from.to_canonical())) || self.allows(from, now)
     }
 }
 
@@ -54,6 +60,10 @@ mod tests {
         let (one, other) = (address("10.0.0.1"), address("10.0.0.2"));
         assert!(rate.allows(one, now) && rate.allows(one, now));
         assert!(!rate.allows(one, now));
+        for (proxies, is_exempt) in [("10.0.0.0/8", true), ("10.0.0.2/32", false)] {
+            let proxies = [proxies.parse().expect("a network")];
+            assert_eq!(rate.allows_behind(&proxies, one, now), is_exempt);
+        }
         assert!(rate.allows(other, now));
         assert!(rate.allows(one, now + Duration::from_secs(1)));
         for here in ["127.0.0.1", "::1", "::ffff:127.0.0.1"].map(address) {

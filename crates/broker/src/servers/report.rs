@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use skep_config::{Access, AuthenticationConfig, ManagementConfig, TlsConfig};
+use skep_config::{Access, AuthenticationConfig, GatewayListenConfig, ManagementConfig, TlsConfig};
 use tracing::{info, warn};
 
 /// Logs a port with its protection.
@@ -20,9 +20,28 @@ pub fn port(
     let authentication = match authentication {
         None => "none",
         Some(AuthenticationConfig::Basic(_)) => "basic",
-        Some(AuthenticationConfig::Oidc { .. }) => "oidc",
+        Some(AuthenticationConfig::Oidc(_)) => "oidc",
     };
     info!(%address, %tls, %authentication, "listening: {name}");
+}
+
+/// Logs what is checked of authenticated clients, and warns if a token alone gives full access.
+pub fn access(gateway: &GatewayListenConfig) {
+    let (Some(method), checks) = (&gateway.authentication, gateway.security.checks) else {
+        return;
+    };
+    info!(
+        authorizations = checks.authorizations,
+        tenants = checks.tenants,
+        "access checks"
+    );
+    if matches!(method, AuthenticationConfig::Oidc(oidc) if oidc.required_claims.is_empty())
+        && !checks.authorizations
+    {
+        warn!(
+            "every account that can get a token for the audience has full access: set camunda.security.authorizations.enabled=true, or camunda.security.authentication.oidc.requiredClaims"
+        );
+    }
 }
 
 /// Logs a port of the management API, and warns if it is open to more than local operators.

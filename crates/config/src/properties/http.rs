@@ -1,4 +1,4 @@
-//! The keys of the HTTP ports, and Camunda's keys for authentication.
+//! The keys of the HTTP ports.
 
 use super::{Property, also, key, list, secret};
 
@@ -100,6 +100,11 @@ pub(super) const PROPERTIES: &[Property] = &[
         "",
         "Host names that the REST API and the management API accept besides localhost and IP addresses, such as skep.example.com or *.example.com; * for all. If not given, only loopback listeners without TLS check the Host header.",
     )),
+    list(key(
+        "server.trustedProxies",
+        "",
+        "Addresses or networks of reverse proxies, such as 10.1.0.0/16, for the gRPC, REST and management APIs. Failed logins are counted by their X-Forwarded-For header, and their new connections are not rate-limited.",
+    )),
     key(
         "server.ssl.enabled",
         "true",
@@ -134,24 +139,5 @@ pub(super) const PROPERTIES: &[Property] = &[
         "camunda.rest.console.enabled",
         "true",
         "Whether the port of the REST API serves the web console, too. docs/guides/console.md explains it.",
-    ),
-    key(
-        "camunda.security.authentication.method",
-        "",
-        "How clients of brokers and standalone gateways authenticate: basic, oidc or none. docs/guides/security.md lists the supported keys below camunda.security.",
-    ),
-    key(
-        "camunda.security.authentication.unprotectedApi",
-        "",
-        "true serves clients without credentials whatever the method; false requires them.",
-    ),
-    key(
-        "camunda.security.authorizations.enabled",
-        "",
-        "Only false is supported: every authenticated client has full access. Settings for roles are then ignored instead of refused.",
-    ),
-    secret(
-        "camunda.security.initialization.users",
-        "Users of the method basic: a list such as [{username: demo, password: secret}].",
     ),
 ];

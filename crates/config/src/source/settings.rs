@@ -186,10 +186,19 @@ fn fields(key: &str, value: &str) -> Vec<(String, String)> {
     let mut fields = Vec::new();
     for (index, object) in objects.iter().enumerate() {
         for (field, value) in object.iter().filter(|(_, value)| !value.is_null()) {
-            let text = value
-                .as_str()
-                .map_or_else(|| value.to_string(), str::to_owned);
-            fields.push((format!("{key}[{index}].{}", relaxed(field)), text));
+            let name = format!("{key}[{index}].{}", relaxed(field));
+            let text = |value: &Value| {
+                value
+                    .as_str()
+                    .map_or_else(|| value.to_string(), str::to_owned)
+            };
+            match value.as_array() {
+                Some(items) => {
+                    let items = items.iter().enumerate();
+                    fields.extend(items.map(|(at, item)| (format!("{name}[{at}]"), text(item))));
+                }
+                None => fields.push((name, text(value))),
+            }
         }
     }
     fields

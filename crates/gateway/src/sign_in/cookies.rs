@@ -53,7 +53,12 @@ impl Cookie {
     }
 
     /// A cookie, or none in its place.
-    fn header(&self, is_secure: bool, place: usize, value: Option<&str>) -> Option<HeaderValue> {
+    pub fn header(
+        &self,
+        is_secure: bool,
+        place: usize,
+        value: Option<&str>,
+    ) -> Option<HeaderValue> {
         let name = self.name(is_secure, place);
         let seconds = value.map_or(0, |_| self.time.as_secs());
         let value = value.unwrap_or_default();

@@ -118,8 +118,9 @@ async fn requests_with_invalid_credentials_get_401_and_then_429() {
         assert!(!answer.contains("other"), "{answer}");
     }
     // Two attempts have failed by now, each on its own connection.
+    let mut guesses = (0..).map(|round| header(&format!("demo:{round}")));
     for _ in 2..10 {
-        let answer = asked("/v2/topology", Some(header("demo:other"))).await;
+        let answer = asked("/v2/topology", guesses.next()).await;
         assert!(answer.starts_with("HTTP/1.1 401"), "{answer}");
     }
     let answer = asked("/v2/topology", None).await;
@@ -128,7 +129,7 @@ async fn requests_with_invalid_credentials_get_401_and_then_429() {
     let mut refused = String::new();
     while !refused.starts_with("HTTP/1.1 429") {
         assert!(Instant::now() < end, "{refused}");
-        refused = asked("/v2/topology", Some(header("demo:other"))).await;
+        refused = asked("/v2/topology", guesses.next()).await;
     }
     assert!(!refused.contains("www-authenticate"), "{refused}");
 }
@@ -163,9 +164,11 @@ async fn rate_limit_of_failed_logins_spares_authenticated_clients() {
     let mut stranger = GatewayClient::connect(address).await.unwrap();
     // The clock keeps running, and each second allows one more attempt.
     let end = Instant::now() + TIMEOUT;
-    loop {
+    for round in 0.. {
         assert!(Instant::now() < end);
-        let status = asked(&mut stranger, "demo:other").await.unwrap_err();
+        let status = asked(&mut stranger, &format!("demo:{round}"))
+            .await
+            .unwrap_err();
         if status.code() == Code::ResourceExhausted {
             break;
         }

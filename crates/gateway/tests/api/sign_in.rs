@@ -167,10 +167,10 @@ async fn other_sites_cannot_change_anything_with_a_session() {
 async fn wrong_passwords_count_as_for_the_api() {
     let rest = gateway(with_users(&[("demo", "se:cret")])).await;
     let mut browser = Browser::default();
-    let wrong = r#"{"username": "demo", "password": "guess"}"#;
     let mut statuses = Vec::new();
-    for _ in 0..20 {
-        let page = browser.call(&rest, "POST", "/sign-in", wrong).await;
+    for round in 0..20 {
+        let wrong = format!(r#"{{"username": "demo", "password": "guess{round}"}}"#);
+        let page = browser.call(&rest, "POST", "/sign-in", &wrong).await;
         assert!(!page.1.contains("guess"), "{}", page.1);
         let challenge = page.header("www-authenticate").unwrap_or_default();
         assert!(
@@ -255,13 +255,14 @@ async fn at_provider(provider: &Provider, secret: Option<&str>) -> Arc<Authentic
     let options = OidcOptions {
         issuer: provider.issuer.clone(),
         audience: "zeebe-api".to_owned(),
-        keys: None,
         client: Some(ClientOptions {
             id: "console".to_owned(),
             secret: secret.map(str::to_owned),
             scope: "openid profile".to_owned(),
             redirect: "http://x/sign-in/back".to_owned(),
+            ..ClientOptions::default()
         }),
+        ..OidcOptions::default()
     };
     Arc::new(Authenticator::oidc(options).await.unwrap())
 }
@@ -381,9 +382,29 @@ async fn a_renewed_token_is_kept_though_its_request_is_gone() {
     tokio::select! {
         biased;
         () = renewed => {}
-        _ = authenticator.resume(session) => panic!("it has to wait for the provider"),
+        _ = authenticator.resume(session, None) => panic!("it has to wait for the provider"),
     }
-    let resumed = authenticator.resume(session).await.unwrap();
+    let resumed = authenticator.resume(session, None).await.unwrap();
     assert!(resumed.session.is_some(), "the new token is lost");
     assert_eq!(provider.renewed(), 1);
+}
+
+#[tokio::test]
+async fn session_with_a_large_token_works_on_every_gateway() {
+    let provider = Provider::start(Some("honey")).await;
+    provider.issue_large_tokens();
+    let one = with_provider(&provider, Some("honey")).await;
+    let two = with_provider(&provider, Some("honey")).await;
+    let mut browser = Browser::default();
+    let back = sign_in(&mut browser, &one, &provider).await;
+    assert!(back.0.len() < 4096, "{}", back.0);
+    for rest in [&one, &two, &one, &two] {
+        let me = browser.call(rest, "GET", "/v2/authentication/me", "").await;
+        assert_eq!(me.status(), "200", "{}", me.1);
+    }
+    assert_eq!(
+        provider.renewed(),
+        1,
+        "the second gateway gets a token once"
+    );
 }

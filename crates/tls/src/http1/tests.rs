@@ -39,6 +39,7 @@ async fn heard(mut stream: TcpStream) -> String {
 async fn unfinished_requests_end_at_the_shutdown_deadline() {
     let timeouts = Timeouts {
         head: LONG,
+        idle: LONG,
         end: Duration::from_millis(10),
     };
     let (listener, address) = listening().await;
@@ -61,6 +62,7 @@ async fn unfinished_requests_end_at_the_shutdown_deadline() {
 async fn request_under_way_at_shutdown_is_still_answered() {
     let timeouts = Timeouts {
         head: LONG,
+        idle: LONG,
         end: LONG,
     };
     let (listener, address) = listening().await;
@@ -87,6 +89,7 @@ async fn request_under_way_at_shutdown_is_still_answered() {
 async fn incomplete_and_idle_http_connections_time_out() {
     let timeouts = Timeouts {
         head: Duration::from_millis(50),
+        idle: Duration::from_millis(100),
         end: LONG,
     };
     let (listener, address) = listening().await;
@@ -104,6 +107,7 @@ async fn incomplete_and_idle_http_connections_time_out() {
 async fn connection_goes_on_after_a_body_that_nobody_reads() {
     let timeouts = Timeouts {
         head: LONG,
+        idle: LONG,
         end: LONG,
     };
     let (listener, address) = listening().await;
@@ -119,5 +123,34 @@ async fn connection_goes_on_after_a_body_that_nobody_reads() {
     let answers = heard(asked).await;
     assert!(answers.starts_with("HTTP/1.1 404"), "{answers}");
     assert!(answers.ends_with("there"), "{answers}");
+    serving.abort();
+}
+
+#[tokio::test]
+async fn idle_connection_stays_until_the_listener_is_full() {
+    let timeouts = Timeouts {
+        head: Duration::from_millis(50),
+        idle: LONG,
+        end: LONG,
+    };
+    let (listener, address) = listening().await;
+    let router = Router::new().route("/", get(async || "there"));
+    let never = std::future::pending();
+    let serving = tokio::spawn(serve(timeouts, listener, router, |_| (), never));
+    let request = "GET / HTTP/1.1\r\nhost: a\r\n\r\n";
+    let last = "GET / HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n";
+    let mut idle = dialled(address, request).await;
+    for _ in 0..2 {
+        let half = dialled(address, "GET / HTTP/1.1\r\n").await;
+        assert!(!heard(half).await.contains("there"));
+    }
+    idle.write_all(last.as_bytes()).await.expect("it is open");
+    assert_eq!(heard(idle).await.matches("there").count(), 2);
+
+    let mut crowd = Vec::new();
+    for _ in 0..10 {
+        crowd.push(dialled(address, request).await);
+    }
+    assert!(heard(dialled(address, last).await).await.ends_with("there"));
     serving.abort();
 }

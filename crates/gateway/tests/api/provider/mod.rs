@@ -36,6 +36,7 @@ struct Seen {
     refresh: Vec<String>,
     renewed: usize,
     confuses_nonces: bool,
+    groups: Vec<String>,
     /// For how many seconds tokens are valid.
     valid: i64,
 }
@@ -101,6 +102,11 @@ impl Provider {
     /// Tokens have expired, but by less than clocks may differ.
     pub fn issue_expired_tokens(&self) {
         self.state.seen.lock().unwrap().valid = -10;
+    }
+
+    pub fn issue_large_tokens(&self) {
+        let group = |number| BASE64_STANDARD.encode(digest(&SHA256, &[number]));
+        self.state.seen.lock().unwrap().groups = (0..100).map(group).collect();
     }
 
     pub fn issue_valid_tokens(&self) {
@@ -217,7 +223,7 @@ impl State {
         let expiry = now.as_secs() as i64 + seen.valid;
         let claims = |audience: &str| {
             json!({"iss": self.issuer, "aud": audience, "sub": "7", "exp": expiry,
-                   "preferred_username": "maya", "nonce": nonce})
+                   "preferred_username": "maya", "nonce": nonce, "groups": seen.groups})
         };
         Some(json!({
             "access_token": self.sign(&claims("zeebe-api")),

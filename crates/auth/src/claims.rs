@@ -1,0 +1,171 @@
+//! From the claims of a verified token to its caller.
+
+use serde_json::Value;
+use skep_identity::{Principal, claim, claim_matches};
+use skep_protocol::ActorKind;
+
+use crate::limits::NAME_BYTES_MAX;
+
+/// Where the audit log looks for a name if no rights depend on it.
+const USUAL_NAMES: [&str; 4] = ["preferred_username", "client_id", "azp", "sub"];
+
+/// The claims that describe a caller, each by its name or as a JSONPath.
+#[derive(Debug, Clone, Default)]
+pub struct ClaimMapping {
+    /// `None` takes every caller for a client and requires no name, as the first release did.
+    pub names: Option<NameClaims>,
+    /// The list of its groups; `None` if the cluster manages them.
+    pub groups: Option<String>,
+    /// Claims with values, of which a token needs one unless there are none.
+    pub required: Vec<(String, String)>,
+}
+
+/// The claims that name a caller.
+#[derive(Debug, Clone)]
+pub struct NameClaims {
+    /// Names a user.
+    pub username: String,
+    /// Names a client.
+    pub client_id: Option<String>,
+    /// Whether a token with both is a user's.
+    pub prefers_username: bool,
+}
+
+impl ClaimMapping {
+    /// The caller, or for the log why there is none.
+    pub(crate) fn principal(&self, claims: Value) -> Result<Principal, String> {
+        let has = |(name, value): &(String, String)| claim_matches(&claims, name, value);
+        if !self.required.is_empty() && !self.required.iter().any(has) {
+            let all: Vec<_> = self
+                .required
+                .iter()
+                .map(|(name, value)| format!("{name}={value}"))
+                .collect();
+            return Err(format!(
+                "it has none of the required claims {}",
+                all.join(", ")
+            ));
+        }
+        let (kind, id) = match &self.names {
+            Some(names) => names.caller(&claims)?,
+            None => {
+                let name = USUAL_NAMES.iter().find_map(|name| claims[name].as_str());
+                (ActorKind::Client, name.unwrap_or_default())
+            }
+        };
+        let token_groups = self.groups.as_ref().map(|name| groups(&claims, name));
+        Ok(Principal {
+            kind,
+            id: id.to_owned(),
+            token_groups: token_groups.transpose()?,
+            claims,
+        })
+    }
+}
+
+impl NameClaims {
+    fn caller<'a>(&self, claims: &'a Value) -> Result<(ActorKind, &'a str), String> {
+        let mut order = Vec::from_iter(self.client_id.iter().map(|name| (ActorKind::Client, name)));
+        order.push((ActorKind::User, &self.username));
+        if self.prefers_username {
+            order.reverse();
+        }
+        for (kind, name) in &order {
+            match claim(claims, name) {
+                None | Some(Value::Null) => {}
+                Some(Value::String(id)) if (1..=NAME_BYTES_MAX).contains(&id.len()) => {
+                    return Ok((*kind, id));
+                }
+                Some(_) => {
+                    return Err(format!(
+                        "its claim {name} is not a string of 1 to {NAME_BYTES_MAX} bytes"
+                    ));
+                }
+            }
+        }
+        let wanted: Vec<_> = order.iter().map(|(_, name)| name).collect();
+        let present: Vec<_> = claims
+            .as_object()
+            .into_iter()
+            .flat_map(|all| all.keys())
+            .collect();
+        Err(format!(
+            "it has none of the claims {wanted:?}: set oidc.usernameClaim or oidc.clientIdClaim to one of {present:?}"
+        ))
+    }
+}
+
+/// Providers omit the claim for a caller without groups, and some unwrap a list of one.
+fn groups(claims: &Value, name: &str) -> Result<Vec<String>, String> {
+    let items = match claim(claims, name) {
+        None | Some(Value::Null) => &[],
+        Some(Value::Array(items)) => &items[..],
+        Some(one) => std::slice::from_ref(one),
+    };
+    let groups: Option<_> = items
+        .iter()
+        .map(|item| item.as_str().map(str::to_owned))
+        .collect();
+    groups.ok_or_else(|| format!("its claim {name} is not a list of strings"))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn token_names_a_client_unless_the_user_is_preferred() {
+        let (user, client) = (
+            Some((ActorKind::User, "ada")),
+            Some((ActorKind::Client, "app")),
+        );
+        for (claims, expected) in [
+            (json!({"a": {"name": "ada"}, "azp": "app"}), [client, user]),
+            (json!({"a": {"name": "ada"}}), [user, user]),
+            (json!({"azp": "app"}), [client, client]),
+            // A user with an unusable name must not get the rights of the console's client.
+            (json!({"a": {"name": ""}, "azp": "app"}), [client, None]),
+            (json!({"azp": ["app"]}), [None, None]),
+            (json!({"sub": "7"}), [None, None]),
+        ] {
+            let found = [false, true].map(|prefers_username| {
+                let (username, client_id) = ("$.a.name".to_owned(), Some("azp".to_owned()));
+                NameClaims {
+                    username,
+                    client_id,
+                    prefers_username,
+                }
+                .caller(&claims)
+                .ok()
+            });
+            assert_eq!(found, expected, "{claims}");
+        }
+    }
+
+    #[test]
+    fn required_claims_admit_and_groups_come_from_the_token() {
+        let mapping = ClaimMapping {
+            names: None,
+            groups: Some("teams".to_owned()),
+            required: [("roles", "user"), ("azp", "app")]
+                .map(|(a, b)| (a.into(), b.into()))
+                .into(),
+        };
+        for (claims, groups) in [
+            (
+                json!({"roles": ["x", "user"], "teams": ["a", "b"]}),
+                Some("a b"),
+            ),
+            (json!({"azp": "app", "teams": "a"}), Some("a")),
+            (json!({"azp": "app"}), Some("")),
+            (json!({"azp": "app", "teams": [1]}), None),
+            (json!({"roles": ["users"], "azp": "user"}), None),
+        ] {
+            let found = mapping.principal(claims.clone()).ok();
+            let found = found.map(|it| it.token_groups.unwrap().join(" "));
+            assert_eq!(found.as_deref(), groups, "{claims}");
+        }
+    }
+}

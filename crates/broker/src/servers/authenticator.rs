@@ -1,0 +1,58 @@
+//! Builds an authenticator from its settings.
+
+use std::sync::Arc;
+
+use skep_auth::{
+    AuthError, Authenticator, ClaimMapping, ClientOptions, KeySource, NameClaims, OidcOptions, User,
+};
+use skep_config::{AuthenticationConfig, OidcConfig, UserConfig};
+use skep_tls::IpNet;
+
+/// Authenticates the clients of the gateway, or operators.
+pub async fn authenticator(
+    config: Option<&AuthenticationConfig>,
+    proxies: &[IpNet],
+) -> Result<Option<Arc<Authenticator>>, AuthError> {
+    let authenticator = match config {
+        None => return Ok(None),
+        Some(AuthenticationConfig::Basic(users)) => {
+            let user = |user: &UserConfig| User {
+                name: user.name.clone(),
+                password: user.password.reveal().to_owned(),
+            };
+            Authenticator::basic(&users.iter().map(user).collect::<Vec<_>>())
+        }
+        Some(AuthenticationConfig::Oidc(oidc)) => {
+            Authenticator::oidc(options(oidc.clone())).await?
+        }
+    };
+    Ok(Some(Arc::new(authenticator.behind(proxies))))
+}
+
+fn options(config: OidcConfig) -> OidcOptions {
+    OidcOptions {
+        issuer: config.issuer,
+        audience: config.audience,
+        keys: config.keys.map(|keys| match keys.contains("://") {
+            true => KeySource::Address(keys),
+            false => KeySource::File(keys.into()),
+        }),
+        client: config.client.map(|client| ClientOptions {
+            id: client.id,
+            secret: client.secret.map(|secret| secret.reveal().to_owned()),
+            scope: client.scope,
+            redirect: client.redirect,
+            parameters: client.parameters,
+            endpoints: client.endpoints,
+        }),
+        claims: ClaimMapping {
+            names: config.username_claim.map(|username| NameClaims {
+                username,
+                client_id: config.client_id_claim,
+                prefers_username: config.prefers_username,
+            }),
+            groups: config.groups_claim,
+            required: config.required_claims,
+        },
+    }
+}
