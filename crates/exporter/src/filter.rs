@@ -28,10 +28,11 @@ const RECORD_TYPES: [RecordType; 3] = [
 ];
 
 impl Default for Filter {
-    /// Selects everything but documents: readers of Zeebe's records do not know that value type.
+    /// Selects everything but DOCUMENT and IDENTITY, which readers of Zeebe's records do not know.
     fn default() -> Filter {
         let mut value_types = [true; 256];
         value_types[usize::from(ValueType::Document.code())] = false;
+        value_types[usize::from(ValueType::Identity.code())] = false;
         Filter {
             record_types: [true; 3],
             value_types,

@@ -345,6 +345,39 @@ intents! {
         Find = 8 "FIND" command, Found = 9 "FOUND" event, Fetch = 10 "FETCH" command, Fetched = 11 "FETCHED" event,
         Delete = 12 "DELETE" command, Deleted = 13 "DELETED" event, Expire = 14 "EXPIRE" command, Expired = 15 "EXPIRED" event,
     }
+    /// A user with a password.
+    User = 41, "USER", UserIntent {
+        Created = 0 "CREATED" event, Updated = 1 "UPDATED" event, Deleted = 2 "DELETED" event,
+    }
+    /// Permissions of an owner on a resource.
+    Authorization = 43, "AUTHORIZATION", AuthorizationIntent {
+        Created = 0 "CREATED" event, Updated = 1 "UPDATED" event, Deleted = 2 "DELETED" event,
+    }
+    /// A tenant.
+    Tenant = 45, "TENANT", TenantIntent {
+        Created = 0 "CREATED" event, Updated = 1 "UPDATED" event, Deleted = 2 "DELETED" event,
+        EntityAdded = 3 "ENTITY_ADDED" event, EntityRemoved = 4 "ENTITY_REMOVED" event,
+    }
+    /// A role.
+    Role = 46, "ROLE", RoleIntent {
+        Created = 0 "CREATED" event, Updated = 1 "UPDATED" event, Deleted = 2 "DELETED" event,
+        EntityAdded = 3 "ENTITY_ADDED" event, EntityRemoved = 4 "ENTITY_REMOVED" event,
+    }
+    /// A group.
+    Group = 47, "GROUP", GroupIntent {
+        Created = 0 "CREATED" event, Updated = 1 "UPDATED" event, Deleted = 2 "DELETED" event,
+        EntityAdded = 3 "ENTITY_ADDED" event, EntityRemoved = 4 "ENTITY_REMOVED" event,
+    }
+    /// A rule that matches tokens by a claim.
+    MappingRule = 48, "MAPPING_RULE", MappingRuleIntent {
+        Created = 0 "CREATED" event, Updated = 1 "UPDATED" event, Deleted = 2 "DELETED" event,
+    }
+    /// The commands that lead to events of the six types above. Zeebe has no such value type.
+    Identity = 252, "IDENTITY", IdentityIntent {
+        Create = 0 "CREATE" command, Update = 1 "UPDATE" command, Delete = 2 "DELETE" command, SetUp = 3 "SET_UP" command,
+        Initialize = 4 "INITIALIZE" command, Replace = 5 "REPLACE" command, Apply = 6 "APPLY" command,
+        Fetch = 7 "FETCH" command, Changed = 8 "CHANGED" event,
+    }
     /// The deletion of all data, in test mode. Zeebe has no such value type.
     Purge = 253, "PURGE", PurgeIntent {
         Purge = 0 "PURGE" command, Purging = 1 "PURGING" event, Mark = 2 "MARK" command, Continue = 3 "CONTINUE" command,

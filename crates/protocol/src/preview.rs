@@ -6,7 +6,7 @@
 //! **Absent on purpose**: values of variables and correlation keys. An operator may have hidden
 //! them from everybody who looks at process instances.
 
-use crate::values::{BpmnElementType, DecisionEvaluation, IncidentErrorType};
+use crate::values::{BpmnElementType, DecisionEvaluation, Identity, IncidentErrorType};
 
 /// What a command would do to process instances of its partition.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -44,6 +44,9 @@ pub struct Preview {
     /// Gateways with waiting tokens: the answer to ACTIVATE_ELEMENT with a process instance's key.
     #[prost(message, repeated, tag = "15")]
     pub waiting_joins: Vec<WaitingJoin>,
+    /// The answer to [`Identity::into_query`].
+    #[prost(message, optional, boxed, tag = "20")]
+    pub identity: Option<Box<Identity>>,
 }
 
 /// The progress of the channel to another partition.

@@ -3,7 +3,9 @@
 
 use crate::repository::{Repository, Source};
 
-const PURE: &[&str] = &["engine", "bpmn", "feel", "dmn", "state", "protocol", "xml"];
+const PURE: &[&str] = &[
+    "engine", "bpmn", "feel", "dmn", "state", "protocol", "xml", "identity",
+];
 
 const BANNED: &[&str] = &[
     "std::fs",

@@ -16,6 +16,7 @@ mod document;
 mod event;
 mod form;
 mod global_listener;
+mod identity;
 mod incident;
 mod job;
 mod message;
@@ -39,6 +40,7 @@ pub use document::*;
 pub use event::*;
 pub use form::*;
 pub use global_listener::*;
+pub use identity::*;
 pub use incident::*;
 pub use job::*;
 pub use message::*;
@@ -54,14 +56,17 @@ use prost::Message as _;
 use crate::{DecodeError, ValueType};
 
 macro_rules! record_values {
+    // The value types after the semicolon share one message, so they have no `From`.
+    ($( $variant:ident($value:ty) ),+; $( $sharing:ident ),+: $shared:ty) => {
+        $( impl From<$value> for RecordValue {
+            fn from(value: $value) -> RecordValue { RecordValue::$variant(value) }
+        } )+
+        record_values! { $( $variant($value), )+ $( $sharing($shared) ),+ }
+    };
     ($( $variant:ident($value:ty) ),+ $(,)?) => {
         /// The value of a record or command, by value type.
         #[derive(Debug, Clone, PartialEq)]
         pub enum RecordValue { $( #[doc = concat!("Of value type ", stringify!($variant), ".")] $variant($value) ),+ }
-
-        $( impl From<$value> for RecordValue {
-            fn from(value: $value) -> RecordValue { RecordValue::$variant(value) }
-        } )+
 
         impl RecordValue {
             /// The value type.
@@ -121,5 +126,6 @@ record_values! {
     BufferedCommand(BufferedCommand), Document(StoredDocument), Purge(Purge),
     ClusterVariable(ClusterVariable), Expression(Expression), SecretReference(SecretReference),
     AsyncRequest(AsyncRequest), GlobalListener(GlobalListener), GlobalListenerBatch(GlobalListenerBatch),
-    AgentInstance(AgentInstance), AgentHistory(AgentHistory),
+    AgentInstance(AgentInstance), AgentHistory(AgentHistory), Identity(Identity);
+    User, Group, Role, Tenant, MappingRule, Authorization: Box<IdentityEntry>
 }

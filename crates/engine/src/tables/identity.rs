@@ -1,0 +1,106 @@
+//! The directory: its version, its entries by path, and its latest changes by version. All
+//! partitions have the same.
+
+use prost::Message;
+use skep_identity::Directory;
+use skep_identity::limits::{DELTAS_KEPT, PAGE_BYTES};
+use skep_protocol::values::{Identity, IdentityDelta, IdentityHead};
+use skep_state::{Read, StateError, TableKey, Txn, Visit};
+
+use super::{decode, delete, prefix, put, read, scan, scan_range};
+
+fn by_path(path: &str) -> TableKey {
+    TableKey::new(prefix::IDENTITY_ENTRIES).text(path)
+}
+
+fn by_version(version: u64) -> TableKey {
+    TableKey::new(prefix::IDENTITY_DELTAS).u64(version % DELTAS_KEPT)
+}
+
+/// The current version.
+pub fn head(state: &dyn Read) -> Result<IdentityHead, StateError> {
+    Ok(read(state, &TableKey::new(prefix::IDENTITY_HEAD))?.unwrap_or_default())
+}
+
+/// The restore that last replaced the directory; empty if none has.
+pub fn restore_id(state: &dyn Read) -> Result<String, StateError> {
+    Ok(head(state)?.restore_id)
+}
+
+/// Reads the whole directory.
+pub fn load(state: &dyn Read) -> Result<Directory, StateError> {
+    let mut directory = Directory::new(head(state)?, Vec::new());
+    scan(
+        state,
+        &TableKey::new(prefix::IDENTITY_ENTRIES),
+        |key, value| {
+            directory.extend([decode(key, value)?]);
+            Ok(Visit::Next)
+        },
+    )?;
+    Ok(directory)
+}
+
+/// Answers a query with the changes since its version or, if those are not kept, with a page.
+pub(crate) fn fetch(state: &dyn Read, query: &Identity) -> Result<Identity, StateError> {
+    let mut answer = Identity {
+        head: head(state)?,
+        ..Identity::default()
+    };
+    let mut bytes = 0;
+    if query.after.is_none() {
+        let mut reached = query.head.clone();
+        while reached != answer.head
+            && bytes < PAGE_BYTES
+            && let Some(delta) =
+                read::<IdentityDelta>(state, &by_version(reached.version.saturating_add(1)))?
+            && delta.previous == reached.digest
+        {
+            bytes += delta.encoded_len();
+            reached.clone_from(&delta.head);
+            answer.deltas.push(delta);
+        }
+        if reached == answer.head || bytes > 0 {
+            answer.has_more = reached != answer.head;
+            return Ok(answer);
+        }
+    }
+    answer.after = Some(query.after().to_owned());
+    let from = by_path(query.after());
+    let end = TableKey::new(prefix::IDENTITY_ENTRIES).end();
+    scan_range(state, from.as_bytes(), &end, |key, value| {
+        if bytes >= PAGE_BYTES {
+            answer.has_more = true;
+            return Ok(Visit::Stop);
+        }
+        if key != from.as_bytes() {
+            bytes += value.len();
+            answer.entries.push(decode(key, value)?);
+        }
+        Ok(Visit::Next)
+    })?;
+    Ok(answer)
+}
+
+/// Stores a change in place of the oldest one.
+pub(crate) fn apply(txn: &mut dyn Txn, delta: &IdentityDelta) {
+    for path in &delta.deleted {
+        delete(txn, &by_path(path));
+    }
+    for entry in &delta.written {
+        put(txn, &by_path(&entry.path()), entry);
+    }
+    put(txn, &by_version(delta.head.version), delta);
+    put(txn, &TableKey::new(prefix::IDENTITY_HEAD), &delta.head);
+}
+
+/// Gives the directory that a purge leaves empty a version of its own.
+pub(crate) fn purged(txn: &mut dyn Txn) -> Result<(), StateError> {
+    let mut head = head(txn)?;
+    if head.version > 0 {
+        head.version += 1;
+        head.digest = 0;
+        put(txn, &TableKey::new(prefix::IDENTITY_HEAD), &head);
+    }
+    Ok(())
+}
