@@ -29,6 +29,7 @@ pub const VIEWS: &[&str] = &[
     "cluster",
     "decisions",
     "deploy",
+    "identity",
     "incidents",
     "instances",
     "operations",
