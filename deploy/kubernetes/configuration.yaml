@@ -18,6 +18,8 @@ data:
   ZEEBE_LOG_APPENDER: stackdriver
   # Client authentication, for brokers and gateways alike. The users belong in the Secret skep-clients: see docs/guides/deployment.md.
   # CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+  # The addresses of the ingress controller (docs/guides/sign-in.md).
+  # SERVER_TRUSTEDPROXIES: 10.1.0.0/24
   # Inter-node mTLS (docs/guides/security.md): mount a Secret with these three files at /tls in brokers and gateways. The certificate must name
   # skep-0.skep, skep-1.skep and skep-2.skep; *.skep is refused, since a wildcard needs at least two further labels.
   # ZEEBE_BROKER_NETWORK_SECURITY_ENABLED: "true"

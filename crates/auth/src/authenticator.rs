@@ -182,21 +182,6 @@ impl Authenticator {
         matches!((&self.kind, given), (Kind::Basic(users), Ok(given)) if users.is_configured(given.name()))
     }
 
-    /// The names of the configured users.
-    pub fn configured_users(&self) -> Vec<String> {
-        let Kind::Basic(users) = &self.kind else {
-            return Vec::new();
-        };
-        let mut names: Vec<String> = users.configured_names().cloned().collect();
-        names.sort();
-        names
-    }
-
-    /// Whether groups come from tokens instead of the cluster.
-    pub fn has_groups_claim(&self) -> bool {
-        matches!(&self.kind, Kind::Oidc(provider, _) if provider.mapping().groups.is_some())
-    }
-
     /// The `WWW-Authenticate` header of an answer with status 401 (RFC 9110, section 11.6.1).
     pub fn challenge(&self) -> &'static str {
         match &self.kind {

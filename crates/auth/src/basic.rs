@@ -105,10 +105,6 @@ impl Users {
         }
     }
 
-    pub fn configured_names(&self) -> impl Iterator<Item = &String> {
-        self.configured.keys()
-    }
-
     pub fn is_configured(&self, name: &str) -> bool {
         self.configured.contains_key(name)
     }

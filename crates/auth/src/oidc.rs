@@ -152,10 +152,6 @@ impl Provider {
         self.issuers.first().map_or("", String::as_str)
     }
 
-    pub(crate) fn mapping(&self) -> &ClaimMapping {
-        &self.mapping
-    }
-
     /// The caller of the token with this digest, if it has been verified and is still valid.
     pub(crate) fn cached(&self, digest: &Hash) -> Option<Verified> {
         let (generation, verified) = self.verified.get(digest)?;

@@ -3,6 +3,7 @@
 
 mod management;
 mod overlooked;
+mod sign_in;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
