@@ -201,7 +201,11 @@ impl Place {
     fn await_answer(&self, broker: &mut Broker, number: usize, path: &str) -> Result<(), Failure> {
         let begun = Instant::now();
         let ready = || self.nodes[number].get(path);
-        while !ready().is_ok_and(|answer| answer.starts_with("HTTP/1.1 2")) {
+        // Earlier releases report readiness before they bind the gateway's port.
+        let gateway = (Ipv4Addr::LOCALHOST, self.nodes[number].gateway);
+        while !ready().is_ok_and(|answer| answer.starts_with("HTTP/1.1 2"))
+            || path == "/ready" && TcpStream::connect(gateway).is_err()
+        {
             if begun.elapsed() > READY_WITHIN {
                 return Err(Failure::Program("the broker does not get ready".to_owned()));
             }

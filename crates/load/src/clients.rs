@@ -7,14 +7,16 @@ use skep_gateway::proto;
 use skep_gateway::proto::gateway_client::GatewayClient;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
+use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, Endpoint};
 
+use crate::access::Credentials;
 use crate::content::{JOB_TYPE, process};
 use crate::failure::Failure;
 use crate::rest::{Job, Rest};
 
 /// A client; cheap to clone.
-pub type Gateway = GatewayClient<Channel>;
+pub type Gateway = GatewayClient<InterceptedService<Channel, Credentials>>;
 
 /// Connections that start instances, and as many for workers.
 const CONNECTIONS: usize = 2;
@@ -34,6 +36,7 @@ const DISTRIBUTION_INTERVAL: Duration = Duration::from_millis(10);
 #[derive(Clone)]
 pub struct Clients {
     gateways: Arc<Vec<Gateway>>,
+    tenant: &'static str,
     /// Starts instances and does their jobs, if that goes over REST.
     rest: Option<Arc<Rest>>,
 }
@@ -41,6 +44,11 @@ pub struct Clients {
 impl Clients {
     /// Connects to a gateway.
     pub async fn connect(address: &str) -> Result<Clients, Failure> {
+        Clients::connect_as(address, Credentials::default()).await
+    }
+
+    /// The same with credentials. Deployments, new instances and workers use their tenant.
+    pub async fn connect_as(address: &str, credentials: Credentials) -> Result<Clients, Failure> {
         let mut gateways = Vec::new();
         for _ in 0..CONNECTIONS {
             let endpoint = Endpoint::from_shared(address.to_owned())
@@ -49,10 +57,14 @@ impl Clients {
                 .connect()
                 .await
                 .map_err(|error| Failure::Program(format!("connect to {address}: {error}")))?;
-            gateways.push(GatewayClient::new(channel));
+            gateways.push(GatewayClient::with_interceptor(
+                channel,
+                credentials.clone(),
+            ));
         }
         Ok(Clients {
             gateways: Arc::new(gateways),
+            tenant: credentials.tenant,
             rest: None,
         })
     }
@@ -102,7 +114,7 @@ impl Clients {
     pub async fn deploy_resources(&self, resources: Vec<proto::Resource>) -> Result<(), Failure> {
         let request = proto::DeployResourceRequest {
             resources,
-            ..Default::default()
+            tenant_id: self.tenant.to_owned(),
         };
         let deployed = self.gateway(0).deploy_resource(request).await;
         deployed
@@ -146,6 +158,7 @@ impl Clients {
         let request = proto::CreateProcessInstanceRequest {
             bpmn_process_id: process.to_owned(),
             version: -1,
+            tenant_id: self.tenant.to_owned(),
             variables,
             ..Default::default()
         };
@@ -253,6 +266,7 @@ impl Workers {
             )),
             None => tokio::spawn(poll(
                 clients.gateway(turn as u64),
+                clients.tenant,
                 variables,
                 completed.clone(),
             )),
@@ -273,6 +287,7 @@ impl Drop for Workers {
 
 async fn poll(
     mut gateway: Gateway,
+    tenant: &str,
     variables: &[&str],
     completed: mpsc::UnboundedSender<Completed>,
 ) {
@@ -280,6 +295,7 @@ async fn poll(
         let request = proto::ActivateJobsRequest {
             r#type: JOB_TYPE.to_owned(),
             worker: "load".to_owned(),
+            tenant_ids: Vec::from_iter((!tenant.is_empty()).then(|| tenant.to_owned())),
             timeout: JOB_TIMEOUT.as_millis() as i64,
             max_jobs_to_activate: JOBS_PER_POLL,
             fetch_variable: variables.iter().map(|&name| name.into()).collect(),

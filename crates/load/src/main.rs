@@ -9,6 +9,7 @@
 //! **Absent on purpose**: any knowledge of the broker's internals. It is observed through `/proc`,
 //! its metrics and its files.
 
+mod access;
 mod backups;
 mod beside;
 mod bring_up;
@@ -158,6 +159,10 @@ struct ThroughputArguments {
     /// Another program to measure, in alternating runs; can be repeated
     #[arg(long, value_name = "FILE")]
     against: Vec<PathBuf>,
+    /// How clients of `--program` authenticate in alternating runs, separated by commas. Unless
+    /// access is open, they have 1,000 tenants and 10,000 authorizations
+    #[arg(long, default_value = "open", value_delimiter = ',', conflicts_with_all = ["api", "waiting"])]
+    access: Vec<access::Access>,
     /// Instances per second of each open loop, separated by commas
     #[arg(long, default_value = "200,1000", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=100_000))]
     rate: Vec<u32>,

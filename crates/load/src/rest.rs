@@ -5,7 +5,7 @@
 
 use http_body_util::{BodyExt, Full};
 use hyper::body::Bytes;
-use hyper::{Request, StatusCode, header};
+use hyper::{Method, Request, StatusCode, header};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
@@ -24,6 +24,7 @@ pub struct Rest {
     address: String,
     client: Client<HttpConnector, Full<Bytes>>,
     calls: Semaphore,
+    authorization: Option<String>,
 }
 
 /// A job for a worker.
@@ -67,7 +68,14 @@ impl Rest {
             address,
             client: Client::builder(TokioExecutor::new()).build(connector),
             calls: Semaphore::new(CALLS_MAX),
+            authorization: None,
         }
+    }
+
+    /// Sends this `authorization` header with every request.
+    pub fn authorized(mut self, header: String) -> Rest {
+        self.authorization = Some(header);
+        self
     }
 
     /// Starts an instance of the latest version; `variables` is a JSON object or empty.
@@ -96,7 +104,9 @@ impl Rest {
             "type": kind, "worker": "load", "timeout": timeout, "maxJobsToActivate": count, "requestTimeout": wait,
             "fetchVariable": variables,
         });
-        let answer = self.send("/jobs/activation", body.to_string()).await?;
+        let answer = self
+            .send(Method::POST, "/jobs/activation", body.to_string())
+            .await?;
         jobs(&answer)
     }
 
@@ -106,14 +116,29 @@ impl Rest {
         self.call(&path, "{}".to_owned()).await.map(|_| ())
     }
 
-    async fn call(&self, path: &str, body: String) -> Result<Bytes, Status> {
-        let place = self.calls.acquire().await;
-        let _place = place.map_err(|_| Status::cancelled("the run has ended"))?;
-        self.send(path, body).await
+    /// Posts to a path below `/v2`.
+    pub async fn call(&self, path: &str, body: String) -> Result<Bytes, Status> {
+        self.in_turn(Method::POST, path, body).await
     }
 
-    async fn send(&self, path: &str, body: String) -> Result<Bytes, Status> {
-        let request = Request::post(format!("{}/v2{path}", self.address))
+    /// Sends a PUT without a body.
+    pub async fn put(&self, path: &str) -> Result<Bytes, Status> {
+        self.in_turn(Method::PUT, path, String::new()).await
+    }
+
+    async fn in_turn(&self, method: Method, path: &str, body: String) -> Result<Bytes, Status> {
+        let place = self.calls.acquire().await;
+        let _place = place.map_err(|_| Status::cancelled("the run has ended"))?;
+        self.send(method, path, body).await
+    }
+
+    async fn send(&self, method: Method, path: &str, body: String) -> Result<Bytes, Status> {
+        let mut request = Request::builder().method(method);
+        if let Some(value) = &self.authorization {
+            request = request.header(header::AUTHORIZATION, value);
+        }
+        let request = request
+            .uri(format!("{}/v2{path}", self.address))
             .header(header::CONTENT_TYPE, "application/json")
             .body(Full::from(body))
             .map_err(|error| Status::invalid_argument(error.to_string()))?;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
+use crate::access::{Access, Credentials, Protected};
 use crate::broker::{Broker, Place};
 use crate::chart::{self, Point, Series};
 use crate::clients::Clients;
@@ -18,10 +19,25 @@ use crate::traffic::{Load, Traffic};
 use crate::window::{LATENCIES, RATE, Window};
 use crate::{Api, BrokerArguments, ThroughputArguments};
 
+/// A program, and how its clients authenticate.
+type Program<'a> = (&'a Path, Access);
+
+fn name((path, access): Program<'_>) -> String {
+    let suffix = match access {
+        Access::Open => "",
+        Access::Passwords => " with passwords",
+        Access::Tokens => " with tokens",
+    };
+    format!("{}{suffix}", path.display())
+}
+
 impl ThroughputArguments {
-    fn programs(&self) -> impl Iterator<Item = &Path> {
-        let all = std::iter::once(&self.broker.program).chain(&self.against);
-        all.map(AsRef::as_ref)
+    fn programs(&self) -> impl Iterator<Item = Program<'_>> {
+        let own = self
+            .access
+            .iter()
+            .map(|&access| (&*self.broker.program, access));
+        own.chain(self.against.iter().map(|path| (&**path, Access::Open)))
     }
 
     /// Saturation comes last: it leaves a backlog of indexing and write-back, which the next load
@@ -31,10 +47,10 @@ impl ThroughputArguments {
         rates.chain(self.in_flight.iter().copied().map(Load::InFlight))
     }
 
-    fn row(&self, program: &Path, load: Load) -> String {
-        match self.against.is_empty() {
+    fn row(&self, program: Program<'_>, load: Load) -> String {
+        match self.programs().count() == 1 {
             true => load.to_string(),
-            false => format!("{}, {load}", program.display()),
+            false => format!("{}, {load}", name(program)),
         }
     }
 }
@@ -65,7 +81,7 @@ pub async fn measure(arguments: &ThroughputArguments) -> Result<Table, Failure> 
 /// Starts new brokers, and deploys the process.
 async fn start(
     arguments: &ThroughputArguments,
-    program: &Path,
+    (program, access): Program<'_>,
 ) -> Result<(Place, Broker, Clients), Failure> {
     let mut place = Place::new(&BrokerArguments {
         program: program.to_owned(),
@@ -75,8 +91,13 @@ async fn start(
         Api::Grpc => None,
         Api::Rest => Some(place.serve_rest()?),
     };
+    let protected = Protected::configure(access, &mut place)?;
     let (broker, _) = place.start()?;
-    let clients = Clients::connect(&place.gateway()).await?;
+    let credentials = match protected {
+        Some(protected) => protected.populate().await?,
+        None => Credentials::default(),
+    };
+    let clients = Clients::connect_as(&place.gateway(), credentials).await?;
     let partitions = arguments.broker.partitions;
     clients
         .deploy_chain(TASK, arguments.tasks, partitions)
@@ -102,7 +123,7 @@ fn series(arguments: &ThroughputArguments, table: &Table) -> Vec<Series> {
             latencies: LATENCIES.map(|column| table.spread(&row, column)),
         }));
         points.sort_by(|one, other| one.rate.total_cmp(&other.rate));
-        let name = program.display().to_string();
+        let name = name(program);
         Series { name, points }
     });
     series.collect()
