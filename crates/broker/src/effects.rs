@@ -12,7 +12,7 @@ use skep_partition::{
     Activity, Bookkeeping, Effects, Event, FrozenBackup, Happened, LocalPosition, Refusal, Role,
 };
 use skep_protocol::{
-    CheckpointId, Envelope, Epoch, FeatureLevel, PartitionId, RequestId, Response,
+    CheckpointId, Envelope, Epoch, FeatureLevel, PartitionId, RequestId, Response, Tenant,
 };
 use skep_state::{FlushTicket, StateError};
 use skep_store::{Compact, WriteBack};
@@ -52,8 +52,8 @@ impl Effects for NodeEffects {
         self.router.send(target, envelope);
     }
 
-    fn jobs_available(&mut self, job_type: &str) {
-        self.router.announce_jobs(self.partition, job_type);
+    fn jobs_available(&mut self, job_type: &str, tenant: &Tenant) {
+        self.router.announce_jobs(self.partition, job_type, tenant);
     }
 
     fn admits_waiters(&self) -> bool {

@@ -13,9 +13,7 @@ use skep_gateway::{BrokerError, Withdrawal};
 use skep_partition::{JobWaiters, Parking, Refusal};
 use skep_protocol::node_message::{JobWait, JobsFound, NodeAnswer};
 use skep_protocol::values::JobBatch;
-use skep_protocol::{
-    Command, JobBatchIntent, Key, NodeId, PartitionId, RecordValue, RequestId, ResponseResult,
-};
+use skep_protocol::{NodeId, PartitionId, RecordValue, RequestId, ResponseResult};
 
 use crate::job_delivery::if_responsive;
 use crate::local_partitions::{LocalPartitions, of_failure};
@@ -131,7 +129,7 @@ impl LocalPartitions {
                 Parking::Refused => return Err(unavailable("the activation cannot wait here")),
                 Parking::Ask(partition) => {
                     asked += 1;
-                    let command = Command::new(Key::NONE, JobBatchIntent::Activate, wanted.clone());
+                    let command = wait.scope.activate(wanted.clone());
                     (
                         Instant::now(),
                         Box::pin(self.execute(partition, command)).await?,
@@ -160,7 +158,7 @@ impl LocalPartitions {
             // Jobs that are newer than those which ended a wait are left to the next poll.
             let is_full = batch.truncated || batch.jobs.len() as i32 >= wanted.max_jobs_to_activate;
             let more = match is_full || parking != Parking::Parked {
-                true => waiters.undrained(wanted, &mut self.led()),
+                true => waiters.undrained(wanted, &wait.scope, &mut self.led()),
                 false => Vec::new(),
             };
             let took = begun.elapsed();

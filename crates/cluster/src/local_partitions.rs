@@ -21,9 +21,11 @@ use tracing::info;
 
 use crate::backups::steps;
 use crate::drain::gate::Gate;
+use crate::identity_gate::IdentityGate;
 use crate::partition::{Partition, Partitions};
 use crate::remote_waits::RemoteWaits;
 use crate::requests::Requests;
+use crate::rights_cache::RightsCache;
 
 /// Timeout for another replica to take over the leadership.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -44,7 +46,10 @@ pub struct LocalPartitions {
     pub journals: Journals,
     /// Activations that wait for jobs of any of the partitions.
     pub job_waiters: Arc<JobWaiters>,
+    /// Set before a broker accepts requests.
+    pub identity_gate: OnceLock<IdentityGate>,
     pub(crate) remote_waits: RemoteWaits,
+    pub(crate) rights: RightsCache,
     pub(crate) waits_sent: Semaphore,
     pub(crate) gate: Gate,
     leaves: AtomicBool,
@@ -60,7 +65,9 @@ impl LocalPartitions {
             journals: Journals::default(),
             job_waiters: Arc::default(),
             remote_waits: RemoteWaits::default(),
+            rights: RightsCache::default(),
             waits_sent: Semaphore::new(WAITS_SENT_MAX),
+            identity_gate: OnceLock::new(),
             gate: Gate::default(),
             leaves: AtomicBool::new(false),
         }
@@ -87,6 +94,13 @@ impl LocalPartitions {
         if is_early || !self.gate.accepts(partition) {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         }
+        let identity_gate = self
+            .identity_gate
+            .get()
+            .filter(|_| IdentityGate::concerns(&command));
+        if let Some(gate) = identity_gate {
+            Box::pin(gate.admit_change(target)).await?;
+        }
         let mut waiting = self.requests.begin(partition);
         let submitted = target.inbox.submit(command, Some(waiting.id));
         target.counters.submitted(submitted.as_ref().copied());
@@ -94,6 +108,9 @@ impl LocalPartitions {
         let answer = (&mut waiting.answer)
             .await
             .map_err(|_| unanswered(partition))?;
+        if identity_gate.is_some_and(|gate| (gate.has_promised)()) {
+            return Err(unanswered(partition));
+        }
         self.acknowledge(partition, answer)
     }
 
@@ -120,6 +137,7 @@ impl LocalPartitions {
         let Some(target) = self.partitions.get(partition) else {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         };
+        let identity_gate = command.identity_query().and(self.identity_gate.get());
         let (sender, answer) = oneshot::channel();
         let submitted = target.inbox.submit_dry_run(DryRun {
             command,
@@ -127,10 +145,12 @@ impl LocalPartitions {
             answer: Box::new(|answer| drop(sender.send(answer))),
         });
         submitted.map_err(|refusal| refused(partition, &refusal))?;
-        match answer.await {
-            Ok(answer) => answer.map_err(|refusal| refused(partition, &refusal)),
-            Err(_) => Err(unanswered(partition)),
+        let answer = answer.await.map_err(|_| unanswered(partition))?;
+        let answer = answer.map_err(|refusal| refused(partition, &refusal))?;
+        if let Some(gate) = identity_gate {
+            gate.admit_answer(answer.as_ref().ok())?;
         }
+        Ok(answer)
     }
 
     /// Transfers the leadership of all partitions to other replicas, before a planned stop.

@@ -15,7 +15,7 @@ use skep_partition::Event;
 use skep_protocol::node_message::{
     self, ManagementRequest, NodeAnswer, NodeMessage, NodeRequest, NodeStatus,
 };
-use skep_protocol::{Envelope, Index, NodeId, PartitionId};
+use skep_protocol::{Envelope, Index, NodeId, PartitionId, Tenant};
 use skep_raft::{FetchedContent, Offer, PeerError, RaftPeers};
 use skep_transport::{Channel, GATEWAY_MIN, Handler, Identity, RequestError, SendError, Transport};
 use tokio::sync::{Notify, watch};
@@ -28,6 +28,7 @@ use crate::drain::{participant, wire};
 use crate::local_partitions::LocalPartitions;
 use crate::partition::Partition;
 use crate::peer_identity::PeerIdentities;
+use crate::rights_cache::UNKNOWN_RIGHTS;
 use crate::roll_call::Standing;
 use crate::topology::ClusterView;
 use crate::{peer_identity, roll_call};
@@ -217,7 +218,7 @@ impl Peers {
 
     /// Tells all nodes that jobs are available; a node that misses this also polls from time to
     /// time.
-    pub fn announce(&self, partition: PartitionId, job_type: &str) {
+    pub fn announce(&self, partition: PartitionId, job_type: &str, tenant: &Tenant) {
         if self.transport.get().is_none() {
             return;
         }
@@ -225,6 +226,7 @@ impl Peers {
         let message = NodeMessage::JobsAvailable {
             partition,
             job_type,
+            tenant: tenant.clone(),
         };
         self.tell_all(&message);
     }
@@ -436,9 +438,11 @@ impl NodeHandler {
             NodeMessage::JobsAvailable {
                 partition,
                 job_type,
+                tenant,
             } => self.view.announce(JobsAvailable {
                 partition,
                 job_type: Some(job_type),
+                tenant,
             }),
         }
     }
@@ -623,8 +627,9 @@ impl Handler for NodeHandler {
             // A probe.
             return async { Ok(Bytes::new()) }.boxed();
         }
-        let request = match NodeRequest::decode(&payload) {
-            Ok(request) => request,
+        let request = match self.local.rights.decode(&payload) {
+            Ok(Some(request)) => request,
+            Ok(None) => return async { Ok(UNKNOWN_RIGHTS.clone()) }.boxed(),
             Err(error) => return async move { Err(error.to_string()) }.boxed(),
         };
         if let NodeRequest::Manage(request) = request {

@@ -4,17 +4,19 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures::future::BoxFuture;
 use skep_gateway::{
     BrokerError, BrokerInfo, Brokers, JobWaits, JobsAvailable, Queries, QueryError, Topology,
     Withdrawal, feature_gate,
 };
 use skep_partition::Event;
+use skep_protocol::access::Rights;
 use skep_protocol::node_message::{self, JobWait, JobsFound, NodeAnswer, NodeRefusal, NodeRequest};
 use skep_protocol::preview::Preview;
 use skep_protocol::{
     Command, Envelope, FeatureLevel, JobBatchIntent, Key, NodeId, PartitionId, Rejection,
-    ResponseResult,
+    ResponseResult, Tenant,
 };
 use skep_query::{Answer, Question};
 use skep_transport::RequestError;
@@ -23,6 +25,7 @@ use tokio::sync::broadcast;
 use crate::local_partitions::LocalPartitions;
 use crate::metrics::request_stats::RequestStats;
 use crate::peers::Peers;
+use crate::rights_cache::UNKNOWN_RIGHTS;
 use crate::topology::ClusterView;
 
 /// Timeout for a command's answer. The client's own deadline ends the wait earlier; no client waits
@@ -86,12 +89,13 @@ impl Router {
     }
 
     /// Notifies all gateways that a partition of this node has jobs.
-    pub fn announce_jobs(&self, partition: PartitionId, job_type: &str) {
+    pub fn announce_jobs(&self, partition: PartitionId, job_type: &str, tenant: &Tenant) {
         self.view.announce(JobsAvailable {
             partition,
             job_type: Some(job_type.to_owned()),
+            tenant: tenant.clone(),
         });
-        self.nodes.announce(partition, job_type);
+        self.nodes.announce(partition, job_type, tenant);
     }
 
     async fn execute(
@@ -104,7 +108,10 @@ impl Router {
             return self.local.execute(partition, command.clone()).await;
         };
         let request = node_message::encode_execute(partition, command);
-        match self.ask_node(node, request, TIMEOUT).await? {
+        let answer = self
+            .ask_with(node, request, command.rights.as_ref(), TIMEOUT)
+            .await;
+        match read(node, &answer.map_err(unanswered)?)? {
             NodeAnswer::Event(event) => Ok(Ok(event)),
             NodeAnswer::Rejection(rejection) => Ok(Err(rejection)),
             other => Err(unanswered_question(partition, other)),
@@ -121,7 +128,9 @@ impl Router {
             return self.local.dry_run(partition, command.clone()).await;
         };
         let request = node_message::encode_dry_run(partition, command);
-        let answer = self.nodes.ask(node, request.into(), TIMEOUT).await;
+        let answer = self
+            .ask_with(node, request, command.rights.as_ref(), TIMEOUT)
+            .await;
         let answer = answer.map_err(|error| match error {
             RequestError::Refused { .. } => BrokerError::ResourceExhausted {
                 message: format!(
@@ -141,29 +150,47 @@ impl Router {
         &self,
         node: NodeId,
         wait: JobWait,
-        withdrawal: Withdrawal,
+        mut withdrawal: Withdrawal,
     ) -> Result<JobsFound, BrokerError> {
         let Ok(_permit) = self.local.waits_sent.try_acquire() else {
             let message = "too many activations wait at other nodes".to_owned();
             return Err(BrokerError::ResourceExhausted { message });
         };
         let id = self.local.requests.unique_id();
-        let request = NodeRequest::AwaitJobs(id, wait).encode();
-        let mut asking = std::pin::pin!(self.ask_node(node, request, TIMEOUT));
-        let answer = tokio::select! {
-            // The request is sent before its withdrawal.
-            biased;
-            answer = &mut asking => answer,
-            _ = withdrawal => {
-                self.nodes.withdraw_wait(node, id);
-                let answer = tokio::time::timeout(WITHDRAWAL_TIMEOUT, asking).await;
-                answer.unwrap_or(Err(BrokerError::Timeout))
+        let request = NodeRequest::AwaitJobs(id, wait);
+        let (mut is_repeated, mut is_withdrawn) = (false, false);
+        let message = loop {
+            let bytes = match request.rights() {
+                Some(rights) => self
+                    .local
+                    .rights
+                    .attach(&request.encode(), rights, is_repeated),
+                None => request.encode(),
+            };
+            let mut asking = std::pin::pin!(self.ask_node(node, bytes, TIMEOUT));
+            let answer = tokio::select! {
+                // The request is sent before its withdrawal.
+                biased;
+                answer = &mut asking => answer,
+                _ = &mut withdrawal => {
+                    is_withdrawn = true;
+                    self.nodes.withdraw_wait(node, id);
+                    let answer = tokio::time::timeout(WITHDRAWAL_TIMEOUT, asking).await;
+                    answer.unwrap_or(Err(BrokerError::Timeout))
+                }
+            };
+            match answer? {
+                NodeAnswer::Jobs(found) => return Ok(found),
+                // A repetition would arrive after its withdrawal.
+                NodeAnswer::Refusal(NodeRefusal::UnknownRights, _) if is_withdrawn => {
+                    return Ok(JobsFound::default());
+                }
+                NodeAnswer::Refusal(NodeRefusal::UnknownRights, _) if !is_repeated => {
+                    is_repeated = true
+                }
+                NodeAnswer::Refusal(_, reason) => break reason,
+                _ => break format!("the answer of node {node} does not match the request"),
             }
-        };
-        let message = match answer? {
-            NodeAnswer::Jobs(found) => return Ok(found),
-            NodeAnswer::Refusal(_, reason) => reason,
-            _ => format!("the answer of node {node} does not match the request"),
         };
         Err(BrokerError::Unavailable { message })
     }
@@ -176,10 +203,33 @@ impl Router {
     ) -> Result<NodeAnswer, BrokerError> {
         match self.elsewhere(partition)? {
             Some(node) => {
-                let request = request.encode();
-                self.ask_node(node, request, ASK_TIMEOUT).await
+                let answer = self
+                    .ask_with(node, request.encode(), request.rights(), ASK_TIMEOUT)
+                    .await;
+                read(node, &answer.map_err(unanswered)?)
             }
             None => Ok(self.local.answer(request).await),
+        }
+    }
+
+    /// Sends a request with its caller's rights, and repeats it if the node has not cached them.
+    async fn ask_with(
+        &self,
+        node: NodeId,
+        request: Vec<u8>,
+        rights: Option<&Arc<Rights>>,
+        time_limit: Duration,
+    ) -> Result<Bytes, RequestError> {
+        let Some(rights) = rights else {
+            return self.nodes.ask(node, request.into(), time_limit).await;
+        };
+        let ask = |is_repeated| {
+            let checked = self.local.rights.attach(&request, rights, is_repeated);
+            self.nodes.ask(node, checked.into(), time_limit)
+        };
+        match ask(false).await? {
+            answer if answer == *UNKNOWN_RIGHTS => ask(true).await,
+            answer => Ok(answer),
         }
     }
 
@@ -219,12 +269,13 @@ fn refused(partition: PartitionId, refusal: NodeRefusal, message: String) -> Bro
         NodeRefusal::NotLeader => BrokerError::PartitionLeaderMismatch { partition },
         NodeRefusal::Exhausted => BrokerError::ResourceExhausted { message },
         NodeRefusal::Lost => BrokerError::ConnectionLost { message },
-        NodeRefusal::Failed | NodeRefusal::NoIndex | NodeRefusal::Question => {
-            BrokerError::Internal {
-                code: "INTERNAL_ERROR".to_owned(),
-                message,
-            }
-        }
+        NodeRefusal::Failed
+        | NodeRefusal::NoIndex
+        | NodeRefusal::Question
+        | NodeRefusal::UnknownRights => BrokerError::Internal {
+            code: "INTERNAL_ERROR".to_owned(),
+            message,
+        },
     }
 }
 

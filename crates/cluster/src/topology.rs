@@ -226,6 +226,7 @@ impl ClusterView {
                 self.announce(JobsAvailable {
                     partition,
                     job_type: None,
+                    tenant: Default::default(),
                 });
             }
         }

@@ -45,7 +45,7 @@ pub use context::{Context, EngineConfig, Rules};
 pub use due::Due;
 pub use engine::{BeforeEnd, Engine, Failed, Failure, Input, Tried, before_ends};
 pub use inventory::Inventory;
-pub use outcome::{Outcome, Send};
+pub use outcome::{JobGroup, Outcome, Send};
 pub use skep_bpmn::timer::TimeZone;
 pub use subject::{Subject, Watch};
 

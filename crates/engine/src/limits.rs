@@ -237,3 +237,10 @@ pub(crate) const RECORDS_KEPT_MAX: usize = 128;
 /// Subscriptions that are checked before the broadcast of a caller without a wildcard grant is
 /// accepted: a few milliseconds. Later ones are checked when the signal reaches them.
 pub const SIGNAL_CHECKS_MAX: usize = 10_000;
+
+/// Forbidden jobs that one activation moves to the queues of their processes. This bounds its time;
+/// the next activation continues.
+pub const JOBS_SKIPPED_AT_ONCE_MAX: usize = 1_000;
+
+/// Forbidden processes that the answer to an activation names. Each costs two reads.
+pub const SKIPPED_PROCESSES_MAX: usize = 8;

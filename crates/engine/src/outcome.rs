@@ -1,6 +1,6 @@
 //! The results of an evaluation besides the writes in the transaction.
 
-use skep_protocol::{CheckpointId, Command, PartitionId, Position, Record, Response};
+use skep_protocol::{CheckpointId, Command, Name, PartitionId, Position, Record, Response, Tenant};
 
 /// Records, answers and messages of an evaluated command.
 #[derive(Debug, Default, Clone, PartialEq)]
@@ -17,9 +17,8 @@ pub struct Outcome {
     /// Partitions from which a command was accepted, with the number of the last one; to be
     /// acknowledged once the batch is applied.
     pub acknowledgements: Vec<(PartitionId, u64)>,
-    /// Job types for which jobs have become available, each once. There may have been available
-    /// jobs before.
-    pub jobs_available: Vec<String>,
+    /// The jobs that have become available, each group once. It may have had available jobs before.
+    pub jobs_available: Vec<JobGroup>,
     /// Positions of the follow-up commands that did not fit. Each has to be evaluated as an input
     /// of its own, in this order.
     pub continuations: Vec<Position>,
@@ -40,4 +39,15 @@ pub struct Send {
     pub number: u64,
     /// The command.
     pub command: Command,
+}
+
+/// The jobs of one type and process.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct JobGroup {
+    /// Their type.
+    pub job_type: Name,
+    /// Their tenant.
+    pub tenant: Tenant,
+    /// The id of their process.
+    pub process_id: Name,
 }

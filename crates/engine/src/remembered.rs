@@ -13,7 +13,7 @@ use skep_state::TableKey;
 
 use crate::json::Document;
 use crate::parsed_variables::ParsedVariables;
-use crate::tables::jobs::Place;
+use crate::tables::jobs::{Place, ProcessFronts};
 
 /// Maximum number of entries of each kind, a few megabytes. After that, the cache is cleared.
 const ENTRIES_MAX: usize = 10_000;
@@ -28,6 +28,8 @@ pub(crate) struct Remembered {
     fronts: FxHashMap<Vec<u8>, Key>,
     /// The same of queues that are not in the order of their keys.
     ranked_fronts: FxHashMap<Vec<u8>, Place>,
+    /// By job type.
+    process_fronts: FxHashMap<String, ProcessFronts>,
     /// By flow scope.
     waiting_tokens: FxHashMap<Key, u32>,
     /// Whether any process instance is suspended, if that is known.
@@ -137,6 +139,16 @@ impl Remembered {
         if let Some(front) = self.ranked_fronts.get_mut(queue.as_bytes()) {
             *front = place.min(*front);
         }
+    }
+
+    /// The process queues of a job type, if they are known.
+    pub fn process_fronts(&mut self, job_type: &str) -> Option<&mut ProcessFronts> {
+        self.process_fronts.get_mut(job_type)
+    }
+
+    /// Sets all process queues of a job type.
+    pub fn set_process_fronts(&mut self, job_type: &str, fronts: ProcessFronts) {
+        insert(&mut self.process_fronts, job_type.to_owned(), fronts);
     }
 
     /// Number of tokens that wait at the joining gateways of a scope, if it is known.

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use skep_protocol::node_message::{JobWait, JobsFound};
 use skep_protocol::preview::Preview;
-use skep_protocol::{Command, FeatureLevel, NodeId, PartitionId, Rejection, ResponseResult};
+use skep_protocol::{
+    Command, FeatureLevel, NodeId, PartitionId, Rejection, ResponseResult, Tenant,
+};
 use thiserror::Error;
 use tokio::sync::{broadcast, oneshot};
 
@@ -76,6 +78,8 @@ pub struct JobsAvailable {
     pub partition: PartitionId,
     /// The job type; `None` if there may be jobs of any type.
     pub job_type: Option<String>,
+    /// The tenant of the jobs; ignored without a job type.
+    pub tenant: Tenant,
 }
 
 /// Why a broker answered with neither an event nor a rejection. The gateway treats each variant

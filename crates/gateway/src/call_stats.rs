@@ -1,42 +1,23 @@
 //! Counts gRPC calls and REST requests and measures their duration, by method or route and status,
-//! without locks.
+//! without locks. Also counts the refusals of rate limits.
 
 use std::array::from_fn;
-use std::sync::OnceLock;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use axum::http::StatusCode;
 use skep_histogram::{Bounds, Histogram, Seen};
+use skep_protocol::Tenant;
 use tonic::Code;
 
+use crate::limits::RATE_LIMITED_TENANTS_MAX;
 use crate::rest::routes::table;
+use crate::rpc::CALLS;
+use crate::skipped_workers::SkippedWorkers;
 
-/// All methods; unknown ones are counted under the last name.
-const METHODS: [&str; 23] = [
-    "ActivateJobs",
-    "BroadcastSignal",
-    "CancelProcessInstance",
-    "CompleteJob",
-    "CreateProcessInstance",
-    "CreateProcessInstanceWithResult",
-    "DeleteResource",
-    "DeployProcess",
-    "DeployResource",
-    "EvaluateConditional",
-    "EvaluateDecision",
-    "FailJob",
-    "MigrateProcessInstance",
-    "ModifyProcessInstance",
-    "PublishMessage",
-    "ResolveIncident",
-    "SetVariables",
-    "StreamActivatedJobs",
-    "ThrowError",
-    "Topology",
-    "UpdateJobRetries",
-    "UpdateJobTimeout",
-    "unknown",
-];
+/// All methods, and one more for unknown ones.
+const METHODS: usize = CALLS.len() + 1;
 
 const CODES: [&str; 17] = [
     "OK",
@@ -71,9 +52,11 @@ const STATUSES: [u16; 19] = [
 /// The calls of one gateway.
 #[derive(Debug)]
 pub struct CallStats {
-    calls: [[Histogram; CODES.len()]; METHODS.len()],
+    calls: [[Histogram; CODES.len()]; METHODS],
     /// By route in the table, and one more for unknown paths. Most combinations never occur.
     requests: Vec<[OnceLock<Box<Histogram>>; STATUSES.len()]>,
+    rate_limited: Mutex<BTreeMap<Tenant, u64>>,
+    pub(crate) skipped: SkippedWorkers,
 }
 
 impl Default for CallStats {
@@ -81,6 +64,8 @@ impl Default for CallStats {
         CallStats {
             calls: from_fn(|_| from_fn(|_| Histogram::new(TOOK))),
             requests: (0..=table().len()).map(|_| Default::default()).collect(),
+            rate_limited: Mutex::default(),
+            skipped: SkippedWorkers::default(),
         }
     }
 }
@@ -120,9 +105,9 @@ impl CallStats {
     /// Starts measuring a call; `path` is its HTTP path.
     pub(crate) fn begin(path: &str) -> Begun {
         let name = path.rsplit('/').next().unwrap_or_default();
-        let method = METHODS.iter().position(|method| *method == name);
+        let method = CALLS.iter().position(|(method, _)| *method == name);
         Begun {
-            method: method.unwrap_or(METHODS.len() - 1),
+            method: method.unwrap_or(CALLS.len()),
             at: Instant::now(),
         }
     }
@@ -145,6 +130,28 @@ impl CallStats {
         histogram
             .get_or_init(|| Box::new(Histogram::new(TOOK)))
             .observe(took);
+    }
+
+    pub(crate) fn count_rate_limited(&self, tenant: &Tenant) {
+        let mut counts = self
+            .rate_limited
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        if counts.len() > RATE_LIMITED_TENANTS_MAX {
+            counts.clear();
+        }
+        *counts.entry(tenant.clone()).or_default() += 1;
+    }
+
+    /// The number of requests that each tenant's rate limit has refused.
+    pub fn rate_limited(&self) -> BTreeMap<Tenant, u64> {
+        let counts = self.rate_limited.lock();
+        counts.unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// The number of activations that have skipped jobs for lack of a permission.
+    pub fn skipping_activations(&self) -> u64 {
+        self.skipped.activations()
     }
 
     /// All counts of REST requests.
@@ -171,7 +178,7 @@ impl CallStats {
         let all = self
             .calls
             .iter()
-            .zip(METHODS)
+            .zip(CALLS.iter().map(|(method, _)| *method).chain(["unknown"]))
             .flat_map(|(of_method, method)| {
                 let of_method = of_method.iter().zip(CODES);
                 of_method.map(move |(histogram, status)| CallsSeen {

@@ -6,23 +6,23 @@
 //! - If a broker becomes uncovered while the line has polls, one of them is recalled and placed
 //!   again: at once if jobs are announced, otherwise within [`UNCOVERED_GRACE`].
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use skep_protocol::NodeId;
+use skep_protocol::{NodeId, Tenant};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{Notify, broadcast, oneshot};
 use tokio::time::sleep;
 
 use crate::brokers::{Brokers, JobsAvailable, Leader};
 use crate::limits::UNCOVERED_GRACE;
-use crate::long_polling::line;
+use crate::long_polling::{LineKey, lines_for};
 
 /// Where the polls of all lines wait.
 #[derive(Default)]
 pub struct Coverage {
-    lines: Mutex<HashMap<String, Line>>,
+    lines: Mutex<BTreeMap<LineKey, Line>>,
     /// Notified when a poll leaves a broker uncovered.
     uncovered: Notify,
 }
@@ -45,7 +45,7 @@ struct Placed {
 /// The brokers that a poll covers until this is dropped.
 pub struct Placement<'a> {
     coverage: &'a Coverage,
-    line: &'a str,
+    line: &'a LineKey,
     id: u64,
     pub nodes: Arc<[NodeId]>,
     /// Completes when the poll is needed at another broker.
@@ -79,7 +79,7 @@ impl Line {
 }
 
 impl Coverage {
-    fn lines(&self) -> MutexGuard<'_, HashMap<String, Line>> {
+    fn lines(&self) -> MutexGuard<'_, BTreeMap<LineKey, Line>> {
         // Every change leaves the map consistent.
         self.lines.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -88,7 +88,7 @@ impl Coverage {
     /// polls. Returns `None` if there is no leader, or not one job for each of these brokers.
     pub fn place<'a>(
         &'a self,
-        line: &'a str,
+        line: &'a LineKey,
         brokers: &dyn Brokers,
         jobs: usize,
     ) -> Option<Placement<'a>> {
@@ -108,7 +108,7 @@ impl Coverage {
         }
         let this = match lines.get_mut(line) {
             Some(this) => this,
-            None => lines.entry(line.to_owned()).or_default(),
+            None => lines.entry(line.clone()).or_default(),
         };
         for node in nodes.iter() {
             *this.counts.entry(*node).or_default() += 1;
@@ -130,7 +130,7 @@ impl Coverage {
     }
 
     /// Recalls up to `polls` polls from other brokers, because `node` has a backlog.
-    pub fn reinforce(&self, line: &str, node: NodeId, polls: u32) {
+    pub fn reinforce(&self, line: &LineKey, node: NodeId, polls: u32) {
         if let Some(line) = self.lines().get_mut(line) {
             (0..polls).for_each(|_| line.recall_for(node));
         }
@@ -155,9 +155,10 @@ impl Coverage {
                     Ok(JobsAvailable {
                         partition,
                         job_type: Some(job_type),
+                        tenant,
                     }) => {
                         if let Some(Leader::Known(node)) = brokers.topology().leader(partition) {
-                            self.cover(&job_type, node);
+                            self.cover(&job_type, &tenant, node);
                         }
                     }
                     Ok(_) | Err(RecvError::Lagged(_)) => self.cover_all(&*brokers),
@@ -168,11 +169,9 @@ impl Coverage {
         tokio::join!(after_grace, at_once);
     }
 
-    fn cover(&self, job_type: &str, node: NodeId) {
-        for with_lease in [false, true] {
-            if let Some(line) = self.lines().get_mut(&*line(job_type, with_lease)) {
-                line.cover(&[node]);
-            }
+    fn cover(&self, job_type: &str, tenant: &Tenant, node: NodeId) {
+        for line in lines_for(&mut self.lines(), job_type, tenant) {
+            line.cover(&[node]);
         }
     }
 

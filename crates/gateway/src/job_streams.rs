@@ -10,6 +10,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use skep_protocol::access::JobScope;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Notify, mpsc};
 use tonic::Status;
@@ -30,6 +31,10 @@ pub struct Registration {
     pub fetch_variables: Vec<String>,
     /// Whether each job gets a token, without which its worker can't complete it.
     pub with_lease: bool,
+    /// The jobs that its clients may get.
+    pub scope: JobScope,
+    /// The caller's id if jobs can be skipped, so that they are reported for the right one.
+    pub restricted: Option<String>,
 }
 
 /// An item of a client's stream.
@@ -133,6 +138,8 @@ mod tests {
             timeout: 1,
             fetch_variables: Vec::new(),
             with_lease: false,
+            scope: JobScope::default(),
+            restricted: None,
         }
     }
 

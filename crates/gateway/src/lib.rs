@@ -16,7 +16,7 @@
 //! **Absent on purpose**: engine, state, Raft, files but those of users and secrets, reading the configuration, the network to the
 //! brokers.
 
-mod actor;
+mod access;
 mod brokers;
 mod call_stats;
 mod commands;
@@ -27,7 +27,10 @@ mod documents;
 mod failure;
 mod grpc;
 mod health;
+mod identity;
+mod identity_recovery;
 mod incoming;
+mod job_scopes;
 mod job_streams;
 mod limits;
 mod long_polling;
@@ -42,8 +45,10 @@ mod rpc;
 mod secrets;
 mod server;
 mod sign_in;
+mod skipped_workers;
 mod stored_documents;
 
+pub use access::{Rule, TenantLimits};
 pub use brokers::{
     BrokerError, BrokerInfo, Brokers, Health, JobWaits, JobsAvailable, Leader, PartitionInfo, Role,
     Topology, Withdrawal,
@@ -55,11 +60,15 @@ pub use commands::feature_gate;
 pub use commands::global_listeners::configure as configure_global_listeners;
 pub use config::{GatewayConfig, LongPollingConfig};
 pub use documents::{DocumentError, document};
+pub use identity::DirectoryFeed;
+pub use identity_recovery::IdentityRecovery;
 pub use incoming::Client;
 pub use operations::Operations;
 pub use purge::{LastPurge, Purges};
 pub use queries::{Queries, QueryError};
-pub use rest::{RestorationClient, change_clock, rest_routes, serve_rest};
+pub use rest::routes::rest_rules;
+pub use rest::{PermissionCheck, RestorationClient, change_clock, rest_routes, serve_rest};
+pub use rpc::CALLS;
 pub use rpc::topology::GATEWAY_VERSION;
 pub use secrets::SecretStore;
 pub use server::serve;

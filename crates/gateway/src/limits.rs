@@ -2,6 +2,19 @@
 
 use std::time::Duration;
 
+/// How often a node asks for changes of users and authorizations.
+pub const DIRECTORY_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How long it trusts its copy without a confirmation. With [`CALLER_CHECK_INTERVAL`], this bounds
+/// the time that a revocation takes.
+pub const DIRECTORY_AGE_MAX: Duration = Duration::from_secs(4);
+
+/// How long it waits for partition 1 before it also asks the others, whose copies may be behind.
+pub const DIRECTORY_FALLBACK_DELAY: Duration = Duration::from_millis(250);
+
+/// Least time between two such reads. Each refused request asks for one.
+pub const DIRECTORY_READ_PAUSE: Duration = Duration::from_millis(10);
+
 /// Maximum nesting of a JSON document. The check is recursive, so this also limits its stack; it is
 /// the JSON library's own limit.
 pub const DOCUMENT_DEPTH_MAX: u32 = 127;
@@ -239,3 +252,33 @@ pub const BROKER_REPORT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Length of the id of an agent's history item, which is part of a key in the state.
 pub const AGENT_ITEM_ID_CHARACTERS_MAX: usize = 256;
+
+/// Callers whose rights are cached. Others cost one resolution for each request.
+pub const CACHED_CALLERS_MAX: usize = 10_000;
+/// Resource and tenant ids in all cached rights: about 70 MiB.
+pub const CACHED_IDS_MAX: usize = 1_000_000;
+/// How long an unknown or refused caller waits for a newer directory. Brokers that work answer
+/// within milliseconds.
+pub const ADMISSION_REFRESH_TIMEOUT: Duration = Duration::from_secs(1);
+/// How often an open stream or poll checks for an expired token or a stale directory.
+pub const CALLER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Tenants with a token bucket or a count of refusals. Beyond it all start anew, which forgets
+/// deleted tenants.
+pub const RATE_LIMITED_TENANTS_MAX: usize = 10_000;
+
+/// Tenant and process ids in the cached scopes of activations, at which the cache is cleared. They
+/// take tens of megabytes.
+pub const JOB_SCOPE_IDS_MAX: usize = 500_000;
+
+/// How long a poll that lacks permissions waits before it asks each partition for skipped jobs. A
+/// busy worker never waits that long.
+pub const SKIPPED_PROBE_DELAY: Duration = Duration::from_secs(1);
+
+/// Entries in the list of skipped workers. Clients choose the names, so the oldest one is evicted.
+pub const SKIPPED_WORKERS_MAX: usize = 1_000;
+
+/// Characters of a worker's name or job type in that list.
+pub const SKIPPED_NAME_CHARS_MAX: usize = 256;
+
+/// How long a skipped worker is listed: several times the usual pause between polls.
+pub const SKIPPED_WORKER_RETENTION: Duration = Duration::from_secs(300);

@@ -15,17 +15,19 @@
 //!   unless as many repeats as allowed are running already. One lock orders parking and news.
 //! - A woken request either makes its pass or passes its turn on to the next one.
 //!
-//! Requests with a lease wait in a line of their own, since they get jobs that others don't: one that
-//! finds nothing must not take the turn of one that would.
+//! Requests with a lease or another scope wait in a line of their own, since they get jobs that others
+//! don't: one that finds nothing must not take the turn of one that would.
 //!
 //! This is less eager than Zeebe on purpose. Zeebe lets every parked request try on each piece of
 //! news; with many workers, that floods the brokers with commands that find nothing.
 
-use std::borrow::Cow;
-use std::collections::{BTreeMap, HashMap};
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use skep_protocol::access::JobScope;
+use skep_protocol::{Name, Tenant};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{Notify, broadcast};
 use tokio::time::{Instant, MissedTickBehavior, interval};
@@ -33,12 +35,49 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use crate::brokers::JobsAvailable;
 use crate::config::LongPollingConfig;
 
-/// The line in which the requests for a job type wait.
-pub fn line(job_type: &str, with_lease: bool) -> Cow<'_, str> {
-    match with_lease {
-        true => Cow::Owned(format!("{job_type}\0lease")),
-        false => Cow::Borrowed(job_type),
+/// Identifies a line: the requests that can get the same jobs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LineKey {
+    pub job_type: Name,
+    pub with_lease: bool,
+    pub scope: JobScope,
+}
+
+impl LineKey {
+    /// The lowest key of a job type.
+    fn first(job_type: &str) -> LineKey {
+        LineKey {
+            job_type: job_type.into(),
+            with_lease: false,
+            scope: JobScope::default(),
+        }
     }
+}
+
+impl Ord for LineKey {
+    fn cmp(&self, other: &LineKey) -> Ordering {
+        let [this, other] =
+            [self, other].map(|key| (&key.job_type, key.with_lease, key.scope.id()));
+        this.cmp(&other)
+    }
+}
+
+impl PartialOrd for LineKey {
+    fn partial_cmp(&self, other: &LineKey) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+/// The lines that an announcement concerns.
+pub fn lines_for<'a, T>(
+    lines: &'a mut BTreeMap<LineKey, T>,
+    job_type: &'a str,
+    tenant: &'a Tenant,
+) -> impl Iterator<Item = &'a mut T> {
+    lines
+        .range_mut(LineKey::first(job_type)..)
+        .take_while(move |(key, _)| *key.job_type == *job_type)
+        .filter_map(move |(key, line)| key.scope.has_tenant(tenant).then_some(line))
 }
 
 /// The waiting requests of all job types.
@@ -51,7 +90,7 @@ pub struct LongPolling {
 #[derive(Debug, Default)]
 struct Inner {
     /// Types with at least one open request.
-    types: HashMap<String, Type>,
+    types: BTreeMap<LineKey, Type>,
     /// Where the first pass of the next new type starts among the partitions.
     start: u32,
     last_id: u64,
@@ -132,42 +171,42 @@ impl LongPolling {
 
     /// Registers a new request, which makes its first pass. The request has to end with
     /// [`LongPolling::leave`].
-    pub fn arrive(&self, job_type: &str) -> Pass {
+    pub fn arrive(&self, line: &LineKey) -> Pass {
         let inner = &mut *self.lock();
-        if !inner.types.contains_key(job_type) {
+        if !inner.types.contains_key(line) {
             inner.start = inner.start.wrapping_add(1);
             let new = Type::new(inner.start);
-            inner.types.insert(job_type.to_owned(), new);
+            inner.types.insert(line.clone(), new);
         }
-        let this = inner.types.get_mut(job_type).expect("it was just put in");
+        let this = inner.types.get_mut(line).expect("it was just put in");
         this.requests += 1;
         this.pass(false)
     }
 
     /// Removes a request.
-    pub fn leave(&self, job_type: &str) {
+    pub fn leave(&self, line: &LineKey) {
         let inner = &mut *self.lock();
-        let this = inner.of(job_type);
+        let this = inner.of(line);
         this.requests -= 1;
         if this.requests == 0 {
             assert!(this.parked.is_empty(), "only requests are parked");
-            inner.types.remove(job_type);
+            inner.types.remove(line);
         }
     }
 
     /// Ends the pass of a request that does not wait afterwards.
-    pub fn end(&self, job_type: &str, pass: Pass, found: Found) {
+    pub fn end(&self, line: &LineKey, pass: Pass, found: Found) {
         let min_empty = self.min_empty();
-        self.lock().of(job_type).end(&pass, found, min_empty);
+        self.lock().of(line).end(&pass, found, min_empty);
     }
 
     /// Ends a pass that found no jobs, and parks its request until there is news.
-    pub fn wait(&self, job_type: &str, pass: Pass) -> Next {
+    pub fn wait(&self, line: &LineKey, pass: Pass) -> Next {
         let min_empty = self.min_empty();
         let inner = &mut *self.lock();
         inner.last_id += 1;
         let id = inner.last_id;
-        let this = inner.of(job_type);
+        let this = inner.of(line);
         let missed_news = pass.news != this.news;
         this.end(&pass, Found::Nothing, min_empty);
         if missed_news && this.may_repeat(min_empty) {
@@ -181,22 +220,19 @@ impl LongPolling {
 
     /// Ends a request's wait, for any reason. Returns the pass for which the request was woken, if
     /// it was.
-    pub fn unpark(&self, job_type: &str, parked: Parked) -> Option<Pass> {
+    pub fn unpark(&self, line: &LineKey, parked: Parked) -> Option<Pass> {
         let inner = &mut *self.lock();
-        let this = inner.of(job_type);
+        let this = inner.of(line);
         let woken = this.parked.remove(&parked.id).is_none();
         woken.then(|| this.pass(true))
     }
 
     /// Notes that a broker has announced jobs of a type.
-    pub fn announce(&self, job_type: &str) {
+    pub fn announce(&self, job_type: &str, tenant: &Tenant) {
         let min_empty = self.min_empty();
-        let inner = &mut *self.lock();
-        for with_lease in [false, true] {
-            if let Some(this) = inner.types.get_mut(&*line(job_type, with_lease)) {
-                this.news();
-                this.wake(1, min_empty);
-            }
+        for this in lines_for(&mut self.lock().types, job_type, tenant) {
+            this.news();
+            this.wake(1, min_empty);
         }
     }
 
@@ -231,7 +267,7 @@ impl LongPolling {
         loop {
             tokio::select! {
                 announcement = announcements.recv(), if listening => match announcement {
-                    Ok(JobsAvailable { job_type: Some(one), .. }) => self.announce(&one),
+                    Ok(JobsAvailable { job_type: Some(one), tenant, .. }) => self.announce(&one, &tenant),
                     Ok(_) | Err(RecvError::Lagged(_)) => self.announce_all(),
                     // The brokers are gone; clients notice when their calls fail.
                     Err(RecvError::Closed) => listening = false,
@@ -248,9 +284,9 @@ impl LongPolling {
 }
 
 impl Inner {
-    fn of(&mut self, job_type: &str) -> &mut Type {
+    fn of(&mut self, line: &LineKey) -> &mut Type {
         self.types
-            .get_mut(job_type)
+            .get_mut(line)
             .expect("a type stays as long as it has requests")
     }
 }

@@ -153,8 +153,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 self.effects.send(target, envelope);
             }
         }
-        for job_type in &batch.jobs_available {
-            self.effects.jobs_available(job_type);
+        for (job_type, tenant) in &batch.jobs_available {
+            self.effects.jobs_available(job_type, tenant);
         }
         if batch.checkpoint != CheckpointId::NONE {
             self.begin_upload(batch.checkpoint);

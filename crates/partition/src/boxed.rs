@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use skep_protocol::{
-    CheckpointId, Envelope, Epoch, FeatureLevel, Index, PartitionId, RequestId, Response,
+    CheckpointId, Envelope, Epoch, FeatureLevel, Index, PartitionId, RequestId, Response, Tenant,
 };
 use skep_state::FlushTicket;
 
@@ -39,7 +39,7 @@ impl Effects for Box<dyn Effects> {
         respond(response: Response);
         refuse(request: RequestId, refusal: Refusal);
         send(target: PartitionId, envelope: Envelope);
-        jobs_available(job_type: &str);
+        jobs_available(job_type: &str, tenant: &Tenant);
         waiter_claimed(request: RequestId);
         flush(ticket: FlushTicket);
         back_up(backup: FrozenBackup);

@@ -1,6 +1,6 @@
 //! A replica's effects on the outside world. Called on the replica's thread; must not block.
 
-use skep_protocol::{Envelope, Epoch, FeatureLevel, PartitionId, RequestId, Response};
+use skep_protocol::{Envelope, Epoch, FeatureLevel, PartitionId, RequestId, Response, Tenant};
 use skep_state::FlushTicket;
 
 use crate::{Activity, Bookkeeping, FrozenBackup, LocalPosition};
@@ -46,7 +46,7 @@ pub trait Effects: Send {
     fn send(&mut self, target: PartitionId, envelope: Envelope);
 
     /// Jobs of this type have become available.
-    fn jobs_available(&mut self, job_type: &str);
+    fn jobs_available(&mut self, job_type: &str, tenant: &Tenant);
 
     /// Whether the node would accept an activation for this partition now. Waiters bypass the inbox.
     fn admits_waiters(&self) -> bool {

@@ -7,22 +7,15 @@
 
 use std::sync::Arc;
 
-use skep_engine::tables::prefix;
+use skep_engine::tables::jobs;
 use skep_engine::{Input, Outcome};
-use skep_protocol::{Command, JobBatchIntent, Key, RecordValue};
+use skep_protocol::access::JobScope;
+use skep_protocol::{Name, RecordValue, Tenant};
 use skep_state::Op;
 
-use crate::job_waiters::{Claim, Drained};
+use crate::job_waiters::{Claim, Drained, NewJobs, Offer};
 use crate::replica::Replica;
 use crate::{Consensus, Effects, JobWaiters, Refusal};
-
-/// A job type whose waiters the leader has to serve.
-#[derive(Debug)]
-pub(crate) struct Offer {
-    job_type: String,
-    drained: Drained,
-    is_announced: bool,
-}
 
 impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Lets the replica serve these waiters whenever it leads. Call it before the first event.
@@ -35,15 +28,15 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         if let Some(waiters) = &self.job_waiters {
             let awaited = waiters.reset(self.config.partition).into_iter();
             self.offers.extend(awaited.map(|job_type| Offer {
-                job_type,
-                drained: Drained::No,
-                is_announced: true,
+                job_type: job_type.into(),
+                new: Vec::new(),
+                has_older: true,
             }));
         }
     }
 
     /// Notes which types an evaluation has drained, and turns its announcements into offers.
-    pub(crate) fn note_jobs(&mut self, outcome: &mut Outcome) {
+    pub(crate) fn note_jobs(&mut self, input: &Input, outcome: &mut Outcome) {
         let Some(waiters) = &self.job_waiters else {
             return;
         };
@@ -51,25 +44,39 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             if let RecordValue::JobBatch(batch) = &event.value
                 && !batch.truncated
                 && (batch.jobs.len() as i32) < batch.max_jobs_to_activate
+                && let Some(command) = input.command()
+                && (command.rights.is_some() || command.tenant.is_default())
             {
-                let drained = Drained::by(batch);
-                match self
+                let (scope, drained) = (JobScope(command.rights.clone()), Drained::by(batch));
+                waiters.mark(self.config.partition, &batch.job_type, &scope, drained);
+                let offers = self
                     .offers
                     .iter_mut()
-                    .find(|one| one.job_type == batch.job_type)
-                {
-                    Some(offer) => offer.drained = offer.drained.max(drained),
-                    None => waiters.mark(self.config.partition, &batch.job_type, drained),
+                    .filter(|one| *one.job_type == *batch.job_type);
+                for new in offers.flat_map(|offer| &mut offer.new) {
+                    if scope.includes(&new.tenant, &new.process_id) {
+                        new.drained = new.drained.max(drained);
+                    }
                 }
             }
         }
-        for job_type in outcome.jobs_available.drain(..) {
-            self.offers.retain(|one| one.job_type != job_type);
-            self.offers.push(Offer {
-                job_type,
+        for group in outcome.jobs_available.drain(..) {
+            let known = self
+                .offers
+                .iter()
+                .position(|one| one.job_type == group.job_type);
+            let mut offer = known.map_or_else(Offer::default, |place| self.offers.remove(place));
+            offer.job_type = group.job_type;
+            offer
+                .new
+                .retain(|new| new.tenant != group.tenant || new.process_id != group.process_id);
+            offer.new.push(NewJobs {
+                tenant: group.tenant,
+                process_id: group.process_id,
                 drained: Drained::No,
                 is_announced: false,
             });
+            self.offers.push(offer);
         }
     }
 
@@ -78,33 +85,50 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     pub(crate) fn next_waiter(
         &mut self,
         is_open: bool,
-        announced: &mut Vec<String>,
+        announced: &mut Vec<(Name, Tenant)>,
     ) -> Option<Input> {
         let waiters = self.job_waiters.as_ref()?;
         let is_admitted = !self.offers.is_empty() && self.effects.admits_waiters();
         let (partition, can_take) = (self.config.partition, is_open && is_admitted);
         for place in (0..self.offers.len()).rev() {
             let offer = &self.offers[place];
-            let is_blocked =
-                match waiters.claim(partition, &offer.job_type, offer.drained, can_take) {
-                    Claim::Waiter(request, wanted) => {
-                        self.effects.waiter_claimed(request);
-                        let command = Command::new(Key::NONE, JobBatchIntent::Activate, wanted);
-                        let request = Some(request);
-                        return Some(Input::Client { command, request });
-                    }
-                    Claim::Blocked => true,
-                    Claim::Nobody => false,
-                };
+            let is_blocked = match waiters.claim(partition, offer, can_take) {
+                Claim::Waiter(request, wanted, scope) => {
+                    self.effects.waiter_claimed(request);
+                    #[cfg(feature = "testkit")]
+                    let scope = match self.testkit.faults.tenant_leak {
+                        true => JobScope(Some(skep_protocol::access::Rights::UNRESTRICTED.into())),
+                        false => scope,
+                    };
+                    let command = scope.activate(wanted);
+                    let request = Some(request);
+                    return Some(Input::Client { command, request });
+                }
+                Claim::Blocked => true,
+                Claim::Nobody => false,
+            };
             #[cfg(feature = "testkit")]
             if self.testkit.faults.drained_kept {
-                waiters.mark(partition, &offer.job_type, Drained::All);
+                waiters.mark(
+                    partition,
+                    &offer.job_type,
+                    &JobScope::default(),
+                    Drained::All,
+                );
             }
-            if !offer.is_announced && self.may_leave_jobs(offer.drained) {
-                announced.push(offer.job_type.clone());
+            let earlier = announced.len();
+            for new in offer.new.iter().filter(|new| !new.is_announced) {
+                let is_known = announced[earlier..]
+                    .iter()
+                    .any(|(_, tenant)| *tenant == new.tenant);
+                if !is_known && self.may_leave_jobs(new.drained) {
+                    announced.push((offer.job_type.clone(), new.tenant.clone()));
+                }
             }
             if is_blocked && is_admitted {
-                self.offers[place].is_announced = true;
+                for new in &mut self.offers[place].new {
+                    new.is_announced = true;
+                }
                 continue;
             }
             if is_blocked {
@@ -122,10 +146,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     fn may_leave_jobs(&self, drained: Drained) -> bool {
         match drained {
             Drained::No => true,
-            // Jobs that require a lease are queued in this table.
-            Drained::Unleased => self.overlay.batch_writes().iter().any(|(key, op)| {
-                key.first() == Some(&prefix::RANKED_JOBS) && !matches!(op, Op::Delete)
-            }),
+            Drained::Unleased => self
+                .overlay
+                .batch_writes()
+                .iter()
+                .any(|(key, op)| jobs::may_require_lease(key) && !matches!(op, Op::Delete)),
             Drained::All => false,
         }
     }

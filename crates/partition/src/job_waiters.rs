@@ -4,17 +4,19 @@
 //! **Invariants**
 //! - A poll is parked only if every led partition is drained. A leader with new jobs removes that
 //!   mark under the same lock under which it finds no waiter, so no wake-up is lost.
+//! - A mark holds for one [`JobScope`]. New jobs concern only the scopes that include them.
 //! - A waiter leaves the table once: it is claimed, evicted or withdrawn.
 //! - Forgetting a mark is always safe: it costs one request that finds nothing.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
+use skep_protocol::access::{JobScope, Rights};
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::JobBatch;
-use skep_protocol::{PartitionId, RequestId};
+use skep_protocol::{Name, PartitionId, RequestId, Tenant};
 
-use crate::limits::{JOB_WAITERS_MAX, WAITED_TYPE_BYTES_MAX, WAITED_TYPES_MAX};
+use crate::limits::{DRAINED_MARKS_MAX, JOB_WAITERS_MAX, WAITED_TYPE_BYTES_MAX, WAITED_TYPES_MAX};
 
 /// Which jobs of a type a partition is known not to have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,6 +38,24 @@ impl Drained {
     }
 }
 
+/// A job type whose waiters a leader has to serve.
+#[derive(Debug, Default)]
+pub(crate) struct Offer {
+    pub job_type: Name,
+    pub new: Vec<NewJobs>,
+    /// Whether there may be jobs of any process, as after an election.
+    pub has_older: bool,
+}
+
+/// The new jobs of one process in an [`Offer`].
+#[derive(Debug)]
+pub(crate) struct NewJobs {
+    pub tenant: Tenant,
+    pub process_id: Name,
+    pub drained: Drained,
+    pub is_announced: bool,
+}
+
 /// The result of [`JobWaiters::park`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Parking {
@@ -49,7 +69,7 @@ pub enum Parking {
 
 /// The result of [`JobWaiters::claim`].
 pub(crate) enum Claim {
-    Waiter(RequestId, JobBatch),
+    Waiter(RequestId, JobBatch, JobScope),
     /// There is a waiter, but the leader cannot take it now.
     Blocked,
     Nobody,
@@ -63,6 +83,8 @@ pub struct JobWaiters(Mutex<Table>);
 struct Table {
     lines: BTreeMap<String, Line>,
     waiters: usize,
+    /// An upper bound of the number of marks.
+    marks: usize,
 }
 
 /// The waiters and marks of one job type.
@@ -70,7 +92,8 @@ struct Table {
 struct Line {
     /// Ordered by arrival.
     waiters: VecDeque<Waiter>,
-    drained: BTreeMap<PartitionId, Drained>,
+    /// By partition and [`JobScope::id`].
+    marks: BTreeMap<(PartitionId, usize), Mark>,
     /// The partition that was asked last. They take turns, so that no backlog starves another.
     asked: Option<PartitionId>,
 }
@@ -80,12 +103,34 @@ struct Waiter {
     arrival: u64,
     request: RequestId,
     wanted: JobBatch,
+    scope: JobScope,
+}
+
+#[derive(Debug)]
+struct Mark {
+    /// Keeps the id of the scope from being reused.
+    rights: Option<Weak<Rights>>,
+    drained: Drained,
 }
 
 impl Line {
-    fn may_have(&self, partition: PartitionId, wanted: &JobBatch) -> bool {
-        let drained = self.drained.get(&partition);
-        drained.is_none_or(|drained| *drained < Drained::by(wanted))
+    fn may_have(&self, partition: PartitionId, wanted: &JobBatch, scope: &JobScope) -> bool {
+        let mark = self.marks.get(&(partition, scope.id()));
+        mark.is_none_or(|mark| mark.drained < Drained::by(wanted))
+    }
+
+    /// Lowers the marks of the scopes that include jobs that may be left.
+    fn unmark(&mut self, partition: PartitionId, new: &NewJobs) {
+        for (_, mark) in self
+            .marks
+            .range_mut((partition, 0)..=(partition, usize::MAX))
+        {
+            // The mark of a dropped scope is never read again.
+            let scope = || JobScope(mark.rights.as_ref().and_then(Weak::upgrade));
+            if new.drained < mark.drained && scope().includes(&new.tenant, &new.process_id) {
+                mark.drained = new.drained;
+            }
+        }
     }
 }
 
@@ -128,7 +173,7 @@ impl JobWaiters {
         let Some(line) = table.line(&wanted.job_type) else {
             return Parking::Refused;
         };
-        let stocked = led.filter(|one| !wait.only_new && line.may_have(*one, wanted));
+        let stocked = led.filter(|one| !wait.only_new && line.may_have(*one, wanted, &wait.scope));
         if let Some(next) = stocked.min_by_key(|one| (Some(*one) <= line.asked, *one)) {
             line.asked = Some(next);
             return Parking::Ask(next);
@@ -141,6 +186,7 @@ impl JobWaiters {
                 arrival,
                 request,
                 wanted,
+                scope: wait.scope.clone(),
             },
         );
         table.waiters += 1;
@@ -162,11 +208,12 @@ impl JobWaiters {
     pub fn undrained(
         &self,
         wanted: &JobBatch,
+        scope: &JobScope,
         led: &mut dyn Iterator<Item = PartitionId>,
     ) -> Vec<PartitionId> {
         let table = self.table();
         let line = table.lines.get(wanted.job_type.as_str());
-        led.filter(|one| line.is_none_or(|line| line.may_have(*one, wanted)))
+        led.filter(|one| line.is_none_or(|line| line.may_have(*one, wanted, scope)))
             .collect()
     }
 
@@ -176,35 +223,56 @@ impl JobWaiters {
     }
 
     /// Notes that an activation has left no jobs. Types that nobody has waited for are not recorded.
-    pub(crate) fn mark(&self, partition: PartitionId, job_type: &str, drained: Drained) {
-        if let Some(line) = self.table().lines.get_mut(job_type) {
-            let known = line.drained.entry(partition).or_insert(drained);
-            *known = drained.max(*known);
-        }
-    }
-
-    /// Takes the first waiter for which the partition may have jobs. If none is taken, `drained`
-    /// becomes the partition's mark.
-    pub(crate) fn claim(
+    pub(crate) fn mark(
         &self,
         partition: PartitionId,
         job_type: &str,
+        scope: &JobScope,
         drained: Drained,
-        can_take: bool,
-    ) -> Claim {
-        let mut table = self.table();
+    ) {
+        let table = &mut *self.table();
+        if table.marks >= DRAINED_MARKS_MAX {
+            table.lines.values_mut().for_each(|line| line.marks.clear());
+            table.marks = 0;
+        }
         let Some(line) = table.lines.get_mut(job_type) else {
+            return;
+        };
+        if let Some(mark) = line.marks.get_mut(&(partition, scope.id())) {
+            mark.drained = drained.max(mark.drained);
+            return;
+        }
+        line.marks.retain(|_, mark| {
+            mark.rights
+                .as_ref()
+                .is_none_or(|rights| rights.strong_count() > 0)
+        });
+        let rights = scope.0.as_ref().map(Arc::downgrade);
+        line.marks
+            .insert((partition, scope.id()), Mark { rights, drained });
+        table.marks += 1;
+    }
+
+    /// Takes the first waiter for which the offer may have jobs. If none is taken, the jobs that may be
+    /// left lower the partition's marks.
+    pub(crate) fn claim(&self, partition: PartitionId, offer: &Offer, can_take: bool) -> Claim {
+        let mut table = self.table();
+        let Some(line) = table.lines.get_mut(&*offer.job_type) else {
             return Claim::Nobody;
         };
-        let first = line
-            .waiters
-            .iter()
-            .position(|one| drained < Drained::by(&one.wanted));
+        let first = line.waiters.iter().position(|one| {
+            let may_get = |new: &NewJobs| {
+                new.drained < Drained::by(&one.wanted)
+                    && one.scope.includes(&new.tenant, &new.process_id)
+            };
+            offer.new.iter().any(may_get)
+                || offer.has_older && line.may_have(partition, &one.wanted, &one.scope)
+        });
         if can_take && let Some(waiter) = first.and_then(|place| line.waiters.remove(place)) {
             table.waiters -= 1;
-            return Claim::Waiter(waiter.request, waiter.wanted);
+            return Claim::Waiter(waiter.request, waiter.wanted, waiter.scope);
         }
-        line.drained.insert(partition, drained);
+        offer.new.iter().for_each(|new| line.unmark(partition, new));
         first.map_or(Claim::Nobody, |_| Claim::Blocked)
     }
 
@@ -224,7 +292,7 @@ impl JobWaiters {
     pub(crate) fn reset(&self, partition: PartitionId) -> Vec<String> {
         let mut awaited = Vec::new();
         for (job_type, line) in &mut self.table().lines {
-            line.drained.remove(&partition);
+            line.marks.retain(|(marked, _), _| *marked != partition);
             if !line.waiters.is_empty() {
                 awaited.push(job_type.clone());
             }

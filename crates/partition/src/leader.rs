@@ -5,8 +5,8 @@ use std::time::Instant;
 
 use skep_protocol::Position;
 use skep_protocol::{
-    CheckpointId, Epoch, EpochEntry, FeatureLevel, LogEntry, PartitionId, RequestId, Response,
-    Sequence,
+    CheckpointId, Epoch, EpochEntry, FeatureLevel, LogEntry, Name, PartitionId, RequestId,
+    Response, Sequence, Tenant,
 };
 use tracing::{error, info};
 
@@ -129,7 +129,7 @@ pub(crate) struct InFlight {
     pub answered_later: Vec<RequestId>,
     pub sends: Vec<Send>,
     pub acknowledgements: Vec<(PartitionId, u64)>,
-    pub jobs_available: Vec<String>,
+    pub jobs_available: Vec<(Name, Tenant)>,
     /// Dry runs that have seen the batch.
     pub dry_runs: Vec<Held>,
     pub checkpoint: CheckpointId,
@@ -266,8 +266,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
     /// Announces available jobs: waiting workers have had no notification from this leader yet.
     fn announce_jobs(&mut self) -> Result<(), ReplicaError> {
-        for job_type in jobs::activatable_types(&self.overlay.applied(), ANNOUNCED_TYPES_MAX)? {
-            self.effects.jobs_available(&job_type);
+        for (job_type, tenant) in
+            jobs::activatable_types(&self.overlay.applied(), ANNOUNCED_TYPES_MAX)?
+        {
+            self.effects.jobs_available(&job_type, &tenant);
         }
         Ok(())
     }

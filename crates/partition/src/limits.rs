@@ -99,3 +99,7 @@ pub const WAITED_TYPES_MAX: usize = 2 * JOB_WAITERS_MAX;
 
 /// Longest job type in that table, whose names thus take at most 4 MiB.
 pub const WAITED_TYPE_BYTES_MAX: usize = 512;
+
+/// Drained marks in the table of waiters, one for each type, partition and scope, at which all are
+/// forgotten. They take a few megabytes.
+pub const DRAINED_MARKS_MAX: usize = 32 * JOB_WAITERS_MAX;

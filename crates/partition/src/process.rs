@@ -394,7 +394,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let took = self.stopwatch.read(elapsed, outcome.records.len());
         let is_own = matches!(input, Input::Internal(_) | Input::Continuation { .. });
         building.took += took;
-        self.note_jobs(&mut outcome);
+        self.note_jobs(&input, &mut outcome);
         self.own_work.took(is_own, took);
         self.own_work.evaluated(outcome.continuations);
         self.overlay.absorb(writes);
@@ -428,7 +428,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         }
         effects.sends.extend(outcome.sends);
         effects.acknowledgements.extend(outcome.acknowledgements);
-        effects.jobs_available.extend(outcome.jobs_available);
+        let groups = outcome.jobs_available.into_iter();
+        effects
+            .jobs_available
+            .extend(groups.map(|group| (group.job_type, group.tenant)));
         effects.checkpoint = outcome.checkpoint.unwrap_or(CheckpointId::NONE);
         #[cfg(feature = "testkit")]
         if self.testkit.evaluated.is_some() {

@@ -15,9 +15,9 @@ use crate::consensus::{ConsensusEvent, Unproposed};
 use crate::crash_marker::{CrashMarker, NoCrashMarker};
 use crate::cuts::Cuts;
 use crate::feature_level::read_supported;
-use crate::job_offers::Offer;
 use crate::job_types::JobTypeNames;
 use crate::job_waiters::JobWaiters;
+use crate::job_waiters::Offer;
 use crate::leader::{Leadership, Lost};
 use crate::limits::{
     ENVELOPES_WAITING_MAX, EPOCH_RETRY_MS, LAYER_AGE_MS_MAX, LAYER_BYTES_MAX, REPLAY_BYTES_MAX,
@@ -526,6 +526,8 @@ pub mod testkit {
         pub cut_unmarked: bool,
         /// A job type counts as drained although no waiter took its new job.
         pub drained_kept: bool,
+        /// A waiter gets the jobs of all tenants.
+        pub tenant_leak: bool,
     }
 
     /// A batch with the inputs that it was evaluated from.

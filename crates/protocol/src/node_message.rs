@@ -1,18 +1,20 @@
 //! Messages between nodes (docs/internals/formats/node-message.md).
 
+mod checked;
 mod features;
 mod job_wait;
 mod status;
 
 use prost::Message as _;
 
+pub use self::checked::CheckedRequest;
 pub use self::job_wait::{JobWait, JobsFound};
 use crate::command::{generation, put_generation};
 use crate::preview::Preview;
 use crate::wire::{Reader, put_bytes, put_i64, put_text, put_varint};
 use crate::{
     CheckpointId, Command, DecodeError, Envelope, Epoch, FeatureStatus, Index, PartitionId,
-    Position, Rejection, RejectionType, Sequence,
+    Position, Rejection, RejectionType, Sequence, Tenant,
 };
 
 /// A message that needs no answer.
@@ -33,6 +35,8 @@ pub enum NodeMessage {
         partition: PartitionId,
         /// The job type.
         job_type: String,
+        /// The tenant of the jobs.
+        tenant: Tenant,
     },
     /// The sender withdraws its [`NodeRequest::AwaitJobs`] with this id, which is still answered.
     WithdrawWait(u64),
@@ -213,6 +217,8 @@ pub enum NodeRefusal {
     NoIndex = 4,
     /// The index cannot answer such a question.
     Question = 5,
+    /// The rights of a [`CheckedRequest`] are not cached. Nothing was executed.
+    UnknownRights = 6,
 }
 
 /// A running or failed backup.
@@ -312,10 +318,14 @@ impl NodeMessage {
             NodeMessage::JobsAvailable {
                 partition,
                 job_type,
+                tenant,
             } => {
-                let mut out = begin(2);
+                let mut out = begin(if tenant.is_default() { 2 } else { 5 });
                 put_varint(&mut out, u64::from(partition.0));
                 put_text(&mut out, job_type);
+                if !tenant.is_default() {
+                    put_text(&mut out, tenant.stored());
+                }
                 out
             }
             NodeMessage::WithdrawWait(id) => {
@@ -335,9 +345,13 @@ impl NodeMessage {
                 envelope: Envelope::decode(reader.bytes("envelope")?)?,
             },
             1 => NodeMessage::Status(NodeStatus::decode(reader)?),
-            2 => NodeMessage::JobsAvailable {
+            kind @ (2 | 5) => NodeMessage::JobsAvailable {
                 partition: partition(reader)?,
                 job_type: text(reader, "job type")?,
+                tenant: match kind {
+                    2 => Tenant::default(),
+                    _ => Tenant::from_stored(reader.text("tenant")?),
+                },
             },
             4 => NodeMessage::WithdrawWait(reader.varint("wait id")?),
             kind => return Err(unknown("node message kind", kind)),
@@ -590,6 +604,7 @@ impl NodeRefusal {
             3 => NodeRefusal::Failed,
             4 => NodeRefusal::NoIndex,
             5 => NodeRefusal::Question,
+            6 => NodeRefusal::UnknownRights,
             code => return Err(unknown("refusal", code)),
         })
     }

@@ -1,13 +1,13 @@
 //! Batch operations of the clients. The partitions' indexes are not simulated: instead of them, the
 //! clients' rounds find the items, some of which have ended by then.
 
-use skep_engine::tables::{batch_operations, prefix};
+use skep_engine::tables::{batch_operations, element_instances, incidents, prefix, processes};
 use skep_protocol::values::{self, BatchOperationType};
 use skep_protocol::{
     BatchOperationChunkIntent, BatchOperationCreationIntent,
     BatchOperationLifecycleManagementIntent as Lifecycle, Command, Key,
 };
-use skep_state::{KeyReader, StateError, TableKey};
+use skep_state::{KeyReader, Read, StateError, TableKey};
 
 use crate::violation::{Check, Violation};
 use crate::world::World;
@@ -50,13 +50,11 @@ impl World {
                 _ => instances.clone(),
             };
             let latest = &found[found.len().saturating_sub(ITEMS_MAX)..];
-            let item = |key: Key| values::BatchOperationItem {
-                item_key: key.0,
-                ..Default::default()
-            };
+            let state = self.partitions[partition].reference.state();
+            let items: Result<_, _> = latest.iter().map(|key| item(state, *key)).collect();
             let chunk = values::BatchOperationChunk {
                 batch_operation_key: key.0,
-                items: latest.iter().copied().map(item).collect(),
+                items: items.map_err(failed)?,
                 is_last: true,
                 ..Default::default()
             };
@@ -82,6 +80,20 @@ impl World {
         let keys = found.iter().map(|key| Key(KeyReader::new(key).i64()));
         Ok(keys.collect())
     }
+}
+
+/// The item for an instance or an incident, with its tenant unless it has ended.
+fn item(state: &dyn Read, key: Key) -> Result<values::BatchOperationItem, StateError> {
+    let instance = incidents::get(state, key)?.map_or(key, |it| Key(it.process_instance_key));
+    let process = match element_instances::get(state, instance)? {
+        Some(instance) => processes::get(state, Key(instance.process_definition_key))?,
+        None => None,
+    };
+    Ok(values::BatchOperationItem {
+        item_key: key.0,
+        tenant: process.unwrap_or_default().tenant,
+        ..Default::default()
+    })
 }
 
 fn manage(operation: Key, intent: Lifecycle) -> Command {

@@ -5,6 +5,7 @@
 //! is published again while an instance waits for it.
 
 mod newer;
+mod tenants;
 mod waiters;
 
 use std::collections::BTreeMap;
@@ -14,9 +15,9 @@ use skep_partition::Event;
 use skep_protocol::routing::message_partition;
 use skep_protocol::values::{BatchOperationType, JobKind};
 use skep_protocol::{
-    Command, DeploymentIntent, IncidentIntent, JobBatchIntent, JobIntent, Key,
-    MessageCorrelationIntent, MessageIntent, ProcessInstanceCreationIntent, ProcessInstanceIntent,
-    RecordValue, RequestId, Response, VariableDocumentIntent, values,
+    Command, DeploymentIntent, IncidentIntent, JobIntent, Key, MessageCorrelationIntent,
+    MessageIntent, ProcessInstanceCreationIntent, ProcessInstanceIntent, RecordValue, RequestId,
+    Response, Tenant, VariableDocumentIntent, values,
 };
 use skep_state::{KeyReader, Read, TableKey, Visit};
 
@@ -240,6 +241,7 @@ impl World {
                 continue;
             };
             let (key, lease_token) = (Key(activated.key), job.lease_token.clone());
+            tenants::check(key, job)?;
             if !self.finds_secrets(key, job)? {
                 continue;
             }
@@ -257,7 +259,7 @@ impl World {
     }
 
     fn activate(&mut self, partition: usize, job_type: String) {
-        let batch = values::JobBatch {
+        let mut batch = values::JobBatch {
             job_type,
             worker: "worker".to_owned(),
             timeout: self.random.between(2_000, 60_000),
@@ -266,7 +268,7 @@ impl World {
             fills_secrets: self.settings.has_newer,
             ..values::JobBatch::default()
         };
-        let command = Command::new(Key::NONE, JobBatchIntent::Activate, batch);
+        let command = self.some_worker(&mut batch).activate(batch);
         self.ask(partition, command, Asked::Jobs);
     }
 
@@ -322,26 +324,27 @@ impl World {
         }
         let next = self.random.wait(self.settings.arrival_ms);
         self.schedule(next, Step::Client(Action::Arrive));
+        let tenant = self.some_tenant();
         match self.random.below(20) {
-            0 => self.publish(START_MESSAGE, "", 3_000),
+            0 => self.publish(tenant, START_MESSAGE, "", 3_000),
             1 => {
                 let customer = format!("customer-{}", self.random.below(3));
-                self.publish(START_MESSAGE, &customer, 20_000);
+                self.publish(tenant, START_MESSAGE, &customer, 20_000);
             }
             2 => {
                 let nobody = format!("nobody-{}", self.random.below(50));
-                self.publish("paid", &nobody, 5_000);
+                self.publish(tenant, "paid", &nobody, 5_000);
             }
             3 => self.cancel(),
-            4 => self.set_variables(),
+            4 => self.set_variables(tenant),
             5 if self.settings.has_newer => self.suspend(),
             6 if self.settings.has_newer => self.change_cluster_variable(),
-            _ => self.create(),
+            _ => self.create(tenant),
         }
         Ok(())
     }
 
-    fn create(&mut self) {
+    fn create(&mut self, tenant: Tenant) {
         self.clients.created += 1;
         let number = self.clients.created;
         let mut variables = vec![format!("\"wait\":\"PT{}S\"", self.random.wait(20))];
@@ -374,7 +377,7 @@ impl World {
             _ => ProcessInstanceCreationIntent::Create,
         };
         let partition = self.random.below(self.partitions.len() as u64) as usize;
-        self.submit(partition, Command::new(Key::NONE, intent, creation));
+        self.submit_in(tenant, partition, Command::new(Key::NONE, intent, creation));
     }
 
     fn wanted_process(&mut self) -> &'static str {
@@ -386,7 +389,7 @@ impl World {
         chosen
     }
 
-    fn publish(&mut self, name: &str, correlation_key: &str, ttl_mean_ms: i64) {
+    fn publish(&mut self, tenant: Tenant, name: &str, correlation_key: &str, ttl_mean_ms: i64) {
         let target = message_partition(correlation_key, self.partitions.len() as u32);
         let target = target.0 as usize - 1;
         if self.clients.requests.is_multiple_of(CORRELATED_EVERY) {
@@ -396,7 +399,7 @@ impl World {
                 ..values::MessageCorrelation::default()
             };
             let intent = MessageCorrelationIntent::Correlate;
-            return self.submit(target, Command::new(Key::NONE, intent, message));
+            return self.submit_in(tenant, target, Command::new(Key::NONE, intent, message));
         }
         let message_id = match self.random.below(4) {
             0 => format!("id-{}", self.random.below(20)),
@@ -416,7 +419,7 @@ impl World {
             business_id: String::new(),
         };
         let command = Command::new(Key::NONE, MessageIntent::Publish, message);
-        self.submit(target, command);
+        self.submit_in(tenant, target, command);
     }
 
     fn recent(&mut self) -> Option<(usize, Key)> {
@@ -457,23 +460,16 @@ impl World {
         self.submit(partition, Command::new(key, intent, instance));
     }
 
-    fn set_variables(&mut self) {
+    fn set_variables(&mut self, tenant: Tenant) {
         if let Some((partition, key)) = self.recent() {
             let set = self.random.below(4);
-            self.set(partition, key, format!("{{\"go\":{set}}}"));
+            // The instance may belong to another tenant.
+            self.submit_in(tenant, partition, update(key, format!("{{\"go\":{set}}}")));
         }
     }
 
     fn set(&mut self, partition: usize, scope: Key, variables: String) {
-        let document = values::VariableDocument {
-            scope_key: scope.0,
-            local: false,
-            variables,
-        };
-        self.submit(
-            partition,
-            Command::new(scope, VariableDocumentIntent::Update, document),
-        );
+        self.submit(partition, update(scope, variables));
     }
 
     fn round(&mut self) -> Check {
@@ -489,7 +485,7 @@ impl World {
             let waiting = jobs::activatable_types(state, FOUND_MAX)
                 .map_err(|error| Violation::new("state", error.to_string()))?;
             for job_type in JOB_TYPES.into_iter().chain(agent) {
-                if waiting.iter().any(|waiting| waiting == job_type) {
+                if waiting.iter().any(|(waiting, _)| waiting == job_type) {
                     skep_protocol::marks::hit_if("only-prioritised-jobs", || {
                         let plain = TableKey::new(prefix::ACTIVATABLE_JOBS).text(job_type);
                         self.found(partition, &plain, 1)
@@ -525,7 +521,9 @@ impl World {
             ..Default::default()
         };
         let command = Command::new(Key::NONE, DeploymentIntent::Create, deployment);
-        self.ask(0, command, Asked::Deployment);
+        for tenant in self.tenants() {
+            self.ask(0, command.clone().in_tenant(tenant), Asked::Deployment);
+        }
     }
 
     /// Keys of a table in the reference's state, up to a limit.
@@ -594,12 +592,26 @@ impl World {
     fn publish_awaited(&mut self, partition: usize) -> Check {
         let table = TableKey::new(prefix::WAITING_MESSAGE_SUBSCRIPTIONS);
         for found in self.found(partition, &table, FOUND_MAX)? {
-            let mut reader = KeyReader::new(&found);
+            let has_tenant = found[1] == u8::MAX;
+            let mut reader = KeyReader::new(&found[usize::from(has_tenant)..]);
+            let tenant = match has_tenant {
+                true => Tenant::from_stored(&reader.text()),
+                false => Tenant::default(),
+            };
             let (name, correlation_key) = (reader.text(), reader.text());
             if self.does() {
-                self.publish(&name, &correlation_key, 4_000);
+                self.publish(tenant, &name, &correlation_key, 4_000);
             }
         }
         Ok(())
     }
+}
+
+fn update(scope: Key, variables: String) -> Command {
+    let document = values::VariableDocument {
+        scope_key: scope.0,
+        local: false,
+        variables,
+    };
+    Command::new(scope, VariableDocumentIntent::Update, document)
 }

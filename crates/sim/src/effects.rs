@@ -53,7 +53,7 @@ impl Effects for SimEffects {
         self.noted.push(Effect::Send(target, envelope));
     }
 
-    fn jobs_available(&mut self, job_type: &str) {
+    fn jobs_available(&mut self, job_type: &str, _: &skep_protocol::Tenant) {
         self.noted.push(Effect::JobsAvailable(job_type.to_owned()));
     }
 

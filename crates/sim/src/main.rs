@@ -41,6 +41,10 @@ struct Arguments {
     #[arg(long)]
     waiters: bool,
 
+    /// Let the clients work in three tenants
+    #[arg(long)]
+    tenants: bool,
+
     /// Switch on a planted bug, which the simulation must find
     #[arg(long, value_enum)]
     plant: Option<Plant>,
@@ -137,7 +141,9 @@ fn main() -> ExitCode {
             true => settings.with_newer(),
             false => settings,
         };
-        let settings = settings.with_waiters_if(arguments.waiters);
+        let settings = settings
+            .with_waiters_if(arguments.waiters)
+            .with_tenants_if(arguments.tenants);
         let report = run(&settings);
         seeds += 1;
         if arguments.verbose {

@@ -145,6 +145,7 @@ fn set_up_testkit(replica: &mut SimReplica, plant: Option<Plant>) {
     faults.answer_early = plant == Some(Plant::AnswerEarly);
     faults.empty_batch_early = plant == Some(Plant::EmptyBatchEarly);
     faults.drained_kept = plant == Some(Plant::DrainedKept);
+    faults.tenant_leak = plant == Some(Plant::TenantLeak);
     faults.outdated_cut = plant == Some(Plant::OutdatedCut);
     faults.cut_after_envelope = plant == Some(Plant::CutAfterEnvelope);
     faults.cut_unmarked = plant == Some(Plant::CutUnmarked);

@@ -21,6 +21,8 @@ pub enum Plant {
     EmptyBatchEarly,
     /// A job type counts as drained although no waiter took its new job.
     DrainedKept,
+    /// A waiter gets the jobs of all tenants.
+    TenantLeak,
     /// Some written keys are missing in the list for the next backup.
     UnnotedWrites,
     /// An index leaves out the first batch of each epoch.
@@ -95,7 +97,7 @@ impl Plant {
     }
 
     /// All planted bugs.
-    pub const ALL: [Plant; 31] = [
+    pub const ALL: [Plant; 32] = [
         Plant::FenceOff,
         Plant::SyncOff,
         Plant::ManifestFirst,
@@ -103,6 +105,7 @@ impl Plant {
         Plant::AnswerEarly,
         Plant::EmptyBatchEarly,
         Plant::DrainedKept,
+        Plant::TenantLeak,
         Plant::UnnotedWrites,
         Plant::IndexGap,
         Plant::OutdatedCut,
@@ -139,6 +142,7 @@ impl Plant {
             Plant::AnswerEarly => "answer-early",
             Plant::EmptyBatchEarly => "empty-batch-early",
             Plant::DrainedKept => "drained-kept",
+            Plant::TenantLeak => "tenant-leak",
             Plant::UnnotedWrites => "unnoted-writes",
             Plant::IndexGap => "index-gap",
             Plant::OutdatedCut => "outdated-cut",
@@ -341,6 +345,8 @@ pub struct Settings {
     pub has_newer: bool,
     /// Whether activations wait at the nodes.
     pub has_waiters: bool,
+    /// Whether the clients work in three tenants.
+    pub has_tenants: bool,
     /// Bytes of padding in variables, so that a state consists of several chunks.
     pub padding: usize,
     /// The planted bug.
@@ -430,7 +436,8 @@ impl Settings {
             journal,
             is_encrypted,
             has_newer: false,
-            has_waiters: plant == Some(Plant::DrainedKept),
+            has_waiters: matches!(plant, Some(Plant::DrainedKept | Plant::TenantLeak)),
+            has_tenants: plant == Some(Plant::TenantLeak),
             padding: if random.chance(100) { 30_000 } else { 0 },
             plant,
             restored_max: 2,
@@ -493,7 +500,8 @@ impl Settings {
             journal,
             is_encrypted,
             has_newer: false,
-            has_waiters: plant == Some(Plant::DrainedKept),
+            has_waiters: matches!(plant, Some(Plant::DrainedKept | Plant::TenantLeak)),
+            has_tenants: plant == Some(Plant::TenantLeak),
             padding,
             plant,
             restored_max: usize::from(random.chance(200)),
@@ -524,6 +532,13 @@ impl Settings {
             has_newer: true,
             ..self
         }
+    }
+
+    /// The same, with three tenants if `has_tenants`.
+    #[must_use]
+    pub fn with_tenants_if(mut self, has_tenants: bool) -> Settings {
+        self.has_tenants |= has_tenants;
+        self
     }
 
     /// The same, with activations that wait at the nodes if `has_waiters`.

@@ -158,6 +158,11 @@ fn answers_that_have_seen_a_batch_in_flight_are_noticed() {
 }
 
 #[test]
+fn jobs_of_another_tenant_are_noticed() {
+    assert_eq!(found_by(Plant::TenantLeak), "tenants");
+}
+
+#[test]
 fn jobs_that_waiters_would_miss_are_noticed() {
     assert_eq!(found_by(Plant::DrainedKept), "waiters");
 }

@@ -19,6 +19,13 @@ fn seeds_find_nothing() {
 }
 
 #[test]
+fn seeds_with_tenants_find_nothing() {
+    support::many(4, |seed| {
+        settings(seed).with_waiters_if(true).with_tenants_if(true)
+    });
+}
+
+#[test]
 fn known_seeds_with_newer_processes_find_nothing() {
     support::known(include_str!("../seeds/known-newer.txt"), |seed| {
         settings(seed).with_newer()

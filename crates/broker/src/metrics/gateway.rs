@@ -130,11 +130,50 @@ impl Collector for RestCollector {
     }
 }
 
+/// Exposes the refusals of the tenants' rate limits.
+#[derive(Debug)]
+struct RateLimitCollector(Arc<CallStats>);
+
+impl Collector for RateLimitCollector {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
+        let mut family = encoder.encode_descriptor(
+            "skep_gateway_tenant_rate_limited",
+            "Requests that were refused by the rate limit of their tenant",
+            None,
+            MetricType::Counter,
+        )?;
+        for (tenant, count) in self.0.rate_limited() {
+            let labels = [("tenant", tenant.id())];
+            let mut metric = family.encode_family(&labels)?;
+            metric.encode_counter::<NoLabelSet, _, u64>(&count, None)?;
+        }
+        Ok(())
+    }
+}
+
+/// Exposes the activations that have skipped jobs.
+#[derive(Debug)]
+struct SkipCollector(Arc<CallStats>);
+
+impl Collector for SkipCollector {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
+        let mut metric = encoder.encode_descriptor(
+            "skep_gateway_job_skips",
+            "Activations on a partition that skipped jobs for lack of a permission",
+            None,
+            MetricType::Counter,
+        )?;
+        metric.encode_counter::<NoLabelSet, _, u64>(&self.0.skipping_activations(), None)
+    }
+}
+
 /// Registers the calls of a gateway, which counts them in the returned value.
 pub fn register_calls(registry: &mut Registry) -> Arc<CallStats> {
     let calls = Arc::new(CallStats::default());
     registry.register_collector(Box::new(CallCollector(Arc::clone(&calls))));
+    registry.register_collector(Box::new(RateLimitCollector(Arc::clone(&calls))));
     registry.register_collector(Box::new(RestCollector(Arc::clone(&calls))));
+    registry.register_collector(Box::new(SkipCollector(Arc::clone(&calls))));
     calls
 }
 

@@ -2,15 +2,16 @@
 
 use skep_bpmn::model::{ExecutionListener, Header, Job as JobModel, ListenerEvent, Number, Text};
 use skep_protocol::values::{JobKind, JobListenerEventType};
-use skep_protocol::{JobIntent, Key, Name, values};
+use skep_protocol::{JobIntent, Key, Name, Tenant, values};
 
+use crate::JobGroup;
 use crate::behaviours::incidents::{self, Step};
 use crate::behaviours::secrets;
 use crate::behaviours::{agents, expressions, linked_resources};
 use crate::instances::ElementInstance;
 use crate::json::{ObjectBuilder, string};
 use crate::processing::{Processing, Result};
-use crate::tables::jobs::{self, JobState, Place, Queue, StoredJob};
+use crate::tables::jobs::{self, JobState, Place, ProcessQueue, Queue, StoredJob};
 
 /// Evaluates the expressions of an element's job.
 pub(crate) fn prepare(
@@ -106,6 +107,7 @@ pub(crate) fn of_element(
         process_definition_version: instance.process.version,
         process_definition_key: instance.process.key.0,
         tags: instance.tags(),
+        tenant: instance.process.tenant.stored().into(),
         business_id: instance.business_id(),
         ..values::Job::default()
     }
@@ -121,27 +123,37 @@ pub(crate) fn create(
     let stored = StoredJob {
         state: JobState::Activatable.into(),
         job,
+        is_skipped: false,
     };
     jobs::create(p.txn, key, &stored);
     p.instances
         .change(instance.key, |instance| instance.job_key = key);
-    announce(p, &stored.job.job_type);
-    if Queue::of(&stored.job) != Queue::Usual {
-        waits(p, key, &stored.job);
+    announce(p, &stored.job);
+    if Queue::of(&stored.job) != Queue::Usual || !stored.job.tenant.is_empty() {
+        waits(p, key, &stored);
     }
     p.event(key, JobIntent::Created, stored.job);
     Ok(())
 }
 
 /// Notifies workers of a job that is back in its queue.
-pub(crate) fn is_back(p: &mut Processing, key: Key, job: &values::Job) {
-    announce(p, &job.job_type);
-    waits(p, key, job);
+pub(crate) fn is_back(p: &mut Processing, key: Key, stored: &StoredJob) {
+    announce(p, &stored.job);
+    waits(p, key, stored);
 }
 
 /// Lets the next search find a job that is back in its queue, or new in one that is not in the order
 /// of keys.
-fn waits(p: &mut Processing, key: Key, job: &values::Job) {
+fn waits(p: &mut Processing, key: Key, stored: &StoredJob) {
+    let job = &stored.job;
+    if let Some(queue) = ProcessQueue::of(stored) {
+        if let Some(fronts) = p.remembered.process_fronts(&job.job_type) {
+            let of_tenant = fronts.entry(Tenant::from_stored(&job.tenant)).or_default();
+            let front = of_tenant.entry(queue).or_insert(Place::LAST);
+            *front = Place::of(key, job).min(*front);
+        }
+        return;
+    }
     let queue = Queue::of(job);
     let of_type = queue.of_type(&job.job_type);
     match queue {
@@ -172,15 +184,15 @@ fn headers_with(headers: &[Header], reserved: &[(&str, String)]) -> String {
     object.finish()
 }
 
-/// Notifies workers of available jobs of a type.
-pub(crate) fn announce(p: &mut Processing, job_type: &str) {
-    if !p
-        .outcome
-        .jobs_available
-        .iter()
-        .any(|other| other == job_type)
-    {
-        p.outcome.jobs_available.push(job_type.to_owned());
+/// Notifies workers of an available job.
+fn announce(p: &mut Processing, job: &values::Job) {
+    let group = JobGroup {
+        job_type: job.job_type.clone(),
+        tenant: Tenant::from_stored(&job.tenant),
+        process_id: job.bpmn_process_id.clone(),
+    };
+    if !p.outcome.jobs_available.contains(&group) {
+        p.outcome.jobs_available.push(group);
     }
 }
 
@@ -190,10 +202,13 @@ pub(crate) fn change(p: &mut Processing, key: Key, before: &StoredJob, after: &S
     if after.state() != JobState::Activatable {
         return;
     }
-    if before.state() != JobState::Activatable {
-        is_back(p, key, &after.job);
-    } else if before.job.priority != after.job.priority {
-        waits(p, key, &after.job);
+    // After a migration to another process, other workers may get it.
+    if before.state() != JobState::Activatable
+        || before.job.bpmn_process_id != after.job.bpmn_process_id
+    {
+        is_back(p, key, after);
+    } else if before.job.priority != after.job.priority || before.is_skipped != after.is_skipped {
+        waits(p, key, after);
     }
 }
 

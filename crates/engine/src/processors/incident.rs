@@ -58,6 +58,7 @@ fn resolve_of_job(
     }
     answer(p, command, incident);
     let mut after = StoredJob {
+        is_skipped: false,
         state: JobState::Activatable.into(),
         job: before.job.clone(),
     };

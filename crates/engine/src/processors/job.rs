@@ -190,6 +190,7 @@ fn fail(p: &mut Processing, command: &Command, value: &values::Job) -> Result<()
         ..before.job.clone()
     };
     let after = StoredJob {
+        is_skipped: false,
         state: state.into(),
         job,
     };
@@ -261,6 +262,7 @@ fn throw_error(p: &mut Processing, command: &Command, value: &values::Job) -> Re
         }
         Caught::Nowhere(available) => {
             let mut after = StoredJob {
+                is_skipped: false,
                 state: JobState::ErrorThrown.into(),
                 job: job.clone(),
             };

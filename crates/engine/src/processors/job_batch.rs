@@ -1,10 +1,11 @@
 //! JOB_BATCH: activates jobs for a worker.
 
+mod rotation;
 mod turn;
 
 use prost::Message;
 use skep_protocol::values::{self, ActivatedJob, IncidentErrorType, JobBatch, JobKind};
-use skep_protocol::{Command, JobBatchIntent, Key, RecordValue, Rejection};
+use skep_protocol::{Command, JobBatchIntent, Key, RecordValue, Rejection, Tenant};
 use smallvec::SmallVec;
 
 use crate::behaviours::incidents::{self, Failure};
@@ -12,7 +13,7 @@ use crate::behaviours::{calls, jobs as behaviour, suspension, task_listeners, va
 use crate::limits;
 use crate::processing::{Processing, Result};
 use crate::tables::jobs::{self, JobState, StoredJob};
-use turn::Turn;
+use rotation::Rotation;
 
 /// Evaluates a JOB_BATCH command.
 pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
@@ -29,9 +30,13 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         truncated: false,
         ..value.clone()
     };
-    let mut turn = Turn::new(p, &value.job_type, batch.with_lease);
-    collect(p, key, &mut turn, &mut batch)?;
-    turn.end(p);
+    let mut rotation = Rotation::new(p, command, value, key)?;
+    collect(p, key, &mut rotation, &mut batch)?;
+    rotation.end(p);
+    p.tenant.clone_from(&command.tenant);
+    if (batch.jobs.len() as i32) < batch.max_jobs_to_activate {
+        batch.skipped = rotation.skipped(p)?;
+    }
     // Workers ask every partition again and again, and mostly in vain.
     if batch.jobs.is_empty() && p.leave_no_trace() {
         p.respond(Key::NONE, JobBatchIntent::Activated, batch);
@@ -50,6 +55,7 @@ fn for_record(batch: &mut JobBatch) -> JobBatch {
     }
     let taken: SmallVec<[String; 8]> = documents(batch).map(std::mem::take).collect();
     let mut copy = batch.clone();
+    copy.skipped.clear();
     for ((original, copied), text) in documents(batch).zip(documents(&mut copy)).zip(taken) {
         if text.len() <= limits::JOB_VARIABLES_RECORDED_BYTES_MAX {
             copied.clone_from(&text);
@@ -84,31 +90,41 @@ fn invalid(value: &JobBatch) -> Option<Rejection> {
 fn collect(
     p: &mut Processing,
     batch_key: Key,
-    turn: &mut Turn,
+    rotation: &mut Rotation,
     batch: &mut JobBatch,
 ) -> Result<()> {
     let wanted = usize::try_from(batch.max_jobs_to_activate).unwrap_or(0);
     let deadline = p.now().saturating_add(batch.timeout);
     let (mut bytes, mut call_count) = (0, 0);
+    let (mut skipped, mut skipped_bytes) = (0, 0);
     let mut collector = variables::Collector::new(&batch.fetch_variables);
     while batch.jobs.len() < wanted {
-        if batch.jobs.len() >= limits::JOBS_AT_ONCE_MAX || call_count >= limits::CALLS_AT_ONCE_MAX {
+        if batch.jobs.len() >= limits::JOBS_AT_ONCE_MAX
+            || call_count >= limits::CALLS_AT_ONCE_MAX
+            || skipped >= limits::JOBS_SKIPPED_AT_ONCE_MAX
+            || skipped_bytes >= limits::JOB_BATCH_BYTES_MAX
+        {
             batch.truncated = true;
             return Ok(());
         }
-        let Some(key) = turn.next(p, wanted - batch.jobs.len())? else {
+        let Some(key) = rotation.next(p, wanted - batch.jobs.len())? else {
             return Ok(());
         };
-        let before = jobs::get(p.txn, key)?;
-        let before = before.unwrap_or_else(|| panic!("job {key} is in a queue but does not exist"));
+        let before = queued(p, key)?;
         // A worker could not complete a job of a banned instance.
         if p.banned
             .contains(p.txn, Key(before.job.process_instance_key))?
         {
             continue;
         }
+        if !rotation.processes.contains(&before.job.bpmn_process_id) {
+            skipped += 1;
+            skipped_bytes += skip(p, key, &before);
+            continue;
+        }
+        p.tenant = Tenant::from_stored(&before.job.tenant);
         if !batch.fills_secrets && !before.job.secret_references.is_empty() {
-            turn.leave();
+            rotation.turn().leave();
             continue;
         }
         if suspension::keeps_job(p, key, &before)? {
@@ -126,22 +142,41 @@ fn collect(
             let element = p.existing_instance(Key(job.element_instance_key))?;
             call_count += element.call_depth;
             if batch.jobs.is_empty() {
-                batch.jobs.reserve_exact(wanted.min(1 + turn.known()));
+                batch
+                    .jobs
+                    .reserve_exact(wanted.min(1 + rotation.turn().known()));
             }
             batch.jobs.push(ActivatedJob {
                 key: key.0,
                 job: Some(job),
                 root_process_instance_key: calls::root(p, &element)?.0,
             });
+            rotation.advance();
         } else if batch.jobs.is_empty() {
             too_large(p, key, &before, job_bytes)?;
         } else {
             batch.truncated = true;
-            turn.give_back();
+            rotation.turn().give_back();
             return Ok(());
         }
     }
     Ok(())
+}
+
+fn queued(p: &Processing, key: Key) -> Result<StoredJob> {
+    let stored = jobs::get(p.txn, key)?;
+    Ok(stored.unwrap_or_else(|| panic!("job {key} is in a queue but does not exist")))
+}
+
+/// Moves a forbidden job to the queue of its process, so that it is skipped only once. Returns its
+/// size.
+fn skip(p: &mut Processing, key: Key, before: &StoredJob) -> usize {
+    let after = StoredJob {
+        is_skipped: true,
+        ..before.clone()
+    };
+    behaviour::change(p, key, before, &after);
+    after.encoded_len()
 }
 
 /// The token of an activation: another one for each job and each time. It names the holder of the
@@ -181,6 +216,7 @@ fn activate(p: &mut Processing, key: Key, before: &StoredJob, job: &mut values::
         &StoredJob {
             state: JobState::Activated.into(),
             job: stored,
+            is_skipped: false,
         },
     );
 }
@@ -188,6 +224,7 @@ fn activate(p: &mut Processing, key: Key, before: &StoredJob, job: &mut values::
 /// Creates an incident for a job that is too large for any answer.
 fn too_large(p: &mut Processing, key: Key, before: &StoredJob, bytes: usize) -> Result<()> {
     let after = StoredJob {
+        is_skipped: false,
         state: JobState::Failed.into(),
         job: before.job.clone(),
     };

@@ -33,6 +33,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         missing.clone(),
     );
     let after = StoredJob {
+        is_skipped: false,
         state: JobState::Failed.into(),
         job: values::Job {
             recurring_time: -1,

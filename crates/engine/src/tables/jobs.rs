@@ -1,8 +1,8 @@
 //! Jobs by key, and the queues in which they wait.
 //!
 //! **Invariants**
-//! - Each job in the state ACTIVATABLE is in exactly one queue of its type, see [`Queue`]. Most
-//!   types use only the first.
+//! - Each job in the state ACTIVATABLE is in exactly one queue of its type, a [`Queue`] or a
+//!   [`ProcessQueue`]. Most types use only [`Queue::Usual`].
 //! - A job in the state ACTIVATED is in the queue of deadlines, at its deadline.
 //! - A job that waits for its back-off is FAILED, and in the queue of back-offs, at its recurring
 //!   time.
@@ -11,8 +11,10 @@
 //! of what was written to the store. All scans for activatable jobs use [`activatable`], which
 //! takes the first place to look at: the engine remembers where the queues of a type start.
 
+use std::collections::BTreeMap;
+
 use prost::Message;
-use skep_protocol::{Key, values};
+use skep_protocol::{Key, Name, Tenant, values};
 use skep_state::{KeyBytes, KeyRange, KeyReader, Read, StateError, TableKey, Txn, Visit};
 
 use super::{delete as delete_value, insert, prefix, put, read};
@@ -55,6 +57,9 @@ pub struct StoredJob {
     /// The job, without variables: these belong to its element instance.
     #[prost(message, required, tag = "2")]
     pub job: values::Job,
+    /// Whether an activation has skipped it, and moved it to the queue of its process.
+    #[prost(bool, tag = "3")]
+    pub is_skipped: bool,
 }
 
 fn by_key(key: Key) -> TableKey {
@@ -72,6 +77,37 @@ pub(crate) enum Queue {
     /// get them again.
     Leased = 2,
 }
+
+/// A queue of one process, by priority and age, so that an activation reads only jobs that it may get.
+/// Jobs of the default tenant enter it when they are skipped, all others at once.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ProcessQueue {
+    pub process_id: Name,
+    /// As [`Queue::Leased`].
+    pub is_leased: bool,
+}
+
+impl ProcessQueue {
+    /// The queue for a job, unless it belongs in a [`Queue`].
+    pub fn of(stored: &StoredJob) -> Option<ProcessQueue> {
+        (stored.is_skipped || !stored.job.tenant.is_empty()).then(|| ProcessQueue {
+            process_id: stored.job.bpmn_process_id.clone(),
+            is_leased: !stored.job.lease_token.is_empty(),
+        })
+    }
+
+    /// The prefix of its keys, which continue like those of [`Queue::Prioritized`].
+    pub fn prefix(&self, job_type: &str, tenant: &str) -> TableKey {
+        TableKey::new(prefix::PROCESS_JOBS)
+            .text(job_type)
+            .text(tenant)
+            .text(&self.process_id)
+            .u32(self.is_leased.into())
+    }
+}
+
+/// The process queues of a type that may have jobs, each with a place before which it has none.
+pub(crate) type ProcessFronts = BTreeMap<Tenant, BTreeMap<ProcessQueue, Place>>;
 
 /// The place of a job among those of its type: a higher priority comes first, then an older job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -134,8 +170,7 @@ impl Queue {
         }
     }
 
-    fn key(self, job_type: &str, place: Place) -> TableKey {
-        let of_type = self.of_type(job_type);
+    fn key(self, of_type: TableKey, place: Place) -> TableKey {
         match self {
             Queue::Usual => of_type.i64(place.key.0),
             Queue::Prioritized | Queue::Leased => of_type.i64(place.rank).i64(place.key.0),
@@ -178,7 +213,13 @@ fn queue_key(key: Key, stored: &StoredJob) -> Option<TableKey> {
     match stored.state() {
         JobState::Activatable => {
             let (job_type, place) = (&stored.job.job_type, Place::of(key, &stored.job));
-            Some(Queue::of(&stored.job).key(job_type, place))
+            let queue = Queue::of(&stored.job);
+            Some(match ProcessQueue::of(stored) {
+                Some(own) => {
+                    Queue::Prioritized.key(own.prefix(job_type, &stored.job.tenant), place)
+                }
+                None => queue.key(queue.of_type(job_type), place),
+            })
         }
         JobState::Activated => Some(deadline_key(stored.job.deadline, key)),
         JobState::Failed if stored.job.recurring_time >= 0 => {
@@ -230,12 +271,12 @@ pub(crate) fn forget_time(txn: &mut dyn Txn, key: Key, job: &values::Job) {
 pub(crate) fn activatable(
     state: &dyn Read,
     queue: Queue,
-    job_type: &str,
+    prefix: &TableKey,
     from: Place,
     limit: usize,
 ) -> Result<Vec<Place>, StateError> {
-    let to = queue.of_type(job_type).end();
-    let from = queue.key(job_type, from);
+    let to = prefix.end();
+    let from = queue.key(prefix.clone(), from);
     let mut found = Vec::new();
     if limit == 0 {
         return Ok(found);
@@ -257,34 +298,87 @@ pub(crate) fn activatable(
     Ok(found)
 }
 
-/// Types with activatable jobs, up to `limit`. This takes one read per type, however many jobs there
-/// are.
-pub fn activatable_types(state: &dyn Read, limit: usize) -> Result<Vec<String>, StateError> {
-    let mut types = Vec::new();
-    for table in [prefix::ACTIVATABLE_JOBS, prefix::RANKED_JOBS] {
-        let to = TableKey::new(table).end();
-        let mut from = KeyBytes::from(TableKey::new(table).as_bytes());
-        while types.len() < limit {
-            let mut first = None;
-            state.scan(
-                KeyRange {
-                    from: &from,
-                    to: Some(&to),
-                },
-                &mut |key, _| {
-                    first = Some(KeyReader::new(key).text());
-                    Visit::Stop
-                },
-            )?;
-            let Some(job_type) = first else { break };
-            from = TableKey::new(table).text(&job_type).end();
-            types.push(job_type);
-        }
+/// Visits the first key of each group below a prefix, with one read per group. `visit` returns the
+/// prefix of the key's group, or `None` to stop.
+fn skip_scan(
+    state: &dyn Read,
+    prefix: &TableKey,
+    mut visit: impl FnMut(&[u8]) -> Option<TableKey>,
+) -> Result<(), StateError> {
+    let (mut next, to) = (Some(KeyBytes::from(prefix.as_bytes())), prefix.end());
+    while let Some(from) = next.take() {
+        let range = KeyRange {
+            from: &from,
+            to: Some(&to),
+        };
+        state.scan(range, &mut |key, _| {
+            next = visit(key).map(|group| group.end());
+            Visit::Stop
+        })?;
     }
-    // A type may be in both tables.
+    Ok(())
+}
+
+/// Finds the process queues of a type.
+pub(crate) fn process_fronts(
+    state: &dyn Read,
+    job_type: &str,
+) -> Result<ProcessFronts, StateError> {
+    let mut fronts = ProcessFronts::new();
+    let of_type = TableKey::new(prefix::PROCESS_JOBS).text(job_type);
+    skip_scan(state, &of_type, |key| {
+        let mut fields = KeyReader::new(key);
+        let (job_type, tenant) = (fields.borrowed_text(), fields.borrowed_text());
+        let queue = ProcessQueue {
+            process_id: fields.text().into(),
+            is_leased: fields.u32() != 0,
+        };
+        let prefix = queue.prefix(&job_type, &tenant);
+        let of_tenant = fronts.entry(Tenant::from_stored(&tenant)).or_default();
+        of_tenant.insert(queue, Queue::Prioritized.place(key));
+        Some(prefix)
+    })?;
+    Ok(fronts)
+}
+
+/// Types with activatable jobs, once for each of their tenants, up to `limit`.
+pub fn activatable_types(
+    state: &dyn Read,
+    limit: usize,
+) -> Result<Vec<(String, Tenant)>, StateError> {
+    let mut types = Vec::new();
+    for table in [
+        prefix::ACTIVATABLE_JOBS,
+        prefix::RANKED_JOBS,
+        prefix::PROCESS_JOBS,
+    ] {
+        skip_scan(state, &TableKey::new(table), |key| {
+            let mut fields = KeyReader::new(key);
+            let (job_type, mut tenant) = (fields.text(), Tenant::default());
+            let mut group = TableKey::new(table).text(&job_type);
+            if table == prefix::PROCESS_JOBS {
+                tenant = Tenant::from_stored(&fields.borrowed_text());
+                group = group.text(tenant.stored());
+            }
+            types.push((job_type, tenant));
+            (types.len() < limit).then_some(group)
+        })?;
+    }
+    types.truncate(limit);
+    // A type may be in several tables.
     types.sort_unstable();
     types.dedup();
     Ok(types)
+}
+
+/// Whether a key may queue a job that only an activation with a lease gets.
+pub fn may_require_lease(key: &[u8]) -> bool {
+    match key.first() {
+        Some(&prefix::RANKED_JOBS) => true,
+        // The flag precedes the rank and the job's key.
+        Some(&prefix::PROCESS_JOBS) => key[key.len() - 17] != 0,
+        _ => false,
+    }
 }
 
 /// Jobs whose deadline has passed, in order, and the next deadline.

@@ -38,7 +38,7 @@ pub(crate) mod message_subscriptions;
 pub(crate) mod messages;
 pub(crate) mod plain_resources;
 pub(crate) mod process_message_subscriptions;
-pub(crate) mod processes;
+pub mod processes;
 pub mod purge;
 pub mod returned;
 pub(crate) mod signal_subscriptions;
@@ -243,6 +243,8 @@ pub mod prefix {
 
     /// Activatable jobs with a priority or a lease: (type, queue, negative priority, key).
     pub const RANKED_JOBS: u8 = 96;
+    /// Activatable jobs by process: (type, tenant, process id, lease, rank, key).
+    pub const PROCESS_JOBS: u8 = 200;
     /// Root process instances with a business id: (business id, process id, process instance).
     pub const BUSINESS_IDS: u8 = 97;
     /// Deployed files that are neither processes, nor decisions, nor forms, by key.

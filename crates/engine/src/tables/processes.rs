@@ -56,7 +56,7 @@ fn resource_key(deployment: Key, resource_name: &str) -> TableKey {
 }
 
 /// A definition, without its resource.
-pub(crate) fn get(state: &dyn Read, key: Key) -> Result<Option<values::Process>, StateError> {
+pub fn get(state: &dyn Read, key: Key) -> Result<Option<values::Process>, StateError> {
     read(state, &by_key(key))
 }
 

@@ -378,14 +378,14 @@ fn waiting_workers_are_notified_when_jobs_become_available() {
         command,
         request: None,
     });
-    assert_eq!(outcome.jobs_available, ["work"]);
+    assert_eq!(types_of(&outcome), ["work"]);
     let job = harness.job("work");
     let command = Command::new(job, JobIntent::Fail, failure(1, 0, ""));
     let outcome = harness.process(skep_engine::Input::Client {
         command,
         request: None,
     });
-    assert_eq!(outcome.jobs_available, ["work"]);
+    assert_eq!(types_of(&outcome), ["work"]);
 }
 
 #[test]
@@ -396,7 +396,7 @@ fn a_job_that_was_not_taken_is_given_back_as_it_was() {
         command: Command::new(job, JobIntent::Yield, values::Job::default()),
         request: None,
     });
-    assert_eq!(outcome.jobs_available, ["work"]);
+    assert_eq!(types_of(&outcome), ["work"]);
     assert_eq!(harness.events(JobIntent::Yielded).len(), 1);
     assert_eq!(harness.job_state(job), Some(JobState::Activatable));
     let answer = harness.report(job, JobIntent::Yield, values::Job::default());
@@ -416,7 +416,12 @@ fn announced(harness: &mut Harness, command: Command) -> Vec<String> {
         command,
         request: None,
     };
-    harness.process(input).jobs_available
+    types_of(&harness.process(input))
+}
+
+fn types_of(outcome: &skep_engine::Outcome) -> Vec<String> {
+    let groups = outcome.jobs_available.iter();
+    groups.map(|group| group.job_type.to_string()).collect()
 }
 
 /// A request for one job, with a timeout of a millisecond.
@@ -470,7 +475,7 @@ fn a_job_is_announced_when_time_makes_it_activatable() {
         let due = harness.due().commands;
         assert_eq!(due[0].intent, intent.into());
         let outcome = harness.process(skep_engine::Input::Internal(due[0].clone()));
-        assert_eq!(outcome.jobs_available, ["work"]);
+        assert_eq!(types_of(&outcome), ["work"]);
         announced(&mut harness, asked());
     }
 }

@@ -1,5 +1,8 @@
 //! Jobs and batches of jobs.
 
+use std::collections::BTreeSet;
+
+use skep_protocol::Tenant;
 use skep_protocol::values::{Job, JobBatch};
 
 use super::cluster::secret;
@@ -46,22 +49,27 @@ pub(super) fn job(object: &mut Object<'_>, value: &Job) {
 }
 
 pub(super) fn batch(object: &mut Object<'_>, value: &JobBatch) {
+    let jobs = value
+        .jobs
+        .iter()
+        .filter_map(|activated| activated.job.as_ref());
+    let tenant_of = |job: &Job| Tenant::from_stored(&job.tenant);
+    let tenants: BTreeSet<Tenant> = jobs.clone().map(tenant_of).collect();
+    let tenant_ids: Vec<String> = tenants.iter().map(Tenant::to_string).collect();
     object
         .text("type", &value.job_type)
         .text("worker", &value.worker)
         .optional("timeout", value.timeout)
         .number("maxJobsToActivate", value.max_jobs_to_activate)
         .numbers("jobKeys", value.jobs.iter().map(|activated| activated.key))
-        .objects(
-            "jobs",
-            value
-                .jobs
-                .iter()
-                .filter_map(|activated| activated.job.as_ref()),
-            job,
-        )
-        .boolean("truncated", value.truncated)
-        .tenants();
+        .objects("jobs", jobs, |object, one| {
+            object.in_tenant(&tenant_of(one), |object| job(object, one));
+        })
+        .boolean("truncated", value.truncated);
+    match tenant_ids.is_empty() {
+        true => object.tenants(),
+        false => object.texts("tenantIds", &tenant_ids),
+    };
     if value.with_lease {
         object.boolean("withLease", true);
     }

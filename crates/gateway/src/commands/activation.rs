@@ -8,16 +8,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skep_protocol::values::{ActivatedJob, JobBatch};
-use skep_protocol::{
-    Command, FeatureLevel, JobBatchIntent, Key, PartitionId, RecordValue, ResponseResult,
-};
+use skep_protocol::{FeatureLevel, JobBatchIntent, PartitionId, RecordValue, ResponseResult};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::Gateway;
 use super::polls::{Undelivered, hand_back};
+use crate::access::Caller;
 use crate::brokers::BrokerError;
 use crate::failure::Failure;
+use crate::job_scopes::Worker;
 use crate::secrets;
 
 /// Activated jobs. They are returned to the partition if this is dropped before they are taken.
@@ -28,7 +28,10 @@ pub struct Activated {
 
 impl Activated {
     /// Takes charge of the jobs that a partition has activated, and fills in their secrets.
-    pub async fn new(gateway: Arc<Gateway>, batch: JobBatch) -> Activated {
+    pub async fn new(gateway: Arc<Gateway>, caller: &Caller, batch: JobBatch) -> Activated {
+        if let Some(principal) = caller.principal() {
+            gateway.config.calls.skipped.record(principal, &batch);
+        }
         let mut activated = Activated { gateway, batch };
         let mut jobs = activated.batch.jobs.iter().flat_map(|one| &one.job);
         if jobs.any(|job| !job.secret_references.is_empty()) {
@@ -80,6 +83,7 @@ pub enum NotActivated {
 /// Activates jobs as `wanted` says, and waits for them up to the request timeout.
 pub async fn activate_on(
     gateway: &Arc<Gateway>,
+    worker: &Worker,
     partition: PartitionId,
     wanted: JobBatch,
 ) -> Result<Activated, NotActivated> {
@@ -88,13 +92,13 @@ pub async fn activate_on(
         fills_secrets: gateway.brokers.feature_level() >= FeatureLevel::ZEEBE_8_10,
         ..wanted
     };
-    let command = Command::new(Key::NONE, JobBatchIntent::Activate, wanted);
+    let (command, caller) = (worker.scope.activate(wanted), worker.caller.clone());
     let (teller, told) = oneshot::channel();
     let executing = Arc::clone(gateway);
     tokio::spawn(async move {
         let answer = executing.brokers.execute(partition, &command).await;
         let result = match batch_of(answer) {
-            Ok(batch) => Ok(Activated::new(executing, batch).await),
+            Ok(batch) => Ok(Activated::new(executing, &caller, batch).await),
             Err(error) => Err(error),
         };
         // If the caller has left, the result is dropped here, which returns the jobs.

@@ -14,7 +14,7 @@ pub mod clock;
 pub mod cluster_variables;
 pub mod conditionals;
 pub mod decisions;
-mod distribution;
+pub mod distribution;
 pub mod dry_runs;
 pub mod expressions;
 pub mod feature_gate;
@@ -36,35 +36,40 @@ use std::convert::Infallible;
 use std::fmt::Display;
 use std::sync::Arc;
 
-use skep_protocol::{Actor, Command, OperationReference, PartitionId, names};
+use skep_protocol::access::Rights;
+use skep_protocol::{Actor, Command, OperationReference, PartitionId, Tenant, names};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 pub use self::activation::{Activated, NotActivated, activate_on};
-use crate::actor;
+use crate::access::{Admission, Caller};
 use crate::brokers::Brokers;
 use crate::config::GatewayConfig;
 use crate::coverage::Coverage;
 use crate::documents;
 use crate::failure::Failure;
+use crate::identity::DirectoryFeed;
+use crate::job_scopes::JobScopes;
 use crate::job_streams::JobStreams;
 use crate::long_polling::LongPolling;
 use crate::retry;
 use crate::routing::{self, RoundRobin};
 
-/// The only tenant.
-pub const DEFAULT_TENANT: &str = "<default>";
-
 /// State shared by all requests of a server.
 pub struct Gateway {
     pub brokers: Arc<dyn Brokers>,
     pub config: GatewayConfig,
+    /// Users, roles, authorizations and tenants.
+    pub directory: Arc<DirectoryFeed>,
+    /// `None` if no credentials are required.
+    pub admission: Option<Arc<Admission>>,
     /// Chooses the partition for the next new instance or signal.
     pub creations: RoundRobin,
     pub polls: Arc<LongPolling>,
     pub coverage: Arc<Coverage>,
     pub streams: JobStreams,
+    pub scopes: JobScopes,
     /// Becomes true when the server has to stop.
     pub stop: watch::Sender<bool>,
     /// Tells the waiting polls what the brokers announce. It ends with the gateway.
@@ -81,13 +86,42 @@ pub struct Terms {
     pub reference: OperationReference,
     /// The client, if it had to say who it is.
     pub actor: Option<Arc<Actor>>,
+    /// What the engine checks; `None` if checks are off.
+    pub rights: Option<Arc<Rights>>,
+    /// The tenant that the request names. Commands by key name none.
+    pub tenant: Tenant,
 }
 
 impl Terms {
+    /// The terms of a caller's request, without a reference or a tenant.
+    pub fn of(caller: &Caller, deadline: Instant) -> Terms {
+        Terms {
+            deadline,
+            reference: OperationReference::NONE,
+            actor: caller.actor(),
+            rights: caller.rights(),
+            tenant: Tenant::default(),
+        }
+    }
+
+    /// The terms of the system's own commands.
+    pub fn unchecked(deadline: Instant) -> Terms {
+        Terms::of(&Caller::UNCHECKED, deadline)
+    }
+
+    /// Sets the tenant.
+    #[must_use]
+    pub fn in_tenant(self, tenant: Tenant) -> Terms {
+        Terms { tenant, ..self }
+    }
+
     /// Says in a command whose it is.
     pub fn sign(&self, command: Command) -> Command {
-        let command = command.referred_to_as(self.reference);
-        command.given_by(self.actor.clone())
+        command
+            .referred_to_as(self.reference)
+            .given_by(self.actor.clone())
+            .in_tenant(self.tenant.clone())
+            .limited_to(self.rights.clone())
     }
 }
 
@@ -103,13 +137,18 @@ impl Gateway {
         news.spawn(Arc::clone(&polls).follow(brokers.jobs_available()));
         let coverage = Arc::<Coverage>::default();
         news.spawn(Arc::clone(&coverage).follow(Arc::clone(&brokers), brokers.jobs_available()));
+        let own = || DirectoryFeed::new(Arc::clone(&brokers), Default::default());
+        let directory = config.directory.clone().unwrap_or_else(own);
         let gateway = Gateway {
+            admission: Admission::of(&config, &directory),
+            directory,
             brokers,
             config,
             creations: RoundRobin::default(),
             polls,
             coverage,
             streams: JobStreams::default(),
+            scopes: JobScopes::default(),
             stop: watch::Sender::new(false),
             _news: news,
             _in_use: in_use,
@@ -117,10 +156,20 @@ impl Gateway {
         (Arc::new(gateway), out_of_use)
     }
 
-    /// The client that has sent this valid `authorization` header; `None` if everybody is let in.
-    pub fn actor(&self, header: &[u8]) -> Option<Arc<Actor>> {
-        self.config.authenticator.as_ref()?;
-        actor::named_in(header)
+    /// The tenant in which a request starts new work, if the caller is a member and the tenant is
+    /// within its rate limit.
+    pub fn enter_tenant(
+        &self,
+        caller: &Caller,
+        request: impl Display,
+        id: &str,
+    ) -> Result<Tenant, Failure> {
+        let tenant = caller.tenant(request, id)?;
+        if let Some(limits) = &self.config.tenant_limits {
+            let taken = limits.take(&tenant, std::time::Instant::now());
+            taken.inspect_err(|_| self.config.calls.count_rate_limited(&tenant))?;
+        }
+        Ok(tenant)
     }
 
     /// Sends a command to a partition. Returns the event.
@@ -165,14 +214,4 @@ fn variables_of(text: String) -> Result<String, Failure> {
 /// Refuses names that are too long.
 pub fn check_name(what: &'static str, name: &str) -> Result<(), Failure> {
     names::check(what, name).map_err(|error| Failure::Invalid(error.to_string()))
-}
-
-/// Refuses unknown tenants. `request` names the request in the error.
-pub fn check_tenant(request: impl Display, tenant_id: &str) -> Result<(), Failure> {
-    if tenant_id.is_empty() || tenant_id == DEFAULT_TENANT {
-        return Ok(());
-    }
-    Err(Failure::Invalid(format!(
-        "Expected to handle {request} with tenant identifier '{tenant_id}', but multi-tenancy is disabled"
-    )))
 }

@@ -9,7 +9,7 @@ mod deliveries;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::{StreamExt, stream};
+use futures::{FutureExt, StreamExt, stream};
 use skep_protocol::values::{ActivatedJob, Job, JobBatch};
 use skep_protocol::{Command, JobIntent, Key, PartitionId};
 use tokio::sync::mpsc;
@@ -19,10 +19,12 @@ use tracing::{debug, warn};
 pub use self::deliveries::Deliveries;
 use self::deliveries::{Message, send};
 use super::{Gateway, NotActivated, activate_on, check_name, jobs};
+use crate::access::Caller;
 use crate::brokers::BrokerError;
 use crate::failure::Failure;
+use crate::job_scopes::{TenantFilter, Worker};
 use crate::limits::{CLIENT_TIMEOUT_MAX, HAND_BACK_PARALLEL_MAX, OVERSIZE_JOB_PAUSE, POLL_MARGIN};
-use crate::long_polling::{Found, Next, Parked, Pass, line};
+use crate::long_polling::{Found, LineKey, Next, Parked, Pass};
 use crate::routing;
 
 /// A job in the form in which a client gets it.
@@ -41,21 +43,34 @@ pub trait ClientJob: Send + 'static {
 /// gateway's default and less not at all, and at most for as long as the client itself.
 pub fn activate<J: ClientJob>(
     gateway: &Arc<Gateway>,
+    caller: &Caller,
+    filter: TenantFilter,
     wanted: JobBatch,
     request_timeout: i64,
     client_timeout: Option<Duration>,
 ) -> Result<Deliveries<J>, Failure> {
     check_name("job type", &wanted.job_type)?;
+    let worker = gateway.scopes.admit(caller, &filter)?;
+    let outdated = caller.principal().map(|_| {
+        let (gateway, worker) = (Arc::clone(gateway), worker.clone());
+        async move { gateway.scopes.changed(worker, &filter).await.err() }.boxed()
+    });
     let (out, messages) = mpsc::channel(1);
     let poll = Poll {
         gateway: Arc::clone(gateway),
-        line: line(&wanted.job_type, wanted.with_lease).into_owned(),
+        line: LineKey {
+            job_type: wanted.job_type.as_str().into(),
+            with_lease: wanted.with_lease,
+            scope: worker.scope.clone(),
+        },
+        worker,
         wanted,
         wait_until: wait_until(gateway, request_timeout, client_timeout),
         out,
     };
     Ok(Deliveries {
         messages,
+        outdated,
         poll: Some(Box::pin(poll.run())),
     })
 }
@@ -87,7 +102,8 @@ fn wait_until(
 struct Poll<J> {
     gateway: Arc<Gateway>,
     /// With whom it waits for news.
-    line: String,
+    line: LineKey,
+    worker: Worker,
     /// What the client wants, without jobs.
     wanted: JobBatch,
     wait_until: Option<Instant>,
@@ -243,8 +259,7 @@ impl<J: ClientJob> Poll<J> {
         }
     }
 
-    /// Asks one partition, and repeats the request while the partition leaves out jobs because of
-    /// their size.
+    /// Asks one partition, and repeats the request while its answers are truncated.
     async fn ask_partition(
         &self,
         partition: PartitionId,
@@ -258,7 +273,7 @@ impl<J: ClientJob> Poll<J> {
             // The first request passes the client's number on unchanged, since the engine validates
             // it.
             let batch = self.ask(partition, wanted - *delivered).await?;
-            let more = batch.truncated && !batch.jobs.is_empty();
+            let more = batch.truncated && !(batch.jobs.is_empty() && batch.skipped.is_empty());
             *delivered += self.deliver(batch.jobs).await.map_err(Unanswered::Broken)?;
             if more && J::IN_ONE_MESSAGE && *delivered > 0 {
                 // The message is full; others may try for the rest.
@@ -275,7 +290,7 @@ impl<J: ClientJob> Poll<J> {
             max_jobs_to_activate: wanted,
             ..self.wanted.clone()
         };
-        match activate_on(&self.gateway, partition, batch).await {
+        match activate_on(&self.gateway, &self.worker, partition, batch).await {
             Ok(activated) => Ok(activated.take()),
             Err(NotActivated::Unanswered(error)) => Err(Unanswered::Skipped(error)),
             Err(NotActivated::Failed(failure)) => Err(Unanswered::Broken(Broken::Failed(failure))),

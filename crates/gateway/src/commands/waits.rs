@@ -16,6 +16,7 @@ use tokio::sync::oneshot;
 use tracing::debug;
 
 use super::{Activated, Gateway};
+use crate::access::Caller;
 
 /// The jobs of a wait, and the partitions that may have more; `None` if the wait has failed.
 pub type Waited = Option<(Activated, Vec<PartitionId>)>;
@@ -33,11 +34,17 @@ struct Wait {
 
 impl Waits {
     /// Adds a wait, which [`Waits::next`] sends.
-    pub fn add(&mut self, gateway: &Arc<Gateway>, node: NodeId, mut wait: JobWait) {
+    pub fn add(
+        &mut self,
+        gateway: &Arc<Gateway>,
+        caller: &Caller,
+        node: NodeId,
+        mut wait: JobWait,
+    ) {
         wait.wanted.fills_secrets = true;
         let jobs = wait.wanted.max_jobs_to_activate as usize;
         let (withdrawal, withdrawn) = oneshot::channel();
-        let gateway = Arc::clone(gateway);
+        let (gateway, caller) = (Arc::clone(gateway), caller.clone());
         let answer = async move {
             let found = gateway
                 .brokers
@@ -47,7 +54,10 @@ impl Waits {
             let found = found
                 .inspect_err(|error| debug!(%node, %error, "a wait for jobs has failed"))
                 .ok()?;
-            Some((Activated::new(gateway, found.batch).await, found.more))
+            Some((
+                Activated::new(gateway, &caller, found.batch).await,
+                found.more,
+            ))
         };
         self.0.push(Wait {
             node,

@@ -8,6 +8,7 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures::stream;
 use serde_json::Value;
+use skep_protocol::Tenant;
 use skep_protocol::values::{self, JobBatch, UserTask};
 use tokio::time::timeout;
 
@@ -15,8 +16,9 @@ use super::asked::{Answer, Asked};
 use super::older::Older;
 use super::problem::Problem;
 use super::shape::{Document, Key, Schemas, Shape, answers, requests};
+use crate::commands::Gateway;
 use crate::commands::polls::{self, ClientJob, NOT_TAKEN, Undelivered, hand_back};
-use crate::commands::{DEFAULT_TENANT, Gateway};
+use crate::job_scopes::TenantFilter;
 use crate::limits::MORE_JOBS_WAIT;
 
 requests! {
@@ -59,7 +61,7 @@ answers! {
         /// When others may get the job, in epoch milliseconds.
         deadline: i64,
         variables: Document,
-        tenant_id: &'static str,
+        tenant_id: String,
         physical_tenant_id: &'static str,
         kind: &'static str,
         listener_event_type: &'static str,
@@ -161,7 +163,7 @@ fn for_client(activated: values::ActivatedJob) -> ActivatedJob {
         retries: job.retries,
         deadline: job.deadline,
         variables: Document::of(job.variables),
-        tenant_id: DEFAULT_TENANT,
+        tenant_id: Tenant::from_stored(&job.tenant).id().to_owned(),
         physical_tenant_id: "default",
         user_task: job.user_task.map(|task| properties(*task)),
         tags: job.tags,
@@ -194,7 +196,12 @@ impl Drop for Collected {
 
 /// Activates jobs, and waits for some if there are none.
 pub async fn activate(asked: Asked, wanted: JobActivation) -> Result<Collected, Problem> {
-    check(&asked, &wanted)?;
+    check(&wanted)?;
+    let filter = TenantFilter {
+        request: "request POST /v2/jobs/activation",
+        ids: wanted.tenant_ids,
+        is_assigned: wanted.tenant_filter.as_deref() == Some("ASSIGNED"),
+    };
     let batch = JobBatch {
         job_type: wanted.r#type,
         worker: wanted.worker.unwrap_or_default(),
@@ -205,7 +212,14 @@ pub async fn activate(asked: Asked, wanted: JobActivation) -> Result<Collected, 
         ..JobBatch::default()
     };
     let gateway = &asked.gateway;
-    let mut deliveries = polls::activate::<JobText>(gateway, batch, wanted.request_timeout, None)?;
+    let mut deliveries = polls::activate::<JobText>(
+        gateway,
+        &asked.caller,
+        filter,
+        batch,
+        wanted.request_timeout,
+        None,
+    )?;
     let mut collected = Collected {
         gateway: Arc::clone(gateway),
         jobs: Vec::new(),
@@ -237,10 +251,7 @@ pub async fn activate(asked: Asked, wanted: JobActivation) -> Result<Collected, 
     Ok(collected)
 }
 
-fn check(asked: &Asked, wanted: &JobActivation) -> Result<(), Problem> {
-    for tenant_id in &wanted.tenant_ids {
-        asked.check_tenant(Some(tenant_id))?;
-    }
+fn check(wanted: &JobActivation) -> Result<(), Problem> {
     let mut faults = Vec::new();
     if let Some(filter) = wanted.tenant_filter.as_deref()
         && !["PROVIDED", "ASSIGNED"].contains(&filter)

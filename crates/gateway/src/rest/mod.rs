@@ -34,6 +34,7 @@ mod modification;
 mod multipart;
 mod older;
 mod openapi;
+mod permission_check;
 mod problem;
 mod rebalance;
 mod recovery;
@@ -45,6 +46,7 @@ pub mod routes;
 mod search;
 mod secrets;
 mod shape;
+mod skipped_workers;
 mod usage;
 mod user_tasks;
 mod whole_cluster;
@@ -61,7 +63,7 @@ use axum::body::{Body, Bytes};
 use axum::extract::rejection::RawPathParamsRejection;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::request::Parts;
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, on};
 use futures::FutureExt;
@@ -74,12 +76,15 @@ use tracing::warn;
 use self::asked::Asked;
 pub use self::clock::change_clock;
 use self::live::Live;
+pub use self::permission_check::PermissionCheck;
 pub use self::restoration_client::RestorationClient;
 use self::routes::{Route, table};
+use crate::access::{Caller, Rule};
 use crate::brokers::Brokers;
 use crate::commands::Gateway;
 use crate::config::GatewayConfig;
 use crate::console::{Console, Visit};
+use crate::failure::Failure;
 use crate::incoming::Client;
 use crate::limits::SHUTDOWN_GRACE;
 use crate::queries::Queries;
@@ -135,7 +140,7 @@ struct Served {
 }
 
 fn router(gateway: Arc<Gateway>, queries: Arc<dyn Queries>) -> Router {
-    let console = Console::of(&gateway.config);
+    let console = Console::of(&gateway.config, &gateway.directory);
     let mut router = Router::new();
     for (place, route) in table().iter().enumerate() {
         let answer = move |State(served): State<Served>,
@@ -144,7 +149,7 @@ fn router(gateway: Arc<Gateway>, queries: Arc<dyn Queries>) -> Router {
             let parameters = parameters.iter().flatten();
             let parameters = parameters.map(|(_, value)| value.to_owned()).collect();
             serve(served, request, Some(place), move |asked, body, stream| {
-                (route.handler)(
+                route.run(
                     Asked {
                         parameters,
                         ..asked
@@ -232,12 +237,15 @@ async fn serve(
     let config = &served.gateway.config;
     let answered = async {
         let is_operator = head.extensions.get::<Operator>().is_some();
-        if !is_operator && !route.is_some_and(|route| route.is_open) {
+        let rule = route.map_or(Rule::Diagnostic, |route| route.rule);
+        let caller = if is_operator || rule == Rule::Open {
+            Caller::UNCHECKED
+        } else {
             if let Some(console) = &console {
                 visit = console.resume(&mut head).await?;
             }
-            authenticate(config, &head)?;
-        }
+            admit(&served.gateway, &head, rule).await?
+        };
         let known = route.map_or(&[][..], |route| route.query);
         dry_runs::is_wanted(uri.query().unwrap_or_default(), known)?;
         let mut stream = Body::empty();
@@ -257,6 +265,7 @@ async fn serve(
         dry_runs::refuse_in_body(&body, known)?;
         let asked = Asked {
             gateway: Arc::clone(&served.gateway),
+            caller,
             queries: Arc::clone(&served.queries),
             live: Arc::clone(&served.live),
             documents: Arc::clone(&served.documents),
@@ -279,27 +288,27 @@ async fn serve(
     response
 }
 
-/// The problem of a client without valid credentials: 401, or 429 after too many failures.
-fn authenticate(config: &GatewayConfig, head: &Parts) -> Result<(), Problem> {
-    let Some(authenticator) = &config.authenticator else {
-        return Ok(());
+/// The caller of a request; 401 without valid credentials, or 429 after too many failures.
+async fn admit(gateway: &Gateway, head: &Parts, rule: Rule) -> Result<Caller, Problem> {
+    let Some(admission) = &gateway.admission else {
+        return Ok(Caller::UNCHECKED);
     };
     let client = head.extensions.get();
     let Client(peer) = client.expect("each request has its connection's");
-    let header = head.headers.get(header::AUTHORIZATION);
-    let checked = authenticator.check(header.map(HeaderValue::as_bytes), peer);
-    checked.map_err(|denied| refused(denied, authenticator))
+    let admitted = match admission.admit_at_once(&head.headers, peer, rule) {
+        Some(admitted) => admitted,
+        None => Box::pin(admission.admit(&head.headers, peer, rule)).await,
+    };
+    admitted.map_err(|failure| match failure {
+        Failure::Denied(denied) => refused(denied, &admission.authenticator),
+        failure => failure.into(),
+    })
 }
 
 /// The problem of a client that is not let in.
 pub(crate) fn refused(denied: Denied, authenticator: &Authenticator) -> Problem {
-    let (status, title) = match denied {
-        Denied::TooOften => (StatusCode::TOO_MANY_REQUESTS, "RESOURCE_EXHAUSTED"),
-        Denied::NoKeys => (StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE"),
-        _ => (StatusCode::UNAUTHORIZED, "UNAUTHENTICATED"),
-    };
-    let problem = Problem::new(status, title, denied.to_string());
-    match status {
+    let problem = Problem::from(Failure::Denied(denied));
+    match problem.status() {
         StatusCode::UNAUTHORIZED => {
             problem.with_header(header::WWW_AUTHENTICATE, authenticator.challenge())
         }

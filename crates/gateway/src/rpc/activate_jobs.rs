@@ -6,27 +6,35 @@ use std::task::{Context, Poll};
 
 use futures::Stream;
 use prost::Message as _;
+use skep_protocol::Tenant;
 use skep_protocol::values::{self, JobBatch, JobListenerEventType};
 use tonic::{Request, Response, Status};
 
-use super::check_tenant;
 use super::deadline::client_timeout;
+use crate::access::Caller;
+use crate::commands::Gateway;
 use crate::commands::polls::{self, ClientJob, Deliveries, Undelivered};
-use crate::commands::{DEFAULT_TENANT, Gateway};
 use crate::documents;
+use crate::failure::Failure;
+use crate::job_scopes::TenantFilter;
 use crate::proto::activated_job::{JobKind, ListenerEventType};
-use crate::proto::{ActivateJobsRequest, ActivateJobsResponse, ActivatedJob, UserTaskProperties};
+use crate::proto::{
+    self, ActivateJobsRequest, ActivateJobsResponse, ActivatedJob, UserTaskProperties,
+};
 
 /// Starts to activate jobs for a request.
 pub fn activate(
     gateway: &Arc<Gateway>,
+    caller: &Caller,
     request: Request<ActivateJobsRequest>,
 ) -> Result<Response<JobStream>, Status> {
     let client_timeout = client_timeout(request.metadata());
     let request = request.into_inner();
-    for tenant_id in &request.tenant_ids {
-        check_tenant("ActivateJobs", tenant_id)?;
-    }
+    let filter = tenant_filter(
+        "gRPC request ActivateJobs",
+        request.tenant_ids,
+        request.tenant_filter,
+    )?;
     let wanted = JobBatch {
         job_type: request.r#type,
         worker: request.worker,
@@ -36,8 +44,33 @@ pub fn activate(
         with_lease: request.with_lease,
         ..JobBatch::default()
     };
-    let messages = polls::activate(gateway, wanted, request.request_timeout, client_timeout)?;
+    let messages = polls::activate(
+        gateway,
+        caller,
+        filter,
+        wanted,
+        request.request_timeout,
+        client_timeout,
+    )?;
     Ok(Response::new(JobStream { messages }))
+}
+
+/// The tenants of a request with the fields `tenantIds` and `tenantFilter`.
+pub(super) fn tenant_filter(
+    request: &'static str,
+    ids: Vec<String>,
+    filter: i32,
+) -> Result<TenantFilter, Failure> {
+    let filter = proto::TenantFilter::try_from(filter).map_err(|_| {
+        Failure::Invalid(format!(
+            "Expected tenantFilter to be PROVIDED or ASSIGNED, but it was '{filter}'"
+        ))
+    })?;
+    Ok(TenantFilter {
+        request,
+        ids,
+        is_assigned: filter == proto::TenantFilter::Assigned,
+    })
 }
 
 /// The stream of responses to a client. A message counts as delivered once the transport has taken
@@ -82,7 +115,7 @@ impl ClientJob for ActivatedJob {
             retries: job.retries,
             deadline: job.deadline,
             variables: documents::or_empty_object(job.variables),
-            tenant_id: DEFAULT_TENANT.to_owned(),
+            tenant_id: Tenant::from_stored(&job.tenant).id().to_owned(),
             user_task: job.user_task.map(|task| user_task(*task)),
             priority: job.priority,
             job_lease_token: Some(job.lease_token).filter(|token| !token.is_empty()),

@@ -18,6 +18,7 @@ use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, Stream, StreamExt, stream};
 use prost::Message as _;
+use skep_protocol::access::JobScope;
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::JobBatch;
 use skep_protocol::{Command, JobIntent, Key, PartitionId};
@@ -27,12 +28,14 @@ use tokio::time::{Instant, sleep_until};
 use tonic::{Request, Response, Status};
 use tracing::{debug, warn};
 
-use super::check_tenant;
+use super::activate_jobs::tenant_filter;
+use crate::access::Caller;
 use crate::brokers::JobsAvailable;
 use crate::commands::polls::{ClientJob, hand_back, too_large};
 use crate::commands::waits::Waits;
 use crate::commands::{Activated, Gateway, NotActivated, activate_on, check_name, jobs};
 use crate::failure::Failure;
+use crate::job_scopes::{TenantFilter, Worker};
 use crate::job_streams::{Item, Registration};
 use crate::limits::{
     HAND_BACK_PARALLEL_MAX, OVERSIZE_JOB_PAUSE, STREAM_BATCH_JOBS_MAX, STREAM_RETRY_PAUSE,
@@ -44,21 +47,59 @@ use crate::routing;
 /// Opens a job stream.
 pub fn open(
     gateway: &Arc<Gateway>,
+    caller: &Caller,
     request: Request<StreamActivatedJobsRequest>,
 ) -> Result<Response<PushedJobs>, Status> {
-    let registration = registration(request.into_inner())?;
+    let mut request = request.into_inner();
+    let ids = std::mem::take(&mut request.tenant_ids);
+    let filter = tenant_filter(
+        "gRPC request StreamActivatedJobs",
+        ids,
+        request.tenant_filter,
+    )?;
+    let worker = gateway.scopes.admit(caller, &filter)?;
+    Ok(Response::new(join(
+        Arc::clone(gateway),
+        registration(request)?,
+        worker,
+        filter,
+        false,
+    )))
+}
+
+/// Adds a client to the registration for its current scope.
+fn join(
+    gateway: Arc<Gateway>,
+    mut registration: Registration,
+    worker: Worker,
+    filter: TenantFilter,
+    has_moved: bool,
+) -> PushedJobs {
+    let principal = worker.caller.principal().filter(|_| worker.is_restricted());
+    registration.restricted = principal.map(|principal| principal.id.clone());
+    registration.scope = worker.scope.clone();
     // Subscribe before the client learns that its stream is open, so that no announcement is lost.
     let news = gateway.brokers.jobs_available();
     let joined = gateway.streams.join(&registration);
     if joined.is_first {
-        let pusher = Pusher::new(gateway, registration, &joined.room);
+        let mut pusher = Pusher::new(&gateway, registration.clone(), worker.clone(), &joined.room);
+        if has_moved {
+            // The former registration may have had announced jobs left.
+            pusher
+                .waiting
+                .extend(routing::led(&gateway.brokers.topology(), 0));
+        }
         tokio::spawn(pusher.run(news));
     }
-    Ok(Response::new(PushedJobs {
-        gateway: Arc::clone(gateway),
+    PushedJobs {
+        gateway: Arc::clone(&gateway),
         jobs: joined.jobs,
         room: joined.room,
-    }))
+        successor: Some(Box::pin(async move {
+            let worker = gateway.scopes.changed(worker, &filter).await?;
+            Ok(join(gateway, registration, worker, filter, true))
+        })),
+    }
 }
 
 fn registration(request: StreamActivatedJobsRequest) -> Result<Registration, Failure> {
@@ -66,9 +107,6 @@ fn registration(request: StreamActivatedJobsRequest) -> Result<Registration, Fai
         let text = format!("Expected to stream activated jobs with {what}");
         Err(Failure::Invalid(text))
     };
-    for tenant_id in &request.tenant_ids {
-        check_tenant("StreamActivatedJobs", tenant_id)?;
-    }
     if request.r#type.trim().is_empty() {
         return refuse("type to be present, but it was blank".to_owned());
     }
@@ -85,6 +123,8 @@ fn registration(request: StreamActivatedJobsRequest) -> Result<Registration, Fai
         timeout: request.timeout,
         fetch_variables: request.fetch_variable,
         with_lease: request.with_lease,
+        scope: JobScope::default(),
+        restricted: None,
     })
 }
 
@@ -93,12 +133,26 @@ pub struct PushedJobs {
     gateway: Arc<Gateway>,
     jobs: mpsc::Receiver<Item>,
     room: Arc<Notify>,
+    /// Replaces this when the caller's scope changes; `None` after the caller was refused.
+    successor: Option<BoxFuture<'static, Result<PushedJobs, Failure>>>,
 }
 
 impl Stream for PushedJobs {
     type Item = Item;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Item>> {
+        // This comes first, so that buffered jobs are returned after a revocation.
+        loop {
+            match self.successor.as_mut().map(|next| next.poll_unpin(cx)) {
+                Some(Poll::Pending) => break,
+                Some(Poll::Ready(Ok(successor))) => *self = successor,
+                Some(Poll::Ready(Err(failure))) => {
+                    self.successor = None;
+                    return Poll::Ready(Some(Err(failure.into())));
+                }
+                None => return Poll::Ready(None),
+            }
+        }
         let next = self.jobs.poll_recv(cx);
         if next.is_ready() {
             self.room.notify_one();
@@ -134,6 +188,7 @@ impl Drop for PushedJobs {
 struct Pusher {
     gateway: Arc<Gateway>,
     registration: Registration,
+    worker: Worker,
     room: Arc<Notify>,
     /// Partitions that may have jobs, the longest waiting one first.
     waiting: VecDeque<PartitionId>,
@@ -150,9 +205,15 @@ struct Pusher {
 type Answer = Result<Activated, NotActivated>;
 
 impl Pusher {
-    fn new(gateway: &Arc<Gateway>, registration: Registration, room: &Arc<Notify>) -> Pusher {
+    fn new(
+        gateway: &Arc<Gateway>,
+        registration: Registration,
+        worker: Worker,
+        room: &Arc<Notify>,
+    ) -> Pusher {
         Pusher {
             gateway: Arc::clone(gateway),
+            worker,
             registration,
             room: Arc::clone(room),
             waiting: VecDeque::new(),
@@ -208,7 +269,10 @@ impl Pusher {
         match received {
             Ok(news) => {
                 let own = &self.registration.job_type;
-                if news.job_type.is_none_or(|one| one == *own) {
+                if news
+                    .job_type
+                    .is_none_or(|one| one == *own && self.worker.scope.has_tenant(&news.tenant))
+                {
                     self.await_turn(news.partition);
                 }
             }
@@ -293,10 +357,12 @@ impl Pusher {
                     (lent / nodes.len() / STREAM_WAITS_PER_BROKER).clamp(1, STREAM_BATCH_JOBS_MAX);
                 if self.waits.count_at(*node) == count && self.waits.reserved() + share <= lent {
                     let wait = JobWait {
+                        scope: self.worker.scope.clone(),
                         wanted: self.activation(share),
                         only_new: true,
                     };
-                    self.waits.add(&self.gateway, *node, wait);
+                    self.waits
+                        .add(&self.gateway, &self.worker.caller, *node, wait);
                 }
             }
         }
@@ -320,7 +386,13 @@ impl Pusher {
         self.waiting.retain(|one| *one != partition);
         self.asked.insert(partition, wanted);
         let gateway = Arc::clone(&self.gateway);
-        let answer = async move { (partition, activate_on(&gateway, partition, batch).await) };
+        let worker = self.worker.clone();
+        let answer = async move {
+            (
+                partition,
+                activate_on(&gateway, &worker, partition, batch).await,
+            )
+        };
         self.answers.push(answer.boxed());
     }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use skep_partition::limits::{BATCH_COMMANDS_MAX, JOB_WAITERS_MAX, WAITED_TYPES_MAX};
 use skep_partition::{ConsensusEvent, Event, JobWaiters, Parking, Refusal};
+use skep_protocol::access::{IdSet, JobScope, Rights};
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::JobBatch;
 use skep_protocol::{Command, JobBatchIntent, Key, PartitionId, RecordValue, RequestId};
@@ -32,6 +33,7 @@ fn id(request: u64) -> RequestId {
 /// Parks on a node that leads the partitions up to `led`.
 fn park_among(led: u32, waiters: &JobWaiters, number: u64, wanted: JobBatch) -> Parking {
     let wait = JobWait {
+        scope: Default::default(),
         wanted,
         only_new: false,
     };
@@ -211,4 +213,36 @@ fn full_table_refuses_waiters_and_forgets_none() {
     }
     assert_eq!(park(&waiters, u64::MAX, 1), Parking::Refused);
     assert!(waiters.withdraw("work", id(0)));
+}
+
+#[test]
+fn new_jobs_concern_only_the_scopes_that_include_them() {
+    let (mut place, waiters) = drained();
+    let only = |id: &str| IdSet::Only([id.to_owned()].into());
+    let scopes =
+        [("north", "p"), ("<default>", "other"), ("<default>", "p")].map(|(tenant, process)| {
+            JobScope(Some(Rights::for_jobs(only(tenant), only(process)).into()))
+        });
+    let park = |number: u64| {
+        let wait = JobWait {
+            scope: scopes[number as usize % 3].clone(),
+            wanted: wanted(1),
+            only_new: false,
+        };
+        waiters.park(&wait, id(number), number, &mut [PartitionId(1)].into_iter())
+    };
+    for (scope, number) in scopes.iter().zip(0..) {
+        assert_eq!(park(number), ASK);
+        place.ask(scope.activate(wanted(1))).unwrap();
+        assert_eq!(park(number), Parking::Parked);
+    }
+    create(&mut place, 2);
+    place.settle();
+    assert_eq!(
+        [0, 1, 2].map(|one| jobs(&place, one)),
+        [None, None, Some(1)]
+    );
+    // Finding nothing does not hide the other job.
+    place.ask(scopes[1].activate(wanted(1))).unwrap();
+    assert_eq!([3, 4, 5].map(park), [Parking::Parked, Parking::Parked, ASK]);
 }

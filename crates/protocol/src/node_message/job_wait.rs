@@ -5,6 +5,7 @@ use std::time::Duration;
 use prost::Message as _;
 
 use super::{partition, unknown};
+use crate::access::JobScope;
 use crate::values::JobBatch;
 use crate::wire::{Reader, put_bytes, put_varint};
 use crate::{DecodeError, PartitionId};
@@ -14,6 +15,8 @@ use crate::{DecodeError, PartitionId};
 pub struct JobWait {
     /// The value of its ACTIVATE command.
     pub wanted: JobBatch,
+    /// The jobs that it may get. Only a [`CheckedRequest`](super::CheckedRequest) encodes this.
+    pub scope: JobScope,
     /// Whether it waits for a new job even if there are older ones, as job streams do.
     pub only_new: bool,
 }
@@ -41,7 +44,11 @@ impl JobWait {
             flags => return Err(unknown("wait flags", flags)),
         };
         let wanted = job_batch(reader)?;
-        Ok(JobWait { wanted, only_new })
+        Ok(JobWait {
+            wanted,
+            scope: JobScope::default(),
+            only_new,
+        })
     }
 }
 

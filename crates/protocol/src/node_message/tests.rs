@@ -71,6 +71,7 @@ fn messages() -> Vec<NodeMessage> {
         NodeMessage::JobsAvailable {
             partition: PartitionId(3),
             job_type: "pay".to_owned(),
+            tenant: Tenant::default(),
         },
     ]
 }
@@ -162,6 +163,7 @@ fn everything_comes_back_as_it_was() {
 #[test]
 fn waits_for_jobs_have_these_bytes() {
     let wait = JobWait {
+        scope: Default::default(),
         wanted: values::JobBatch::default(),
         only_new: true,
     };
@@ -302,5 +304,54 @@ proptest! {
         let _ = NodeRequest::decode(&bytes);
         let _ = NodeAnswer::decode(&bytes);
         let _ = decode_raft(&bytes);
+    }
+}
+
+#[test]
+fn announcement_names_a_tenant_in_a_kind_of_its_own() {
+    let message = NodeMessage::JobsAvailable {
+        partition: PartitionId(3),
+        job_type: "a".to_owned(),
+        tenant: Tenant::from_stored("n"),
+    };
+    let bytes = [1, 5, 3, 1, b'a', 1, b'n'];
+    assert_eq!(message.encode(), bytes);
+    assert_eq!(NodeMessage::decode(&bytes), Ok(message));
+}
+
+#[test]
+fn checked_requests_have_these_bytes() {
+    use crate::access::{IdSet, Permission, Rights, TaskProperty};
+
+    let mut rights = Rights::for_jobs(IdSet::Only(["n".to_owned()].into()), IdSet::All);
+    (rights.username, rights.groups) = (Some("u".to_owned()), ["g".to_owned()].into());
+    rights.grants.as_mut().unwrap().by_property =
+        [(Permission::Read, TaskProperty::Assignee)].into();
+    let bytes = [
+        1, 1, 1, b'n', 1, 1, b'g', 1, 1, b'u', 1, 1, 16, 45, 0, 1, 32, 1,
+    ];
+    assert_eq!(rights.encode(), bytes);
+    assert_eq!(Rights::decode(&bytes).unwrap(), rights);
+    assert!((0..bytes.len()).all(|end| Rights::decode(&bytes[..end]).is_err()));
+
+    let rights = std::sync::Arc::new(rights);
+    for plain in requests() {
+        let request = &plain.encode();
+        let checked = CheckedRequest {
+            digest: [7; 32],
+            rights: &bytes,
+            request,
+        };
+        let whole = [&[1, 9, 32][..], &[7; 32], &[18], &bytes, request].concat();
+        assert_eq!(checked.encode(), whole);
+        assert_eq!(CheckedRequest::decode(&whole), Ok(Some(checked)));
+        assert!(NodeRequest::decode(&whole).is_err());
+        let limited = checked.limited_to(rights.clone());
+        match plain {
+            NodeRequest::Execute { .. } | NodeRequest::DryRun { .. } => {
+                assert_eq!(limited.unwrap().rights(), Some(&rights))
+            }
+            _ => assert!(limited.is_err()),
+        }
     }
 }

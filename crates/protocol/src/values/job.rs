@@ -89,6 +89,9 @@ pub struct Job {
     /// Texts in its variables for which the worker gets the values of secrets.
     #[prost(message, repeated, tag = "27")]
     pub secret_references: Vec<SecretPlace>,
+    /// Its tenant, in the [stored form](crate::Tenant::stored).
+    #[prost(bytes, tag = "28")]
+    pub tenant: Name,
 }
 
 /// Names of a job's attributes that clients can change.
@@ -218,7 +221,7 @@ pub struct JobBatch {
     /// The activated jobs, in order.
     #[prost(message, repeated, tag = "6")]
     pub jobs: Vec<ActivatedJob>,
-    /// Whether jobs were left out because of their size, so that another request returns more.
+    /// Whether a limit has ended the activation early, so that another request may return more.
     #[prost(bool, tag = "7")]
     pub truncated: bool,
     /// Whether each job gets a token, without which its worker can't complete it.
@@ -227,6 +230,20 @@ pub struct JobBatch {
     /// Whether the gateway puts the values of secrets into jobs. The others don't get such jobs.
     #[prost(bool, tag = "40")]
     pub fills_secrets: bool,
+    /// Only in an answer: some processes with waiting jobs that the caller may not activate.
+    #[prost(message, repeated, tag = "41")]
+    pub skipped: Vec<SkippedProcess>,
+}
+
+/// A process whose jobs an activation has skipped for lack of a permission.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct SkippedProcess {
+    /// The id of its tenant.
+    #[prost(string, tag = "1")]
+    pub tenant_id: String,
+    /// Its id.
+    #[prost(string, tag = "2")]
+    pub process_id: String,
 }
 
 /// A job of a [`JobBatch`].

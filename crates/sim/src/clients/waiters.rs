@@ -1,13 +1,15 @@
 //! Workers whose activations wait at the nodes, and the check that they miss no job.
 
-use skep_engine::tables::prefix;
+use skep_engine::tables::{jobs, prefix};
 use skep_partition::Parking;
+use skep_protocol::access::JobScope;
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::JobBatch;
-use skep_protocol::{Command, JobBatchIntent, Key};
-use skep_state::{KeyRange, Read, TableKey, Visit};
+use skep_protocol::{Key, Tenant};
+use skep_state::{KeyRange, KeyReader, Read, StateError, TableKey, Visit};
 
 use super::Asked;
+use super::tenants::WORKERS;
 use crate::processes::JOB_TYPES;
 use crate::violation::{Check, Violation};
 use crate::world::{Place, Step, World};
@@ -36,12 +38,13 @@ impl World {
                 continue;
             }
             let job_type = *self.random.pick(&JOB_TYPES);
-            let wanted = JobBatch {
+            let mut wanted = JobBatch {
                 timeout: self.random.between(2_000, 60_000),
                 max_jobs_to_activate: self.random.between(1, 4) as i32,
                 ..activation(job_type)
             };
             let wait = JobWait {
+                scope: self.some_worker(&mut wanted),
                 wanted,
                 only_new: self.random.chance(200),
             };
@@ -55,7 +58,7 @@ impl World {
             });
             let waiters = &self.partitions[partition].hosts[node].waiters;
             if let Parking::Ask(id) = waiters.park(&wait, request, request.request, &mut led) {
-                let command = Command::new(Key::NONE, JobBatchIntent::Activate, wait.wanted);
+                let command = wait.scope.activate(wait.wanted);
                 self.schedule(0, Step::Command(id.0 as usize - 1, command, request));
             }
         }
@@ -74,30 +77,48 @@ impl World {
             return Ok(());
         };
         for job_type in JOB_TYPES {
-            if host
-                .waiters
-                .undrained(&activation(job_type), &mut [id].into_iter())
-                == [id]
-            {
-                continue;
-            }
-            let queue = TableKey::new(prefix::ACTIVATABLE_JOBS).text(job_type);
-            let (end, mut has_job) = (queue.end(), false);
-            let range = KeyRange {
-                from: queue.as_bytes(),
-                to: Some(&end),
-            };
-            let scanned = replica.inspect().state.scan(range, &mut |_, _| {
-                has_job = true;
-                Visit::Stop
-            });
-            scanned.map_err(|error| Violation::new("state", error.to_string()))?;
-            if has_job {
-                let text =
-                    format!("partition {id} counts as drained, but has a job of type {job_type}");
-                return Err(Violation::new("waiters", text));
+            for (worker, scope) in &*WORKERS {
+                let undrained =
+                    host.waiters
+                        .undrained(&activation(job_type), scope, &mut [id].into_iter());
+                let failed = |error: StateError| Violation::new("state", error.to_string());
+                if undrained.is_empty()
+                    && has_job(&replica.inspect().state, job_type, scope).map_err(failed)?
+                {
+                    let text = format!(
+                        "partition {id} counts as drained for worker '{worker}', but has a job of type {job_type}"
+                    );
+                    return Err(Violation::new("waiters", text));
+                }
             }
         }
         Ok(())
     }
+}
+
+/// Whether a job of a scope waits for a worker without a lease.
+fn has_job(state: &dyn Read, job_type: &str, scope: &JobScope) -> Result<bool, StateError> {
+    let mut keys = Vec::new();
+    for table in [prefix::ACTIVATABLE_JOBS, prefix::PROCESS_JOBS] {
+        let queue = TableKey::new(table).text(job_type);
+        let end = queue.end();
+        let range = KeyRange {
+            from: queue.as_bytes(),
+            to: Some(&end),
+        };
+        state.scan(range, &mut |key, _| {
+            // A reader skips one byte.
+            keys.push(Key(KeyReader::new(&key[key.len() - 9..]).i64()));
+            Visit::Next
+        })?;
+    }
+    for key in keys {
+        let job = jobs::get(state, key)?.expect("a queued job exists").job;
+        if job.lease_token.is_empty()
+            && scope.includes(&Tenant::from_stored(&job.tenant), &job.bpmn_process_id)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }

@@ -18,6 +18,7 @@ const TRANSIENT: &[(u8, &str)] = &[
     (prefix::JOBS, "jobs"),
     (prefix::ACTIVATABLE_JOBS, "activatable jobs"),
     (prefix::RANKED_JOBS, "activatable jobs with priorities"),
+    (prefix::PROCESS_JOBS, "activatable jobs by process"),
     (prefix::BUSINESS_IDS, "business ids"),
     (prefix::INBOXES, "restored messages"),
     (prefix::AGENTS, "agent instances"),

@@ -268,6 +268,8 @@ fn keep_job(p: &mut Processing, key: Key, mut stored: StoredJob) {
         stored.job.deadline = -1;
         stored.job.worker.clear();
     }
+    stored.is_skipped = false;
+    stored.job.tenant = p.tenant.stored().into();
     jobs::create(p.txn, key, &stored);
     p.event(key, JobIntent::Created, stored.job.clone());
     match stored.state() {
@@ -278,7 +280,7 @@ fn keep_job(p: &mut Processing, key: Key, mut stored: StoredJob) {
             p.event(key, JobIntent::ErrorThrown, stored.job);
         }
         JobState::Activatable | JobState::Activated | JobState::Suspended => {
-            job_behaviour::is_back(p, key, &stored.job);
+            job_behaviour::is_back(p, key, &stored);
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Tenants and permissions.
 
+mod activation;
 mod commands;
 mod isolation;
 mod permissions;

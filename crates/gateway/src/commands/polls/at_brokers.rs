@@ -13,7 +13,7 @@ use crate::brokers::Leader;
 use crate::commands::waits::{Waited, Waits};
 use crate::coverage::Placement;
 use crate::failure::Failure;
-use crate::limits::WITHDRAWAL_GRACE;
+use crate::limits::{SKIPPED_PROBE_DELAY, WITHDRAWAL_GRACE};
 use crate::long_polling::Found;
 
 /// What the waits of one placement have brought.
@@ -34,8 +34,14 @@ impl<J: ClientJob> Poll<J> {
             return Ok(false);
         };
         let jobs = usize::try_from(self.wanted.max_jobs_to_activate).unwrap_or(0);
+        let probe_timeout = gateway.config.long_polling.probe_timeout;
+        // A waiter is not woken for forbidden jobs, so only a probe learns of them.
+        let mut probe_after = match self.worker.is_restricted() {
+            true => probe_timeout.min(SKIPPED_PROBE_DELAY),
+            false => probe_timeout,
+        };
         while let Some(placement) = gateway.coverage.place(&self.line, &*gateway.brokers, jobs) {
-            let probe_at = Instant::now() + gateway.config.long_polling.probe_timeout;
+            let probe_at = Instant::now() + probe_after;
             let round = self.round(placement, until.min(probe_at)).await?;
             if round.delivered > 0 {
                 return self.collect_more(round).await.map(|()| true);
@@ -47,6 +53,9 @@ impl<J: ClientJob> Poll<J> {
             if now >= until || (now >= probe_at && Box::pin(self.pass(0)).await? != Found::Nothing)
             {
                 return Ok(true);
+            }
+            if now >= probe_at {
+                probe_after = probe_timeout;
             }
         }
         Ok(false)
@@ -66,8 +75,10 @@ impl<J: ClientJob> Poll<J> {
             };
             waits.add(
                 &self.gateway,
+                &self.worker.caller,
                 *node,
                 JobWait {
+                    scope: self.worker.scope.clone(),
                     wanted,
                     only_new: false,
                 },
@@ -95,10 +106,16 @@ impl<J: ClientJob> Poll<J> {
         let nodes = topology.leader_nodes();
         if self.gateway.brokers.job_waits().is_some() && !nodes.is_empty() {
             let wait = JobWait {
+                scope: self.worker.scope.clone(),
                 wanted: self.wanted.clone(),
                 only_new: true,
             };
-            waits.add(&self.gateway, nodes[turn as usize % nodes.len()], wait);
+            waits.add(
+                &self.gateway,
+                &self.worker.caller,
+                nodes[turn as usize % nodes.len()],
+                wait,
+            );
         }
         waits
     }

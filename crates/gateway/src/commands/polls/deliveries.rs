@@ -25,11 +25,20 @@ pub struct Deliveries<J> {
     pub(super) messages: mpsc::Receiver<Message<J>>,
     /// The only sender of the messages; `None` once it has ended.
     pub(super) poll: Option<BoxFuture<'static, ()>>,
+    /// Completes when the caller's scope changes, with a failure if its request is refused now.
+    pub(super) outdated: Option<BoxFuture<'static, Option<Failure>>>,
 }
 
 impl<J> Deliveries<J> {
     /// Runs the poll until it has a message or ends.
     pub fn poll_recv(&mut self, context: &mut Context<'_>) -> Poll<Option<Message<J>>> {
+        if let Some(outdated) = &mut self.outdated
+            && let Poll::Ready(failure) = outdated.poll_unpin(context)
+        {
+            // The client's next request has the new scope.
+            self.close();
+            return Poll::Ready(failure.map(Err));
+        }
         self.poll
             .take_if(|poll| poll.poll_unpin(context).is_ready());
         match self.messages.try_recv() {
@@ -42,17 +51,23 @@ impl<J> Deliveries<J> {
     pub async fn recv(&mut self) -> Option<Message<J>> {
         poll_fn(|context| self.poll_recv(context)).await
     }
-}
 
-impl<J> Drop for Deliveries<J> {
     /// Lets an unfinished poll return its jobs on a task of its own.
-    fn drop(&mut self) {
+    fn close(&mut self) {
+        self.outdated = None;
         self.messages.close();
+        while self.messages.try_recv().is_ok() {}
         if let Some(poll) = self.poll.take()
             && let Ok(runtime) = tokio::runtime::Handle::try_current()
         {
             runtime.spawn(poll);
         }
+    }
+}
+
+impl<J> Drop for Deliveries<J> {
+    fn drop(&mut self) {
+        self.close();
     }
 }
 

@@ -111,6 +111,7 @@ impl Fake {
     /// Announces jobs of a type, or of any type.
     pub fn announce_on(&self, partition: PartitionId, job_type: Option<String>) {
         let news = JobsAvailable {
+            tenant: Default::default(),
             partition,
             job_type,
         };
@@ -174,6 +175,13 @@ impl Brokers for Fake {
         if let Err(error) = skep_gateway::feature_gate::check_dry_run(self.feature_level(), command)
         {
             return async { Err(error) }.boxed();
+        }
+        if command.identity_query().is_some() {
+            let unchanged = Preview {
+                identity: Some(Box::default()),
+                ..Preview::default()
+            };
+            return async { Ok(Ok(unchanged)) }.boxed();
         }
         let tried = (partition, command.clone());
         self.tried.lock().unwrap().push(tried);

@@ -75,7 +75,7 @@ impl Effects for Kept {
         self.sent.lock().unwrap().push((target, envelope));
     }
 
-    fn jobs_available(&mut self, _: &str) {
+    fn jobs_available(&mut self, _: &str, _: &skep_protocol::Tenant) {
         self.announced += 1;
     }
     fn admits_waiters(&self) -> bool {

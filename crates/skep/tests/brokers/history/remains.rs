@@ -32,6 +32,7 @@ fn belongs_to_an_instance(table: u8) -> bool {
             prefix::AGENT_REPORTS,
             prefix::OUTBOX,
             prefix::RANKED_JOBS,
+            prefix::PROCESS_JOBS,
             prefix::TASK_TRANSITIONS,
         ]
         .contains(&table)
