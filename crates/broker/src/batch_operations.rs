@@ -120,9 +120,8 @@ async fn collect(partition: &impl Collecting, operation: &Uncollected) -> Over {
         };
         let is_last = !found.is_cut && (found.items.len() as u64) < search.limit;
         search.after = found.items.last().map(|last| last.place.clone());
-        let kind = operation.creation.batch_operation_type();
         let items = found.items.iter();
-        let items = items.filter_map(|item| items::read(kind, item));
+        let items = items.filter_map(|item| items::read(&operation.creation, item));
         if let Err(over) = give(partition, operation.operation, items.collect(), is_last).await {
             return over;
         }

@@ -58,6 +58,23 @@ fn json(record: &Record) -> Value {
 }
 
 #[test]
+fn values_have_the_tenant_of_their_record() {
+    let mut with_tenant = 0;
+    for (intent, value) in samples::all() {
+        // These have tenants in their values.
+        if matches!(intent, Intent::JobBatch(_) | Intent::ClusterVariable(_)) {
+            continue;
+        }
+        let mut record = record(intent, value);
+        let expected = line(&record).replace("<default>", "north");
+        record.tenant = skep_protocol::Tenant::from_stored("north");
+        assert_eq!(line(&record), expected);
+        with_tenant += usize::from(expected.contains("north"));
+    }
+    assert!(with_tenant > 20);
+}
+
+#[test]
 fn one_record_of_every_value_type_looks_as_it_always_did() {
     let path = concat!(
         env!("CARGO_MANIFEST_DIR"),

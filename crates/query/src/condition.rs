@@ -52,12 +52,14 @@ pub enum Test {
     ILike(Pattern),
     /// The text is JSON that passes.
     Json(JsonTest),
+    /// The value is a list, and all of its members pass.
+    Every(Box<Test>),
 }
 
 impl Test {
     fn is_extended(&self) -> bool {
         match self {
-            Test::ILike(_) | Test::Json(_) => true,
+            Test::ILike(_) | Test::Json(_) | Test::Every(_) => true,
             Test::Member(test) => test.is_extended(),
             Test::Exists | Test::OneOf(_) | Test::Between(..) | Test::Like(_) => false,
         }

@@ -84,7 +84,7 @@ impl JsonTest {
             }
             Test::Like(pattern) => Check::Like(pattern.map_literals(minimize_escapes)),
             Test::ILike(pattern) => Check::ILike(pattern.map_literals(minimize_escapes)),
-            Test::Between(..) | Test::Member(_) => return None,
+            Test::Between(..) | Test::Member(_) | Test::Every(_) => return None,
         };
         let selector = Selector::Root;
         Some(JsonTest { selector, check })

@@ -15,6 +15,7 @@
 //!
 //! **Absent on purpose**: storage, HTTP, async.
 
+pub mod access;
 mod body;
 pub mod cause;
 mod condition;

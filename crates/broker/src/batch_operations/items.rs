@@ -2,8 +2,8 @@
 
 use serde_json::Value as Json;
 use skep_gateway::{item_field, items_of};
-use skep_protocol::Key;
-use skep_protocol::values::{BatchOperationCreation, BatchOperationItem, BatchOperationType};
+use skep_protocol::values::{BatchOperationCreation, BatchOperationItem};
+use skep_protocol::{Key, Tenant};
 use skep_query::{Entity, Item, Search, Sort, Value};
 
 /// Items that a partition gets at once: some 30 KiB, which take it about a millisecond.
@@ -39,12 +39,18 @@ pub fn search(creation: &BatchOperationCreation, after: Key) -> Result<Search, S
 }
 
 /// The item in a row of the answer.
-pub fn read(kind: BatchOperationType, item: &Item) -> Option<BatchOperationItem> {
+pub fn read(creation: &BatchOperationCreation, item: &Item) -> Option<BatchOperationItem> {
     let row: Json = serde_json::from_str(&item.json).ok()?;
     let key = |field: &str| row.get(field)?.as_str()?.parse::<i64>().ok();
+    let text = |field: &str| row[field].as_str();
+    let tenant = Tenant::parse(text("tenantId").unwrap_or_default()).ok()?;
+    let resource_id = text("decisionDefinitionId").or_else(|| text("processDefinitionId"));
+    let resource_id = resource_id.filter(|_| !creation.permitted_ids.is_empty());
     Some(BatchOperationItem {
-        item_key: key(item_field(kind))?,
+        item_key: key(item_field(creation.batch_operation_type()))?,
         process_instance_key: key("processInstanceKey").unwrap_or(0),
         root_process_instance_key: key("rootProcessInstanceKey").unwrap_or(0),
+        tenant: tenant.stored().to_owned(),
+        resource_id: resource_id.unwrap_or_default().to_owned(),
     })
 }

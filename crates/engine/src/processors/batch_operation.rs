@@ -54,6 +54,10 @@ fn create(p: &mut Processing, command: &Command, value: &BatchOperationCreation)
     created.batch_operation_key = key.0;
     created.partition_ids = partitions.iter().map(|partition| partition.0).collect();
     created.operation_reference = p.operation_reference.0.max(0);
+    // The deletion of a definition creates one in its own tenant.
+    if created.tenant_ids.is_empty() && !p.tenant.is_default() {
+        created.tenant_ids.push(p.tenant.id().to_owned());
+    }
     batch_operations::create(p.txn, key, &created);
     batch_operations::set_totals(p.txn, key, &Totals::new(&partitions));
     p.event(key, intent, created.clone());

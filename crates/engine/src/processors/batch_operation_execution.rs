@@ -3,11 +3,12 @@
 
 use std::collections::BTreeSet;
 
+use skep_protocol::access::Forbidden;
 use skep_protocol::values::{self, BatchItemResult, BatchOperationCreation, BatchOperationType};
 use skep_protocol::{
     Command, HistoryDeletionIntent, IncidentIntent, JobIntent, Key, ProcessInstanceIntent,
     ProcessInstanceMigrationIntent, ProcessInstanceModificationIntent, RecordType, RecordValue,
-    Rejection,
+    Rejection, Tenant,
 };
 
 use crate::behaviours::{batch_operations as behaviour, instance_tree};
@@ -45,7 +46,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         }
         Phase::Executing if !part.is_suspended => {
             behaviour::refer(p, &creation);
-            let (result, message) = match execute(p, &creation, Key(*item))? {
+            let (result, message) = match execute(p, operation, &creation, Key(*item))? {
                 Ok(()) => (BatchItemResult::Completed, String::new()),
                 Err(rejection) => (BatchItemResult::Failed, rejection.reason),
             };
@@ -57,12 +58,54 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
 
 type Executed = std::result::Result<(), Rejection>;
 
-/// Executes the item's command.
-fn execute(p: &mut Processing, creation: &BatchOperationCreation, item: Key) -> Result<Executed> {
+/// Executes the item's command in the item's tenant.
+fn execute(
+    p: &mut Processing,
+    operation: Key,
+    creation: &BatchOperationCreation,
+    item: Key,
+) -> Result<Executed> {
+    let Some(stored) = batch_operations::item(p.txn, operation, item.0)? else {
+        let reason = format!("Expected item '{item}' to wait for its turn, but it does not");
+        return Ok(Err(Rejection::not_found(reason)));
+    };
+    p.tenant = Tenant::from_stored(&stored.tenant);
+    if let Err(rejection) = check_permission(p, creation, stored)? {
+        return Ok(Err(rejection));
+    }
     match command_for(p, creation, item)? {
         Ok(command) => evaluate(p, &command),
         Err(rejection) => Ok(Err(rejection)),
     }
+}
+
+/// Refuses an item whose process or decision the creator may not change.
+fn check_permission(
+    p: &mut Processing,
+    creation: &BatchOperationCreation,
+    item: values::BatchOperationItem,
+) -> Result<Executed> {
+    if creation.permitted_ids.is_empty() {
+        return Ok(Ok(()));
+    }
+    let kind = creation.batch_operation_type();
+    let id = match p.instance(Key(item.process_instance_key))? {
+        // It may have been migrated since it was selected.
+        Some(running) if kind != BatchOperationType::DeleteDecisionInstance => {
+            running.process.element(running.element).id.to_string()
+        }
+        _ => item.resource_id,
+    };
+    let (resource_type, permission) = kind.item_permission();
+    Ok(match creation.permitted_ids.contains(&id) {
+        true => Ok(()),
+        false => Err(Forbidden::Permission {
+            resource_type,
+            permission,
+            id,
+        }
+        .into()),
+    })
 }
 
 /// The item's command, after what has to be done before it.

@@ -188,6 +188,15 @@ pub(crate) fn add_item(txn: &mut dyn Txn, operation: Key, item: &BatchOperationI
     insert(txn, &of_item(operation, item.item_key), item);
 }
 
+/// An item that waits for its turn.
+pub(crate) fn item(
+    state: &dyn Read,
+    operation: Key,
+    item: i64,
+) -> Result<Option<BatchOperationItem>, StateError> {
+    read(state, &of_item(operation, item))
+}
+
 /// The first items behind one, up to `limit`. The caller names the last item that was deleted, so
 /// that this does not pass the traces of all deleted ones.
 pub(crate) fn items_after(

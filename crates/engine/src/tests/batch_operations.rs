@@ -68,6 +68,7 @@ fn find(world: &mut World, partition: u32, operation: Key, instance: Key) {
         item_key: instance.0,
         process_instance_key: instance.0,
         root_process_instance_key: instance.0,
+        ..Default::default()
     };
     let chunk = values::BatchOperationChunk {
         batch_operation_key: operation.0,

@@ -51,6 +51,7 @@ fn found(operation: Key, items: &[Key], is_last: bool) -> Command {
         item_key: item.0,
         process_instance_key: item.0,
         root_process_instance_key: item.0,
+        ..Default::default()
     };
     let chunk = values::BatchOperationChunk {
         batch_operation_key: operation.0,

@@ -37,6 +37,7 @@ fn cancel_all(partition: &mut Partition, instances: &[Key], manage: Option<Lifec
             item_key: key.0,
             process_instance_key: key.0,
             root_process_instance_key: key.0,
+            ..Default::default()
         };
         let found = values::BatchOperationChunk {
             batch_operation_key: operation.0,

@@ -1,8 +1,8 @@
 //! Records as JSON in the format of Zeebe 8.10.
 //!
 //! Names and selection of fields follow Zeebe's record stream. Fields that only Skep needs are left
-//! out. Fields of features that Skep does not have (tenants, authorizations) are written as Zeebe
-//! writes them when the feature is not used. The only additions name the timeline.
+//! out. Fields of features that Skep does not have are written as Zeebe writes them when the
+//! feature is not used. The only additions name the timeline.
 
 mod agent;
 mod batch_operation;
@@ -15,6 +15,7 @@ mod document;
 mod event;
 mod form;
 mod global_listener;
+mod identity;
 mod incident;
 mod job;
 mod message;
@@ -44,7 +45,7 @@ pub(crate) fn put_record(
     let rejection = record.rejection.as_ref();
     let rejection_type = rejection.map_or("NULL_VAL", |rejection| rejection.rejection_type.name());
     let reason = rejection.map_or("", |Rejection { reason, .. }| reason);
-    Object::write(out, |object| {
+    Object::write(out, record.tenant.id(), |object| {
         object
             .number("position", exported.position.0)
             .optional("sourceRecordPosition", record.source_position.0)
@@ -89,6 +90,13 @@ fn put_value(object: &mut Object<'_>, value: &RecordValue, key: Key) {
         RecordValue::AdHocSubProcessInstruction(value) => {
             process_instance::ad_hoc_instruction(object, value);
         }
+        RecordValue::Identity(value) => identity::command(object, value),
+        RecordValue::User(value)
+        | RecordValue::Group(value)
+        | RecordValue::Role(value)
+        | RecordValue::Tenant(value)
+        | RecordValue::MappingRule(value)
+        | RecordValue::Authorization(value) => identity::entry(object, value),
         RecordValue::Purge(value) => operations::purge(object, value),
         RecordValue::Clock(value) => operations::clock(object, value),
         RecordValue::MessageCorrelation(value) => message::correlation(object, value),

@@ -5,23 +5,24 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-
-/// The tenant of everything: there is no other.
-const TENANT: &str = "<default>";
+use skep_protocol::Tenant;
 
 /// An object that is being written.
 pub(crate) struct Object<'a> {
     out: &'a mut Vec<u8>,
     is_empty: bool,
+    /// The id of the tenant, which nested objects inherit.
+    tenant: &'a str,
 }
 
 impl<'a> Object<'a> {
     /// Appends a complete object to `out`.
-    pub fn write(out: &'a mut Vec<u8>, fields: impl FnOnce(&mut Object<'_>)) {
+    pub fn write(out: &'a mut Vec<u8>, tenant: &'a str, fields: impl FnOnce(&mut Object<'_>)) {
         out.push(b'{');
         let mut object = Object {
             out,
             is_empty: true,
+            tenant,
         };
         fields(&mut object);
         object.out.push(b'}');
@@ -127,8 +128,9 @@ impl<'a> Object<'a> {
         values: impl IntoIterator<Item = T>,
         fields: impl Fn(&mut Object<'_>, T),
     ) -> &mut Self {
+        let tenant = self.tenant;
         self.list(name, values, |out, value| {
-            Object::write(out, |object| fields(object, value));
+            Object::write(out, tenant, |object| fields(object, value));
         })
     }
 
@@ -138,18 +140,30 @@ impl<'a> Object<'a> {
         name: &'static str,
         fields: impl FnOnce(&mut Object<'_>),
     ) -> &mut Self {
-        Object::write(self.name(name), fields);
+        let tenant = self.tenant;
+        Object::write(self.name(name), tenant, fields);
         self
+    }
+
+    /// Writes fields that belong to another tenant than the record.
+    pub fn in_tenant(&mut self, tenant: &Tenant, fields: impl FnOnce(&mut Object<'_>)) {
+        let mut object = Object {
+            out: self.out,
+            is_empty: self.is_empty,
+            tenant: tenant.id(),
+        };
+        fields(&mut object);
+        self.is_empty = object.is_empty;
     }
 
     /// Writes the tenant that an entity belongs to.
     pub fn tenant(&mut self) -> &mut Self {
-        self.text("tenantId", TENANT)
+        self.text("tenantId", self.tenant)
     }
 
     /// Writes the tenants that a request asks for.
     pub fn tenants(&mut self) -> &mut Self {
-        self.list("tenantIds", [TENANT], put_text)
+        self.list("tenantIds", [self.tenant], put_text)
     }
 
     fn list<T>(
@@ -220,7 +234,7 @@ mod tests {
 
     fn written(fields: impl FnOnce(&mut Object<'_>)) -> String {
         let mut out = Vec::new();
-        Object::write(&mut out, fields);
+        Object::write(&mut out, Tenant::DEFAULT_ID, fields);
         String::from_utf8(out).unwrap()
     }
 

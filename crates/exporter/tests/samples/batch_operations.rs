@@ -26,7 +26,7 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         operation_reference: 9,
         actor_type: text("USER"),
         actor_id: text("demo"),
-        job_changes: None,
+        ..Default::default()
     };
     let chunk = BatchOperationChunk {
         batch_operation_key: 8,
@@ -34,6 +34,7 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
             item_key: 3,
             process_instance_key: 2,
             root_process_instance_key: 1,
+            ..Default::default()
         }],
         is_last: true,
         batch_operation_type: BatchOperationType::ResolveIncident.into(),

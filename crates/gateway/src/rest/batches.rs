@@ -2,21 +2,23 @@
 
 mod body;
 mod checks;
+mod scope;
 
 use serde_json::{Value, json};
-use skep_protocol::BatchOperationLifecycleManagementIntent;
 use skep_protocol::values::{
     BatchOperationCreation, BatchOperationType, HistoryDeletion, MappingInstruction,
 };
+use skep_protocol::{BatchOperationLifecycleManagementIntent, Tenant};
 use skep_query::{Condition, Entity, Search, SearchRequest};
 
-use self::body::Filtered;
+use self::body::{Filtered, StrayTenant};
 use super::asked::Asked;
 use super::batch_dry_runs::{self, Begun};
 use super::dry_runs::{DRY_RUN, is_wanted};
 use super::instances::{Mapping, Reference};
 use super::jobs::{JobChanges, changed};
 use super::problem::Problem;
+use super::search::counted;
 use super::shape::{Document, Key, answers, requests};
 use crate::commands::batches;
 
@@ -69,13 +71,21 @@ type Created = Result<Begun, Problem>;
 /// Creates a batch operation for what the filter finds.
 async fn create(
     asked: &Asked,
-    (entity, filter): (Entity, &Document),
+    (entity, filter, stray): (Entity, &Document, StrayTenant),
     reference: Option<i64>,
     kind: BatchOperationType,
-    rest: BatchOperationCreation,
+    mut rest: BatchOperationCreation,
 ) -> Created {
     let terms = asked.referred(reference)?;
-    let search = SearchRequest::for_batch(entity, &filter.text())?.search()?;
+    let mut search = SearchRequest::for_batch(entity, &filter.text())?.search()?;
+    rest.set_batch_operation_type(kind);
+    if let Some(rights) = asked.caller.rights() {
+        let names_tenant = search.condition.names("tenantId");
+        search.condition = scope::restrict(&rights, entity, search.condition, &mut rest)?;
+        if !names_tenant && !rest.tenant_ids.is_empty() {
+            stray.refuse()?;
+        }
+    }
     checks::check(asked, &search.condition, kind, &rest.move_instructions).await?;
     if is_wanted(&asked.query, &[DRY_RUN])? {
         let preview = batch_dry_runs::preview(asked, search.condition, kind, rest, terms).await?;
@@ -86,7 +96,6 @@ async fn create(
         (actor.kind.name().to_owned(), actor.id.clone())
     });
     let creation = BatchOperationCreation {
-        batch_operation_type: kind as i32,
         entity_filter: stored_filter(&search, filter),
         actor_type,
         actor_id,
@@ -129,8 +138,8 @@ fn mapping(instructions: Vec<Mapping>) -> Vec<MappingInstruction> {
 macro_rules! plain {
     ($( $(#[$doc:meta])+ $name:ident: $entity:ident $kind:ident; )+) => { $(
         $(#[$doc])+
-        pub async fn $name(asked: Asked, Filtered(sent): Filtered<Batch>) -> Created {
-            let items = (Entity::$entity, &sent.filter);
+        pub async fn $name(asked: Asked, Filtered(sent, stray): Filtered<Batch>) -> Created {
+            let items = (Entity::$entity, &sent.filter, stray);
             let rest = BatchOperationCreation::default();
             create(&asked, items, sent.operation_reference, BatchOperationType::$kind, rest).await
         }
@@ -153,7 +162,7 @@ plain! {
 }
 
 /// Migrates process instances.
-pub async fn migrate(asked: Asked, Filtered(sent): Filtered<BatchMigration>) -> Created {
+pub async fn migrate(asked: Asked, Filtered(sent, stray): Filtered<BatchMigration>) -> Created {
     let plan = sent.migration_plan.unwrap_or_default();
     if plan.target_process_definition_key == Key::default() {
         return Err(Problem::invalid_argument(
@@ -165,13 +174,13 @@ pub async fn migrate(asked: Asked, Filtered(sent): Filtered<BatchMigration>) -> 
         mapping_instructions: mapping(plan.mapping_instructions),
         ..Default::default()
     };
-    let items = (Entity::ProcessInstance, &sent.filter);
+    let items = (Entity::ProcessInstance, &sent.filter, stray);
     let kind = BatchOperationType::MigrateProcessInstance;
     create(&asked, items, sent.operation_reference, kind, rest).await
 }
 
 /// Moves tokens of process instances.
-pub async fn modify(asked: Asked, Filtered(sent): Filtered<BatchModification>) -> Created {
+pub async fn modify(asked: Asked, Filtered(sent, stray): Filtered<BatchModification>) -> Created {
     if sent.move_instructions.is_empty() {
         return Err(Problem::invalid_argument("No moveInstructions provided."));
     }
@@ -179,18 +188,18 @@ pub async fn modify(asked: Asked, Filtered(sent): Filtered<BatchModification>) -
         move_instructions: mapping(sent.move_instructions),
         ..Default::default()
     };
-    let items = (Entity::ProcessInstance, &sent.filter);
+    let items = (Entity::ProcessInstance, &sent.filter, stray);
     let kind = BatchOperationType::ModifyProcessInstance;
     create(&asked, items, sent.operation_reference, kind, rest).await
 }
 
 /// Changes jobs.
-pub async fn update_jobs(asked: Asked, Filtered(sent): Filtered<BatchJobUpdate>) -> Created {
+pub async fn update_jobs(asked: Asked, Filtered(sent, stray): Filtered<BatchJobUpdate>) -> Created {
     let rest = BatchOperationCreation {
         job_changes: Some(Box::new(changed(sent.changeset.unwrap_or_default())?)),
         ..Default::default()
     };
-    let items = (Entity::Job, &sent.filter);
+    let items = (Entity::Job, &sent.filter, stray);
     let kind = BatchOperationType::UpdateJob;
     create(&asked, items, sent.operation_reference, kind, rest).await
 }
@@ -198,12 +207,19 @@ pub async fn update_jobs(asked: Asked, Filtered(sent): Filtered<BatchJobUpdate>)
 /// Resolves all incidents of one process instance and of those that it called.
 pub async fn resolve_incidents_of(asked: Asked, sent: Reference) -> Created {
     let key = asked.key()?;
-    asked
+    let instance = asked
         .indexes()
         .known(Entity::ProcessInstance, key, &[])
         .await?;
-    let filter = Document::of(json!({"processInstanceKey": key.to_string()}).to_string());
-    let items = (Entity::ProcessInstance, &filter);
+    let (resource_type, permission) = BatchOperationType::ResolveIncident.item_permission();
+    let process = instance.text("processDefinitionId").unwrap_or_default();
+    asked.caller.require(resource_type, permission, process)?;
+    let mut filter = json!({"processInstanceKey": key.to_string()});
+    if asked.caller.checks().tenants {
+        filter["tenantId"] = instance.text("tenantId").into();
+    }
+    let filter = Document::of(filter.to_string());
+    let items = (Entity::ProcessInstance, &filter, StrayTenant::default());
     let (kind, rest) = (BatchOperationType::ResolveIncident, Default::default());
     create(&asked, items, sent.operation_reference, kind, rest).await
 }
@@ -241,27 +257,39 @@ pub async fn delete_decision(asked: Asked, sent: Reference) -> Result<(), Proble
 }
 
 async fn delete(asked: Asked, sent: Reference, entity: Entity) -> Result<(), Problem> {
-    let (key, terms) = (asked.key()?, asked.referred(sent.operation_reference)?);
+    let (key, mut terms) = (asked.key()?, asked.referred(sent.operation_reference)?);
     let is_decision = entity == Entity::DecisionInstance;
-    let field = if is_decision {
-        "decisionEvaluationKey"
-    } else {
-        "processInstanceKey"
+    let (field, id, kind) = match is_decision {
+        true => (
+            "decisionEvaluationKey",
+            "decisionDefinitionId",
+            BatchOperationType::DeleteDecisionInstance,
+        ),
+        false => (
+            "processInstanceKey",
+            "processDefinitionId",
+            BatchOperationType::DeleteProcessInstance,
+        ),
     };
-    // The engine does not know what has ended.
-    let indexes = asked.indexes();
-    let known = match indexes.partition_of(entity, key)? {
-        Some(partition) => {
-            let condition = Condition::is(field, key);
-            indexes.first(partition, entity, condition, &[]).await?
-        }
-        None => None,
+    // The engine does not know what has ended, so tenant and permission are checked here.
+    let indexes = asked.indexes().of_tenants();
+    let count = counted(entity, Condition::is(field, key), &["tenantId", id]);
+    let groups = match indexes.partition_of(entity, key)? {
+        Some(partition) => indexes.count_on(partition, count).await?,
+        None => Vec::new(),
     };
-    if known.is_none() {
+    if groups.is_empty() {
         return Err(Problem::not_found(format!(
             "Nothing is known with the {field} '{key}'"
         )));
     }
+    let (resource_type, permission) = kind.item_permission();
+    for group in groups {
+        let [tenant, id] = [0, 1].map(|place| group.values[place].text().unwrap_or_default());
+        asked.caller.require(resource_type, permission, id)?;
+        terms.tenant = Tenant::parse(tenant).unwrap_or_default();
+    }
+    terms.rights = None;
     let deletion = HistoryDeletion {
         resource_key: key,
         is_decision,

@@ -4,6 +4,8 @@
 //! - Nobody asks the brokers while nobody listens. However many listen, each partition has one
 //!   follower.
 //! - A client gets an event once it listens, so that it misses nothing between two connections.
+//! - An event says nothing about what has changed, so callers of all tenants share the followers.
+//!   A stream ends when its caller's rights change.
 //! - A client gets at most one event in [`CHANGES_PAUSE`], however much happens.
 //!
 //! A broker that cannot say when its index moves, such as one of an earlier release, may have
@@ -29,6 +31,7 @@ use super::asked::{Answer, Asked};
 use super::older::Older;
 use super::problem::Problem;
 use super::shape::Schemas;
+use crate::access::Caller;
 use crate::limits::{
     CHANGES_AGE_MAX, CHANGES_GUESS, CHANGES_LISTENERS_MAX, CHANGES_PAUSE, CHANGES_SIGN_OF_LIFE,
     CHANGES_WAIT,
@@ -219,6 +222,7 @@ struct Listener {
     /// When it has to come again.
     end: Instant,
     stop: watch::Receiver<bool>,
+    caller: Caller,
     _place: OwnedSemaphorePermit,
 }
 
@@ -260,6 +264,7 @@ impl Listener {
             };
             tokio::select! {
                 () = stopped => return None,
+                _ = self.caller.changed() => return None,
                 () = sleep_until(self.end) => return None,
                 () = sleep_until(silence) => return Some(Bytes::from_static(b":\n\n")),
                 () = sleep_until(self.next), if is_early => {}
@@ -336,6 +341,7 @@ pub async fn changes(asked: Asked, (): ()) -> Result<Events, Problem> {
         next: now + FIRST_PAUSE,
         end: now + CHANGES_AGE_MAX,
         stop: asked.gateway.stop.subscribe(),
+        caller: asked.caller.clone(),
         _place: place,
     }))
 }

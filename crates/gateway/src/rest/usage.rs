@@ -1,12 +1,17 @@
 //! How much the cluster was used, counted by the indexes.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde_json::{Value, json};
-use skep_query::{Count, Entity, SearchRequest};
+use skep_protocol::Tenant;
+use skep_query::{Entity, Group, SearchRequest};
 
 use super::asked::{Asked, Json};
 use super::problem::Problem;
+use super::search::counted;
 use super::shape::{Document, answers};
-use crate::commands::DEFAULT_TENANT;
+
+const TENANT: &str = "tenantId";
 
 answers! {
     /// Numbers of a period.
@@ -23,63 +28,65 @@ answers! {
     }
 }
 
-/// Counts what happened in a period.
+/// Counts what happened in the caller's tenants in a period.
 pub async fn metrics(asked: Asked, (): ()) -> Result<Json<Usage>, Problem> {
     let time = |name: &str| {
         let value = asked.query(name).filter(|value| !value.is_empty());
         value.ok_or_else(|| Problem::invalid_argument(format!("No {name} provided.")))
     };
-    let others = asked
-        .query("tenantId")
-        .filter(|id| !id.is_empty() && id != DEFAULT_TENANT);
-    if others.is_some() {
-        return Ok(Json(Usage {
-            active_tenants: 0,
-            process_instances: 0,
-            decision_instances: 0,
-            assignees: 0,
-            tenants: Document::of(String::new()),
-        }));
-    }
     let period = json!({"$gte": time("startTime")?, "$lt": time("endTime")?});
     let instances = json!({"startDate": period, "parentProcessInstanceKey": {"$exists": false}});
     let decisions = json!({"evaluationDate": period});
     let tasks = json!({"creationDate": period, "assignee": {"$exists": true}});
-    let (process_instances, _) = count(&asked, Entity::ProcessInstance, instances, &[]).await?;
-    let (decision_instances, _) = count(&asked, Entity::DecisionInstance, decisions, &[]).await?;
-    let (_, assignees) = count(&asked, Entity::UserTask, tasks, &["assignee"]).await?;
-    let tenants = match asked.query("withTenants").as_deref() {
-        Some("true") => json!({DEFAULT_TENANT: {
-            "processInstances": process_instances, "decisionInstances": decision_instances, "assignees": assignees,
-        }}),
-        _ => json!({}),
-    };
+    let instances = count(&asked, Entity::ProcessInstance, instances, &[TENANT]).await?;
+    let decisions = count(&asked, Entity::DecisionInstance, decisions, &[TENANT]).await?;
+    let mut assignees = count(&asked, Entity::UserTask, tasks, &[TENANT, "assignee"]).await?;
+    for assignee in &mut assignees {
+        assignee.count = 1;
+    }
+    let figures = [
+        ("processInstances", &instances),
+        ("decisionInstances", &decisions),
+        ("assignees", &assignees),
+    ];
+    let zeros = || BTreeMap::from(figures.map(|(name, _)| (name, 0)));
+    let mut tenants: BTreeMap<&str, BTreeMap<&str, u64>> = BTreeMap::new();
+    let named = asked.query(TENANT).unwrap_or_default();
+    if !asked.caller.checks().tenants && Tenant::parse(&named).is_ok_and(|id| id.is_default()) {
+        tenants.insert(Tenant::DEFAULT_ID, zeros());
+    }
+    for (name, groups) in figures {
+        for group in groups {
+            let tenant = tenants.entry(group.values[0].text().unwrap_or_default());
+            *tenant.or_insert_with(zeros).entry(name).or_default() += group.count;
+        }
+    }
+    let persons: BTreeSet<_> = assignees.iter().map(|group| &group.values[1]).collect();
     Ok(Json(Usage {
-        active_tenants: u64::from(process_instances + decision_instances + assignees > 0),
-        process_instances,
-        decision_instances,
-        assignees,
-        tenants: Document::of(tenants.to_string()),
+        active_tenants: tenants
+            .values()
+            .filter(|counts| **counts != zeros())
+            .count() as u64,
+        process_instances: instances.iter().map(|group| group.count).sum(),
+        decision_instances: decisions.iter().map(|group| group.count).sum(),
+        assignees: persons.len() as u64,
+        tenants: Document::of(match asked.query("withTenants").as_deref() {
+            Some("true") => json!(tenants).to_string(),
+            _ => "{}".to_owned(),
+        }),
     }))
 }
 
-/// The number of matching rows, and of the groups that they make.
 async fn count(
     asked: &Asked,
     entity: Entity,
-    filter: Value,
+    mut filter: Value,
     by: &[&str],
-) -> Result<(u64, u64), Problem> {
+) -> Result<Vec<Group>, Problem> {
+    filter[TENANT] = asked.query(TENANT).filter(|id| !id.is_empty()).into();
     let request = json!({"filter": filter}).to_string();
-    let count = Count {
-        entity: entity.schema().name.to_owned(),
-        condition: SearchRequest::read(entity, request.as_bytes())?.condition,
-        by: by.iter().map(|field| (*field).to_owned()).collect(),
-        highest: None,
-    };
-    let groups = asked.indexes().count(entity, count).await?;
-    Ok((
-        groups.iter().map(|group| group.count).sum(),
-        groups.len() as u64,
-    ))
+    let condition = SearchRequest::read(entity, request.as_bytes())?.condition;
+    // The route's permission covers all processes.
+    let indexes = asked.indexes().of_tenants();
+    indexes.count(entity, counted(entity, condition, by)).await
 }

@@ -197,6 +197,7 @@ impl World {
                 item_key: key(&row[item_field(kind)]),
                 process_instance_key: key(&row["processInstanceKey"]),
                 root_process_instance_key: key(&row["rootProcessInstanceKey"]),
+                ..Default::default()
             }
         });
         let chunk = BatchOperationChunk {

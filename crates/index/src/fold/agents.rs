@@ -7,7 +7,7 @@ use skep_query::{
     Entity, enums,
 };
 
-use super::{Fold, Result, TENANT, get_or_insert, json, set_or_clear};
+use super::{Fold, Result, get_or_insert, json, set_or_clear};
 use crate::Row;
 
 /// Adds the agent definitions of a process definition.
@@ -24,7 +24,7 @@ pub(super) fn define(fold: &mut Fold, process: i64) -> Result<()> {
             .set_text(Column::DefinitionId, &definition.id)
             .set(Column::DefinitionKey, process)
             .set(Column::Version, definition.version)
-            .set_text(Column::TenantId, TENANT);
+            .set_text(Column::TenantId, fold.exported.record.tenant.id());
     }
     Ok(())
 }
@@ -79,7 +79,7 @@ pub(super) fn instance(
     .set(Agent::DefinitionKey, process)
     .set_text(Agent::DefinitionId, &definition.id)
     .set(Agent::Version, definition.version)
-    .set_text(Agent::TenantId, TENANT)
+    .set_text(Agent::TenantId, fold.exported.record.tenant.id())
     .set(Agent::LastUpdatedDate, time)
     .set_text(
         Agent::ElementInstanceKeys,

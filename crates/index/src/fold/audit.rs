@@ -6,16 +6,23 @@
 //! that were refused since nothing like that exists have no line, and neither have messages and
 //! signals.
 
+use std::borrow::Cow;
+
+use skep_protocol::values::{IdentityEntry, IdentityKind};
 use skep_protocol::{
     BatchOperationLifecycleManagementIntent as Lifecycle, DeploymentIntent, IncidentIntent, Intent,
     JobIntent, Key, Need, ProcessInstanceCreationIntent, ProcessInstanceIntent,
     ProcessInstanceMigrationIntent, ProcessInstanceModificationIntent, Record, RecordType,
-    RecordValue, RejectionType, ResourceDeletionIntent, UserTaskIntent, VariableDocumentIntent,
+    RecordValue, RejectionType, ResourceDeletionIntent, Tenant, UserTaskIntent,
+    VariableDocumentIntent,
 };
-use skep_query::{AuditLogColumn as Column, BatchOperationColumn, Entity, IncidentColumn, enums};
+use skep_query::{
+    AuditLogColumn as Column, BatchOperationColumn, Entity, IncidentColumn, ProcessInstanceColumn,
+    enums,
+};
 
 use super::choices::choice;
-use super::{Fold, Result, TENANT, row_key, set_or_clear};
+use super::{Fold, Result, row_key, set_or_clear};
 use crate::Row;
 use crate::limits::ITEM_RECORDS;
 
@@ -101,6 +108,12 @@ const fn of_intent(intent: Intent) -> Option<Operation> {
 pub(super) const fn needs_event(intent: Intent) -> Need {
     match intent {
         Intent::ProcessInstanceCreation(ProcessInstanceCreationIntent::Created)
+        | Intent::User(_)
+        | Intent::Group(_)
+        | Intent::Role(_)
+        | Intent::Tenant(_)
+        | Intent::MappingRule(_)
+        | Intent::Authorization(_)
         | Intent::VariableDocument(VariableDocumentIntent::Updated)
         | Intent::Deployment(DeploymentIntent::Created)
         | Intent::ResourceDeletion(ResourceDeletionIntent::Deleted) => Need::All,
@@ -152,6 +165,10 @@ pub(super) fn record(fold: &mut Fold) -> Result<()> {
     let record = fold.exported.record;
     let is_event = record.record_type == RecordType::Event;
     if is_event && !is_of_client(fold, record) {
+        return Ok(());
+    }
+    if let Some(entry) = record.value.identity_entry() {
+        add_identity_change(fold, entry);
         return Ok(());
     }
     let Some(operation) = of_intent(record.intent) else {
@@ -211,6 +228,7 @@ fn add(fold: &mut Fold, line: i64, operation: Operation, result: i64) -> Result<
         None => None,
     };
     let time = fold.time();
+    let tenant = tenant_of(fold, record, &about)?;
     let mut row = fold.rows.insert(Entity::AuditLog, line);
     row.set(Column::EntityKey, about.key)
         .set(Column::EntityType, operation.entity)
@@ -218,8 +236,8 @@ fn add(fold: &mut Fold, line: i64, operation: Operation, result: i64) -> Result<
         .set(Column::Category, operation.category)
         .set(Column::Timestamp, time)
         .set(Column::ActorType, UNKNOWN_ACTOR)
-        .set(Column::Result, result)
-        .set_text(Column::TenantId, TENANT);
+        .set(Column::Result, result);
+    set_or_clear(&mut row, Column::TenantId, &tenant);
     let keys = [
         (Column::ProcessInstanceKey, about.process_instance),
         (Column::RootProcessInstanceKey, instance.map(|it| it.root)),
@@ -247,6 +265,76 @@ fn add(fold: &mut Fold, line: i64, operation: Operation, result: i64) -> Result<
     set_or_clear(&mut row, Column::EntityDescription, about.description);
     set_special(&mut row, about.key, record);
     Ok(())
+}
+
+/// Adds a line without a tenant. A member or an owner is its related entity.
+fn add_identity_change(fold: &mut Fold, entry: &IdentityEntry) {
+    let entity_type = |kind: IdentityKind| enums::index_of(enums::AUDIT_ENTITY_TYPE, kind.name());
+    let (Some(line), Some(entity)) = (fold.row_key(), entity_type(entry.kind())) else {
+        return;
+    };
+    let (record, time) = (fold.exported.record, fold.time());
+    let operation = match record.intent.name() {
+        "CREATED" => "CREATE",
+        "DELETED" => "DELETE",
+        "ENTITY_ADDED" => "ASSIGN",
+        "ENTITY_REMOVED" => "UNASSIGN",
+        _ => "UPDATE",
+    };
+    let permissions: Vec<_> = entry.permissions().map(|one| one.name()).collect();
+    let description = match entry.kind() {
+        IdentityKind::Authorization => format!("{entry}: {}", permissions.join(", ")),
+        _ => entry.id.clone(),
+    };
+    let mut row = fold.rows.insert(Entity::AuditLog, line);
+    row.set(Column::EntityKey, record.key.0)
+        .set(Column::EntityType, entity)
+        .set(
+            Column::OperationType,
+            choice(enums::AUDIT_OPERATION_TYPE, operation),
+        )
+        .set(
+            Column::Category,
+            const { choice(enums::AUDIT_CATEGORY, "ADMIN") },
+        )
+        .set(Column::Timestamp, time)
+        .set(Column::ActorType, UNKNOWN_ACTOR)
+        .set(Column::Result, SUCCESS)
+        .set_text(Column::EntityDescription, &description);
+    if let Some(related) = entity_type(entry.owner_kind()) {
+        row.set(Column::RelatedEntityType, related)
+            .set_text(Column::RelatedEntityKey, &entry.owner_id);
+    }
+    if let Some(actor) = &record.actor {
+        set_actor(&mut row, actor.kind.name(), &actor.id);
+    }
+}
+
+/// The tenant of a line; empty for a batch operation in several tenants.
+fn tenant_of<'r>(fold: &mut Fold, record: &'r Record, about: &About<'_>) -> Result<Cow<'r, str>> {
+    let found = match (&record.value, about.process_instance) {
+        (
+            RecordValue::BatchOperationCreation(_)
+            | RecordValue::BatchOperationLifecycleManagement(_),
+            _,
+        ) => {
+            let row = fold.rows.get(Entity::BatchOperation, about.key)?;
+            let ids = row.and_then(|row| row.text(BatchOperationColumn::TenantIds));
+            let single = ids.map(|ids| {
+                serde_json::from_str::<(String,)>(&ids)
+                    .unwrap_or_default()
+                    .0
+            });
+            single.or_else(|| Some(Tenant::DEFAULT_ID.to_owned()))
+        }
+        // A client's command by key names no tenant.
+        (_, Some(instance)) if record.record_type != RecordType::Event => {
+            let row = fold.rows.get(Entity::ProcessInstance, instance)?;
+            row.and_then(|row| row.text(ProcessInstanceColumn::TenantId))
+        }
+        _ => None,
+    };
+    Ok(found.map_or(Cow::Borrowed(record.tenant.id()), Cow::Owned))
 }
 
 /// The operation, where the intent alone does not say it.

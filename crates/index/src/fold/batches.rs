@@ -54,6 +54,9 @@ pub(super) fn created(fold: &mut Fold, value: &BatchOperationCreation) -> Result
         row.set(Column::ActorType, actor);
     }
     set_or_clear(&mut row, Column::ActorId, &value.actor_id);
+    if !value.tenant_ids.is_empty() {
+        row.set_text(Column::TenantIds, &json!(value.tenant_ids).to_string());
+    }
     let search: Value = serde_json::from_str(&value.entity_filter).unwrap_or_default();
     let mut filter = search["filter"].clone();
     hide_values(&mut filter, &fold.known.hidden);
@@ -179,6 +182,7 @@ pub(super) fn found(fold: &mut Fold, value: &BatchOperationChunk) -> Result<()> 
         let process = instance.and_then(|row| row.text(ProcessInstanceColumn::DefinitionId));
         let mut row = fold.rows.insert(Entity::BatchOperationItem, key);
         set_or_clear(&mut row, Item::DefinitionId, &process.unwrap_or_default());
+        set_or_clear(&mut row, Item::TenantId, &item.tenant);
         row.set(Item::OperationKey, operation)
             .set(Item::OperationType, kind)
             .set(Item::ItemKey, item.item_key)

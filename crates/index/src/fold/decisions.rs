@@ -8,7 +8,7 @@ use skep_query::{DecisionInstanceColumn as Column, DecisionRequirementsColumn, E
 use super::choices::choice;
 use super::hidden::HIDDEN;
 use super::model::mentions;
-use super::{Fold, Result, TENANT, set_or_clear};
+use super::{Fold, Result, set_or_clear};
 
 const EVALUATED: i64 = choice(enums::DECISION_INSTANCE_STATE, "EVALUATED");
 const FAILED: i64 = choice(enums::DECISION_INSTANCE_STATE, "FAILED");
@@ -116,7 +116,7 @@ fn add(
         .set_text(Column::DecisionId, &decision.decision_id)
         .set_text(Column::DecisionName, &decision.decision_name)
         .set_text(Column::Result, &result)
-        .set_text(Column::TenantId, TENANT)
+        .set_text(Column::TenantId, fold.exported.record.tenant.id())
         .set_text(Column::EvaluatedInputs, &inputs.to_string())
         .set_text(Column::MatchedRules, &rules.to_string());
     if has_failed {

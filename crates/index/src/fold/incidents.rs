@@ -12,7 +12,7 @@ use skep_query::{
 use super::choices::{choice, incident_type};
 use super::definitions::{Definition, Definitions};
 use super::versions::hash_code;
-use super::{Fold, Result, TENANT, batches, jobs};
+use super::{Fold, Result, batches, jobs};
 use crate::memory::NULL;
 use crate::{Row, Rows};
 
@@ -57,7 +57,7 @@ fn created(fold: &mut Fold, value: &values::Incident) -> Result<()> {
         .set_text(Column::DefinitionId, &value.bpmn_process_id)
         .set_text(Column::ErrorMessage, &value.error_message)
         .set_text(Column::ElementId, &value.element_id)
-        .set_text(Column::TenantId, TENANT);
+        .set_text(Column::TenantId, fold.exported.record.tenant.id());
     set_cause(&mut row, &value.error_message);
     set_labels(&mut row, &definition, &value.element_id);
     if value.job_key > 0 {

@@ -10,7 +10,7 @@ use skep_query::{
 };
 
 use super::choices::{choice, element_type};
-use super::{Fold, Instance, Result, TENANT, json, set_or_clear};
+use super::{Fold, Instance, Result, json, set_or_clear};
 
 const PROCESS_ACTIVE: i64 = choice(enums::PROCESS_INSTANCE_STATE, "ACTIVE");
 const PROCESS_SUSPENDED: i64 = choice(enums::PROCESS_INSTANCE_STATE, "SUSPENDED");
@@ -90,7 +90,7 @@ fn process_begun(fold: &mut Fold, value: &values::ProcessInstance) -> Result<()>
         .set(Process::StartDate, time)
         .set(Process::State, PROCESS_ACTIVE)
         .set(Process::HasIncident, 0)
-        .set_text(Process::TenantId, TENANT);
+        .set_text(Process::TenantId, fold.exported.record.tenant.id());
     if parent > 0 {
         row.set(Process::ParentProcessInstanceKey, parent)
             .set(Process::ParentElementInstanceKey, caller);
@@ -179,7 +179,7 @@ fn element_begun(fold: &mut Fold, value: &values::ProcessInstance) -> Result<()>
         .set_text(Element::DefinitionId, &value.bpmn_process_id)
         .set_text(Element::ElementId, &value.element_id)
         .set_text(Element::ElementName, definition.name_of(&value.element_id))
-        .set_text(Element::TenantId, TENANT);
+        .set_text(Element::TenantId, fold.exported.record.tenant.id());
     Ok(())
 }
 
@@ -194,7 +194,7 @@ fn flow_taken(fold: &mut Fold, value: &values::ProcessInstance) -> Result<()> {
         .set_text(Flow::SequenceFlowId, &value.element_id)
         .set_text(Flow::ElementId, &value.element_id)
         .set_text(Flow::DefinitionId, &value.bpmn_process_id)
-        .set_text(Flow::TenantId, TENANT);
+        .set_text(Flow::TenantId, fold.exported.record.tenant.id());
     Ok(())
 }
 

@@ -9,7 +9,7 @@ use skep_query::{Entity, JobAttemptColumn as Attempt, JobColumn as Column, enums
 
 use super::choices::{choice, job_kind, listener_event};
 use super::waits::{self, Kind, Wait};
-use super::{Fold, Result, TENANT, set_or_clear};
+use super::{Fold, Result, set_or_clear};
 use crate::{Row, Rows};
 
 const fn state(name: &str) -> i64 {
@@ -86,7 +86,7 @@ fn created(fold: &mut Fold, value: &values::Job) -> Result<()> {
         .set_text(Column::CustomHeaders, &value.custom_headers)
         .set_text(Column::DefinitionId, &value.bpmn_process_id)
         .set_text(Column::ElementId, &value.element_id)
-        .set_text(Column::TenantId, TENANT);
+        .set_text(Column::TenantId, fold.exported.record.tenant.id());
     wait(fold, value)
 }
 

@@ -48,9 +48,6 @@ pub use incidents::{add_causes, without_cause};
 
 type Result<T> = std::result::Result<T, IndexError>;
 
-/// The tenant of everything: there is no other.
-const TENANT: &str = "<default>";
-
 /// Turns the records of a partition into rows.
 #[derive(Debug)]
 pub struct Folder {

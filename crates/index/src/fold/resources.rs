@@ -14,7 +14,7 @@ use super::choices::choice;
 use super::definitions::Definition;
 use super::model::Model;
 use super::versions::{DECISIONS, FORMS, PROCESSES};
-use super::{Fold, Result, TENANT, agents};
+use super::{Fold, Result, agents};
 use crate::Row;
 
 const ACTIVE: i64 = choice(enums::PROCESS_DEFINITION_STATE, "ACTIVE");
@@ -70,7 +70,7 @@ fn process_created(fold: &mut Fold, value: &values::Process) -> Result<()> {
         .set(ProcessColumn::Version, i64::from(value.version))
         .set_text(ProcessColumn::ResourceName, &value.resource_name)
         .set_text(ProcessColumn::DefinitionId, id)
-        .set_text(ProcessColumn::TenantId, TENANT)
+        .set_text(ProcessColumn::TenantId, fold.exported.record.tenant.id())
         .set_text(ProcessColumn::Resource, &resource);
     let definition = Definition {
         id: id.clone(),
@@ -128,7 +128,7 @@ pub(super) fn decision(
             DecisionColumn::RequirementsName,
             name.as_deref().unwrap_or(requirements_id),
         )
-        .set_text(DecisionColumn::TenantId, TENANT);
+        .set_text(DecisionColumn::TenantId, fold.exported.record.tenant.id());
     DECISIONS.added(fold.rows, key, &value.decision_id, value.version)
 }
 
@@ -151,7 +151,10 @@ pub(super) fn requirements(
         )
         .set_text(RequirementsColumn::Name, &value.decision_requirements_name)
         .set_text(RequirementsColumn::ResourceName, &value.resource_name)
-        .set_text(RequirementsColumn::TenantId, TENANT)
+        .set_text(
+            RequirementsColumn::TenantId,
+            fold.exported.record.tenant.id(),
+        )
         .set_text(RequirementsColumn::Resource, &text_of(&value.resource));
     Ok(())
 }
@@ -167,7 +170,7 @@ pub(super) fn form(fold: &mut Fold, intent: FormIntent, value: &values::Form) ->
         .set(FormColumn::Version, i64::from(value.version))
         .set_text(FormColumn::FormId, &value.form_id)
         .set_text(FormColumn::Schema, &text_of(&value.resource))
-        .set_text(FormColumn::TenantId, TENANT);
+        .set_text(FormColumn::TenantId, fold.exported.record.tenant.id());
     FORMS.added(fold.rows, key, &value.form_id, value.version)
 }
 
@@ -195,7 +198,7 @@ pub(super) fn plain(
         .set(ResourceColumn::DeploymentKey, value.deployment_key)
         .set_text(ResourceColumn::ResourceId, &value.resource_id)
         .set_text(ResourceColumn::ResourceName, &value.resource_name)
-        .set_text(ResourceColumn::TenantId, TENANT)
+        .set_text(ResourceColumn::TenantId, fold.exported.record.tenant.id())
         .set_text(ResourceColumn::Content, &content);
     Ok(())
 }

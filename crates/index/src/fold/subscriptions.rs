@@ -12,7 +12,7 @@ use skep_query::{
 use super::choices::choice;
 use super::hidden::HIDDEN_TEXT;
 use super::waits::{self, Kind, Wait};
-use super::{Fold, Result, TENANT, set_or_clear};
+use super::{Fold, Result, set_or_clear};
 
 const CREATED: i64 = choice(enums::MESSAGE_SUBSCRIPTION_STATE, "CREATED");
 const CORRELATED: i64 = choice(enums::MESSAGE_SUBSCRIPTION_STATE, "CORRELATED");
@@ -116,7 +116,7 @@ fn set_message(
             .set(Column::Type, PROCESS_EVENT)
             .set_text(Column::ElementId, &value.element_id)
             .set_text(Column::MessageName, &value.message_name)
-            .set_text(Column::TenantId, TENANT);
+            .set_text(Column::TenantId, fold.exported.record.tenant.id());
         set_or_clear(&mut row, Column::CorrelationKey, &value.correlation_key);
     }
     set_definition(fold, instance.definition, &value.element_id)?;
@@ -216,7 +216,7 @@ impl CorrelatedMessage<'_> {
             .set_text(Correlated::ElementId, self.element_id)
             .set_text(Correlated::MessageName, self.message_name)
             .set_text(Correlated::DefinitionId, self.process_id)
-            .set_text(Correlated::TenantId, TENANT);
+            .set_text(Correlated::TenantId, fold.exported.record.tenant.id());
         set_or_clear(&mut row, Correlated::CorrelationKey, self.correlation_key);
         set_or_clear(&mut row, Correlated::BusinessId, &business_id);
         if let Some(element_instance) = self.element_instance {
@@ -247,7 +247,7 @@ pub(super) fn message_start(
                 .set(Column::Type, START_EVENT)
                 .set_text(Column::ElementId, &value.start_event_id)
                 .set_text(Column::MessageName, &value.message_name)
-                .set_text(Column::TenantId, TENANT);
+                .set_text(Column::TenantId, fold.exported.record.tenant.id());
             set_definition(
                 fold,
                 Some(value.process_definition_key),

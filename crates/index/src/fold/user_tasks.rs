@@ -5,7 +5,7 @@ use skep_query::{Entity, UserTaskColumn as Column, enums, instant};
 
 use super::choices::choice;
 use super::waits::{self, Kind, Wait};
-use super::{Fold, Result, TENANT, get_or_insert, json, set_or_clear};
+use super::{Fold, Result, get_or_insert, json, set_or_clear};
 use crate::Row;
 
 const fn state(name: &str) -> i64 {
@@ -74,7 +74,7 @@ pub(super) fn event(fold: &mut Fold, intent: Intent, value: &values::UserTask) -
         .set_text(Column::DefinitionId, &value.bpmn_process_id)
         .set_text(Column::ElementId, &value.element_id)
         .set_text(Column::CustomHeaders, &value.custom_headers)
-        .set_text(Column::TenantId, TENANT)
+        .set_text(Column::TenantId, fold.exported.record.tenant.id())
         .set_text(
             Column::CandidateGroups,
             json::list(text, &value.candidate_groups),

@@ -4,7 +4,7 @@ use skep_protocol::{VariableIntent as Intent, values};
 use skep_query::{Entity, VariableColumn as Column, VariableValueColumn as Former};
 
 use super::hidden::HIDDEN;
-use super::{Fold, Result, TENANT};
+use super::{Fold, Result};
 
 /// Folds an event of a variable.
 pub(super) fn event(fold: &mut Fold, intent: Intent, value: &values::Variable) -> Result<()> {
@@ -30,7 +30,7 @@ fn created(fold: &mut Fold, value: &values::Variable) -> Result<()> {
         .set(Column::IsHidden, is_hidden)
         .set_text(Column::Value, &shown)
         .set_text(Column::DefinitionId, &value.bpmn_process_id)
-        .set_text(Column::TenantId, TENANT);
+        .set_text(Column::TenantId, fold.exported.record.tenant.id());
     Ok(())
 }
 

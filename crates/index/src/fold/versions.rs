@@ -1,8 +1,9 @@
 //! Which version of a definition is the latest one.
 //!
-//! **Invariant**: of all rows with one id that are not deleted, the one with the highest version is
-//! the latest. It is found by the hash of its id, and knows the version before it.
+//! **Invariant**: of a tenant's rows with one id that are not deleted, the one with the highest
+//! version is the latest. It is found by a hash of tenant and id, and knows the version before it.
 
+use skep_protocol::Tenant;
 use skep_query::{Column, DecisionDefinitionColumn, Entity, FormColumn, ProcessDefinitionColumn};
 
 use super::Result;
@@ -12,6 +13,7 @@ use crate::Rows;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Versions {
     entity: Entity,
+    tenant: Column,
     id: Column,
     version: Column,
     is_latest: Column,
@@ -26,6 +28,7 @@ macro_rules! versions {
     ($entity:ident, $columns:ident, $id:ident) => {
         Versions {
             entity: Entity::$entity,
+            tenant: Column($columns::TenantId as u8),
             id: Column($columns::$id as u8),
             version: Column($columns::Version as u8),
             is_latest: Column($columns::IsLatestVersion as u8),
@@ -48,13 +51,20 @@ pub(super) const FORMS: Versions = versions!(Form, FormColumn, FormId);
 impl Versions {
     /// Notes that the definition with this key was added.
     pub fn added(self, rows: &mut Rows, key: i64, id: &str, version: i32) -> Result<()> {
-        let hash = i64::from(hash_code(id));
+        let tenant = rows
+            .get(self.entity, key)?
+            .and_then(|row| row.text(self.tenant));
+        let other_tenant = tenant.as_deref().filter(|id| *id != Tenant::DEFAULT_ID);
+        let hash = i64::from(hash_code(id) ^ other_tenant.map_or(0, hash_code));
         let (mut previous, mut is_latest) = (None, true);
         for other in rows.keys_with(self.entity, self.latest, hash)? {
             let Some(mut row) = rows.get(self.entity, other)? else {
                 continue;
             };
-            if other == key || row.text(self.id).as_deref() != Some(id) {
+            if other == key
+                || row.text(self.id).as_deref() != Some(id)
+                || row.text(self.tenant) != tenant
+            {
                 continue;
             }
             if row.number(self.version) > Some(i64::from(version)) {

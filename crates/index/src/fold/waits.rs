@@ -8,7 +8,7 @@ use skep_query::{ElementInstanceColumn as Element, Entity, WaitStateColumn as Co
 
 use super::choices::{choice, element_type};
 use super::json::Object;
-use super::{Fold, Result, TENANT, get_or_insert};
+use super::{Fold, Result, get_or_insert};
 
 /// What is waited for, by name and index.
 #[derive(Debug, Clone, Copy)]
@@ -78,7 +78,7 @@ pub(super) fn set(
         .set(Column::ElementType, of_type)
         .set(Column::Type, kind.1)
         .set_text(Column::ElementId, element_id.unwrap_or(&definition.id))
-        .set_text(Column::TenantId, TENANT)
+        .set_text(Column::TenantId, fold.exported.record.tenant.id())
         .set_text(Column::DefinitionId, &definition.id)
         .set_unique_text(Column::Details, text);
     Ok(())

@@ -14,7 +14,7 @@ use crate::limits::{GROUPS, HISTOGRAM_BUCKETS};
 use crate::memory::NULL;
 
 /// Group keys have a fixed size, so that no row causes an allocation.
-const GROUP_FIELDS: usize = 3;
+const GROUP_FIELDS: usize = 4;
 
 struct Plan<'a> {
     schema: &'static Schema,

@@ -46,6 +46,8 @@ pub enum TextTest {
     },
     /// It is a JSON list, and a member passes.
     Member(Box<TextTest>),
+    /// It is a JSON list, and all members pass.
+    Every(Box<TextTest>),
     /// It matches, ignoring case.
     ILike(Pattern),
     /// It is JSON that passes.
@@ -70,6 +72,7 @@ impl TextTest {
                 shortest: shortest(pattern),
             },
             Test::Member(test) => TextTest::Member(Box::new(TextTest::new(test)?)),
+            Test::Every(test) => TextTest::Every(Box::new(TextTest::new(test)?)),
             Test::ILike(pattern) => TextTest::ILike(pattern.clone()),
             Test::Json(test) => TextTest::Json(test.clone()),
             Test::Exists | Test::Between(..) => return None,
@@ -85,6 +88,8 @@ impl TextTest {
             TextTest::Like { pattern, .. } => pattern.matches(text),
             TextTest::ILike(pattern) => pattern.matches_ignoring_case(text),
             TextTest::Json(test) => test.passes(text),
+            TextTest::Every(test) => serde_json::from_str::<Vec<String>>(text)
+                .is_ok_and(|members| members.iter().all(|member| test.passes(member))),
             TextTest::Member(test) => {
                 let members: Vec<String> = serde_json::from_str(text).unwrap_or_default();
                 members.iter().any(|member| test.passes(member))

@@ -1,5 +1,6 @@
 //! Tests of the whole index below the records.
 
+mod access;
 mod costs;
 mod damage;
 mod histogram;

@@ -29,6 +29,7 @@ fn find(world: &mut World, operation: Key, items: &[Key]) {
         item_key: item.0,
         process_instance_key: item.0,
         root_process_instance_key: item.0,
+        ..Default::default()
     });
     let chunk = values::BatchOperationChunk {
         batch_operation_key: operation.0,

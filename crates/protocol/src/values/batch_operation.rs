@@ -1,6 +1,8 @@
 //! Batch operations: one command for all process instances or incidents that a filter finds.
 
 use super::{Job, MappingInstruction};
+use crate::Tenant;
+use crate::access::{Forbidden, IdSet, Permission, ResourceType, Rights};
 
 /// What a batch operation does to each item, with the names of the record stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, prost::Enumeration)]
@@ -33,6 +35,49 @@ impl BatchOperationType {
             BatchOperationType::ResumeProcessInstance => "RESUME_PROCESS_INSTANCE",
             BatchOperationType::UpdateJob => "UPDATE_JOB",
         }
+    }
+
+    /// The permission that each item requires on its process or decision.
+    pub const fn item_permission(self) -> (ResourceType, Permission) {
+        let permission = match self {
+            Self::DeleteDecisionInstance => {
+                return (
+                    ResourceType::DecisionDefinition,
+                    Permission::DeleteDecisionInstance,
+                );
+            }
+            Self::CancelProcessInstance => Permission::CancelProcessInstance,
+            Self::ModifyProcessInstance => Permission::ModifyProcessInstance,
+            Self::DeleteProcessInstance => Permission::DeleteProcessInstance,
+            Self::SuspendProcessInstance | Self::ResumeProcessInstance => {
+                Permission::SuspendProcessInstance
+            }
+            Self::ResolveIncident
+            | Self::MigrateProcessInstance
+            | Self::UpdateJob
+            | Self::Unspecified => Permission::UpdateProcessInstance,
+        };
+        (ResourceType::ProcessDefinition, permission)
+    }
+
+    /// Requires `CREATE` on `BATCH`, or the permission to create operations of this type.
+    pub fn require_creation(self, rights: &Rights) -> Result<(), Forbidden> {
+        use Permission as P;
+        let specific = match self {
+            Self::Unspecified => P::Create,
+            Self::CancelProcessInstance => P::CreateBatchOperationCancelProcessInstance,
+            Self::ResolveIncident => P::CreateBatchOperationResolveIncident,
+            Self::MigrateProcessInstance => P::CreateBatchOperationMigrateProcessInstance,
+            Self::ModifyProcessInstance => P::CreateBatchOperationModifyProcessInstance,
+            Self::DeleteProcessInstance => P::CreateBatchOperationDeleteProcessInstance,
+            Self::DeleteDecisionInstance => P::CreateBatchOperationDeleteDecisionInstance,
+            Self::SuspendProcessInstance | Self::ResumeProcessInstance => {
+                P::CreateBatchOperationSuspendProcessInstance
+            }
+            Self::UpdateJob => P::CreateBatchOperationUpdateJob,
+        };
+        let require = |permission| rights.require(ResourceType::Batch, permission, IdSet::WILDCARD);
+        require(P::Create).or_else(|_| require(specific))
     }
 }
 
@@ -73,6 +118,22 @@ pub struct BatchOperationCreation {
     /// For a change of jobs: what changes.
     #[prost(message, optional, boxed, tag = "11")]
     pub job_changes: Option<Box<Job>>,
+    /// The tenants in which it selects items; empty for the default tenant alone.
+    #[prost(string, repeated, tag = "12")]
+    pub tenant_ids: Vec<String>,
+    /// The processes or decisions on which the creator has the item permission; empty for all.
+    #[prost(string, repeated, tag = "13")]
+    pub permitted_ids: Vec<String>,
+}
+
+impl BatchOperationCreation {
+    /// Whether the caller is a member of all its tenants. For others it does not exist.
+    pub fn is_within(&self, rights: &Rights) -> bool {
+        match &self.tenant_ids[..] {
+            [] => rights.has_tenant(&Tenant::default()),
+            ids => ids.iter().all(|id| rights.tenants.contains(id)),
+        }
+    }
 }
 
 /// Items that a partition has found for a batch operation.
@@ -93,7 +154,7 @@ pub struct BatchOperationChunk {
 }
 
 /// An item of a batch operation.
-#[derive(Clone, Copy, PartialEq, prost::Message)]
+#[derive(Clone, PartialEq, prost::Message)]
 pub struct BatchOperationItem {
     /// The process instance, incident or decision instance.
     #[prost(int64, tag = "1")]
@@ -104,6 +165,12 @@ pub struct BatchOperationItem {
     /// The root process instance; 0 if there is none.
     #[prost(int64, tag = "3")]
     pub root_process_instance_key: i64,
+    /// Its tenant in stored form. The engine does not know that of an ended instance.
+    #[prost(string, tag = "4")]
+    pub tenant: String,
+    /// The id of its process or decision, if the operation has `permitted_ids`.
+    #[prost(string, tag = "5")]
+    pub resource_id: String,
 }
 
 /// How an item of a batch operation has ended.

@@ -24,6 +24,7 @@ entity! {
         Errors = Field::texts("errors"),
         Filter = Field::json("filter").or_null(),
         Plan = Field::json("plan").or_null(),
+        TenantIds = Field::texts("tenantIds").hidden(),
         FailedAgain = Field::number("operationsFailedAgainCount").or_null(),
         DefinitionIds = Field::texts("processDefinitionIds"),
     }
@@ -43,6 +44,7 @@ entity! {
         ErrorMessage = Field::text("errorMessage").or_null(),
         DefinitionId = Field::text("processDefinitionId").or_null().by(Text),
         FailedAgain = Field::flag("failedAgain").by(Plain),
+        TenantId = Field::text("tenantId").or_null().hidden(),
     }
 }
 

@@ -11,7 +11,21 @@ use crate::rest::problem::Problem;
 use crate::rest::shape::Schemas;
 
 /// A request whose only restriction is its `filter`.
-pub struct Filtered<T>(pub T);
+pub struct Filtered<T>(pub T, pub StrayTenant);
+
+/// Whether the default tenant is named beside `filter`, as some clients always do.
+#[derive(Clone, Copy, Default)]
+pub struct StrayTenant(bool);
+
+impl StrayTenant {
+    /// Refuses it, for an operation that would reach into other tenants.
+    pub fn refuse(self) -> Result<(), Problem> {
+        match self.0 {
+            true => Err(outside_filter("tenantId")),
+            false => Ok(()),
+        }
+    }
+}
 
 impl<T: Content> Content for Filtered<T> {
     fn describe(schemas: &mut Schemas) -> Option<(&'static str, Value)> {
@@ -25,12 +39,19 @@ impl<T: Content> Content for Filtered<T> {
             .iter()
             .find(|(name, value)| restricts(name, value))
         {
-            None => Ok(Filtered(request)),
-            Some((name, _)) => Err(Problem::invalid_argument(format!(
-                "The property '{name}' is outside 'filter', so nothing was changed. A batch operation takes all items of its filter: move the condition there, or remove it."
-            ))),
+            None => Ok(Filtered(
+                request,
+                StrayTenant(properties.get("tenantId").is_some_and(Value::is_string)),
+            )),
+            Some((name, _)) => Err(outside_filter(name)),
         }
     }
+}
+
+fn outside_filter(name: &str) -> Problem {
+    Problem::invalid_argument(format!(
+        "The property '{name}' is outside 'filter', so nothing was changed. A batch operation takes all items of its filter: move the condition there, or remove it."
+    ))
 }
 
 fn restricts(name: &str, value: &Value) -> bool {

@@ -1,4 +1,6 @@
 //! Asks the indexes of several partitions at once.
+//!
+//! **Invariant**: every question passes [`Indexes::ask`], which restricts it to the caller's rights.
 
 mod paging;
 
@@ -8,11 +10,12 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use futures::future::try_join_all;
+use skep_protocol::access::{IdSet, Rights};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Key, PartitionId};
 use skep_query::{
     Answer, Condition, Count, Entity, Found, Group, Item, Question, Search, Summarize, Summary,
-    Test, Value,
+    Test, Value, access,
 };
 use tokio::time::timeout;
 
@@ -45,9 +48,25 @@ pub struct Indexes {
     pub queries: Arc<dyn Queries>,
     /// How long a partition may take to answer.
     pub time_limit: Duration,
+    /// The caller's rights; `None` if nothing is checked.
+    pub rights: Option<Arc<Rights>>,
 }
 
 impl Indexes {
+    /// All rows of the caller's tenants, for a handler that has checked another permission.
+    pub fn of_tenants(&self) -> Indexes {
+        let tenants = self.rights.as_ref().map(|rights| rights.tenants.clone());
+        Indexes {
+            rights: tenants.map(|tenants| {
+                Arc::new(Rights {
+                    tenants,
+                    ..Rights::UNRESTRICTED
+                })
+            }),
+            ..self.clone()
+        }
+    }
+
     /// All partitions that can have matching rows of an entity.
     pub fn partitions_of(
         &self,
@@ -85,6 +104,11 @@ impl Indexes {
         question: &Question,
     ) -> Result<Answer, Problem> {
         let time_limit = self.time_limit;
+        let restricted = self
+            .rights
+            .as_ref()
+            .map(|rights| access::restrict(question.clone(), rights));
+        let question = restricted.as_ref().unwrap_or(question);
         match timeout(time_limit, self.queries.ask(partition, question)).await {
             Ok(answer) => Ok(answer?),
             Err(_) => {
@@ -101,8 +125,52 @@ impl Indexes {
         }
     }
 
-    /// The first row that matches, with further fields.
+    /// The first row that matches, with further fields. A row of another tenant is absent, and one
+    /// that the caller lacks the permission for is an error.
     pub async fn first(
+        &self,
+        partition: PartitionId,
+        entity: Entity,
+        condition: Condition,
+        also: &[&str],
+    ) -> Result<Option<String>, Problem> {
+        let row = self
+            .first_visible(partition, entity, condition.clone(), also)
+            .await?;
+        let (resource_type, permission, field) = access::read_permission(entity);
+        let (None, Some(rights), Some(field)) = (&row, &self.rights, field) else {
+            return Ok(row);
+        };
+        if *rights.ids(resource_type, permission) == IdSet::All {
+            return Ok(None);
+        }
+        let is_hidden = entity
+            .schema()
+            .fields
+            .iter()
+            .any(|one| one.name == field && !one.answered);
+        let (all, id) = (self.of_tenants(), is_hidden.then_some(field));
+        let Some(refused) = all
+            .first_visible(partition, entity, condition.clone(), id.as_slice())
+            .await?
+        else {
+            return Ok(None);
+        };
+        // The row may have arrived between the two questions.
+        let row = self
+            .first_visible(partition, entity, condition, also)
+            .await?;
+        if row.is_none() {
+            rights.require(
+                resource_type,
+                permission,
+                Row::read(&refused).text(field).unwrap_or_default(),
+            )?;
+        }
+        Ok(row)
+    }
+
+    async fn first_visible(
         &self,
         partition: PartitionId,
         entity: Entity,

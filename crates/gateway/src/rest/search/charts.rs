@@ -53,7 +53,7 @@ pub const INSTANCE_DURATIONS: Shape = Shape {
 /// Of [`element_durations`].
 pub const ELEMENT_DURATIONS: Shape = Shape {
     request: &["now", INSTANCE_FILTER],
-    labels: &["processDefinitionId", "elementId", "state"],
+    labels: &["processDefinitionId", "elementId", "state", "tenantId"],
     ..INSTANCE_DURATIONS
 };
 
@@ -336,7 +336,7 @@ fn describe(names: impl Iterator<Item = &'static &'static str>) -> Json {
         "resolution" => json!({"type": "string", "format": "duration"}),
         "groupBy" => json!({"type": "string", "enum": ["cause"]}),
         "byCause" => json!({"type": "object", "additionalProperties": {"type": "integer"}}),
-        "processDefinitionId" | "elementId" | "state" => json!({"type": "string"}),
+        "processDefinitionId" | "elementId" | "state" | "tenantId" => json!({"type": "string"}),
         _ => json!({"type": "integer", "format": "int64"}),
     };
     let properties: BTreeMap<_, _> = names.map(|name| (name, schema(name))).collect();

@@ -45,7 +45,12 @@ pub async fn get_decision_definition_xml(call: Call) -> Answered {
         .indexes
         .known(Entity::DecisionDefinition, call.key()?, &[]);
     let requirements = decision.await?.key("decisionRequirementsKey").unwrap_or(-1);
-    xml(&call, Entity::DecisionRequirements, requirements).await
+    xml(
+        &call.of_tenants(),
+        Entity::DecisionRequirements,
+        requirements,
+    )
+    .await
 }
 
 /// Gets the XML of a decision requirements graph.

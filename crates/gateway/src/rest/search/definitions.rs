@@ -35,6 +35,7 @@ pub async fn get_start_form(call: Call) -> Answered {
         Condition::is("tenantId", tenant),
         Condition::is("isLatestVersion", 1),
     ]);
+    let call = call.of_tenants();
     let form = call
         .indexes
         .first(DEPLOYMENT_PARTITION, Entity::Form, latest, &[]);
@@ -52,7 +53,11 @@ pub async fn get_user_task_form(call: Call) -> Answered {
     let Some(key) = task.key("formKey").filter(|key| *key > 0) else {
         return Ok(Reply::Nothing);
     };
-    let form = call.indexes.row(Entity::Form, key, &[]).await?;
+    let form = call
+        .indexes
+        .of_tenants()
+        .row(Entity::Form, key, &[])
+        .await?;
     form.map(Reply::Json)
         .ok_or_else(|| not_found(Entity::Form, key))
 }

@@ -48,7 +48,7 @@ async fn mark_suspended(call: &Call, tasks: Vec<&mut String>) -> Result<(), Prob
         condition.and(Condition::is("state", "SUSPENDED")),
         &[key],
     );
-    let suspended = call.indexes.count(entity, suspended).await?;
+    let suspended = call.indexes.of_tenants().count(entity, suspended).await?;
     for (task, instance) in tasks.into_iter().zip(instances) {
         let found = suspended.binary_search_by(|group| group.values[0].cmp(&instance));
         // The row is an object with members.
@@ -157,6 +157,15 @@ pub async fn get_global_task_listener(call: Call) -> Answered {
 
 /// Searches for the commands about a user task.
 pub async fn search_user_task_audit_logs(call: Call) -> Answered {
-    let condition = Condition::is("userTaskKey", call.key()?);
+    let key = call.key()?;
+    let condition = Condition::is("userTaskKey", key);
+    // Entries outlive their task; then only the permission on the audit log shows them.
+    let is_readable = call.indexes.rights.is_some()
+        && call
+            .indexes
+            .row(Entity::UserTask, key, &[])
+            .await?
+            .is_some();
+    let call = if is_readable { call.of_tenants() } else { call };
     page(&call, Entity::AuditLog, condition).await
 }

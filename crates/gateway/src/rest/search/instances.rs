@@ -5,7 +5,7 @@ use skep_protocol::PartitionId;
 use skep_query::{Condition, Entity, Group, Test, Value};
 
 use super::ask::Indexes;
-use super::ask::{counted, not_found};
+use super::ask::counted;
 use super::entities::page;
 use super::{Answered, Call, Reply};
 use crate::limits::{CALL_DEPTH_MAX, RELATED_KEYS_MAX};
@@ -17,11 +17,19 @@ pub async fn get_call_hierarchy(call: Call) -> Answered {
     let mut next = Some(key);
     let mut path: Vec<Json> = Vec::new();
     while let Some(key) = next.filter(|_| path.len() < CALL_DEPTH_MAX) {
-        // A caller may be older than the index.
-        let Some(row) = call.indexes.row(Entity::ProcessInstance, key, &[]).await? else {
+        let entity = Entity::ProcessInstance;
+        let row = match path.is_empty() {
+            true => Some(call.indexes.known(entity, key, &[]).await?),
+            false => call
+                .indexes
+                .some(entity, Condition::is("processInstanceKey", key), 1)
+                .await?
+                .pop(),
+        };
+        // A parent may be older than the index, or of a process that the client may not read.
+        let Some(row) = row else {
             break;
         };
-        let row = super::row::Row::read(&row);
         next = row.key("parentProcessInstanceKey");
         let id = row.text("processDefinitionId");
         path.push(json!({
@@ -29,9 +37,6 @@ pub async fn get_call_hierarchy(call: Call) -> Answered {
             "processDefinitionKey": row.text("processDefinitionKey"),
             "processDefinitionName": row.text("processDefinitionName").or(id),
         }));
-    }
-    if path.is_empty() {
-        return Err(not_found(Entity::ProcessInstance, key));
     }
     path.reverse();
     Ok(Reply::Json(Json::Array(path).to_string()))
@@ -116,17 +121,18 @@ fn one_of(field: &str, keys: &[i64]) -> Condition {
     Condition::Field(field.to_owned(), Test::OneOf(keys))
 }
 
-/// Finds what lies below instances of one partition, level by level.
-struct Below<'a> {
-    indexes: &'a Indexes,
+/// Finds what lies below instances of one partition, level by level, also through processes that the
+/// caller may not read.
+struct Below {
+    indexes: Indexes,
     partition: PartitionId,
     found: usize,
 }
 
-impl<'a> Below<'a> {
-    fn new(indexes: &'a Indexes, partition: PartitionId) -> Below<'a> {
+impl Below {
+    fn new(indexes: &Indexes, partition: PartitionId) -> Below {
         Below {
-            indexes,
+            indexes: indexes.of_tenants(),
             partition,
             found: 0,
         }

@@ -6,6 +6,7 @@
 //!   again until it is there.
 //! - A page is joined from the answers of all partitions that can have matching rows. If one of
 //!   them does not answer, neither does the gateway: a part would look like the whole.
+//! - Rows are filtered by the caller's rights before they are paged or counted.
 //! - Memory is bounded by the rows of one page ([`crate::limits::PAGE_BYTES_MAX`]).
 //!
 //! **Absent on purpose**: the meaning of filters, sorting and pages, which is in `skep-query`.
@@ -38,7 +39,7 @@ use super::problem::Problem;
 use super::shape::Schemas;
 use crate::queries::QueryError;
 
-pub use ask::Indexes;
+pub use ask::{Indexes, counted};
 pub use causes::get_cause_statistics;
 pub use decisions::*;
 pub use definitions::*;
@@ -104,6 +105,12 @@ impl Call {
             asked,
             body,
         }
+    }
+
+    /// Extends the call to all rows of the caller's tenants, once another permission was checked.
+    fn of_tenants(mut self) -> Call {
+        self.indexes = self.indexes.of_tenants();
+        self
     }
 
     /// The key in the path.

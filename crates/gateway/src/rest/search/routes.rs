@@ -3,20 +3,36 @@
 use std::future::Future;
 
 use axum::http::Method;
+use skep_protocol::access::{Permission, ResourceType};
 use skep_query::Entity;
+use skep_query::access::read_permission;
 
 use super::describe::{self, entity, page};
 use super::*;
+use crate::access::Rule;
 use crate::rest::asked::{Asked, JsonText};
 use crate::rest::routes::Route;
 
 const GET: Method = Method::GET;
 const POST: Method = Method::POST;
 
+/// The answer has only the rows that the caller may read.
+const fn filtered(entity: Entity) -> Rule {
+    let (resource_type, permission, _) = read_permission(entity);
+    Rule::Filtered(resource_type, permission)
+}
+
+/// The caller must be allowed to read the entity in the path.
+const fn by_key(entity: Entity) -> Rule {
+    let (resource_type, permission, _) = read_permission(entity);
+    Rule::Handler(resource_type, permission)
+}
+
 /// A question whose body, if it has one, is JSON.
 fn route<F: Future<Output = Answered> + Send + 'static>(
     method: Method,
     path: &'static str,
+    rule: Rule,
     summary: &'static str,
     handler: impl Fn(Call) -> F + Clone + Send + Sync + 'static,
 ) -> Route {
@@ -24,6 +40,7 @@ fn route<F: Future<Output = Answered> + Send + 'static>(
     let mut route = Route::new(
         method,
         path,
+        rule,
         summary,
         move |asked: Asked, JsonText(body)| handler(Call::new(asked, body)),
     );
@@ -82,27 +99,27 @@ fn instances() -> Vec<Route> {
     use Entity::*;
     const CUT: &[&str] = &["truncateValues"];
     vec![
-        route(POST, "/process-instances/search", "Search for process instances", search_process_instances).finds(ProcessInstance),
-        route(GET, "/process-instances/{processInstanceKey}", "Get a process instance", get_process_instance).gets(ProcessInstance),
-        route(GET, "/process-instances/{processInstanceKey}/call-hierarchy", "Get the process instances that led to one", get_call_hierarchy),
-        route(GET, "/process-instances/{processInstanceKey}/sequence-flows", "Get the sequence flows that a process instance has taken", get_sequence_flows),
-        route(POST, "/process-instances/{processInstanceKey}/incidents/search", "Search for the incidents of a process instance and of all that it called", search_process_instance_incidents).finds(Incident),
-        route(POST, "/element-instances/search", "Search for element instances", search_element_instances).finds(ElementInstance),
-        route(GET, "/element-instances/{elementInstanceKey}", "Get an element instance", get_element_instance).gets(ElementInstance),
-        route(POST, "/element-instances/{elementInstanceKey}/incidents/search", "Search for the incidents of an element instance and of all below", search_element_instance_incidents).finds(Incident),
-        route(POST, "/element-instances/wait-states/search", "Search for what element instances wait for", search_wait_states).finds(WaitState),
-        route(POST, "/variables/search", "Search for variables", search_variables).finds(Variable).queried(CUT),
-        route(POST, "/variable-values/search", "Search for values that variables had earlier", search_variable_values).finds(VariableValue).queried(CUT),
-        route(GET, "/variables/{variableKey}", "Get a variable with its whole value", get_variable).gets(Variable),
-        route(POST, "/incidents/search", "Search for incidents", search_incidents).finds(Incident),
-        route(GET, "/incidents/{incidentKey}", "Get an incident", get_incident).gets(Incident),
-        route(POST, "/decision-instances/search", "Search for evaluated decisions", search_decision_instances).finds(DecisionInstance),
-        route(GET, "/decision-instances/{decisionEvaluationInstanceKey}", "Get an evaluated decision with its inputs and matched rules", get_decision_instance).gets(DecisionInstance),
-        route(POST, "/batch-operations/search", "Search for batch operations", search_batch_operations).finds(BatchOperation),
-        route(GET, "/batch-operations/{batchOperationKey}", "Get a batch operation", get_batch_operation).gets(BatchOperation),
-        route(POST, "/batch-operation-items/search", "Search for items of batch operations", search_batch_operation_items).finds(BatchOperationItem),
-        route(POST, "/audit-logs/search", "Search for commands of persons and programs", search_audit_logs).finds(AuditLog),
-        route(GET, "/audit-logs/{auditLogKey}", "Get a line of the audit log", get_audit_log).gets(AuditLog),
+        route(POST, "/process-instances/search", filtered(ProcessInstance), "Search for process instances", search_process_instances).finds(ProcessInstance),
+        route(GET, "/process-instances/{processInstanceKey}", by_key(ProcessInstance), "Get a process instance", get_process_instance).gets(ProcessInstance),
+        route(GET, "/process-instances/{processInstanceKey}/call-hierarchy", by_key(ProcessInstance), "Get the process instances that led to one", get_call_hierarchy),
+        route(GET, "/process-instances/{processInstanceKey}/sequence-flows", filtered(ProcessInstance), "Get the sequence flows that a process instance has taken", get_sequence_flows),
+        route(POST, "/process-instances/{processInstanceKey}/incidents/search", by_key(ProcessInstance), "Search for the incidents of a process instance and of all that it called", search_process_instance_incidents).finds(Incident),
+        route(POST, "/element-instances/search", filtered(ElementInstance), "Search for element instances", search_element_instances).finds(ElementInstance),
+        route(GET, "/element-instances/{elementInstanceKey}", by_key(ElementInstance), "Get an element instance", get_element_instance).gets(ElementInstance),
+        route(POST, "/element-instances/{elementInstanceKey}/incidents/search", by_key(ElementInstance), "Search for the incidents of an element instance and of all below", search_element_instance_incidents).finds(Incident),
+        route(POST, "/element-instances/wait-states/search", filtered(ElementInstance), "Search for what element instances wait for", search_wait_states).finds(WaitState),
+        route(POST, "/variables/search", filtered(Variable), "Search for variables", search_variables).finds(Variable).queried(CUT),
+        route(POST, "/variable-values/search", filtered(VariableValue), "Search for values that variables had earlier", search_variable_values).finds(VariableValue).queried(CUT),
+        route(GET, "/variables/{variableKey}", by_key(Variable), "Get a variable with its whole value", get_variable).gets(Variable),
+        route(POST, "/incidents/search", filtered(Incident), "Search for incidents", search_incidents).finds(Incident),
+        route(GET, "/incidents/{incidentKey}", by_key(Incident), "Get an incident", get_incident).gets(Incident),
+        route(POST, "/decision-instances/search", filtered(DecisionInstance), "Search for evaluated decisions", search_decision_instances).finds(DecisionInstance),
+        route(GET, "/decision-instances/{decisionEvaluationInstanceKey}", by_key(DecisionInstance), "Get an evaluated decision with its inputs and matched rules", get_decision_instance).gets(DecisionInstance),
+        route(POST, "/batch-operations/search", filtered(BatchOperation), "Search for batch operations", search_batch_operations).finds(BatchOperation),
+        route(GET, "/batch-operations/{batchOperationKey}", by_key(BatchOperation), "Get a batch operation", get_batch_operation).gets(BatchOperation),
+        route(POST, "/batch-operation-items/search", filtered(BatchOperationItem), "Search for items of batch operations", search_batch_operation_items).finds(BatchOperationItem),
+        route(POST, "/audit-logs/search", filtered(AuditLog), "Search for commands of persons and programs", search_audit_logs).finds(AuditLog),
+        route(GET, "/audit-logs/{auditLogKey}", by_key(AuditLog), "Get a line of the audit log", get_audit_log).gets(AuditLog),
     ]
 }
 
@@ -111,24 +128,24 @@ fn work() -> Vec<Route> {
     use Entity::*;
     const CUT: &[&str] = &["truncateValues"];
     vec![
-        route(POST, "/jobs/search", "Search for jobs", search_jobs).finds(Job),
-        route(POST, "/job-attempts/search", "Search for attempts at jobs that have failed", search_job_attempts).finds(JobAttempt),
-        route(POST, "/agent-definitions/search", "Search for agent definitions", search_agent_definitions).finds(AgentDefinition),
-        route(GET, "/agent-definitions/{agentDefinitionKey}", "Get an agent definition", get_agent_definition).gets(AgentDefinition),
-        route(POST, "/agent-instances/search", "Search for agent instances", search_agent_instances).finds(AgentInstance),
-        route(GET, "/agent-instances/{agentInstanceKey}", "Get an agent instance", get_agent_instance).gets(AgentInstance),
-        route(POST, "/agent-instances/{agentInstanceKey}/history/search", "Search the conversation history of an agent instance", agents::search_history).finds(AgentHistory),
-        route(POST, "/user-tasks/search", "Search for user tasks", search_user_tasks).finds(UserTask),
-        route(GET, "/user-tasks/{userTaskKey}", "Get a user task", get_user_task).gets(UserTask),
-        route(GET, "/user-tasks/{userTaskKey}/form", "Get the form of a user task", get_user_task_form).gets(Form),
-        route(POST, "/user-tasks/{userTaskKey}/variables/search", "Search for the variables that a user task can see", search_user_task_variables).finds(Variable).queried(CUT),
-        route(POST, "/user-tasks/{userTaskKey}/effective-variables/search", "Search for the innermost variable of each name that a user task can see", search_effective_user_task_variables).finds(Variable).queried(CUT),
-        route(POST, "/element-instances/{elementInstanceKey}/effective-variables/search", "Search for the innermost variable of each name that an element instance can see", search_effective_element_variables).finds(Variable).queried(CUT),
-        route(POST, "/user-tasks/{userTaskKey}/audit-logs/search", "Search for the commands about a user task", search_user_task_audit_logs).finds(AuditLog),
-        route(POST, "/global-task-listeners/search", "Search for listeners of all user tasks", search_global_task_listeners).finds(GlobalTaskListener),
-        route(GET, "/global-task-listeners/{id}", "Get a listener of all user tasks", get_global_task_listener).gets(GlobalTaskListener),
-        route(POST, "/message-subscriptions/search", "Search for subscriptions for messages", search_message_subscriptions).finds(MessageSubscription),
-        route(POST, "/correlated-message-subscriptions/search", "Search for messages that were correlated", search_correlated_message_subscriptions).finds(CorrelatedMessageSubscription),
+        route(POST, "/jobs/search", filtered(Job), "Search for jobs", search_jobs).finds(Job),
+        route(POST, "/job-attempts/search", filtered(JobAttempt), "Search for attempts at jobs that have failed", search_job_attempts).finds(JobAttempt),
+        route(POST, "/agent-definitions/search", filtered(AgentDefinition), "Search for agent definitions", search_agent_definitions).finds(AgentDefinition),
+        route(GET, "/agent-definitions/{agentDefinitionKey}", by_key(AgentDefinition), "Get an agent definition", get_agent_definition).gets(AgentDefinition),
+        route(POST, "/agent-instances/search", filtered(AgentInstance), "Search for agent instances", search_agent_instances).finds(AgentInstance),
+        route(GET, "/agent-instances/{agentInstanceKey}", by_key(AgentInstance), "Get an agent instance", get_agent_instance).gets(AgentInstance),
+        route(POST, "/agent-instances/{agentInstanceKey}/history/search", by_key(AgentInstance), "Search the conversation history of an agent instance", agents::search_history).finds(AgentHistory),
+        route(POST, "/user-tasks/search", filtered(UserTask), "Search for user tasks", search_user_tasks).finds(UserTask),
+        route(GET, "/user-tasks/{userTaskKey}", by_key(UserTask), "Get a user task", get_user_task).gets(UserTask),
+        route(GET, "/user-tasks/{userTaskKey}/form", by_key(UserTask), "Get the form of a user task", get_user_task_form).gets(Form),
+        route(POST, "/user-tasks/{userTaskKey}/variables/search", by_key(UserTask), "Search for the variables that a user task can see", search_user_task_variables).finds(Variable).queried(CUT),
+        route(POST, "/user-tasks/{userTaskKey}/effective-variables/search", by_key(UserTask), "Search for the innermost variable of each name that a user task can see", search_effective_user_task_variables).finds(Variable).queried(CUT),
+        route(POST, "/element-instances/{elementInstanceKey}/effective-variables/search", by_key(ElementInstance), "Search for the innermost variable of each name that an element instance can see", search_effective_element_variables).finds(Variable).queried(CUT),
+        route(POST, "/user-tasks/{userTaskKey}/audit-logs/search", by_key(UserTask), "Search for the commands about a user task", search_user_task_audit_logs).finds(AuditLog),
+        route(POST, "/global-task-listeners/search", filtered(GlobalTaskListener), "Search for listeners of all user tasks", search_global_task_listeners).finds(GlobalTaskListener),
+        route(GET, "/global-task-listeners/{id}", by_key(GlobalTaskListener), "Get a listener of all user tasks", get_global_task_listener).gets(GlobalTaskListener),
+        route(POST, "/message-subscriptions/search", filtered(MessageSubscription), "Search for subscriptions for messages", search_message_subscriptions).finds(MessageSubscription),
+        route(POST, "/correlated-message-subscriptions/search", filtered(CorrelatedMessageSubscription), "Search for messages that were correlated", search_correlated_message_subscriptions).finds(CorrelatedMessageSubscription),
     ]
 }
 
@@ -136,47 +153,49 @@ fn work() -> Vec<Route> {
 fn definitions() -> Vec<Route> {
     use Entity::*;
     vec![
-        route(POST, "/process-definitions/search", "Search for process definitions", search_process_definitions).finds(ProcessDefinition),
-        route(GET, "/process-definitions/{processDefinitionKey}", "Get a process definition", get_process_definition).gets(ProcessDefinition),
-        route(GET, "/process-definitions/{processDefinitionKey}/xml", "Get the XML of a process definition", get_process_definition_xml).gets_xml(),
-        route(GET, "/process-definitions/{processDefinitionKey}/form", "Get the form with which a process starts", get_start_form).gets(Form),
-        route(POST, "/process-definitions/{processDefinitionKey}/variable-names/search", "Search for the names of variables of a process", search_variable_names),
-        route(POST, "/decision-definitions/search", "Search for decision definitions", search_decision_definitions).finds(DecisionDefinition),
-        route(GET, "/decision-definitions/{decisionDefinitionKey}", "Get a decision definition", get_decision_definition).gets(DecisionDefinition),
-        route(GET, "/decision-definitions/{decisionDefinitionKey}/xml", "Get the XML of a decision", get_decision_definition_xml).gets_xml(),
-        route(POST, "/decision-requirements/search", "Search for decision requirements graphs", search_decision_requirements).finds(DecisionRequirements),
-        route(GET, "/decision-requirements/{decisionRequirementsKey}", "Get a decision requirements graph", get_decision_requirements).gets(DecisionRequirements),
-        route(GET, "/decision-requirements/{decisionRequirementsKey}/xml", "Get the XML of a decision requirements graph", get_decision_requirements_xml).gets_xml(),
-        route(GET, "/forms/{formKey}", "Get a form", get_form).gets(Form),
-        route(POST, "/cluster-variables/search", "Search for cluster variables", search_cluster_variables).finds(ClusterVariable).queried(&["truncateValues"]),
-        route(POST, "/resources/search", "Search for other deployed files", search_resources).finds(Resource),
-        route(GET, "/resources/{resourceKey}", "Get a deployed file", get_resource).gets(Resource),
-        route(GET, "/resources/{resourceKey}/content", "Get the content of a deployed file as JSON", get_resource_content),
-        route(GET, "/resources/{resourceKey}/content/binary", "Get the content of a deployed file", get_resource_bytes),
+        route(POST, "/process-definitions/search", filtered(ProcessDefinition), "Search for process definitions", search_process_definitions).finds(ProcessDefinition),
+        route(GET, "/process-definitions/{processDefinitionKey}", by_key(ProcessDefinition), "Get a process definition", get_process_definition).gets(ProcessDefinition),
+        route(GET, "/process-definitions/{processDefinitionKey}/xml", by_key(ProcessDefinition), "Get the XML of a process definition", get_process_definition_xml).gets_xml(),
+        route(GET, "/process-definitions/{processDefinitionKey}/form", by_key(ProcessDefinition), "Get the form with which a process starts", get_start_form).gets(Form),
+        route(POST, "/process-definitions/{processDefinitionKey}/variable-names/search", filtered(ProcessInstance), "Search for the names of variables of a process", search_variable_names),
+        route(POST, "/decision-definitions/search", filtered(DecisionDefinition), "Search for decision definitions", search_decision_definitions).finds(DecisionDefinition),
+        route(GET, "/decision-definitions/{decisionDefinitionKey}", by_key(DecisionDefinition), "Get a decision definition", get_decision_definition).gets(DecisionDefinition),
+        route(GET, "/decision-definitions/{decisionDefinitionKey}/xml", by_key(DecisionDefinition), "Get the XML of a decision", get_decision_definition_xml).gets_xml(),
+        route(POST, "/decision-requirements/search", filtered(DecisionRequirements), "Search for decision requirements graphs", search_decision_requirements).finds(DecisionRequirements),
+        route(GET, "/decision-requirements/{decisionRequirementsKey}", by_key(DecisionRequirements), "Get a decision requirements graph", get_decision_requirements).gets(DecisionRequirements),
+        route(GET, "/decision-requirements/{decisionRequirementsKey}/xml", by_key(DecisionRequirements), "Get the XML of a decision requirements graph", get_decision_requirements_xml).gets_xml(),
+        route(GET, "/forms/{formKey}", by_key(Form), "Get a form", get_form).gets(Form),
+        route(POST, "/cluster-variables/search", filtered(ClusterVariable), "Search for cluster variables", search_cluster_variables).finds(ClusterVariable).queried(&["truncateValues"]),
+        route(POST, "/resources/search", filtered(Resource), "Search for other deployed files", search_resources).finds(Resource),
+        route(GET, "/resources/{resourceKey}", by_key(Resource), "Get a deployed file", get_resource).gets(Resource),
+        route(GET, "/resources/{resourceKey}/content", by_key(Resource), "Get the content of a deployed file as JSON", get_resource_content),
+        route(GET, "/resources/{resourceKey}/content/binary", by_key(Resource), "Get the content of a deployed file", get_resource_bytes),
     ]
 }
 
 #[rustfmt::skip]
 fn statistics() -> Vec<Route> {
+    use Entity::*;
+    const METRIC: Rule = Rule::All(ResourceType::System, Permission::ReadJobMetric);
     const SPAN: &[&str] = &["from", "to", "jobType"];
     vec![
-        route(GET, "/process-instances/{processInstanceKey}/statistics/element-instances", "Count the elements of a process instance by state", get_element_statistics),
-        route(GET, "/process-instances/{processInstanceKey}/statistics/wait-states", "Count the elements at which a process instance waits", get_wait_state_statistics),
-        route(POST, "/process-definitions/{processDefinitionKey}/statistics/element-instances", "Count the elements of a process definition's instances by state", get_definition_element_statistics),
-        route(POST, "/process-definitions/statistics/process-instances", "Count the running instances of each process", get_process_statistics),
-        route(POST, "/process-definitions/statistics/process-instances-by-version", "Count the running instances of each version of a process", get_version_statistics),
-        route(POST, "/process-definitions/statistics/message-subscriptions", "Count the open subscriptions of each process definition", get_message_subscription_statistics),
-        route(POST, "/incidents/statistics/process-instances-by-error", "Count the process instances with an incident by its message", get_error_statistics),
-        route(POST, "/incidents/statistics/process-instances-by-definition", "Count the process instances with an incident by process definition", get_error_statistics_by_definition),
-        route(POST, "/incidents/statistics/by-cause", "Count incidents by what is behind them", get_cause_statistics).counts_causes(),
-        route(POST, "/process-instances/statistics/time-series", "Count started, completed and canceled process instances over time", charts::instance_series).charts(&charts::INSTANCE_SERIES),
-        route(POST, "/process-instances/statistics/durations", "Get counts and durations of process instances by state", charts::instance_durations).charts(&charts::INSTANCE_DURATIONS),
-        route(POST, "/element-instances/statistics/durations", "Get counts and durations of element instances by element and state", charts::element_durations).charts(&charts::ELEMENT_DURATIONS),
-        route(POST, "/incidents/statistics/time-series", "Count created incidents over time", charts::incident_series).charts(&charts::INCIDENT_SERIES),
-        route(GET, "/jobs/statistics/global", "Count jobs in a span of time", get_job_statistics).queried(SPAN),
-        route(POST, "/jobs/statistics/by-types", "Count jobs by type", get_job_statistics_by_type),
-        route(POST, "/jobs/statistics/by-workers", "Count the jobs of a type by worker", get_job_statistics_by_worker),
-        route(POST, "/jobs/statistics/time-series", "Count the jobs of a type in spans of equal length", get_job_time_series),
-        route(POST, "/jobs/statistics/errors", "Count the errors of a type's jobs", get_job_errors),
+        route(GET, "/process-instances/{processInstanceKey}/statistics/element-instances", filtered(ProcessInstance), "Count the elements of a process instance by state", get_element_statistics),
+        route(GET, "/process-instances/{processInstanceKey}/statistics/wait-states", filtered(ProcessInstance), "Count the elements at which a process instance waits", get_wait_state_statistics),
+        route(POST, "/process-definitions/{processDefinitionKey}/statistics/element-instances", filtered(ProcessInstance), "Count the elements of a process definition's instances by state", get_definition_element_statistics),
+        route(POST, "/process-definitions/statistics/process-instances", filtered(ProcessInstance), "Count the running instances of each process", get_process_statistics),
+        route(POST, "/process-definitions/statistics/process-instances-by-version", filtered(ProcessInstance), "Count the running instances of each version of a process", get_version_statistics),
+        route(POST, "/process-definitions/statistics/message-subscriptions", filtered(ProcessInstance), "Count the open subscriptions of each process definition", get_message_subscription_statistics),
+        route(POST, "/incidents/statistics/process-instances-by-error", filtered(ProcessInstance), "Count the process instances with an incident by its message", get_error_statistics),
+        route(POST, "/incidents/statistics/process-instances-by-definition", filtered(ProcessInstance), "Count the process instances with an incident by process definition", get_error_statistics_by_definition),
+        route(POST, "/incidents/statistics/by-cause", filtered(ProcessInstance), "Count incidents by what is behind them", get_cause_statistics).counts_causes(),
+        route(POST, "/process-instances/statistics/time-series", filtered(ProcessInstance), "Count started, completed and canceled process instances over time", charts::instance_series).charts(&charts::INSTANCE_SERIES),
+        route(POST, "/process-instances/statistics/durations", filtered(ProcessInstance), "Get counts and durations of process instances by state", charts::instance_durations).charts(&charts::INSTANCE_DURATIONS),
+        route(POST, "/element-instances/statistics/durations", filtered(ProcessInstance), "Get counts and durations of element instances by element and state", charts::element_durations).charts(&charts::ELEMENT_DURATIONS),
+        route(POST, "/incidents/statistics/time-series", filtered(ProcessInstance), "Count created incidents over time", charts::incident_series).charts(&charts::INCIDENT_SERIES),
+        route(GET, "/jobs/statistics/global", METRIC, "Count jobs in a span of time", |call| get_job_statistics(call.of_tenants())).queried(SPAN),
+        route(POST, "/jobs/statistics/by-types", METRIC, "Count jobs by type", |call| get_job_statistics_by_type(call.of_tenants())),
+        route(POST, "/jobs/statistics/by-workers", METRIC, "Count the jobs of a type by worker", |call| get_job_statistics_by_worker(call.of_tenants())),
+        route(POST, "/jobs/statistics/time-series", METRIC, "Count the jobs of a type in spans of equal length", |call| get_job_time_series(call.of_tenants())),
+        route(POST, "/jobs/statistics/errors", filtered(ProcessInstance), "Count the errors of a type's jobs", get_job_errors),
     ]
 }

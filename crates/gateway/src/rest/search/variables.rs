@@ -28,7 +28,7 @@ pub async fn search_variable_values(call: Call) -> Answered {
 
 /// Searches for the variables that a user task can see: those of its own scope and of all above.
 pub async fn search_user_task_variables(call: Call) -> Answered {
-    let scopes = scopes_of_task(&call, Entity::UserTask).await?;
+    let (call, scopes) = scopes_of_task(call, Entity::UserTask).await?;
     variables(&call, Entity::Variable, in_scopes(&scopes)).await
 }
 
@@ -43,7 +43,7 @@ pub async fn search_effective_element_variables(call: Call) -> Answered {
 }
 
 async fn effective_variables(call: Call, entity: Entity) -> Answered {
-    let scopes = scopes_of_task(&call, entity).await?;
+    let (call, scopes) = scopes_of_task(call, entity).await?;
     let by = ["name", "scopeKey", "variableKey"];
     let all = counted(Entity::Variable, in_scopes(&scopes), &by);
     let mut innermost: HashMap<String, (usize, Value)> = HashMap::new();
@@ -111,9 +111,11 @@ fn in_scopes(scopes: &[i64]) -> Condition {
     Condition::Field("scopeKey".to_owned(), Test::OneOf(scopes))
 }
 
-/// The scopes whose variables a user task can see, the innermost first.
-async fn scopes_of_task(call: &Call, entity: Entity) -> Result<Vec<i64>, Problem> {
+/// The scopes whose variables a user task can see, the innermost first. The permission to read the
+/// task extends to these variables.
+async fn scopes_of_task(call: Call, entity: Entity) -> Result<(Call, Vec<i64>), Problem> {
     let task = call.indexes.known(entity, call.key()?, &[]).await?;
+    let call = call.of_tenants();
     let instance = task.key("processInstanceKey");
     let mut next = task.key("elementInstanceKey");
     let mut scopes = Vec::new();
@@ -130,5 +132,5 @@ async fn scopes_of_task(call: &Call, entity: Entity) -> Result<Vec<i64>, Problem
         next = element.and_then(|row| Row::read(&row).key(also[0]));
     }
     scopes.extend(instance);
-    Ok(scopes)
+    Ok((call, scopes))
 }

@@ -262,6 +262,7 @@ fn passes(value: &Value, test: &Test) -> bool {
             .text()
             .is_some_and(|text| like.matches_ignoring_case(text)),
         Test::Json(test) => value.text().is_some_and(|json| test.passes(json)),
+        Test::Every(_) => unreachable!("the model has no tenants"),
         Test::Member(test) => {
             let members: Vec<String> = serde_json::from_str(value.text().unwrap()).unwrap();
             members
