@@ -2,17 +2,16 @@
 
 import asyncio
 import io
-import json
 import pathlib
-import sys
 import threading
 import time
 
 import camunda_orchestration_sdk.models as models
 from camunda_orchestration_sdk import CamundaAsyncClient, CamundaClient, WorkerConfig
-from camunda_orchestration_sdk.errors import ApiError
 from camunda_orchestration_sdk.runtime.eventual import ConsistencyOptions
 from camunda_orchestration_sdk.types import File
+
+from scenarios import equal, main, of, refused, scenario
 
 PATIENCE_SECONDS = 30
 # A key that the first partition has not given.
@@ -20,20 +19,6 @@ UNKNOWN = "2251799899999999"
 MODELS = pathlib.Path(__file__).parent / "models"
 
 camunda = CamundaClient()
-scenarios = []
-
-
-def scenario(name):
-    def add(run):
-        scenarios.append((name, run))
-        return run
-
-    return add
-
-
-def of(model, **fields):
-    """A request of the SDK's type, from its fields as the API names them."""
-    return getattr(models, model).from_dict(fields)
 
 
 def until(predicate):
@@ -41,20 +26,6 @@ def until(predicate):
 
 
 SOON = ConsistencyOptions(PATIENCE_SECONDS * 1000, poll_interval_ms=50)
-
-
-def equal(found, expected):
-    assert found == expected, f"found {found!r}, expected {expected!r}"
-
-
-def refused(status, title, call, *arguments, **named):
-    try:
-        call(*arguments, **named)
-    except ApiError as error:
-        problem = json.loads(error.content)
-        equal((error.status_code, problem["title"]), (status, title))
-        return problem["detail"]
-    raise AssertionError("it was not refused")
 
 
 def start(process, **variables):
@@ -400,23 +371,6 @@ def errors():
 def delete():
     key = versions_of("alarm")[0].process_definition_key
     equal(camunda.delete_resource(key, data=models.DeleteResourceRequest()).resource_key, key)
-
-
-def main():
-    wanted = sys.argv[1] if len(sys.argv) > 1 else ""
-    chosen = [(name, run) for name, run in scenarios if wanted in name]
-    failed = 0
-    for name, run in chosen:
-        began = time.monotonic()
-        try:
-            run()
-            print(f"ok      {name}")
-        except Exception as error:
-            failed += 1
-            text = " ".join(f"{type(error).__name__}: {error}".split())
-            print(f"FAILED  {name} after {time.monotonic() - began:.1f} s: {text}")
-    print(f"{len(chosen) - failed} passed, {failed} failed")
-    sys.exit(1 if failed or not chosen else 0)
 
 
 main()

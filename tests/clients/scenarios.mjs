@@ -23,6 +23,16 @@ export function holds(condition, otherwise) {
     if (!condition) throw new Error(typeof otherwise === 'string' ? otherwise : JSON.stringify(otherwise))
 }
 
+export async function refused(call, status, title) {
+    try {
+        await call()
+    } catch (error) {
+        equal([error.status, error.title], [status, title], 'refused with')
+        return error
+    }
+    throw new Error('it was not refused')
+}
+
 /** Repeats `ask` until its answer satisfies `isRight`, and returns that answer. */
 export async function eventually(ask, isRight) {
     const end = Date.now() + PATIENCE_MS

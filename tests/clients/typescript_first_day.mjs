@@ -2,7 +2,7 @@
 import createCamundaClient from '@camunda8/orchestration-cluster-api'
 
 import { between } from './between.mjs'
-import { PATIENCE_MS, equal, eventually, holds, model, run, scenario } from './scenarios.mjs'
+import { PATIENCE_MS, equal, eventually, holds, model, refused, run, scenario } from './scenarios.mjs'
 
 // Every answer is compared with the types that the client promises.
 const camunda = createCamundaClient({ config: { CAMUNDA_SDK_VALIDATION: 'req:none,res:strict' } })
@@ -27,16 +27,6 @@ async function activate(type, more = {}) {
         ...more,
     })
     return jobs
-}
-
-async function refused(call, status, title) {
-    try {
-        await call()
-    } catch (error) {
-        equal([error.status, error.title], [status, title], 'refused with')
-        return error
-    }
-    throw new Error('it was not refused')
 }
 
 /** Starts an instance whose job fails without retries, and returns it with its incident. */

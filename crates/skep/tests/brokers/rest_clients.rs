@@ -17,9 +17,18 @@ fn tool(path: &str) -> String {
     path.to_str().unwrap().to_owned()
 }
 
-/// Runs all scenarios of a client; `client` gives the command for a copy of `tests/clients`.
 fn spends_its_first_day(client: impl Fn(&Place, PathBuf) -> Command) {
+    passes(Place::without_store(2), client);
+}
+
+fn works_in_two_tenants(client: impl Fn(&Place, PathBuf) -> Command) {
     let mut place = Place::without_store(2);
+    crate::search_access::with_checks(&mut place);
+    passes(place, client);
+}
+
+/// Runs all scenarios of a client; `client` gives the command for a copy of `tests/clients`.
+fn passes(mut place: Place, client: impl Fn(&Place, PathBuf) -> Command) {
     place.serve_rest();
     // Each client has its own name for the address.
     let address = place.variable("CAMUNDA_REST_ADDRESS").to_owned();
@@ -41,6 +50,22 @@ fn spends_its_first_day(client: impl Fn(&Place, PathBuf) -> Command) {
     assert_eq!(broker.stop(), Some(0));
 }
 
+fn java(place: &Place, programs: PathBuf, class: &str) -> Command {
+    let classes = tool("rest-java/target/classes");
+    let libraries = tool("rest-java/target/dependency");
+    let mut command = place.command("java");
+    command
+        .args(["-cp", &format!("{classes}:{libraries}/*"), class])
+        .arg(programs.join("models"));
+    command
+}
+
+fn python(place: &Place, programs: PathBuf, program: &str) -> Command {
+    let mut command = place.command(&tool("rest-venv/bin/python"));
+    command.arg(programs.join(program));
+    command
+}
+
 /// A program for Node, which finds its libraries beside itself.
 fn node(place: &Place, programs: PathBuf, program: &str) -> Command {
     let libraries = programs.join("node_modules");
@@ -55,15 +80,13 @@ fn node(place: &Place, programs: PathBuf, program: &str) -> Command {
 #[test]
 #[ignore = "needs camunda-client-java, which ./test installs"]
 fn java_client_spends_its_first_day() {
-    spends_its_first_day(|place, programs| {
-        let classes = tool("rest-java/target/classes");
-        let libraries = tool("rest-java/target/dependency");
-        let mut command = place.command("java");
-        command
-            .args(["-cp", &format!("{classes}:{libraries}/*"), "JavaFirstDay"])
-            .arg(programs.join("models"));
-        command
-    });
+    spends_its_first_day(|place, programs| java(place, programs, "JavaFirstDay"));
+}
+
+#[test]
+#[ignore = "needs camunda-client-java, which ./test installs"]
+fn java_client_works_in_two_tenants() {
+    works_in_two_tenants(|place, programs| java(place, programs, "JavaTenants"));
 }
 
 #[test]
@@ -103,17 +126,25 @@ fn java_client_of_8_5_works_on_a_user_task() {
 #[test]
 #[ignore = "needs camunda-orchestration-sdk, which ./test installs"]
 fn python_client_spends_its_first_day() {
-    spends_its_first_day(|place, programs| {
-        let mut command = place.command(&tool("rest-venv/bin/python"));
-        command.arg(programs.join("python_first_day.py"));
-        command
-    });
+    spends_its_first_day(|place, programs| python(place, programs, "python_first_day.py"));
+}
+
+#[test]
+#[ignore = "needs camunda-orchestration-sdk, which ./test installs"]
+fn python_client_works_in_two_tenants() {
+    works_in_two_tenants(|place, programs| python(place, programs, "python_tenants.py"));
 }
 
 #[test]
 #[ignore = "needs @camunda8/orchestration-cluster-api, which ./test installs"]
 fn typescript_client_spends_its_first_day() {
     spends_its_first_day(|place, programs| node(place, programs, "typescript_first_day.mjs"));
+}
+
+#[test]
+#[ignore = "needs @camunda8/orchestration-cluster-api, which ./test installs"]
+fn typescript_client_works_in_two_tenants() {
+    works_in_two_tenants(|place, programs| node(place, programs, "typescript_tenants.mjs"));
 }
 
 #[test]
