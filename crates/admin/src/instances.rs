@@ -1,5 +1,7 @@
 //! Requests to find or restore process instances, and their results. No result contains variables.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 /// The key of a process instance; a string in JSON.
@@ -56,6 +58,7 @@ pub struct Selection {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub struct Filter {
+    pub tenant_id: Option<String>,
     /// Wildcards are allowed.
     pub process_definition_id: Option<String>,
     /// An element that was active at the restore point.
@@ -141,6 +144,7 @@ pub struct Instance {
     pub former_process_instance_key: InstanceKey,
     pub process_definition_id: String,
     pub process_definition_version: i32,
+    pub tenant_id: String,
     pub elements: Vec<Element>,
     pub restore_point: RestorePoint,
     pub current: Option<Current>,
@@ -182,11 +186,23 @@ pub struct Restoration {
     pub failure: Option<Failure>,
 }
 
-/// The authenticated client of a restoration, for the audit log.
+/// The authenticated client of a restoration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Requester {
     pub id: String,
     /// Whether it signed in with a password, not with a token.
     pub is_user: bool,
+    pub scope: Scope,
+}
+
+/// The part of a client's rights that a restoration needs. `None` stands for all ids.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Scope {
+    pub tenants: Option<BTreeSet<String>>,
+    /// The processes whose instances it may read.
+    pub readable: Option<BTreeSet<String>>,
+    /// The processes of which it may create instances.
+    pub creatable: Option<BTreeSet<String>>,
 }

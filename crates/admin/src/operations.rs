@@ -133,9 +133,16 @@ operations! {
     Write take_store_over(TakeStoreOver {}) -> ();
 
     /// Checks an in-place restore on all brokers.
-    Read check_restore(CheckRestore { target: restores::RestoreTarget }) -> restores::RestoreCheck;
+    Read check_restore(CheckRestore {
+        target: restores::RestoreTarget,
+        restore_identity: bool,
+    }) -> restores::RestoreCheck;
     /// Starts an in-place restore and returns its id.
-    Write start_restore(StartRestore { target: restores::RestoreTarget }) -> String;
+    Write start_restore(StartRestore {
+        target: restores::RestoreTarget,
+        /// Whether users and rights go back too, instead of being kept.
+        restore_identity: bool,
+    }) -> String;
     /// Gets the running in-place restore, or the last failed one.
     Read get_restore(GetRestore {}) -> restores::RestoreProgress;
     /// Aborts the running in-place restore, unless it is committed.
@@ -153,7 +160,10 @@ operations! {
         requester: Option<instances::Requester>,
     }) -> instances::Restoration;
     /// Gets such a job of this broker, after a short wait for its end.
-    Read get_instance_restoration(GetInstanceRestoration { id: String }) -> instances::Restoration;
+    Read get_instance_restoration(GetInstanceRestoration {
+        id: String,
+        requester: Option<instances::Requester>,
+    }) -> instances::Restoration;
 
     /// Gets the disk usage of this broker and the positions of its replicas.
     Read get_broker(GetBroker {}) -> brokers::BrokerReport;

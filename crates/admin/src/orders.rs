@@ -39,6 +39,8 @@ pub enum Order {
         #[serde(default)]
         undone: Option<String>,
     },
+    /// Save the current identity for the restored data. It no longer changes once all have promised.
+    KeepIdentity { id: String },
     /// Switch: it is decided.
     Switch { id: String },
     /// Forget it: it was not decided.

@@ -28,6 +28,7 @@ use skep_log::{LogOptions, LogStatus, LogStore, RealFiles};
 use skep_management::{Api, Loggers};
 use skep_partition::Event;
 use skep_partition::thread::ReplicaThread;
+use skep_recovery::identity::Keeper;
 use skep_store::{StoreOptions, WriteBack};
 use skep_system::clock::now_ms;
 use skep_system::shutdown;
@@ -110,9 +111,8 @@ impl Broker {
         let internal = cluster::listen_to_nodes(&config).await?;
         let (router, receivers) = cluster::make_router(&config, data.message_partitions());
         open_indexes(&config, &router.local)?;
-        let backups = store
-            .as_ref()
-            .map(|store| backup_settings(&config, &data, store, &metrics));
+        let identity = in_place::identity::open(&config, &router)?;
+        let backups = |store| backup_settings(&config, &data, store, &metrics);
         let shared = Shared {
             config: Arc::new(config.clone()),
             data: data.clone(),
@@ -122,16 +122,17 @@ impl Broker {
             store_options: StoreOptions::default(),
             router: Arc::clone(&router),
             write_back: Arc::clone(&write_back),
-            backups,
+            backups: store.as_ref().map(backups),
             transfers: move_content(&metrics, &router),
             exporters: Arc::clone(&exporters),
         };
         let (replicas, waiting) = start_replicas(&shared, receivers).await;
         let disk_watch = start_disk_watch(&config, &data, &log, &router.local.partitions)?;
         let (stop, stopped) = watch::channel(false);
-        let (node, management) = management_api(&shared, (&store, &keeper, &metrics), loggers);
+        let (node, management) =
+            management_api(&shared, (&store, &keeper, &metrics), &identity, loggers);
         let misplaced = watch::Sender::new(None);
-        let mut servers = lead_on(&config, &router, &stopped);
+        let mut servers = lead_on(&config, &router, identity, &stopped);
         if let Some(port) = internal {
             let (place, stopped) = ((data.incarnation(), misplaced.clone()), stopped.clone());
             servers.push(cluster::join(
@@ -252,15 +253,20 @@ async fn stop_servers(stop: &watch::Sender<bool>, servers: Vec<JoinHandle<()>>) 
     }
 }
 
-/// Starts what the leaders of partitions do beside processing.
+/// Starts what the leaders of partitions do beside processing, and the recovery of identity.
 fn lead_on(
     config: &BrokerConfig,
     router: &Arc<Router>,
+    identity: Arc<Keeper>,
     stopped: &watch::Receiver<bool>,
 ) -> Vec<JoinHandle<()>> {
     let mut work = batch_operations::start(&router.local, stopped);
     let listeners = &config.global_listeners;
     work.push(global_listeners::start(listeners, router, stopped));
+    work.push(tokio::spawn(unless(
+        shutdown::requested(stopped.clone()),
+        identity.run(),
+    )));
     work
 }
 
@@ -296,6 +302,7 @@ fn managed(
     store: Option<StoreOfBroker>,
     keeper: &Arc<KeeperSettings>,
     metrics: &Arc<Metrics>,
+    identity: &Arc<Keeper>,
 ) -> Arc<ManagedNode> {
     let (config, router) = (&shared.config, &shared.router);
     if let Some(store) = &store {
@@ -316,7 +323,7 @@ fn managed(
         data: shared.data.path().to_owned(),
         started_at_ms: now_ms(),
         cluster: config.cluster.clone(),
-        in_place: in_place::start(config, router),
+        in_place: in_place::start(config, router, identity),
         restorations: Restorations::new(config, request_timeout(config)),
         is_listening: AtomicBool::new(false),
     })
@@ -325,9 +332,10 @@ fn managed(
 fn management_api(
     shared: &Shared,
     (store, keeper, metrics): (&Option<StoreOfBroker>, &Arc<KeeperSettings>, &Arc<Metrics>),
+    identity: &Arc<Keeper>,
     loggers: Arc<dyn Loggers>,
 ) -> (Arc<ManagedNode>, Arc<Api>) {
-    let node = managed(shared, store.clone(), keeper, metrics);
+    let node = managed(shared, store.clone(), keeper, metrics, identity);
     let exposure = exposure(&shared.config.management);
     let time_limit = request_timeout(&shared.config);
     let admin = Arc::new(AdminService::new(&node, &shared.config, time_limit));
@@ -347,7 +355,7 @@ async fn serve(
     };
     let (stopped, servers) = (&apis.stop.subscribe(), &mut apis.servers);
     let management = serve_management(
-        &config.management,
+        (&config.management, config.gateway.as_ref()),
         api.clone(),
         certificates,
         stopped,

@@ -55,7 +55,7 @@ impl Gateway {
         let exposure = exposure(&config.management);
         let api = Api::of_gateway(admin, link, loggers, &exposure, time_limit);
         let management = serve_management(
-            &config.management,
+            (&config.management, Some(&config.clients)),
             api.clone(),
             &certificates,
             &stopped,

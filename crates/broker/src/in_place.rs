@@ -1,6 +1,7 @@
 //! Connects in-place restores (`skep_recovery::in_place`) to this broker's peers and start.
 
 mod census;
+pub mod identity;
 pub mod startup;
 
 use std::sync::Arc;
@@ -9,10 +10,12 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use skep_admin::orders::{Order, Report};
 use skep_admin::{Reply, RestoreStep};
+use skep_cluster::identity_gate::IdentityGate;
 use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
 use skep_data_dir::Incarnation;
 use skep_protocol::{FeatureLevel, NodeId};
+use skep_recovery::identity::Keeper;
 use skep_recovery::in_place::{DataDirectory, Host, InPlace, Peers, SystemClock, places};
 
 use crate::VERSION;
@@ -22,7 +25,7 @@ use crate::operations::admin_of;
 const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Lets this broker take part in restores.
-pub fn start(config: &BrokerConfig, router: &Arc<Router>) -> Arc<InPlace> {
+pub fn start(config: &BrokerConfig, router: &Arc<Router>, identity: &Arc<Keeper>) -> Arc<InPlace> {
     let host = Host {
         id: config.node_id,
         cluster_size: config.cluster.size,
@@ -31,9 +34,16 @@ pub fn start(config: &BrokerConfig, router: &Arc<Router>) -> Arc<InPlace> {
         clock: Arc::new(SystemClock),
         peers: Arc::new(Brokers(Arc::clone(router))),
         disk: Arc::new(DataDirectory::new(config)),
+        identity: Some(Arc::clone(identity)),
     };
     // An unreadable record has already failed the start.
-    InPlace::start(host, places(config).switch().ok().flatten())
+    let in_place = InPlace::start(host, places(config).switch().ok().flatten());
+    let weak = Arc::downgrade(&in_place);
+    router.local.identity_gate.get_or_init(|| IdentityGate {
+        restore_id: identity.restore_id(),
+        has_promised: Box::new(move || weak.upgrade().is_none_or(|it| it.has_promised())),
+    });
+    in_place
 }
 
 struct Brokers(Arc<Router>);

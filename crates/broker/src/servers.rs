@@ -1,19 +1,23 @@
 //! The servers of a node: gateway, REST API, management API.
 
+mod authenticator;
+mod callers;
 pub mod report;
 
 use std::net::SocketAddr;
+use std::num::NonZeroU32;
 use std::sync::Arc;
 
-use skep_auth::{
-    AllowedHosts, AuthError, Authenticator, ClientOptions, KeySource, OidcOptions, User,
-};
+use skep_auth::{AllowedHosts, AuthError, Authenticator};
 use skep_cluster::router::Router;
 use skep_config::{
-    Access, AuthenticationConfig, GatewayListenConfig, HttpConfig, ManagementConfig,
-    SecretStoreConfig, ServerPort, TlsConfig,
+    Access, GatewayListenConfig, HttpConfig, ManagementConfig, SecretStoreConfig, ServerPort,
+    TlsConfig,
 };
-use skep_gateway::{CallStats, Client, GatewayConfig, LongPollingConfig, SecretStore, rest_routes};
+use skep_gateway::{
+    CallStats, Client, DirectoryFeed, GatewayConfig, LongPollingConfig, SecretStore, TenantLimits,
+    rest_routes,
+};
 use skep_management::{Api, Endpoint, Exposure, Protection, RestPort};
 use skep_system::shutdown;
 use skep_tls::{Acceptor, Identity, Listener, Protocol, Sockets};
@@ -23,6 +27,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::{info, warn};
 
+use self::authenticator::authenticator;
 use crate::BrokerError;
 use crate::certificates::Certificates;
 use crate::operations::Operators;
@@ -84,46 +89,6 @@ pub fn node_security(
     opened.map_err(|source| BrokerError::Tls { what, source })
 }
 
-/// Authenticates the clients of the gateway, or operators.
-async fn authenticator(
-    config: Option<&AuthenticationConfig>,
-) -> Result<Option<Arc<Authenticator>>, AuthError> {
-    let authenticator = match config {
-        None => return Ok(None),
-        Some(AuthenticationConfig::Basic(users)) => {
-            let user = |user: &skep_config::UserConfig| User {
-                name: user.name.clone(),
-                password: user.password.reveal().to_owned(),
-            };
-            Authenticator::basic(&users.iter().map(user).collect::<Vec<_>>())
-        }
-        Some(AuthenticationConfig::Oidc {
-            issuer,
-            audience,
-            keys,
-            client,
-        }) => {
-            let source = |keys: &String| match keys.contains("://") {
-                true => KeySource::Address(keys.clone()),
-                false => KeySource::File(keys.into()),
-            };
-            let options = OidcOptions {
-                issuer: issuer.clone(),
-                audience: audience.clone(),
-                keys: keys.as_ref().map(source),
-                client: client.as_ref().map(|client| ClientOptions {
-                    id: client.id.clone(),
-                    secret: client.secret.as_ref().map(|it| it.reveal().to_owned()),
-                    scope: client.scope.clone(),
-                    redirect: client.redirect.clone(),
-                }),
-            };
-            Authenticator::oidc(options).await?
-        }
-    };
-    Ok(Some(Arc::new(authenticator)))
-}
-
 /// The host names that a listener accepts; `None` for all. With TLS, the certificate already keeps
 /// a browser from using a foreign name.
 fn allowed_hosts(
@@ -140,31 +105,39 @@ fn allowed_hosts(
 }
 
 async fn listen_to_operators(
-    config: &ManagementConfig,
+    (config, clients): (&ManagementConfig, Option<&GatewayListenConfig>),
     (address, tls): (SocketAddr, Option<&TlsConfig>),
     certificates: &Certificates,
 ) -> Result<(Listener, SocketAddr), BrokerError> {
     let (what, variable) = ("management API", "MANAGEMENT_SERVER_PORT");
     let (listener, bound) = listen(address, what, variable).await?;
-    let listener = secured(listener, what, (tls, certificates), MANAGEMENT)?;
+    let listener =
+        secured(listener, what, (tls, certificates), MANAGEMENT)?.behind(&config.trusted_proxies);
     let guard = Api::guard(
         allowed_hosts(
             &config.allowed_hosts,
             (bound, tls),
             config.authentication.is_some(),
         ),
-        protection(config).await?,
+        protection(config, clients, tls).await?,
     );
     let with_rest = config.server_port == ServerPort::Shared && address == config.address;
     report::management(config, (bound, tls), with_rest);
     Ok((listener.filtered(guard), bound))
 }
 
-async fn protection(config: &ManagementConfig) -> Result<Protection, AuthError> {
+async fn protection(
+    config: &ManagementConfig,
+    clients: Option<&GatewayListenConfig>,
+    tls: Option<&TlsConfig>,
+) -> Result<Protection, AuthError> {
     let is_read_only =
         |one: &Endpoint| config.endpoints.access_if_included(one.name()) == Access::ReadOnly;
     Ok(Protection {
-        operators: authenticator(config.authentication.as_ref()).await?,
+        operators: authenticator(config.authentication.as_ref(), &config.trusted_proxies).await?,
+        has_authorizations: clients
+            .is_some_and(|it| it.authentication.is_some() && it.security.checks.authorizations),
+        has_mtls: tls.is_some_and(TlsConfig::is_mutual),
         exposure: exposure(config),
         read_only: Endpoint::ALL.into_iter().filter(is_read_only).collect(),
     })
@@ -185,7 +158,7 @@ fn rest_exposure(config: &ManagementConfig) -> Exposure {
 /// Serves the management API. If only `server.port` is configured, it is served on that port and on
 /// the default port.
 pub async fn serve_management(
-    config: &ManagementConfig,
+    (config, clients): (&ManagementConfig, Option<&GatewayListenConfig>),
     api: Api,
     certificates: &Certificates,
     stopped: &watch::Receiver<bool>,
@@ -208,10 +181,10 @@ pub async fn serve_management(
         warn!(management = %config.address, "the management API does not share server.port with the REST API, because authentication is on. Set management.server.port to choose its port");
     }
     let given = (config.address, config.tls.as_ref());
-    let (listener, bound) = listen_to_operators(config, given, certificates).await?;
+    let (listener, bound) = listen_to_operators((config, clients), given, certificates).await?;
     serve(listener, api.clone());
     if let Some(HttpConfig { address, tls }) = &config.also {
-        match listen_to_operators(config, (*address, tls.as_ref()), certificates).await {
+        match listen_to_operators((config, clients), (*address, tls.as_ref()), certificates).await {
             Ok((listener, _)) => serve(listener, api.alone()),
             Err(BrokerError::Listen { .. }) => {
                 info!(%address, "another program uses the default port of the management API")
@@ -231,17 +204,28 @@ pub async fn serve_clients(
     stopped: &watch::Receiver<bool>,
     servers: &mut Vec<JoinHandle<()>>,
 ) -> Result<(SocketAddr, Option<SocketAddr>), BrokerError> {
-    let authenticator = authenticator(gateway.authentication.as_ref()).await?;
+    let authenticator = authenticator(
+        gateway.authentication.as_ref(),
+        &gateway.security.trusted_proxies,
+    )
+    .await?;
+    report::access(gateway);
     let operations = Operators {
         admin: management.admin(),
         router: Arc::clone(&brokers),
         time_limit: gateway.request_timeout,
         last_purge: skep_gateway::LastPurge::default(),
     };
+    let directory = DirectoryFeed::new(brokers.clone(), gateway.security.initialization.clone());
+    if authenticator.is_some() {
+        directory.follow();
+    }
     let served_as = GatewayConfig {
         operations: Some(Arc::new(operations)),
+        directory: Some(directory),
         ..gateway_config(gateway, authenticator, calls)
     };
+    callers::admit(management, &served_as);
     let import = skep_gateway::import_documents(served_as.clone(), brokers.clone());
     let until = shutdown::requested(stopped.clone());
     servers.push(tokio::spawn(shutdown::unless(until, import)));
@@ -291,7 +275,8 @@ async fn serve_gateway(
         "gateway",
         (config.tls.as_ref(), certificates),
         GATEWAY,
-    )?;
+    )?
+    .behind(&config.security.trusted_proxies);
     report::port(
         "gRPC API",
         bound,
@@ -320,6 +305,11 @@ fn gateway_config(
             min_empty_responses: polling.min_empty_responses,
         },
         authenticator,
+        checks: config.security.checks,
+        directory: None,
+        tenants_api: config.security.tenants_api,
+        tenant_limits: NonZeroU32::new(config.security.tenant_rate_limit)
+            .map(|limit| Arc::new(TenantLimits::new(limit))),
         console: config.rest.as_ref().is_some_and(|rest| rest.console),
         documents: config.documents.clone(),
         max_document_size: config.max_document_bytes,
@@ -360,7 +350,8 @@ async fn serve_rest(
         "REST API",
         (rest.tls.as_ref(), certificates),
         REST,
-    )?;
+    )?
+    .behind(&config.security.trusted_proxies);
     let (tls, clients) = (rest.tls.as_ref(), config.authentication.as_ref());
     report::port("REST API", bound, tls, clients);
     let ip = management.address.ip();
@@ -378,7 +369,7 @@ async fn serve_rest(
         allowed_hosts(&management.allowed_hosts, (bound, tls), clients.is_some()),
         Protection {
             exposure: rest_exposure(management),
-            ..protection(management).await?
+            ..protection(management, Some(config), tls).await?
         },
         port,
     ));

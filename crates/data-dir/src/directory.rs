@@ -19,6 +19,9 @@
 //! activation.json        the broker's token and key floor
 //! restore-marker.json    if it was restored
 //! in-place-restore.json  a restore of the running cluster that this broker takes part in
+//! kept-identity.json     the identity from before it, which replaces that of the restored data
+//! admin-request.json     put there by `skep identity recover-admin`
+//! admin-response.json    the broker's answer to it
 //! next-restore/          what it puts into place
 //! before-restore/{id}/   what was there before, until an operator lets it go
 //! ```

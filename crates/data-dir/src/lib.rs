@@ -5,6 +5,7 @@ mod decisions;
 mod directory;
 mod error;
 mod hold;
+mod identity;
 mod owner;
 pub mod ownership;
 mod switch;
@@ -15,6 +16,7 @@ pub use decisions::{AtStart, Census, Promise};
 pub use directory::{DataDir, given_index, lock_within, partition_directory};
 pub use error::{OpenError, OwnerError};
 pub use hold::{BROKER_LOCK, Hold, is_at};
+pub use identity::{AdminRequest, AdminResponse, IdentityFile, KeptIdentity};
 pub use owner::Owner;
 pub use switch::{Kept, Places, Stage, Switch};
 pub use target::{

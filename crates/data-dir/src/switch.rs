@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use skep_backup::document::Format;
 use skep_backup::{RestoreError, document};
 
+use crate::identity::{IdentityFile, KeptIdentity};
 use crate::target::{
     DataDirState, Incarnation, disk, inspect_data_dir, read_optional, remove_file, sync_dir,
     write_synced,
@@ -36,13 +37,14 @@ const FORMAT: Format = Format {
 };
 
 /// What a data directory's content consists of. Everything else there stays in place.
-const CONTENT: [&str; 6] = [
+const CONTENT: [&str; 7] = [
     "log",
     "log.synced",
     "partitions",
     "owner.json",
     "backup-store.json",
     "restore-marker.json",
+    KeptIdentity::NAME,
 ];
 /// With what the names of an index's folders begin, in the directory of the indexes.
 const INDEX: &str = "partition-";
@@ -102,7 +104,7 @@ pub struct Kept {
 /// A step of a switch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Step {
-    /// Move a file or folder, whose new place is free.
+    /// Move a file or folder.
     Move(PathBuf, PathBuf),
     /// Write down that this stage has begun.
     Enter(Stage),
@@ -133,7 +135,26 @@ impl Places {
         let index = self.index.iter();
         let index = index.map(|path| root(path, |name| name.starts_with(INDEX)));
         let data = root(&self.data, |name| CONTENT.contains(&name));
-        std::iter::once(data).chain(index).collect()
+        // It comes last, and so replaces what the previous data has from an earlier restore.
+        let identity = Root {
+            next: self.next(),
+            ..root(&self.data, |name| name == KeptIdentity::NAME)
+        };
+        std::iter::once(data)
+            .chain(index)
+            .chain([identity])
+            .collect()
+    }
+
+    /// Adds the identity to what the next switch puts into place, which may be an undo.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn keep_identity(&self, identity: &KeptIdentity) -> Result<(), RestoreError> {
+        let next = self.next();
+        fs::create_dir_all(&next).map_err(disk("create directory", &next))?;
+        sync_dir(&self.data)?;
+        identity.write(&next)
     }
 
     /// Where a restore puts what the switch moves into place.
@@ -484,6 +505,37 @@ mod tests {
         assert_eq!(broker.files(), before);
     }
 
+    #[test]
+    fn each_switch_places_the_identity_that_was_kept_for_it() {
+        let broker = Broker::new();
+        let places = &broker.places;
+        for (id, undone, keeps) in [
+            ("1", None, true),
+            ("2", None, false),
+            ("3", Some("2"), true),
+        ] {
+            if undone.is_none() {
+                broker.prepare();
+            }
+            if keeps {
+                let (restore_id, snapshot) = (id.to_owned(), String::new());
+                places
+                    .keep_identity(&KeptIdentity {
+                        restore_id,
+                        snapshot,
+                    })
+                    .unwrap();
+            }
+            places.note(&switch(id, undone)).unwrap();
+            while !broker.switch_until_killed(1) {}
+            let placed = KeptIdentity::read(&places.data).unwrap();
+            assert_eq!(
+                placed.map(|it| it.restore_id).as_deref(),
+                keeps.then_some(id)
+            );
+        }
+    }
+
     /// The file is never changed; a new version gets its own.
     #[test]
     fn switch_that_an_earlier_release_wrote_is_read() {
@@ -507,6 +559,8 @@ mod tests {
         let layout = include_str!("directory.rs");
         let stays = [
             "activation.json",
+            "admin-request.json",
+            "admin-response.json",
             "broker.lock",
             "exporting",
             STATE,

@@ -7,6 +7,7 @@ use axum::routing::{MethodRouter, delete, get, patch, post};
 use serde::{Deserialize, Serialize};
 use skep_admin::Admin;
 
+use crate::permissions::Rule;
 use crate::responses::nothing;
 use crate::{backups, clock, cluster, exporting, health, in_place, purge};
 
@@ -101,6 +102,7 @@ pub(crate) enum ForwardedBy {
 /// A route that brokers answer.
 pub(crate) struct Route {
     pub path: &'static str,
+    pub rule: Rule,
     /// Without one the route is always served: the cluster's other brokers need it.
     pub endpoint: Option<Endpoint>,
     pub forwarded_by: ForwardedBy,
@@ -140,24 +142,28 @@ impl Route {
 pub(crate) const ROUTES: &[Route] = &[
     Route {
         path: "/actuator/backupStore/key",
+        rule: Rule::Restore,
         endpoint: None,
         forwarded_by: ForwardedBy::Brokers,
         methods: || get(backups::store_key),
     },
     Route {
         path: "/actuator/backupStore/takeOver",
+        rule: Rule::Restore,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || post(backups::take_store_over),
     },
     Route {
         path: "/actuator/backups",
+        rule: Rule::Backups,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(backups::list).post(backups::take_by_body),
     },
     Route {
         path: "/actuator/backups/{id}",
+        rule: Rule::Backups,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || {
@@ -168,54 +174,63 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         path: "/actuator/backupRuntime",
+        rule: Rule::Backups,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(backups::list).post(backups::take_by_body),
     },
     Route {
         path: "/actuator/backupRuntime/state",
+        rule: Rule::Backups,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || delete(backups::reset_state),
     },
     Route {
         path: "/actuator/backupRuntime/{id}",
+        rule: Rule::Backups,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(backups::show_newer).delete(backups::delete),
     },
     Route {
         path: "/actuator/backupSchedule",
+        rule: Rule::Backups,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(backups::schedule),
     },
     Route {
         path: "/actuator/backupRecovery",
+        rule: Rule::Backups,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(backups::recovery),
     },
     Route {
         path: "/actuator/backupTimelines",
+        rule: Rule::Backups,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(backups::timelines),
     },
     Route {
         path: "/v2/restore/preview",
+        rule: Rule::Restore,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || post(in_place::preview),
     },
     Route {
         path: "/v2/mode",
+        rule: Rule::Restore,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || patch(in_place::mode),
     },
     Route {
         path: "/v2/restore",
+        rule: Rule::Restore,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || {
@@ -227,66 +242,77 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         path: "/v2/restore/kept",
+        rule: Rule::Restore,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(in_place::previous).fallback(nothing),
     },
     Route {
         path: "/v2/restore/kept/{id}",
+        rule: Rule::Restore,
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || delete(in_place::discard).fallback(nothing),
     },
     Route {
         path: "/actuator/partitions",
+        rule: Rule::System,
         endpoint: Some(Endpoint::Partitions),
         forwarded_by: ForwardedBy::Nobody,
         methods: || get(health::partitions),
     },
     Route {
         path: "/actuator/cluster",
+        rule: Rule::System,
         endpoint: Some(Endpoint::Cluster),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(cluster::cluster),
     },
     Route {
         path: "/actuator/cluster/purge",
+        rule: Rule::System,
         endpoint: Some(Endpoint::Cluster),
         forwarded_by: ForwardedBy::Gateways,
         methods: || post(purge::purge),
     },
     Route {
         path: "/actuator/cluster/changes",
+        rule: Rule::System,
         endpoint: Some(Endpoint::Cluster),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(purge::list),
     },
     Route {
         path: "/actuator/cluster/changes/{id}",
+        rule: Rule::System,
         endpoint: Some(Endpoint::Cluster),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(purge::show),
     },
     Route {
         path: "/actuator/rebalance",
+        rule: Rule::System,
         endpoint: Some(Endpoint::Rebalance),
         forwarded_by: ForwardedBy::Gateways,
         methods: || post(cluster::rebalance),
     },
     Route {
         path: "/actuator/exporting/{operation}",
+        rule: Rule::Exporting,
         endpoint: Some(Endpoint::Exporting),
         forwarded_by: ForwardedBy::Nobody,
         methods: || post(exporting::change),
     },
     Route {
         path: "/actuator/clock",
+        rule: Rule::System,
         endpoint: Some(Endpoint::Clock),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(clock::show).delete(clock::reset),
     },
     Route {
         path: "/actuator/clock/{change}",
+        rule: Rule::System,
         endpoint: Some(Endpoint::Clock),
         forwarded_by: ForwardedBy::Gateways,
         methods: || post(clock::change),

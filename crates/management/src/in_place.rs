@@ -33,6 +33,8 @@ struct Wanted {
     _from: Option<String>,
     /// A restore that is to be undone, or `latest`.
     undo: Option<String>,
+    /// Whether users and rights go back too.
+    restore_identity: bool,
     dry_run: bool,
 }
 
@@ -48,16 +50,27 @@ pub async fn start(
     };
     let wanted = wanted.and_then(|wanted| {
         let dry_run = crate::dry_run::is_wanted(query.as_deref())? || wanted.dry_run;
-        Ok((target(&wanted)?, dry_run))
+        Ok((target(&wanted)?, wanted.restore_identity, dry_run))
     });
-    let (target, dry_run) = match wanted {
+    let (target, restore_identity, dry_run) = match wanted {
         Ok(wanted) => wanted,
         Err(error) => return failed(&error),
     };
     if dry_run {
-        return ok(admin.call(CheckRestore { target }).await);
+        return ok(admin
+            .call(CheckRestore {
+                target,
+                restore_identity,
+            })
+            .await);
     }
-    match admin.call(StartRestore { target }).await {
+    match admin
+        .call(StartRestore {
+            target,
+            restore_identity,
+        })
+        .await
+    {
         Ok(id) => json_response(StatusCode::ACCEPTED, &json!({ "restoreId": id })),
         Err(error) => failed(&error),
     }

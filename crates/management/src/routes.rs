@@ -19,6 +19,7 @@ use crate::admission::{Admission, BODY_BYTES_MAX, LimitedAdmin, within};
 use crate::endpoints::{Endpoint, Exposure, ForwardedBy, ROUTES};
 use crate::health::{self, HealthNow, MetricsNow};
 use crate::link::{Answered, Asked, Link};
+use crate::permissions::{Callers, LateCallers, enforce};
 use crate::remote::{self, Remote, remote_admin};
 use crate::responses::{failed, nothing};
 use crate::{Loggers, Node, compatibility, loggers};
@@ -29,6 +30,7 @@ pub struct Api {
     router: Router,
     /// Further paths that are served at the same ports.
     beside: Arc<OnceLock<Router>>,
+    callers: LateCallers,
     admin: Arc<dyn Admin>,
     exposure: Exposure,
 }
@@ -81,6 +83,7 @@ impl Api {
         Api {
             router,
             beside: Arc::default(),
+            callers: Arc::default(),
             admin,
             exposure: exposure.clone(),
         }
@@ -93,7 +96,15 @@ impl Api {
 
     /// The same API without the further paths, for a port that must not serve them.
     pub fn alone(&self) -> Api {
-        Api::new(self.router.clone(), self.admin(), &self.exposure)
+        Api {
+            beside: Arc::default(),
+            ..self.clone()
+        }
+    }
+
+    /// Checks permissions with these callers from now on. Only the first call has an effect.
+    pub fn admit(&self, callers: Box<dyn Callers>) {
+        let _ = self.callers.set(callers);
     }
 
     /// Leaves the node's problems out of health responses.
@@ -132,6 +143,7 @@ pub async fn serve<C: Clone + Send + Sync + 'static>(
             None => nothing().await,
         }
     });
+    let router = router.layer(middleware::from_fn_with_state(api.callers, enforce));
     skep_tls::serve_http1(listener, router, client, shutdown).await;
 }
 

@@ -1,5 +1,6 @@
 //! Rebuilds state from a backup store.
 
+pub mod identity;
 pub mod in_place;
 pub mod instances;
 pub mod past;

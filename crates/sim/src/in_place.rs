@@ -219,7 +219,10 @@ impl Brokers {
             true => RestoreTarget::Undo(None),
             false => RestoreTarget::Stored(Selection { point, timeline }),
         };
-        self.ask(node, |it| async move { it.begin_to_lead(target).await });
+        self.ask(
+            node,
+            |it| async move { it.begin_to_lead(target, false).await },
+        );
     }
 
     /// Runs a request on a broker, if it serves. It may be refused.
@@ -286,6 +289,7 @@ impl Brokers {
             clock: process.clone(),
             peers: process.clone(),
             disk: process,
+            identity: None,
         };
         let in_place = InPlace::start(host, broker.switch.clone());
         (broker.census, broker.in_place) = (None, Some(Arc::clone(&in_place)));

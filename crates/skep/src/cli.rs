@@ -4,8 +4,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
+use skep_protocol::Tenant;
 
 use crate::backup::BackupArguments;
+use crate::identity::IdentityCommand;
 use crate::instances::{
     CancelArguments, IncidentsArguments, InstanceArguments, InstancesArguments, JobsArguments,
     ProcessesArguments, SetArguments, TasksArguments, VariablesArguments,
@@ -98,6 +100,9 @@ pub enum Command {
     /// Set variables of an instance.
     #[command(after_help = "Example:\n  skep set 2251799813685249 paid=true item=honey")]
     Set(SetArguments),
+    /// Manage users, groups, roles, tenants, mapping rules and authorizations.
+    #[command(subcommand, after_help = crate::identity::HELP)]
+    Identity(IdentityCommand),
     /// Print a script that completes commands in a shell.
     #[command(after_help = COMPLETIONS_HELP)]
     Completions {
@@ -319,6 +324,14 @@ pub struct CredentialArguments {
     pub scope: Option<String>,
 }
 
+/// In which tenant a command acts.
+#[derive(Debug, Args)]
+pub struct TenantArguments {
+    /// Tenant to act in
+    #[arg(id = "tenant", long = "tenant", value_name = "ID", value_parser = tenant, default_value = Tenant::DEFAULT_ID)]
+    pub id: String,
+}
+
 /// `skep status`.
 #[derive(Debug, Args)]
 pub struct StatusArguments {
@@ -352,6 +365,8 @@ pub struct PublishArguments {
     /// Unique id; a duplicate is rejected while the message is buffered
     #[arg(long, value_name = "ID")]
     pub message_id: Option<String>,
+    #[command(flatten)]
+    pub tenant: TenantArguments,
     /// Variables of the message: a JSON object, @FILE, or - for standard input
     #[arg(
         long,
@@ -372,6 +387,8 @@ pub struct DeployArguments {
     /// Files to deploy together; of a folder, all .bpmn, .dmn and .form files in it
     #[arg(required = true, value_name = "PATH")]
     pub files: Vec<PathBuf>,
+    #[command(flatten)]
+    pub tenant: TenantArguments,
     #[command(flatten)]
     pub gateway: GatewayArguments,
 }
@@ -396,6 +413,8 @@ pub struct StartArguments {
     #[arg(long, value_name = "ID")]
     pub business_id: Option<String>,
     #[command(flatten)]
+    pub tenant: TenantArguments,
+    #[command(flatten)]
     pub hints: HintArguments,
     #[command(flatten)]
     pub gateway: GatewayArguments,
@@ -413,6 +432,9 @@ pub struct WorkArguments {
     /// Stop when there was no job for this long [default: run until stopped]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     pub idle: Option<Duration>,
+    /// Tenants whose jobs to take
+    #[arg(long = "tenant", value_name = "ID", value_parser = tenant, value_delimiter = ',', default_value = Tenant::DEFAULT_ID)]
+    pub tenants: Vec<String>,
     /// Variables to complete each job with: a JSON object, @FILE, or - for standard input
     #[arg(
         long,
@@ -425,6 +447,12 @@ pub struct WorkArguments {
     pub hints: HintArguments,
     #[command(flatten)]
     pub gateway: GatewayArguments,
+}
+
+/// Checks the id of a tenant.
+pub fn tenant(text: &str) -> Result<String, String> {
+    let tenant = Tenant::parse(text).map_err(|error| error.to_string())?;
+    Ok(tenant.id().to_owned())
 }
 
 /// Parses a time with its unit.

@@ -47,6 +47,8 @@ pub async fn authorization(
 pub const OPERATOR_NAME: &str = "SKEP_MANAGEMENT_USERNAME";
 /// The variable with that user's password.
 pub const OPERATOR_PASSWORD: &str = "SKEP_MANAGEMENT_PASSWORD";
+/// The variable with a token instead of both.
+pub const OPERATOR_TOKEN: &str = "SKEP_MANAGEMENT_TOKEN";
 
 /// The `authorization` header for the management API. A client's credentials are never sent there,
 /// since that port has its own users and may lack the gateway's TLS.
@@ -54,7 +56,7 @@ pub fn of_operator() -> Result<Option<String>, Failure> {
     let variable = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
     match (variable(OPERATOR_NAME), variable(OPERATOR_PASSWORD)) {
         (Some(name), Some(password)) => Ok(Some(basic(&name, &password))),
-        (None, None) => Ok(None),
+        (None, None) => Ok(variable(OPERATOR_TOKEN).map(|token| format!("Bearer {token}"))),
         _ => Err(Failure::new(
             Code::Usage,
             format!("set both {OPERATOR_NAME} and {OPERATOR_PASSWORD}, or neither"),
@@ -114,6 +116,11 @@ async fn fetch(
             ),
         )),
     }
+}
+
+/// Encodes a segment of a path.
+pub fn segment(value: &str) -> String {
+    encoded(value).replace('+', "%20")
 }
 
 /// Encodes a value for a form.

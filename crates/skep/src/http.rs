@@ -7,7 +7,7 @@ use http::{HeaderValue, Method, Request, StatusCode, Uri, header};
 use skep_http_client::{Client, Protocol};
 
 use crate::cli::TlsArguments;
-use crate::credentials::{self, OPERATOR_NAME, OPERATOR_PASSWORD};
+use crate::credentials::{self, OPERATOR_NAME, OPERATOR_PASSWORD, OPERATOR_TOKEN};
 use crate::dialler;
 use crate::failure::{Code, Failure};
 
@@ -51,7 +51,7 @@ impl Management {
             };
             let address = &self.0.address;
             let text = format!(
-                "the management API at {address} {problem}: set {OPERATOR_NAME} and {OPERATOR_PASSWORD} to a user of management.server.authentication.basic.users"
+                "the management API at {address} {problem}: set {OPERATOR_NAME} and {OPERATOR_PASSWORD} to a user of management.server.authentication.basic.users. With authorizations on, a user of the cluster or a token in {OPERATOR_TOKEN} is accepted too"
             );
             return Err(Failure::new(Code::Refused, text));
         }

@@ -27,6 +27,7 @@ mod dialler;
 mod failure;
 mod gateway;
 mod http;
+mod identity;
 mod instances;
 mod interrupt;
 mod log_levels;
@@ -73,6 +74,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
             Command::Gateway(arguments) => gateway::run(arguments).await,
             Command::Restore(arguments) => restore::run(arguments).await,
             Command::Backup(arguments) => backup::run(arguments).await,
+            Command::Identity(command) => identity::run(command).await,
             Command::Completions { shell } => manual::completions(shell),
             Command::Man { directory } => manual::man(directory.as_deref()),
             Command::Status(of) => client::introduced(&of.gateway, client::status(&of).await).await,

@@ -33,8 +33,24 @@ pub async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
         RestoreCommand::Offline(arguments) => {
             restore_directory(arguments, logging::begin_plain).await
         }
-        RestoreCommand::Cluster { point, cluster } => Cluster::new(cluster)?.restore(&point).await,
-        RestoreCommand::Undo { restore, cluster } => Cluster::new(cluster)?.undo(&restore).await,
+        RestoreCommand::Cluster {
+            point,
+            restore_identity,
+            cluster,
+        } => {
+            Cluster::new(cluster)?
+                .restore(&point, restore_identity)
+                .await
+        }
+        RestoreCommand::Undo {
+            restore,
+            restore_identity,
+            cluster,
+        } => {
+            Cluster::new(cluster)?
+                .undo(&restore, restore_identity)
+                .await
+        }
         RestoreCommand::DiscardPrevious { restore, cluster } => {
             Cluster::new(cluster)?.discard_previous(&restore).await
         }

@@ -70,24 +70,32 @@ impl Cluster {
     }
 
     /// Restores the cluster in place.
-    pub async fn restore(&self, point: &PointArguments) -> Result<(), Failure> {
+    pub async fn restore(
+        &self,
+        point: &PointArguments,
+        restore_identity: bool,
+    ) -> Result<(), Failure> {
         let mut wanted = match point.choice()? {
             RestoreChoice::Newest => json!({"to": "now"}),
             RestoreChoice::At { time, .. } => json!({"to": time.to_string()}),
             RestoreChoice::Backup(BackupReference::Id(id)) => json!({"backupId": id}),
             RestoreChoice::Backup(BackupReference::Latest) => {
-                json!({"backupId": self.latest().await?})
+                json!({"backupId": self.latest(restore_identity).await?})
             }
         };
         // Earlier releases refuse the field, even if it is null.
         if let Some(timeline) = point.timeline {
             wanted["timeline"] = timeline.into();
         }
-        self.switch(wanted).await
+        self.switch(wanted, restore_identity).await
     }
 
-    async fn latest(&self) -> Result<u64, Failure> {
-        let wanted = json!({"backupId": "latest", "dryRun": true}).to_string();
+    async fn latest(&self, restore_identity: bool) -> Result<u64, Failure> {
+        let mut wanted = json!({"backupId": "latest", "dryRun": true});
+        if restore_identity {
+            wanted["restoreIdentity"] = true.into();
+        }
+        let wanted = wanted.to_string();
         let (status, body) = self.api.call(Method::POST, RESTORE, Some(wanted)).await?;
         let body = read(&body);
         if let Some(id) = body["backTo"]["backupId"].as_u64() {
@@ -107,11 +115,14 @@ impl Cluster {
     }
 
     /// Undoes an in-place restore.
-    pub async fn undo(&self, id: &str) -> Result<(), Failure> {
-        self.switch(json!({ "undo": id })).await
+    pub async fn undo(&self, id: &str, restore_identity: bool) -> Result<(), Failure> {
+        self.switch(json!({ "undo": id }), restore_identity).await
     }
 
-    async fn switch(&self, mut wanted: Value) -> Result<(), Failure> {
+    async fn switch(&self, mut wanted: Value, restore_identity: bool) -> Result<(), Failure> {
+        if restore_identity {
+            wanted["restoreIdentity"] = true.into();
+        }
         wanted["dryRun"] = true.into();
         let preview: RestoreCheck = self.call(Method::POST, RESTORE, Some(&wanted)).await?;
         output::print(format_args!("{}", shown(&preview)))?;
@@ -157,6 +168,14 @@ impl Cluster {
             sleep(LOOK_INTERVAL).await;
             // Restarting brokers cannot be reached.
             let answer = self.api.call(Method::GET, RESTORE, None).await;
+            let is_refused = match &answer {
+                Ok((status, _)) => *status == StatusCode::FORBIDDEN,
+                Err(failure) => failure.code() == Code::Refused,
+            };
+            if is_refused {
+                let text = "the restore was started, but the cluster no longer accepts these credentials. After --restore-identity, use those of the restored data; 'skep status' shows the outcome";
+                return Err(Failure::new(Code::Refused, text));
+            }
             let (status, body) = answer.unwrap_or((StatusCode::BAD_GATEWAY, Bytes::new()));
             let progress = serde_json::from_slice::<RestoreProgress>(&body).ok();
             if let Some(progress) = progress.filter(|it| it.restore_id == id) {

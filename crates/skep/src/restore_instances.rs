@@ -48,7 +48,7 @@ impl InstancesToRestore {
     pub fn are_wanted(&self) -> Result<bool, Failure> {
         match (
             &self.instances,
-            self.past.is_empty() && self.past.at.is_none(),
+            self.past.is_empty() && self.past.at.is_none() && self.rest.tenant.is_none(),
         ) {
             (Some(_), _) => Ok(true),
             (None, true) => Ok(false),
@@ -75,6 +75,10 @@ pub async fn run(
         .then(|| Store::configured(config, None))
         .transpose()?;
     let mut selection = arguments.past.selection(Mode::Preview, keys);
+    selection
+        .filter
+        .tenant_id
+        .clone_from(&arguments.rest.tenant);
     selection.again = arguments.again;
     let (mut report, prepared) =
         prepare(store, Api::connect(&arguments.rest).await?, selection).await?;
@@ -200,6 +204,7 @@ fn print_table(heading: &str, instances: &[&Instance], limit: usize) -> Result<(
             result.unwrap_or_else(|| shown_elements(one)),
         ]
     }));
+    table::add_tenants(&mut rows, instances.iter().map(|one| &*one.tenant_id));
     output::print(format_args!("{}", table::table(&rows)))?;
     match instances.len().saturating_sub(limit) {
         0 => Ok(()),

@@ -38,6 +38,21 @@ pub fn shown(value: Option<impl ToString>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }
 
+/// Adds a column with each row's tenant to a table with a head, unless all are the default one.
+pub fn add_tenants<'a>(rows: &mut [Vec<String>], tenants: impl Iterator<Item = &'a str> + Clone) {
+    if tenants
+        .clone()
+        .any(|id| id != skep_protocol::Tenant::DEFAULT_ID)
+    {
+        for (row, cell) in rows
+            .iter_mut()
+            .zip(std::iter::once("TENANT").chain(tenants))
+        {
+            row.push(cell.to_owned());
+        }
+    }
+}
+
 /// Formats a table; each column is as wide as its widest cell in a terminal.
 pub fn table(rows: &[Vec<String>]) -> String {
     let shown = |row: &Vec<String>| row.iter().map(|cell| line(cell)).collect();

@@ -45,16 +45,17 @@ pub async fn start(node: &ManagedNode, request: StartInstanceRestoration) -> Rep
         node.router.clone(),
         node.router.clone(),
         *time_limit,
-        request.requester,
+        request.requester.clone(),
     );
     let restorer = Restorer {
         store: Arc::clone(node.store()?),
+        rights: client.rights(),
         cluster: Arc::new(OwnCluster(client)),
         config: Arc::clone(config),
         limits: Limits::BROKER,
     };
-    let id = jobs.start(restorer, request.selection)?;
-    jobs.get(&id).await
+    let id = jobs.start(restorer, request.selection, request.requester.clone())?;
+    jobs.get(&id, request.requester.as_ref()).await
 }
 
 struct OwnCluster(RestorationClient);
@@ -75,9 +76,12 @@ impl Cluster for OwnCluster {
     fn submit(&self, sent: Submission) -> BoxFuture<'_, Result<Submitted, PastError>> {
         Box::pin(async move {
             let version = if sent.is_version_2 { 2 } else { 1 };
-            let answer = self
-                .0
-                .submit(sent.key, sent.content, version, sent.is_dry_run);
+            let answer = self.0.submit(
+                (sent.key, sent.tenant),
+                sent.content,
+                version,
+                sent.is_dry_run,
+            );
             Ok(answer.await.map_err(refusal))
         })
     }

@@ -170,12 +170,20 @@ impl Service for AdminService {
         &self,
         request: admin::GetInstanceRestoration,
     ) -> Reply<admin::instances::Restoration> {
-        self.node.restorations.jobs.get(&request.id).await
+        self.node
+            .restorations
+            .jobs
+            .get(&request.id, request.requester.as_ref())
+            .await
     }
 
     async fn check_restore(&self, request: admin::CheckRestore) -> Reply<admin::RestoreCheck> {
         let is_stored = matches!(request.target, admin::RestoreTarget::Stored(_));
-        let mut check = self.node.in_place.check(request.target).await?;
+        let mut check = self
+            .node
+            .in_place
+            .check(request.target, request.restore_identity)
+            .await?;
         // The store does not know of work that has not reached it.
         let status = self.node.metrics.kept.recovery().filter(|_| is_stored);
         check.notes.extend(status.and_then(|status| status.problem));
@@ -183,7 +191,10 @@ impl Service for AdminService {
     }
 
     async fn start_restore(&self, request: admin::StartRestore) -> Reply<String> {
-        self.node.in_place.begin_to_lead(request.target).await
+        self.node
+            .in_place
+            .begin_to_lead(request.target, request.restore_identity)
+            .await
     }
 
     async fn get_restore(&self, _: admin::GetRestore) -> Reply<admin::RestoreProgress> {

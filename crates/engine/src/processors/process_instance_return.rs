@@ -24,7 +24,8 @@ pub(crate) fn process(p: &mut Processing, command: &Command, past: &[u8]) -> Res
             )),
             None => Rejection::not_found("No active process instance conflicts with the claim"),
         };
-        p.reject(command, rejection);
+        let forbidden = returns::require_creation(p, &claim.process_id).err();
+        p.reject(command, forbidden.unwrap_or(rejection));
         return Ok(());
     }
     let definitions: Vec<Key> = past

@@ -7,7 +7,7 @@ use skep_engine::Input;
 use skep_engine::past::{PastInstance, Underway};
 use skep_protocol::{
     Command, JobIntent, Key, PartitionId, ProcessInstanceCreationIntent, RecordType, RecordValue,
-    RejectionType, ResponseResult, UserTaskIntent, values,
+    RejectionType, ResponseResult, Tenant, UserTaskIntent, values,
 };
 
 use crate::harness::Harness;
@@ -25,13 +25,17 @@ fn taken(harness: &Harness, instance: Key) -> PastInstance {
 
 /// Asks for an instance to come back.
 fn bring_back(harness: &mut Harness, past: &PastInstance) -> ResponseResult {
+    harness.ask(restoration(past))
+}
+
+fn restoration(past: &PastInstance) -> Command {
     let creation = values::ProcessInstanceCreation {
         process_definition_key: -1,
         past: past.encode_to_vec(),
         ..Default::default()
     };
     let intent = ProcessInstanceCreationIntent::Create;
-    harness.ask(Command::new(past.key(), intent, creation))
+    Command::new(past.key(), intent, creation)
 }
 
 /// Cancels an instance and brings it back.
@@ -82,6 +86,25 @@ fn rest(harness: &mut Harness) -> Vec<String> {
     harness.advance(1_001);
     harness.assert_clean();
     events_from(harness, from)
+}
+
+#[test]
+fn an_instance_comes_back_only_into_its_own_tenant() {
+    let process = ProcessBuilder::new("p")
+        .start()
+        .element("userTask", "task", "")
+        .end();
+    let (mut harness, instance) = created(&process, "{}");
+    let mut past = taken(&harness, instance);
+    past.add_definitions(harness.state()).unwrap();
+    // The stored definition decides, not the one that the client sends.
+    past.definitions[0].tenant = "north".to_owned();
+    harness.cancel(instance).unwrap();
+    let foreign = restoration(&past).in_tenant(Tenant::from_stored("north"));
+    let rejection = harness.ask(foreign).unwrap_err();
+    assert_eq!(rejection.rejection_type, RejectionType::NotFound);
+    assert!(harness.active().is_empty());
+    bring_back(&mut harness, &past).unwrap();
 }
 
 #[test]

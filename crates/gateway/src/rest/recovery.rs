@@ -7,6 +7,7 @@ use super::asked::Asked;
 use super::dry_runs::DRY_RUN;
 use super::problem::Problem;
 use super::routes::Route;
+use crate::access::Rule;
 
 async fn refuse(_: Asked, (): ()) -> Result<(), Problem> {
     Err(Problem::forbidden(
@@ -24,11 +25,17 @@ async fn no_history(_: Asked, (): ()) -> Result<(), Problem> {
 pub fn routes() -> Vec<Route> {
     let refused = |method, path, summary| Route {
         is_offered: false,
-        ..Route::new(method, path, summary, refuse).queried(&[DRY_RUN])
+        ..Route::new(method, path, Rule::Authenticated, summary, refuse).queried(&[DRY_RUN])
     };
     let history = |method, path| Route {
         is_offered: false,
-        ..Route::new(method, path, "Refused: history backups", no_history)
+        ..Route::new(
+            method,
+            path,
+            Rule::Authenticated,
+            "Refused: history backups",
+            no_history,
+        )
     };
     vec![
         history(Method::GET, "/backups/history"),

@@ -4,6 +4,7 @@ use axum::response::Response;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::Value;
+use skep_protocol::Tenant;
 
 use super::asked::{Answer, Asked, Json};
 use super::dry_runs::{CommandPreview, DRY_RUN, is_wanted, preview};
@@ -20,6 +21,8 @@ requests! {
         content: String,
         /// The format version that the content requires; 1 by default.
         content_version: Option<u32>,
+        /// The tenant of the instance; `<default>` if it is omitted.
+        tenant_id: Option<String>,
         /// A number above 0 that all resulting records carry.
         operation_reference: Option<i64>,
     }
@@ -60,7 +63,8 @@ impl Answer for Restored {
 
 /// Brings an instance back.
 pub async fn bring_back(asked: Asked, sent: Restoration) -> Result<Restored, Problem> {
-    let terms = asked.referred(sent.operation_reference)?;
+    let tenant = asked.tenant(sent.tenant_id.as_deref().or(Some(Tenant::DEFAULT_ID)))?;
+    let terms = asked.referred(sent.operation_reference)?.in_tenant(tenant);
     let past = BASE64_STANDARD.decode(&sent.content).ok();
     let Some(past) = past.filter(|past| !past.is_empty()) else {
         let detail = "Expected the content of a process instance as Base64. 'skep restore --instances' takes it out of a backup";

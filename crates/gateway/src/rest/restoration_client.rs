@@ -4,13 +4,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use skep_admin::instances::Requester;
-use skep_protocol::{Actor, ActorKind, FeatureLevel, Key, OperationReference};
+use skep_admin::instances::{Requester, Scope};
+use skep_protocol::access::{Grants, IdSet, Permission, ResourceType, Rights};
+use skep_protocol::{Actor, ActorKind, FeatureLevel, Key, OperationReference, Tenant};
 use skep_query::{Entity, SearchRequest};
 use tokio::time::{Instant, sleep};
 
 use super::problem::Problem;
 use super::search::Indexes;
+use crate::access::Caller;
 use crate::brokers::Brokers;
 use crate::commands::{Gateway, Terms, dry_runs, restoration};
 use crate::config::GatewayConfig;
@@ -22,6 +24,50 @@ pub struct RestorationClient {
     gateway: Arc<Gateway>,
     indexes: Indexes,
     actor: Option<Arc<Actor>>,
+}
+
+const READ: (ResourceType, Permission) = (
+    ResourceType::ProcessDefinition,
+    Permission::ReadProcessInstance,
+);
+const CREATE: (ResourceType, Permission) = (
+    ResourceType::ProcessDefinition,
+    Permission::CreateProcessInstance,
+);
+
+/// A caller, for the broker that runs its restoration.
+pub(super) fn requester(caller: &Caller) -> Option<Requester> {
+    let listed = |ids: &IdSet| match ids {
+        IdSet::All => None,
+        IdSet::Only(ids) => Some(ids.clone()),
+    };
+    let scope = caller.rights().map(|rights| Scope {
+        tenants: listed(&rights.tenants),
+        readable: listed(rights.ids(READ.0, READ.1)),
+        creatable: listed(rights.ids(CREATE.0, CREATE.1)),
+    });
+    caller.actor().map(|actor| Requester {
+        id: actor.id.clone(),
+        is_user: actor.kind == ActorKind::User,
+        scope: scope.unwrap_or_default(),
+    })
+}
+
+fn rights_of(scope: &Scope) -> Option<Arc<Rights>> {
+    let ids = |listed: &Option<_>| listed.clone().map_or(IdSet::All, IdSet::Only);
+    let rights = Rights {
+        tenants: ids(&scope.tenants),
+        grants: Some(Grants {
+            by_id: [
+                (READ, ids(&scope.readable)),
+                (CREATE, ids(&scope.creatable)),
+            ]
+            .into(),
+            ..Grants::default()
+        }),
+        ..Rights::UNRESTRICTED
+    };
+    (*scope != Scope::default()).then(|| Arc::new(rights))
 }
 
 fn refusal(problem: impl Into<Problem>) -> (u16, String) {
@@ -52,7 +98,8 @@ impl RestorationClient {
         time_limit: Duration,
         requester: Option<Requester>,
     ) -> RestorationClient {
-        let actor = requester.map(|Requester { id, is_user }| {
+        let rights = requester.as_ref().and_then(|one| rights_of(&one.scope));
+        let actor = requester.map(|Requester { id, is_user, .. }| {
             let kind = if is_user {
                 ActorKind::User
             } else {
@@ -67,9 +114,15 @@ impl RestorationClient {
                 brokers,
                 queries,
                 time_limit,
+                rights,
             },
             actor,
         }
+    }
+
+    /// The rights that apply to its searches and commands; `None` if there is no restriction.
+    pub fn rights(&self) -> Option<Arc<Rights>> {
+        self.indexes.rights.clone()
     }
 
     /// One page of a search, as JSON.
@@ -82,7 +135,7 @@ impl RestorationClient {
     /// Restores an instance, and returns its new key unless this is a dry run.
     pub async fn submit(
         &self,
-        key: Key,
+        (key, tenant): (Key, Tenant),
         content: Vec<u8>,
         version: u32,
         is_dry_run: bool,
@@ -95,6 +148,8 @@ impl RestorationClient {
                 deadline,
                 reference: OperationReference::NONE,
                 actor: self.actor.clone(),
+                rights: self.rights(),
+                tenant: tenant.clone(),
             };
             let answer = match is_dry_run {
                 true => dry_runs::preview(gateway, command, terms)

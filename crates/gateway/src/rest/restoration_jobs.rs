@@ -2,13 +2,15 @@
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use skep_admin::instances::{Requester, Restoration, Selection};
+use skep_admin::instances::{Mode, Restoration, Selection};
 use skep_admin::{GetInstanceRestoration, StartInstanceRestoration};
-use skep_protocol::{ActorKind, NodeId};
+use skep_protocol::NodeId;
+use skep_protocol::access::{IdSet, Permission, ResourceType};
 
 use super::admin::call_on;
 use super::asked::{Asked, Json};
 use super::problem::Problem;
+use super::restoration_client::requester;
 use super::shape::{Key, Schemas, Shape};
 
 /// A job with its state.
@@ -44,10 +46,15 @@ pub async fn start(asked: Asked, selection: Selection) -> Result<Json<Job>, Prob
         ));
     }
     let broker = selection.preview_id.as_deref().map(broker_of).transpose()?;
-    let requester = asked.actor().map(|actor| Requester {
-        id: actor.id.clone(),
-        is_user: actor.kind == ActorKind::User,
-    });
+    if selection.mode != Mode::Find {
+        asked
+            .caller
+            .require(ResourceType::Backup, Permission::Restore, IdSet::WILDCARD)?;
+    }
+    if let Some(id) = &selection.filter.tenant_id {
+        asked.tenant(Some(id))?;
+    }
+    let requester = requester(&asked.caller);
     let start = StartInstanceRestoration {
         selection,
         requester,
@@ -59,7 +66,8 @@ pub async fn start(asked: Asked, selection: Selection) -> Result<Json<Job>, Prob
 pub async fn get(asked: Asked, (): ()) -> Result<Json<Job>, Problem> {
     let id = asked.parameter(0).to_owned();
     let broker = Some(broker_of(&id)?);
-    call_on(&asked, broker, GetInstanceRestoration { id })
+    let requester = requester(&asked.caller);
+    call_on(&asked, broker, GetInstanceRestoration { id, requester })
         .await
         .map(shown)
 }
@@ -96,6 +104,7 @@ impl Shape for Selection {
             ),
             ("state", text),
             ("endedSince", text),
+            ("tenantId", text),
         ]);
         object(&[
             ("mode", &one_of(&["FIND", "PREVIEW", "RESTORE"])),
@@ -133,6 +142,7 @@ impl Shape for Job {
             ("formerProcessInstanceKey", key),
             ("processDefinitionId", text),
             ("processDefinitionVersion", number),
+            ("tenantId", text),
             ("elements", &list(&element)),
             ("restorePoint", point),
             ("current", &nullable(&current)),

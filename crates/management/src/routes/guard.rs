@@ -16,6 +16,7 @@ use skep_auth::{AllowedHosts, Authenticator, Denied, Operator, Peer, is_cross_si
 use skep_tls::RequestFilter;
 
 use crate::endpoints::{Endpoint, Exposure, ROUTES};
+use crate::permissions::Rule;
 use crate::responses::json_response;
 use crate::routes::Api;
 
@@ -44,6 +45,10 @@ const OF_REST: [(&str, Endpoint); 6] = [
 pub struct Protection {
     /// Checks the credentials of operators; `None` if none are required.
     pub operators: Option<Arc<Authenticator>>,
+    /// Whether callers of the cluster may do what their permissions allow.
+    pub has_authorizations: bool,
+    /// Whether the port admits only clients with a certificate.
+    pub has_mtls: bool,
     /// The exposed endpoints.
     pub exposure: Exposure,
     /// Endpoints that accept only requests that change nothing.
@@ -123,12 +128,42 @@ impl RequestFilter for Guard {
         if matches!(own, Some(Endpoint::Health | Endpoint::Prometheus)) {
             return None;
         }
-        self.unauthenticated(head, from)
+        let of_loggers = (own == Some(Endpoint::Loggers)).then_some(Rule::System);
+        self.unauthorized(route.map(|route| route.rule).or(of_loggers), head, from)
             .or_else(|| self.restricted(own.or(of_rest)?, head))
     }
 }
 
 impl Guard {
+    /// Admits operators, and leaves other callers to the check of their permissions.
+    fn unauthorized(
+        &self,
+        rule: Option<Rule>,
+        head: &mut Parts,
+        from: SocketAddr,
+    ) -> Option<Response> {
+        let protection = &self.protection;
+        let Some(rule) = rule.filter(|_| protection.has_authorizations) else {
+            return self.unauthenticated(head, from);
+        };
+        let is_admitted = match &protection.operators {
+            Some(operators) => {
+                credentials(head).is_some_and(|given| operators.has_user(given))
+                    && self.unauthenticated(head, from).is_none()
+            }
+            // As in Camunda, `/actuator` is open and a restore is not: it can bring back old rights.
+            None => {
+                protection.has_mtls
+                    || head.method.is_safe()
+                    || head.uri.path().starts_with("/actuator/")
+            }
+        };
+        if !is_admitted {
+            head.extensions.insert(rule.required(&head.method, from));
+        }
+        None
+    }
+
     fn of_rest(
         &self,
         port: &RestPort,
@@ -148,15 +183,16 @@ impl Guard {
             );
             return Some(refuse(head, StatusCode::FORBIDDEN, &text));
         }
+        let needs_operator = changes && !self.protection.has_authorizations;
         // Clients may read, which must not count as a failed login of an operator.
         if let Some(operators) = &self.protection.operators
-            && (changes || credentials(head).is_some_and(|given| operators.has_user(given)))
+            && (needs_operator || credentials(head).is_some_and(|given| operators.has_user(given)))
         {
             match self.unauthenticated(head, from) {
                 None => {
                     head.extensions.insert(Operator);
                 }
-                refusal if changes => return refusal,
+                refusal if needs_operator => return refusal,
                 Some(_) => {}
             }
         }
@@ -166,7 +202,7 @@ impl Guard {
     fn unauthenticated(&self, head: &Parts, from: SocketAddr) -> Option<Response> {
         let operators = self.protection.operators.as_ref()?;
         let denied = operators
-            .check(credentials(head), &Peer::new(from.ip()))
+            .check_configured(&head.headers, &Peer::new(from.ip()))
             .err()?;
         if denied == Denied::TooOften {
             return Some(refuse(
@@ -233,7 +269,7 @@ fn find(paths: &[(&str, Endpoint)], path: &str) -> Option<Endpoint> {
 }
 
 /// Clients of the management API read `message`; those of the REST API expect a problem document.
-fn refuse(head: &Parts, status: StatusCode, text: &str) -> Response {
+pub(crate) fn refuse(head: &Parts, status: StatusCode, text: &str) -> Response {
     let (title, path) = (status.canonical_reason(), head.uri.path());
     let body = json!({
         "message": text, "type": "about:blank", "status": status.as_u16(), "title": title,

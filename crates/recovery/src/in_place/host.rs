@@ -9,6 +9,7 @@ use skep_admin::{PreviousData, Reply, Selection};
 use skep_backup::Cancel;
 use skep_data_dir::{Incarnation, Switch};
 
+use crate::identity::Keeper;
 use crate::in_place::read::Read;
 
 /// A broker.
@@ -25,6 +26,8 @@ pub struct Host {
     pub peers: Arc<dyn Peers>,
     /// Its data directory.
     pub disk: Arc<dyn Disk>,
+    /// Carries the identity over a switch; `None` for data that has none.
+    pub identity: Option<Arc<Keeper>>,
 }
 
 /// Time and background tasks.

@@ -42,7 +42,7 @@ impl InPlace {
     }
 
     /// Checks a restore on all brokers, and changes nothing.
-    async fn plan(self: &Arc<Self>, target: RestoreTarget) -> Reply<Plan> {
+    async fn plan(self: &Arc<Self>, target: RestoreTarget, restore_identity: bool) -> Reply<Plan> {
         let mut reports = self.reports(&Order::ReportKept).await?;
         if let Some(other) = reports.iter().find(|one| one.release != self.host.release) {
             return Err(RequestError::Conflict(format!(
@@ -51,7 +51,7 @@ impl InPlace {
             )));
         }
         let kept = sum_kept(&reports);
-        let (back_to, notes) = match target {
+        let (back_to, mut notes) = match target {
             RestoreTarget::Stored(selection) => {
                 // Pins restore point and timeline: the store changes while the others read it.
                 let own = self.host.disk.check(selection).await?;
@@ -74,7 +74,12 @@ impl InPlace {
                 (BackTo::Before(found), Vec::new())
             }
         };
+        let keeps_identity = match &self.host.identity {
+            Some(keeper) => keeper.decide(restore_identity, &mut notes).await?,
+            None => false,
+        };
         Ok(Plan {
+            keeps_identity,
             back_to,
             reports,
             kept,
@@ -83,8 +88,12 @@ impl InPlace {
     }
 
     /// What a restore would do.
-    pub async fn check(self: &Arc<Self>, target: RestoreTarget) -> Reply<RestoreCheck> {
-        let plan = self.plan(target).await?;
+    pub async fn check(
+        self: &Arc<Self>,
+        target: RestoreTarget,
+        restore_identity: bool,
+    ) -> Reply<RestoreCheck> {
+        let plan = self.plan(target, restore_identity).await?;
         let brokers = plan.reports.into_iter().map(|report| BrokerCheck {
             broker_id: report.broker_id,
             estimate: report.check.map(|check| check.estimate),
@@ -138,13 +147,18 @@ impl InPlace {
     }
 
     /// Begins to take the cluster back; returns the id of the restore.
-    pub async fn begin_to_lead(self: &Arc<Self>, target: RestoreTarget) -> Reply<String> {
+    pub async fn begin_to_lead(
+        self: &Arc<Self>,
+        target: RestoreTarget,
+        restore_identity: bool,
+    ) -> Reply<String> {
         let Plan {
+            keeps_identity,
             back_to,
             reports,
             kept,
             ..
-        } = self.plan(target).await?;
+        } = self.plan(target, restore_identity).await?;
         if let Some(busy) = reports.iter().find_map(|report| report.leads.as_ref()) {
             let text = format!("the restore {busy} is in progress");
             return Err(RequestError::Conflict(text));
@@ -155,6 +169,7 @@ impl InPlace {
         let led = Arc::new(Led {
             id: id.clone(),
             back_to,
+            keeps_identity,
             cancel: Cancel::new(),
             ended: Mutex::default(),
         });
@@ -166,7 +181,7 @@ impl InPlace {
             }
             *leads = Some(Arc::clone(&led));
         }
-        info!(id, back_to = ?led.back_to, "starting an in-place restore");
+        info!(id, back_to = ?led.back_to, keeps_identity, "starting an in-place restore");
         self.host.clock.spawn(Box::pin(Arc::clone(self).lead(led)));
         Ok(id)
     }
@@ -243,6 +258,10 @@ impl InPlace {
             undone,
         };
         self.ask_all(brokers, &promise).await?;
+        if led.keeps_identity {
+            let id = led.id.clone();
+            self.ask_all(brokers, &Order::KeepIdentity { id }).await?;
+        }
         // The decision: if this broker dies before, nobody switches, and if it dies afterwards, all
         // do.
         self.commit(&led.id).await
@@ -308,6 +327,7 @@ impl InPlace {
 
 /// A restore that all brokers have checked.
 struct Plan {
+    keeps_identity: bool,
     back_to: BackTo,
     reports: Vec<Report>,
     kept: Vec<PreviousData>,

@@ -73,6 +73,8 @@ pub struct Led {
     pub id: String,
     /// What the cluster goes back to.
     pub back_to: BackTo,
+    /// Whether the current identity replaces that of the restored data.
+    pub keeps_identity: bool,
     /// Gives it up, unless it is decided.
     pub cancel: Cancel,
     /// Why it has ended without a switch.
@@ -121,6 +123,12 @@ impl InPlace {
         let mut switches = self.switches.subscribe();
         // The sender lives as long as this.
         let _ = switches.wait_for(|switches| *switches).await;
+    }
+
+    /// Whether this broker may have to leave its data at any moment.
+    pub fn has_promised(&self) -> bool {
+        let stage = self.part().as_ref().map(|part| part.stage);
+        matches!(stage, Some(PartStage::Promised | PartStage::Switching))
     }
 
     /// Lets this broker start again, with other content.

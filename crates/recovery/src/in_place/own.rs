@@ -58,6 +58,7 @@ impl InPlace {
                 };
                 self.promise(&attempt, &incarnation, undone).await?;
             }
+            Order::KeepIdentity { id } => self.keep_identity(id).await?,
             Order::Switch { id } => self.commit(&id).await?,
             Order::Drop { id, led_by } => {
                 if let Some(attempt) = self.attempt(&id, led_by) {
@@ -165,6 +166,15 @@ impl InPlace {
             (part.stage, part.incarnation) = (PartStage::Promised, Some(incarnation));
         });
         Ok(())
+    }
+
+    async fn keep_identity(&self, id: String) -> Reply<()> {
+        let attempt = self.attempt(&id, None).ok_or_else(lacks_data)?;
+        let _changing = self.changing.lock().await;
+        match (&self.host.identity, self.stage(&attempt)) {
+            (Some(keeper), Some(PartStage::Promised)) => keeper.save(id).await,
+            _ => Err(lacks_data()),
+        }
     }
 
     /// A broker that was last seen with the previous data would look as if it had committed an undo.

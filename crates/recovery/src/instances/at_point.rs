@@ -85,7 +85,7 @@ fn search(
 ) -> Result<(), PastError> {
     for definition in past::definitions(state)? {
         let mut after = Key(0);
-        while run.wants_process(&definition.bpmn_process_id) {
+        while run.sees(&definition) && run.wants_process(&definition.bpmn_process_id) {
             let keys =
                 past::instances_of(state, Key(definition.process_definition_key), after, PAGE)?;
             let Some(&last) = keys.last() else { break };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures::future::BoxFuture;
 use serde_json::{Value, json};
 use skep_admin::instances::{Current, Filter};
-use skep_protocol::Key;
+use skep_protocol::{Key, Tenant};
 use skep_query::Entity;
 
 use super::limits::PAGE;
@@ -15,6 +15,8 @@ use crate::past::PastError;
 pub struct Submission {
     /// Selects the partition.
     pub key: Key,
+    /// The tenant of the instance.
+    pub tenant: Tenant,
     /// The encoded instance.
     pub content: Vec<u8>,
     /// Whether it needs version 2 of the format. A cluster with a lower feature level must refuse it
@@ -130,6 +132,9 @@ pub(super) async fn matching(
     let mut filter = json!({"parentProcessInstanceKey": {"$exists": false}});
     if let Some(process) = &wanted.process_definition_id {
         filter["processDefinitionId"] = json!({"$like": process});
+    }
+    if let Some(tenant) = &wanted.tenant_id {
+        filter["tenantId"] = json!(tenant);
     }
     if !wanted.variables.is_empty() {
         let variables = wanted.variables.iter();

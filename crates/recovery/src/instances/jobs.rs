@@ -2,13 +2,14 @@
 //!
 //! **Invariants**
 //! - One job runs at a time, and a fixed number is kept, which bounds their memory.
+//! - A job exists only for its requester, and only while that has the same rights.
 //! - Jobs are not durable. After a restart, the request is simply repeated.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use skep_admin::instances::{Failure, Mode, Report, Restoration, Selection};
+use skep_admin::instances::{Failure, Mode, Report, Requester, Restoration, Selection};
 use skep_admin::{Reply, RequestError};
 use skep_query::Pattern;
 use tokio::sync::watch;
@@ -29,6 +30,7 @@ type Preview = Arc<Mutex<Option<Plan>>>;
 
 struct Job {
     id: String,
+    requester: Option<Requester>,
     /// Closed when the work is done.
     state: watch::Receiver<Restoration>,
     preview: Preview,
@@ -61,7 +63,12 @@ impl Jobs {
     }
 
     /// Starts a job, and returns its id, which begins with the broker's node id.
-    pub fn start(&self, restorer: Restorer, selection: Selection) -> Reply<String> {
+    pub fn start(
+        &self,
+        restorer: Restorer,
+        selection: Selection,
+        requester: Option<Requester>,
+    ) -> Reply<String> {
         check(&restorer, &selection).map_err(RequestError::Invalid)?;
         let mut jobs = locked(&self.all);
         if let Some(running) = jobs.iter().find(|job| job.state.has_changed().is_ok()) {
@@ -71,7 +78,9 @@ impl Jobs {
             )));
         }
         let previewed = selection.preview_id.as_ref().map(|id| {
-            let job = jobs.iter().find(|job| job.id == *id);
+            let job = jobs
+                .iter()
+                .find(|job| job.id == *id && job.requester == requester);
             job.and_then(|job| locked(&job.preview).take())
                 .ok_or_else(|| unknown(id))
         });
@@ -107,6 +116,7 @@ impl Jobs {
         jobs.truncate(JOBS_KEPT_MAX - 1);
         jobs.push_front(Job {
             id: id.clone(),
+            requester,
             state,
             preview,
             task,
@@ -115,8 +125,10 @@ impl Jobs {
     }
 
     /// The state of a job, after a short wait for its end.
-    pub async fn get(&self, id: &str) -> Reply<Restoration> {
-        let is_wanted = |job: &&Job| job.id == id && !job.task.is_finished();
+    pub async fn get(&self, id: &str, requester: Option<&Requester>) -> Reply<Restoration> {
+        let is_wanted = |job: &&Job| {
+            job.id == id && job.requester.as_ref() == requester && !job.task.is_finished()
+        };
         let state = locked(&self.all)
             .iter()
             .find(is_wanted)

@@ -23,6 +23,8 @@ use skep_admin::instances::{Filter, Mode, Selection};
 use skep_backup::{Cancel, RestoreError};
 use skep_blob::BlobRef;
 use skep_config::BrokerConfig;
+use skep_protocol::Tenant;
+use skep_protocol::access::Rights;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
@@ -43,6 +45,8 @@ pub struct Restorer {
     pub config: Arc<BrokerConfig>,
     /// The size of a run.
     pub limits: Limits,
+    /// Instances that these rights do not allow to read do not exist for a run.
+    pub rights: Option<Arc<Rights>>,
 }
 
 /// Stops the reading thread when its result is no longer awaited.
@@ -81,7 +85,12 @@ impl Restorer {
 /// Checks a selection without reading anything.
 fn validate(selection: &Selection) -> Result<(), PastError> {
     let keys = &selection.process_instance_keys;
-    let problem = if keys.iter().any(|key| key.0 <= 0) {
+    if let Some(id) = &selection.filter.tenant_id {
+        Tenant::parse(id).map_err(|error| PastError::Invalid(error.to_string()))?;
+    }
+    let problem = if selection.filter.tenant_id.as_deref() == Some("") {
+        "the tenant id is empty"
+    } else if keys.iter().any(|key| key.0 <= 0) {
         "process instance keys must be positive"
     } else if selection.mode == Mode::Find {
         return select::parse_at(selection).map(drop);

@@ -13,7 +13,7 @@ use serde_json::Value;
 use skep_admin::instances::{InstanceKey, Outcome, Report, RestorePoint};
 use skep_engine::limits::PAST_INSTANCE_BYTES_MAX;
 use skep_engine::past::{self, Claim, PastInstance};
-use skep_protocol::{Key, routing, values};
+use skep_protocol::{Key, Tenant, routing, values};
 use skep_query::Entity;
 
 use super::Restorer;
@@ -24,6 +24,7 @@ use super::run::Candidate;
 use crate::past::PastError;
 
 const BAD_REQUEST: u16 = 400;
+const FORBIDDEN: u16 = 403;
 const NOT_FOUND: u16 = 404;
 
 /// The selected instances with their content.
@@ -129,6 +130,7 @@ impl Plan {
                 let own = &candidate.report;
                 if own.former_process_instance_key.0 == key.0
                     || own.process_definition_id != text_in(row, "processDefinitionId")
+                    || own.tenant_id != text_in(row, "tenantId")
                 {
                     continue;
                 }
@@ -174,11 +176,15 @@ impl Plan {
             )));
             ids.retain(|(.., id)| !id.is_empty());
             let key = candidate.report.former_process_instance_key.0;
-            match ids.iter().find_map(|id| Some((id.0, *taken.get(id)?))) {
+            let tenant = candidate.tenant.clone();
+            match ids
+                .iter()
+                .find_map(|id| Some((id.0, *taken.get(&(tenant.clone(), *id))?)))
+            {
                 Some((what, rival)) => candidate.refuse(format!(
                     "process instance '{rival}' has the same {what}, and is restored instead"
                 )),
-                None => taken.extend(ids.into_iter().map(|id| (id, key))),
+                None => taken.extend(ids.into_iter().map(|id| ((tenant.clone(), id), key))),
             }
         }
     }
@@ -201,7 +207,7 @@ impl Sender<'_> {
         let Some(content) = content.filter(|_| is_dry_run || outcome == Outcome::Restorable) else {
             return Ok(());
         };
-        match self.submit(content, is_dry_run).await? {
+        match self.submit(content, &candidate.tenant, is_dry_run).await? {
             Err(refusal) => note(candidate, &refusal),
             Ok(_) if outcome == Outcome::Refused => {}
             Ok(_) if is_dry_run => {
@@ -219,9 +225,10 @@ impl Sender<'_> {
     async fn submit(
         &self,
         content: &PastInstance,
+        tenant: &Tenant,
         is_dry_run: bool,
     ) -> Result<Submitted, PastError> {
-        let answer = self.submit_once(content, is_dry_run).await?;
+        let answer = self.submit_once(content, tenant, is_dry_run).await?;
         if !matches!(&answer, Err(refusal) if refusal.status == NOT_FOUND) {
             return Ok(answer);
         }
@@ -232,12 +239,13 @@ impl Sender<'_> {
                 .definitions
                 .extend(self.definitions.get(&key).cloned());
         }
-        self.submit_once(&whole, is_dry_run).await
+        self.submit_once(&whole, tenant, is_dry_run).await
     }
 
     async fn submit_once(
         &self,
         content: &PastInstance,
+        tenant: &Tenant,
         is_dry_run: bool,
     ) -> Result<Submitted, PastError> {
         if content.encoded_len() > PAST_INSTANCE_BYTES_MAX {
@@ -248,6 +256,7 @@ impl Sender<'_> {
         }
         let submission = Submission {
             key: content.key(),
+            tenant: tenant.clone(),
             content: content.encode_to_vec(),
             // The probe after a dry run finds out whether the cluster has inboxes.
             is_version_2: !is_dry_run && !content.inbox.is_empty(),
@@ -276,6 +285,7 @@ impl Sender<'_> {
         };
         let probe = Submission {
             key,
+            tenant: candidate.tenant.clone(),
             content: claim.into_probe().encode_to_vec(),
             is_version_2: true,
             is_dry_run: true,
@@ -308,6 +318,7 @@ fn note(candidate: &mut Candidate, refusal: &Refusal) {
     let detail = &*refusal.detail;
     let reason = detail
         .split_once(", but ")
+        .filter(|_| refusal.status != FORBIDDEN)
         .map_or(detail, |(_, reason)| reason);
     candidate.refuse(reason.to_owned());
     let report = &mut candidate.report;

@@ -8,7 +8,8 @@ use skep_admin::instances::{
     Current, Element, Filter, Instance, InstanceKey, Mode, Outcome, RestorePoint,
 };
 use skep_engine::past::{self, PastInstance, Underway};
-use skep_protocol::{Key, values};
+use skep_protocol::access::{Permission, ResourceType};
+use skep_protocol::{Key, Tenant, values};
 use skep_query::json::JsonTest;
 use skep_query::{Entity, Pattern, Test};
 use skep_state::{Read, StateError};
@@ -23,6 +24,7 @@ pub(super) struct Candidate {
     pub report: Instance,
     /// The instance at the top of its call hierarchy.
     pub root: Key,
+    pub tenant: Tenant,
     /// `None` if it is only listed, or too large.
     pub content: Option<PastInstance>,
 }
@@ -79,6 +81,22 @@ impl Run<'_> {
         self.current.get(&key).is_some_and(Current::is_running)
     }
 
+    /// Whether the instances of a definition exist for this run. Others are reported as not found.
+    pub fn sees(&self, definition: &values::Process) -> bool {
+        let tenant = Tenant::from_stored(&definition.tenant);
+        self.filter
+            .tenant_id
+            .as_ref()
+            .is_none_or(|id| id == tenant.id())
+            && self.restorer.rights.as_ref().is_none_or(|rights| {
+                let readable = rights.ids(
+                    ResourceType::ProcessDefinition,
+                    Permission::ReadProcessInstance,
+                );
+                rights.has_tenant(&tenant) && readable.contains(&definition.bpmn_process_id)
+            })
+    }
+
     pub fn wants_process(&self, id: &str) -> bool {
         let wanted = self.filter.process_definition_id.as_ref();
         wanted.is_none_or(|wanted| Pattern::new(wanted).matches(id))
@@ -115,8 +133,12 @@ impl Run<'_> {
         let Some(instance) = past::find(state, key)?.filter(|_| !self.is_too_large()) else {
             return Ok(None);
         };
-        self.missing.remove(&key);
         let definition = past::definition(state, instance.definition)?.unwrap_or_default();
+        if !self.sees(&definition) {
+            return Ok(None);
+        }
+        self.missing.remove(&key);
+        let tenant = Tenant::from_stored(&definition.tenant);
         let Some(elements) = self.elements_if_wanted(state, key, &definition.bpmn_process_id)?
         else {
             return Ok(None);
@@ -127,6 +149,7 @@ impl Run<'_> {
             former_process_instance_key: InstanceKey(key.0),
             process_definition_id: definition.bpmn_process_id,
             process_definition_version: definition.version,
+            tenant_id: tenant.id().to_owned(),
             elements,
             restore_point: point,
             current: None,
@@ -138,6 +161,7 @@ impl Run<'_> {
         let mut candidate = Candidate {
             report,
             root: key,
+            tenant,
             content: None,
         };
         while let Some(found) = past::find(state, candidate.root)?

@@ -15,7 +15,7 @@ use crate::backup::arguments::BackupSource;
 use crate::backup::store::Store;
 use crate::cli::TlsArguments;
 use crate::failure::Failure;
-use crate::instances::{Api, RestArguments};
+use crate::instances::{Api, ConnectionArguments};
 use crate::{output, table, text};
 
 /// Elements that are shown of an instance.
@@ -27,7 +27,7 @@ const WARNINGS_SHOWN: usize = 20;
 pub async fn find(source: &BackupSource, arguments: FindArguments) -> Result<(), Failure> {
     let is_local = source.store.is_some() || has_store(source.config.as_deref())?;
     let store = is_local.then(|| Store::open(source)).transpose()?;
-    let rest = RestArguments {
+    let rest = ConnectionArguments {
         rest: arguments.rest,
         tls: TlsArguments {
             authorities: source.tls.authorities.clone(),
@@ -37,9 +37,10 @@ pub async fn find(source: &BackupSource, arguments: FindArguments) -> Result<(),
         credentials: arguments.credentials,
     };
     let mut selection = arguments.past.selection(Mode::Find, &arguments.keys);
+    selection.filter.tenant_id = arguments.tenant;
     // One more than is shown tells whether there are more.
     selection.limit = Some(arguments.limit + 1);
-    let (mut report, _) = prepare(store, Api::connect(&rest).await?, selection).await?;
+    let (mut report, _) = prepare(store, Api::unscoped(&rest).await?, selection).await?;
     let is_more = report.instances.len() > arguments.limit as usize;
     report.instances.truncate(arguments.limit as usize);
     match source.json {
@@ -68,6 +69,7 @@ pub fn print_json(report: &Report, fields: fn(&Instance) -> Value) -> Result<(),
         let mut fields = fields(instance);
         fields["moment"] = json!(time_of(instance.restore_point).to_string());
         fields["backupId"] = json!(instance.restore_point.backup_id);
+        fields["tenantId"] = json!(instance.tenant_id);
         fields["warnings"] = json!(instance.warnings);
         fields
     });
@@ -162,6 +164,10 @@ fn show(report: &Report, is_more: bool) -> Result<(), Failure> {
         ];
         let mut rows = vec![head.map(str::to_owned).to_vec()];
         rows.extend(report.instances.iter().map(|one| row_of(report, one)));
+        table::add_tenants(
+            &mut rows,
+            report.instances.iter().map(|one| &*one.tenant_id),
+        );
         output::print(format_args!("{}", table::table(&rows)))?;
         let more = if is_more { "The first of them" } else { "All" };
         output::print_line(format_args!("{more} as they were at {when}"))?;

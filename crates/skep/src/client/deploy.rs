@@ -59,7 +59,7 @@ pub async fn deploy(arguments: &DeployArguments) -> Result<(), Failure> {
     let resources = resources(&arguments.files)?;
     let request = proto::DeployResourceRequest {
         resources,
-        ..Default::default()
+        tenant_id: arguments.tenant.id.clone(),
     };
     let mut gateway = connect(&arguments.gateway).await?;
     let answer = gateway.deploy_resource(request).await;

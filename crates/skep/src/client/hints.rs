@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use super::address::address_of;
 use crate::cli::{GatewayArguments, HintArguments, StartArguments, WorkArguments};
 use crate::failure::Failure;
-use crate::instances::{Api, PAGE, RestArguments, hidden, text_of};
+use crate::instances::{Api, ConnectionArguments, PAGE, hidden, text_of};
 use crate::{text, variables};
 
 /// How long a suggestion may delay a command.
@@ -29,12 +29,12 @@ async fn connect(hints: &HintArguments, gateway: &GatewayArguments) -> Option<Ap
         // The credentials must not go to a guessed address.
         (None, _) => return None,
     };
-    let arguments = RestArguments {
+    let arguments = ConnectionArguments {
         rest,
         tls: gateway.tls.clone(),
         credentials: gateway.credentials.clone(),
     };
-    Api::connect(&arguments).await.ok()
+    Api::unscoped(&arguments).await.ok()
 }
 
 /// Reads `--variables`, and refuses the mask of a hidden variable as its value.
@@ -56,7 +56,7 @@ pub async fn checked_variables(
 pub async fn similar_process(arguments: &StartArguments) -> Option<String> {
     let search = async {
         let api = connect(&arguments.hints, &arguments.gateway).await?;
-        let query = json!({"filter": {"isLatestVersion": true}, "page": {"limit": PAGE}});
+        let query = json!({"filter": {"isLatestVersion": true, "tenantId": arguments.tenant.id}, "page": {"limit": PAGE}});
         api.search("/process-definitions/search", &query).await.ok()
     };
     closest(
@@ -93,7 +93,7 @@ pub async fn no_jobs(arguments: &WorkArguments) -> Option<String> {
         };
         if open_type(json!(arguments.job_type)).await.is_some() {
             return Some(
-                "the open jobs of this type are activated, failed or suspended; see 'skep jobs'"
+                "the open jobs of this type are activated, failed or suspended; see 'skep jobs'. Or they need another --tenant or a permission; see 'skep identity skipped-workers'"
                     .to_owned(),
             );
         }

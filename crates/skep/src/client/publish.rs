@@ -21,6 +21,7 @@ pub async fn publish(arguments: &PublishArguments) -> Result<(), Failure> {
             &arguments.gateway,
         )
         .await?,
+        tenant_id: arguments.tenant.id.clone(),
         ..Default::default()
     };
     let mut gateway = connect(&arguments.gateway).await?;

@@ -28,6 +28,7 @@ pub async fn start(arguments: &StartArguments) -> Result<(), Failure> {
         version: -1,
         variables,
         business_id: arguments.business_id.clone(),
+        tenant_id: arguments.tenant.id.clone(),
         ..Default::default()
     };
     let failure = OnceCell::new();
@@ -52,7 +53,11 @@ pub async fn start(arguments: &StartArguments) -> Result<(), Failure> {
                 Some(id) => format!("Did you mean '{}'?", text::line(&id)),
                 None => "'skep processes' lists the deployed processes".to_owned(),
             };
-            let text = format!("there is no process '{process}'. {advice}");
+            let tenant = match arguments.tenant.id.as_str() {
+                skep_protocol::Tenant::DEFAULT_ID => String::new(),
+                id => format!(" in tenant '{id}'"),
+            };
+            let text = format!("there is no process '{process}'{tenant}. {advice}");
             Err(Failure::new(Code::NotFound, text))
         }
         (Some(status), []) => Err(refused(status)),

@@ -39,7 +39,7 @@ pub async fn work(arguments: &WorkArguments) -> Result<(), Failure> {
             None => POLL_TIMEOUT,
         };
         let count = (wanted - done).min(JOBS_PER_CALL);
-        let jobs = activate(&gateway, &arguments.job_type, count, wait).await?;
+        let jobs = activate(&gateway, arguments, count, wait).await?;
         if !jobs.is_empty() {
             done += complete(&gateway, &jobs, &variables).await?;
             last_job = tokio::time::Instant::now();
@@ -56,12 +56,13 @@ pub async fn work(arguments: &WorkArguments) -> Result<(), Failure> {
 
 async fn activate(
     gateway: &Gateway,
-    job_type: &str,
+    arguments: &WorkArguments,
     count: u64,
     wait: Duration,
 ) -> Result<Vec<proto::ActivatedJob>, Failure> {
     let request = proto::ActivateJobsRequest {
-        r#type: job_type.to_owned(),
+        r#type: arguments.job_type.clone(),
+        tenant_ids: arguments.tenants.clone(),
         worker: "skep-work".to_owned(),
         timeout: JOB_TIMEOUT.as_millis() as i64,
         max_jobs_to_activate: count as i32,

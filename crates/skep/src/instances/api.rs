@@ -9,13 +9,15 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::arguments::RestArguments;
+use super::arguments::{ConnectionArguments, RestArguments};
 use crate::credentials;
 use crate::failure::{Code, Failure, rejection_reason};
 use crate::http::{Caller, Server};
 
 /// The most items that a page may have.
 pub const PAGE: usize = 10_000;
+/// A collection with the field of its keys, for [`Api::check_tenant`].
+pub const INSTANCES: (&str, &str) = ("process-instances", "processInstanceKey");
 /// Keys in one condition.
 pub const KEYS: usize = 1_000;
 /// How long a request is repeated while the brokers are overloaded.
@@ -23,7 +25,11 @@ const PATIENCE: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// A gateway's REST API.
-pub struct Api(Caller);
+pub struct Api {
+    caller: Caller,
+    /// Searches and reads find only what belongs to this tenant.
+    tenant: Option<String>,
+}
 
 /// A part of what a search has found.
 #[derive(Deserialize)]
@@ -89,8 +95,15 @@ impl From<Refusal> for Failure {
 }
 
 impl Api {
-    /// The API at the given address, with the given credentials.
+    /// The API for the chosen tenant, if one is chosen.
     pub async fn connect(arguments: &RestArguments) -> Result<Api, Failure> {
+        let mut api = Api::unscoped(&arguments.connection).await?;
+        api.tenant.clone_from(&arguments.tenant);
+        Ok(api)
+    }
+
+    /// The API at the given address, with the given credentials.
+    pub async fn unscoped(arguments: &ConnectionArguments) -> Result<Api, Failure> {
         let server = Server {
             name: "REST API",
             option: "--rest",
@@ -103,7 +116,18 @@ impl Api {
             _ => arguments.rest.clone(),
         };
         let caller = Caller::new(&address, server, &arguments.tls)?;
-        caller.authorized(header).map(Api)
+        Ok(Api {
+            caller: caller.authorized(header)?,
+            tenant: None,
+        })
+    }
+
+    /// The same API without the choice of a tenant.
+    pub fn for_all_tenants(self) -> Api {
+        Api {
+            tenant: None,
+            ..self
+        }
     }
 
     /// Sends a command, again while the brokers are overloaded.
@@ -119,7 +143,7 @@ impl Api {
         loop {
             let sent = (body != "null").then(|| ("application/json", body.clone()));
             let path = format!("/v2{path}");
-            let (status, answer) = self.0.call(method.clone(), &path, sent).await?;
+            let (status, answer) = self.caller.call(method.clone(), &path, sent).await?;
             if status.is_success() {
                 return Ok(Ok(answer));
             }
@@ -138,14 +162,60 @@ impl Api {
         }
     }
 
+    /// Sends a request that is answered with JSON.
+    pub async fn post(&self, path: &str, body: &impl Serialize) -> Result<Value, Failure> {
+        parsed(&self.command(Method::POST, path, body).await??)
+    }
+
     /// Reads an entity by its path.
     pub async fn get(&self, path: &str) -> Result<Value, Failure> {
         let answer = self.command(Method::GET, path, &Value::Null).await??;
-        parsed(&answer)
+        let entity: Value = parsed(&answer)?;
+        match (&self.tenant, field(&entity, "tenantId")) {
+            (Some(wanted), Some(own)) if wanted != own => {
+                let text = format!("{path} belongs to tenant '{own}', not to '{wanted}'");
+                Err(Failure::new(Code::NotFound, text))
+            }
+            _ => Ok(entity),
+        }
+    }
+
+    /// Fails unless a key is in one of these collections of the chosen tenant. Commands by key carry
+    /// no tenant, so they would ignore the choice.
+    pub async fn check_tenant(
+        &self,
+        collections: &[(&str, &str)],
+        key: &str,
+    ) -> Result<(), Failure> {
+        let Some(tenant) = &self.tenant else {
+            return Ok(());
+        };
+        for &(name, field) in collections {
+            let query = json!({"filter": {field: key}});
+            if !self
+                .search(&format!("/{name}/search"), &query)
+                .await?
+                .items
+                .is_empty()
+            {
+                return Ok(());
+            }
+        }
+        let text = format!("{key} was not found in tenant '{tenant}'");
+        Err(Failure::new(Code::NotFound, text))
     }
 
     /// Searches for entities at a path; `query` has the fields of a search.
     pub async fn search(&self, path: &str, query: &Value) -> Result<Found, Failure> {
+        let mut query = query.clone();
+        if let Some(tenant) = &self.tenant {
+            query["filter"]["tenantId"] = json!(tenant);
+        }
+        self.search_all_tenants(path, &query).await
+    }
+
+    /// The same for a search that has no filter.
+    pub async fn search_all_tenants(&self, path: &str, query: &Value) -> Result<Found, Failure> {
         parsed(&self.command(Method::POST, path, query).await??)
     }
 

@@ -7,11 +7,21 @@ use serde_json::value::RawValue;
 
 use super::filter::{Since, is_key, since};
 use super::words::KEY_DIGITS;
-use crate::cli::{CredentialArguments, TlsArguments, duration};
+use crate::cli::{CredentialArguments, TlsArguments, duration, tenant};
+
+/// Whom to ask, and about which tenant.
+#[derive(Debug, Default, Args)]
+pub struct RestArguments {
+    /// Only in this tenant [default: all tenants of the caller]
+    #[arg(long, value_name = "ID", value_parser = tenant)]
+    pub tenant: Option<String>,
+    #[command(flatten)]
+    pub connection: ConnectionArguments,
+}
 
 /// Whom to ask.
 #[derive(Debug, Default, Args)]
-pub struct RestArguments {
+pub struct ConnectionArguments {
     /// Address of a gateway's REST API
     #[arg(
         long,

@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use super::api::{Api, Refusal, field, text_of};
+use super::api::{Api, INSTANCES, Refusal, field, text_of};
 use super::arguments::{CancelArguments, SetArguments};
 use super::selection::{all_of, to_change};
 use super::{consent, hidden};
@@ -20,6 +20,8 @@ pub const IN_FLIGHT: usize = 16;
 /// The most instances that one command changes.
 const INSTANCES_MAX: usize = 1_000_000;
 
+const ELEMENTS: (&str, &str) = ("element-instances", "elementInstanceKey");
+
 #[derive(Serialize)]
 struct Changes<'a> {
     variables: BTreeMap<&'a str, &'a RawValue>,
@@ -29,6 +31,8 @@ struct Changes<'a> {
 /// `skep set`.
 pub async fn set(arguments: &SetArguments) -> Result<(), Failure> {
     let api = Api::connect(&arguments.rest).await?;
+    api.check_tenant(&[INSTANCES, ELEMENTS], &arguments.key)
+        .await?;
     let given = arguments.variables.iter();
     let variables: BTreeMap<&str, &RawValue> = given
         .map(|(name, value)| (name.as_str(), &**value))
@@ -51,6 +55,9 @@ pub async fn cancel(arguments: &CancelArguments) -> Result<(), Failure> {
         return Err(Failure::new(Code::Usage, text));
     }
     let api = Api::connect(&arguments.rest).await?;
+    for key in arguments.filter.keys().unwrap_or_default() {
+        api.check_tenant(&[INSTANCES], key).await?;
+    }
     let Selected { keys, skipped } = match arguments.filter.keys() {
         Some(keys) => Selected {
             keys: keys.to_vec(),

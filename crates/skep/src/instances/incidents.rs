@@ -164,5 +164,5 @@ pub fn overview(causes: &[Cause]) -> String {
         is_more: false,
     };
     let rows = causes.iter().map(row).collect();
-    listed(&head, rows, total, "There are no incidents.")
+    listed(&head, rows, &[], total, "There are no incidents.")
 }

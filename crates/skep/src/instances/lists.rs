@@ -14,7 +14,7 @@ use crate::failure::Failure;
 /// The answer as JSON, and as a table with a row for each item.
 fn view(found: Found, head: &[&str], row: impl Fn(&Value) -> Vec<String>, nothing: &str) -> View {
     let rows = found.items.iter().map(row).collect();
-    let text = listed(head, rows, found.total(), nothing);
+    let text = listed(head, rows, &found.items, found.total(), nothing);
     let json = Value::Array(found.items);
     View { json, text }
 }
@@ -168,7 +168,7 @@ pub async fn variables(arguments: &VariablesArguments) -> Result<(), Failure> {
             vec![name, value, scope]
         };
         let rows = items.iter().map(row).collect();
-        let text = listed(&head, rows, total, "There are no such variables.");
+        let text = listed(&head, rows, &[], total, "There are no such variables.");
         let json = Value::Array(items);
         Ok(View { json, text })
     })

@@ -30,8 +30,9 @@ mod words;
 
 pub use api::{Api, PAGE, text_of};
 pub use arguments::{
-    CancelArguments, ConsentArguments, IncidentsArguments, InstanceArguments, InstancesArguments,
-    JobsArguments, RestArguments, SetArguments, State, VariablesArguments,
+    CancelArguments, ConnectionArguments, ConsentArguments, IncidentsArguments, InstanceArguments,
+    InstancesArguments, JobsArguments, LimitArguments, RestArguments, SetArguments, State,
+    VariablesArguments,
 };
 pub use change::{cancel, set};
 pub use consent::given as is_consented;
@@ -41,3 +42,4 @@ pub use lists::{instances, jobs, variables};
 pub use processes::{ProcessesArguments, processes};
 pub use tasks::{TasksArguments, tasks};
 pub use tree::instance;
+pub use view::listed;

@@ -61,7 +61,7 @@ pub async fn processes(arguments: &ProcessesArguments) -> Result<(), Failure> {
         let mut found = api.search("/process-definitions/search", &query).await?;
         let statistics = statistics(&api).await?;
         for process in &mut found.items {
-            let counts = statistics.get(&text_of(process, ID));
+            let counts = statistics.get(&tenant_and_id(process));
             for name in COUNTS {
                 process[name] = counts.map_or(json!(0), |counts| counts[name].clone());
             }
@@ -69,6 +69,7 @@ pub async fn processes(arguments: &ProcessesArguments) -> Result<(), Failure> {
         let text = listed(
             &HEAD,
             found.items.iter().map(row).collect(),
+            &found.items,
             found.total(),
             nothing,
         );
@@ -80,19 +81,23 @@ pub async fn processes(arguments: &ProcessesArguments) -> Result<(), Failure> {
     .await
 }
 
-async fn statistics(api: &Api) -> Result<HashMap<String, Value>, Failure> {
+fn tenant_and_id(item: &Value) -> [String; 2] {
+    ["tenantId", ID].map(|name| text_of(item, name))
+}
+
+async fn statistics(api: &Api) -> Result<HashMap<[String; 2], Value>, Failure> {
     let mut all = HashMap::new();
     for from in (0..).step_by(PAGE) {
         let query = json!({"page": {"from": from, "limit": PAGE}});
         let found = api
-            .search("/process-definitions/statistics/process-instances", &query)
+            .search_all_tenants("/process-definitions/statistics/process-instances", &query)
             .await?;
         let is_last = found.items.len() < PAGE;
         all.extend(
             found
                 .items
                 .into_iter()
-                .map(|item| (text_of(&item, ID), item)),
+                .map(|item| (tenant_and_id(&item), item)),
         );
         if is_last {
             break;

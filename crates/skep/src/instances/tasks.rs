@@ -101,6 +101,7 @@ pub async fn tasks(arguments: &TasksArguments) -> Result<(), Failure> {
         let text = listed(
             &HEAD,
             tasks.iter().map(row).collect(),
+            &tasks,
             total,
             "There are no such user tasks.",
         );
@@ -252,6 +253,7 @@ fn task_of(job: &Value) -> Value {
         "processInstanceKey",
         "businessId",
         "customHeaders",
+        "tenantId",
     ] {
         task[name] = job[name].clone();
     }
@@ -281,6 +283,8 @@ async fn complete(arguments: &CompleteArguments) -> Result<(), Failure> {
     let body = RawValue::from_string(format!("{{\"variables\":{variables}}}"))
         .map_err(|error| Failure::new(Code::Usage, format!("--variables: {error}")))?;
     let key = &arguments.key;
+    api.check_tenant(&[("user-tasks", "userTaskKey"), ("jobs", "jobKey")], key)
+        .await?;
     let send = async |kind: &str| {
         api.command(Method::POST, &format!("/{kind}/{key}/completion"), &body)
             .await

@@ -7,7 +7,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde_json::{Value, json};
 
-use super::api::{Api, field, text_of};
+use super::api::{Api, INSTANCES, field, text_of};
 use super::arguments::InstanceArguments;
 use super::view::{View, headline, show};
 use super::waits;
@@ -34,6 +34,9 @@ const CONTAINERS: [&str; 6] = [
 /// `skep instance`.
 pub async fn instance(arguments: &InstanceArguments) -> Result<(), Failure> {
     let api = Api::connect(&arguments.rest).await?;
+    api.check_tenant(&[INSTANCES], &arguments.key).await?;
+    // Wait states have no filter for the tenant.
+    let api = api.for_all_tenants();
     show(&arguments.shown, async || {
         let instance = api
             .get(&format!("/process-instances/{}", arguments.key))

@@ -63,13 +63,23 @@ pub async fn show(
 }
 
 /// A table of found items, with a line about those that are not shown.
-pub fn listed(head: &[&str], rows: Vec<Vec<String>>, total: Total, nothing: &str) -> String {
+pub fn listed(
+    head: &[&str],
+    rows: Vec<Vec<String>>,
+    items: &[Value],
+    total: Total,
+    nothing: &str,
+) -> String {
     if rows.is_empty() {
         return format!("{nothing}\n");
     }
     let count = rows.len();
     let head = head.iter().map(|title| (*title).to_owned()).collect();
-    let rows: Vec<Vec<String>> = std::iter::once(head).chain(rows).collect();
+    let mut rows: Vec<Vec<String>> = std::iter::once(head).chain(rows).collect();
+    table::add_tenants(
+        &mut rows,
+        items.iter().filter_map(|item| item["tenantId"].as_str()),
+    );
     let mut text = table::table(&rows);
     if total.is_more || total.count > count as u64 {
         text.push_str(&format!("\n{count} of {total}; --limit shows more\n"));
@@ -117,11 +127,11 @@ mod tests {
     fn a_table_says_how_much_it_leaves_out() {
         let total = |count, is_more| Total { count, is_more };
         let rows = || vec![vec!["1".to_owned()]];
-        let all = listed(&["KEY"], rows(), total(1, false), "Nothing.");
+        let all = listed(&["KEY"], rows(), &[], total(1, false), "Nothing.");
         assert_eq!(all, "KEY\n1\n");
-        let cut = listed(&["KEY"], rows(), total(10_000, true), "Nothing.");
+        let cut = listed(&["KEY"], rows(), &[], total(10_000, true), "Nothing.");
         assert!(cut.ends_with("1 of more than 10000; --limit shows more\n"));
-        let none = listed(&["KEY"], Vec::new(), total(0, false), "Nothing.");
+        let none = listed(&["KEY"], Vec::new(), &[], total(0, false), "Nothing.");
         assert_eq!(none, "Nothing.\n");
     }
 

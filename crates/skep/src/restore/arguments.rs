@@ -37,6 +37,10 @@ pub enum RestoreCommand {
     Cluster {
         #[command(flatten)]
         point: PointArguments,
+        /// Also go back to the users, passwords and rights of that data, instead of keeping the
+        /// current ones
+        #[arg(long)]
+        restore_identity: bool,
         #[command(flatten)]
         cluster: ClusterArguments,
     },
@@ -45,6 +49,10 @@ pub enum RestoreCommand {
         /// Id of the restore to undo
         #[arg(default_value = "latest")]
         restore: String,
+        /// Also go back to the users, passwords and rights of that data, instead of keeping the
+        /// current ones
+        #[arg(long)]
+        restore_identity: bool,
         #[command(flatten)]
         cluster: ClusterArguments,
     },
@@ -158,6 +166,9 @@ pub struct RestoreArguments {
     /// Same as 'skep restore cluster'
     #[arg(long)]
     cluster: bool,
+    /// As for 'skep restore cluster' and 'skep restore undo'
+    #[arg(long, conflicts_with_all = ["instances", "discard_previous"])]
+    restore_identity: bool,
     /// Same as 'skep restore undo'
     #[arg(long, value_name = "RESTORE", num_args = 0..=1, default_missing_value = "latest",
           conflicts_with_all = ["cluster", "timeline"])]
@@ -180,7 +191,7 @@ impl RestoreArguments {
             return Ok(command);
         }
         let (offline, single) = (self.offline, self.single);
-        let dry_run = offline.dry_run;
+        let (dry_run, restore_identity) = (offline.dry_run, self.restore_identity);
         if single.are_wanted()? {
             let is_whole = self.cluster || self.undo.is_some() || self.discard_previous.is_some();
             if is_whole || offline.point.timeline.is_some() {
@@ -198,13 +209,18 @@ impl RestoreArguments {
             management: self.management,
             dry_run,
             consent: single.consent,
-            tls: single.rest.tls,
+            tls: single.rest.connection.tls,
         };
         Ok(match (self.undo, self.discard_previous) {
-            (Some(restore), _) => RestoreCommand::Undo { restore, cluster },
+            (Some(restore), _) => RestoreCommand::Undo {
+                restore,
+                restore_identity,
+                cluster,
+            },
             (_, Some(restore)) => RestoreCommand::DiscardPrevious { restore, cluster },
             _ if self.cluster => RestoreCommand::Cluster {
                 point: offline.point,
+                restore_identity,
                 cluster,
             },
             _ => RestoreCommand::Offline(offline),
@@ -240,6 +256,7 @@ mod tests {
         for (flags, subcommand, options) in [
             ("", "offline", "--to now --timeline 2 --nonce x --dry-run"),
             ("--cluster", "cluster", "--backupId=7 --yes --tls-ca a"),
+            ("--cluster", "cluster", "--restore-identity"),
             (
                 "--undo",
                 "undo",
@@ -283,6 +300,8 @@ mod tests {
             "cluster --backupId=1 --timeline 2",
             "--cluster --instances 2251799813685249",
             "--cluster --process order",
+            "--cluster --tenant north",
+            "cluster --tenant north",
         ] {
             assert_eq!(parse(line), None, "{line}");
         }

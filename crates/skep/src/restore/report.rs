@@ -72,6 +72,15 @@ pub fn say(restored: &Restored, config: &BrokerConfig, nonce: &str) {
             HumanBytes(*stored_bytes)
         ),
     }
+    let is_open = config
+        .gateway
+        .as_ref()
+        .is_some_and(|it| it.authentication.is_none());
+    if !is_open && !matches!(restored.outcome, Outcome::Already { .. }) {
+        warn!(
+            "An offline restore brings the users, passwords, roles and authorizations of {point}. Repeat later revocations and password changes before clients connect. 'skep identity recover-admin' sets an administrator's password"
+        );
+    }
     if restored.added > 0 {
         warn!(
             "The backup has {} partitions, and partitionsCount is {}: {} begin without any instances. If that is not what you want, correct partitionsCount on all brokers, empty their data directories, and restore again",

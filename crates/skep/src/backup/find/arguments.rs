@@ -41,6 +41,7 @@ impl PastArguments {
             mode,
             process_instance_keys: keys.iter().copied().map(InstanceKey).collect(),
             filter: Filter {
+                tenant_id: None,
                 process_definition_id: self.process.clone(),
                 element_id: self.element.clone(),
                 variables: variables
@@ -81,6 +82,9 @@ pub struct FindArguments {
     pub keys: Vec<i64>,
     #[command(flatten)]
     pub past: PastArguments,
+    /// Only in this tenant
+    #[arg(long, value_name = "ID", value_parser = crate::cli::tenant)]
+    pub tenant: Option<String>,
     /// Maximum number of rows
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub limit: u32,

@@ -66,6 +66,8 @@ pub async fn prepare(
         cluster: Arc::new(api),
         config: Arc::new(config.clone()),
         limits: Limits::STANDALONE,
+        // Whoever has the settings of the store can read all of it.
+        rights: None,
     };
     let plan = restorer.plan(selection).await?;
     Ok((plan.report(), Prepared::Local(restorer, plan)))
@@ -147,6 +149,10 @@ impl Cluster for Api {
             };
             let path = format!("/process-instances/{}/restoration{query}", submission.key);
             let mut body = json!({"content": BASE64_STANDARD.encode(&submission.content)});
+            // Earlier releases do not know the field.
+            if !submission.tenant.is_default() {
+                body["tenantId"] = json!(submission.tenant.id());
+            }
             if submission.is_version_2 {
                 body["contentVersion"] = json!(2);
             }

@@ -1,0 +1,61 @@
+//! Holds identity still during an in-place restore: `docs/internals/in-place-restore.md`.
+//!
+//! **Invariants**
+//! - No change is acknowledged after this broker has promised to switch, so the identity that is
+//!   saved afterwards has all acknowledged ones.
+//! - The identity in restored data is neither read nor changed before the saved one has replaced it.
+
+use skep_engine::tables::identity;
+use skep_gateway::BrokerError;
+use skep_protocol::preview::Preview;
+use skep_protocol::{Command, IdentityIntent, Intent};
+
+use crate::partition::Partition;
+
+/// What a broker knows of in-place restores.
+pub struct IdentityGate {
+    /// The restore that its data comes from, if that has kept the identity.
+    pub restore_id: Option<String>,
+    /// Whether it has promised to switch to other data.
+    pub has_promised: Box<dyn Fn() -> bool + Send + Sync>,
+}
+
+fn closed() -> BrokerError {
+    let message =
+        "An in-place restore is carrying the users and authorizations over. Try again in a moment";
+    BrokerError::ResourceExhausted {
+        message: message.to_owned(),
+    }
+}
+
+impl IdentityGate {
+    /// Whether a command is a change that has to pass the gate.
+    pub(crate) fn concerns(command: &Command) -> bool {
+        matches!(command.intent, Intent::Identity(intent) if intent != IdentityIntent::Replace)
+    }
+
+    pub(crate) async fn admit_change(&self, partition: &Partition) -> Result<(), BrokerError> {
+        if let Some(wanted) = &self.restore_id {
+            let found = partition
+                .inspect(|replica| identity::restore_id(&replica.state))
+                .await;
+            if !matches!(found, Some(Ok(id)) if id == *wanted) {
+                return Err(closed());
+            }
+        }
+        match (self.has_promised)() {
+            true => Err(closed()),
+            false => Ok(()),
+        }
+    }
+
+    /// Checks the answer to a read. A rejection must not pass either: for data below feature level 3,
+    /// a gateway would fall back to the configured users.
+    pub(crate) fn admit_answer(&self, answer: Option<&Preview>) -> Result<(), BrokerError> {
+        let found = answer.and_then(|answer| Some(&answer.identity.as_ref()?.head.restore_id));
+        match self.restore_id.is_none() || self.restore_id.as_ref() == found {
+            true => Ok(()),
+            false => Err(closed()),
+        }
+    }
+}

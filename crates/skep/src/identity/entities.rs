@@ -1,0 +1,270 @@
+//! Lists, shows and changes the entities of identity, which all have the same routes.
+
+use clap::Args;
+use http::Method;
+use serde::Serialize;
+use serde_json::{Map, Value, json};
+
+use super::arguments::{
+    Action, AuthorizationAction, Listing, MemberAction, One, Owner, Showing, Writing,
+};
+use crate::credentials::segment;
+use crate::failure::{Code, Failure};
+use crate::instances::{Api, ConnectionArguments, listed};
+use crate::{output, table, text};
+
+/// A kind of entity.
+pub struct Kind {
+    noun: &'static str,
+    /// The headings of its fields, with their names in the API. The first is its id.
+    fields: &'static [(&'static str, &'static str)],
+    /// How many of [`MEMBERS`] it can have.
+    members: usize,
+}
+
+/// The collections of members, with the field of their ids.
+const MEMBERS: [(&str, &str); 5] = [
+    ("users", "username"),
+    ("clients", "clientId"),
+    ("mapping-rules", "mappingRuleId"),
+    ("groups", "groupId"),
+    ("roles", "roleId"),
+];
+const NAME: (&str, &str) = ("NAME", "name");
+const DESCRIPTION: (&str, &str) = ("DESCRIPTION", "description");
+/// An authorization has exactly one of these.
+const TARGETS: [&str; 2] = ["resourceId", "resourcePropertyName"];
+
+pub const USERS: Kind = Kind {
+    noun: "user",
+    fields: &[("USER", "username"), NAME, ("EMAIL", "email")],
+    members: 0,
+};
+pub const GROUPS: Kind = Kind {
+    noun: "group",
+    fields: &[("GROUP", "groupId"), NAME, DESCRIPTION],
+    members: 3,
+};
+pub const ROLES: Kind = Kind {
+    noun: "role",
+    fields: &[("ROLE", "roleId"), NAME, DESCRIPTION],
+    members: 4,
+};
+pub const TENANTS: Kind = Kind {
+    noun: "tenant",
+    fields: &[("TENANT", "tenantId"), NAME, DESCRIPTION],
+    members: 5,
+};
+pub const MAPPING_RULES: Kind = Kind {
+    noun: "mapping rule",
+    fields: &[
+        ("RULE", "mappingRuleId"),
+        NAME,
+        ("CLAIM", "claimName"),
+        ("VALUE", "claimValue"),
+    ],
+    members: 0,
+};
+const AUTHORIZATIONS: Kind = Kind {
+    noun: "authorization",
+    fields: &[
+        ("KEY", "authorizationKey"),
+        ("OWNER TYPE", "ownerType"),
+        ("OWNER", "ownerId"),
+        ("TYPE", "resourceType"),
+        ("RESOURCE", TARGETS[0]),
+        ("PROPERTY", TARGETS[1]),
+        ("PERMISSIONS", "permissionTypes"),
+    ],
+    members: 0,
+};
+
+/// A value of an answer, for a table.
+pub fn cell(value: &Value) -> String {
+    let text = match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        Value::Array(items) => items.iter().map(cell).collect::<Vec<_>>().join(", "),
+        other => other.to_string(),
+    };
+    table::shown(Some(text).filter(|text| !text.is_empty()))
+}
+
+/// Prints an answer for programs or for people.
+pub fn print(is_json: bool, answer: &impl Serialize, text: String) -> Result<(), Failure> {
+    let text = if is_json {
+        table::to_json(answer)?
+    } else {
+        text
+    };
+    output::print(format_args!("{text}"))
+}
+
+/// The fields that were given.
+pub fn given(fields: &impl Serialize) -> Map<String, Value> {
+    let mut fields = json!(fields).as_object().cloned().unwrap_or_default();
+    fields.retain(|_, value| !value.is_null());
+    fields
+}
+
+impl Kind {
+    fn collection(&self) -> String {
+        format!("/{}s", self.noun.replace(' ', "-"))
+    }
+
+    fn path(&self, id: &str) -> String {
+        format!("{}/{}", self.collection(), segment(id))
+    }
+
+    fn report(&self, what: &str, id: &str) -> Result<(), Failure> {
+        output::print_line(format_args!(
+            "{}",
+            text::line(&format!("{what} {} {id}", self.noun))
+        ))
+    }
+
+    /// Runs an action. `password` is the new one of a user.
+    pub async fn run<F: Args + Serialize>(
+        &self,
+        action: Action<F>,
+        password: Option<String>,
+    ) -> Result<(), Failure> {
+        let mut body = given(&json!({"password": password}));
+        match action {
+            Action::List(listing) => self.list(&listing, Map::new()).await,
+            Action::Show(showing) => self.show(&showing).await,
+            Action::Create(Writing { fields, one }) => {
+                body.extend(given(&json!({self.fields[0].1: one.id, "name": one.id})));
+                body.extend(given(&fields));
+                self.create(&one.connection, body).await
+            }
+            Action::Update(Writing { fields, one }) => {
+                body.extend(given(&fields));
+                self.update(&one, body).await
+            }
+            Action::Delete(one) => self.delete(&one).await,
+        }
+    }
+
+    /// Runs an action on a group, a role or a tenant.
+    pub async fn run_with_members(&self, action: MemberAction) -> Result<(), Failure> {
+        let (membership, method, verb, preposition) = match action {
+            MemberAction::Entity(action) => return self.run(action, None).await,
+            MemberAction::Assign(it) => (it, Method::PUT, "Added", "to"),
+            MemberAction::Unassign(it) => (it, Method::DELETE, "Removed", "from"),
+        };
+        let (_, members, id) = membership.member.chosen().expect("clap requires one");
+        if MEMBERS[..self.members].iter().all(|one| one.0 != members) {
+            let text = format!("{members} cannot be members of a {}", self.noun);
+            return Err(Failure::new(Code::Usage, text));
+        }
+        let path = format!(
+            "{}/{members}/{}",
+            self.path(&membership.one.id),
+            segment(id)
+        );
+        let api = Api::unscoped(&membership.one.connection).await?;
+        api.command(method, &path, &Value::Null).await??;
+        self.report(&format!("{verb} {id} {preposition}"), &membership.one.id)
+    }
+
+    async fn list(&self, listing: &Listing, filter: Map<String, Value>) -> Result<(), Failure> {
+        let api = Api::unscoped(&listing.reading.connection).await?;
+        let query = json!({"filter": filter, "page": {"limit": listing.limit.limit}});
+        let found = api
+            .search(&format!("{}/search", self.collection()), &query)
+            .await?;
+        let (head, names): (Vec<&str>, Vec<&str>) = self.fields.iter().copied().unzip();
+        let row = |item: &Value| names.iter().map(|name| cell(&item[name])).collect();
+        let rows = found.items.iter().map(row).collect();
+        let nothing = format!("There are no {}s that the caller may read.", self.noun);
+        let text = listed(&head, rows, &[], found.total(), &nothing);
+        print(listing.reading.json, &found.items, text)
+    }
+
+    async fn show(&self, showing: &Showing) -> Result<(), Failure> {
+        let api = Api::unscoped(&showing.reading.connection).await?;
+        let path = self.path(&showing.id);
+        let mut entity = given(&api.get(&path).await?);
+        let row = |&(head, name): &(&str, &str)| {
+            vec![head.to_owned(), table::shown(entity.get(name).map(cell))]
+        };
+        let mut rows: Vec<_> = self.fields.iter().map(row).collect();
+        for (members, field) in &MEMBERS[..self.members] {
+            let mut ids = Vec::new();
+            let take = |page: Vec<Value>| {
+                ids.extend(page.iter().map(|member| member[field].clone()));
+                !page.is_empty()
+            };
+            api.each_page(&format!("{path}/{members}/search"), &json!({}), take)
+                .await?;
+            let ids = Value::Array(ids);
+            rows.push(vec![members.to_uppercase().replace('-', " "), cell(&ids)]);
+            entity.insert(format!("{field}s"), ids);
+        }
+        print(showing.reading.json, &entity, table::table(&rows))
+    }
+
+    async fn create(
+        &self,
+        connection: &ConnectionArguments,
+        body: Map<String, Value>,
+    ) -> Result<(), Failure> {
+        let api = Api::unscoped(connection).await?;
+        let created = api.post(&self.collection(), &body).await?;
+        self.report("Created", &cell(&created[self.fields[0].1]))
+    }
+
+    /// The route replaces all fields, so those that were not given are read first.
+    async fn update(&self, one: &One, changes: Map<String, Value>) -> Result<(), Failure> {
+        if changes.is_empty() {
+            return Err(Failure::new(
+                Code::Usage,
+                "say what to change; --help lists the options",
+            ));
+        }
+        let (api, path) = (Api::unscoped(&one.connection).await?, self.path(&one.id));
+        let mut body = given(&api.get(&path).await?);
+        body.retain(|name, _| self.fields[1..].iter().any(|field| field.1 == name));
+        if TARGETS.iter().any(|name| changes.contains_key(*name)) {
+            body.retain(|name, _| !TARGETS.contains(&name.as_str()));
+        }
+        body.extend(changes);
+        api.command(Method::PUT, &path, &body).await??;
+        self.report("Updated", &one.id)
+    }
+
+    async fn delete(&self, one: &One) -> Result<(), Failure> {
+        let api = Api::unscoped(&one.connection).await?;
+        api.command(Method::DELETE, &self.path(&one.id), &Value::Null)
+            .await??;
+        self.report("Deleted", &one.id)
+    }
+}
+
+/// Runs an action on authorizations.
+pub async fn authorizations(action: AuthorizationAction) -> Result<(), Failure> {
+    let of = |owner: Owner| {
+        given(
+            &owner
+                .chosen()
+                .map(|(kind, _, id)| json!({"ownerType": kind, "ownerId": id})),
+        )
+    };
+    match action {
+        AuthorizationAction::List { owner, listing } => {
+            AUTHORIZATIONS.list(&listing, of(owner)).await
+        }
+        AuthorizationAction::Show(showing) => AUTHORIZATIONS.show(&showing).await,
+        AuthorizationAction::Create {
+            owner,
+            grant,
+            connection,
+        } => {
+            let body = of(owner).into_iter().chain(given(&grant)).collect();
+            AUTHORIZATIONS.create(&connection, body).await
+        }
+        AuthorizationAction::Update(it) => AUTHORIZATIONS.update(&it.one, given(&it.fields)).await,
+        AuthorizationAction::Delete(one) => AUTHORIZATIONS.delete(&one).await,
+    }
+}
