@@ -1,6 +1,7 @@
 // Says when the cluster has something new, by one stream for the whole page.
 
 import { useEffect, useRef, useState } from "preact/hooks";
+import { rightsVersion } from "./access/rights.ts";
 
 /** How new what the page shows is. */
 export interface Freshness {
@@ -104,7 +105,8 @@ export function useLoaded<T>(
   const latest = useRef(load);
   latest.current = load;
   const reload = useRef(() => {});
-  const of = JSON.stringify(inputs);
+  // A revocation must not wait for the end of a pause.
+  const of = JSON.stringify([inputs, options.pause && rightsVersion()]);
   useEffect(() => {
     const end = new AbortController();
     let running = false;

@@ -31,10 +31,10 @@ export function TenantSelect({ view }: { view: string }) {
 }
 
 /** Selects the tenant of an object that was opened by its key. */
-export function useTenantOf(object: { tenantId?: string } | undefined): void {
-  const tenant = object?.tenantId;
+export function useTenantOf(object: { tenantId?: unknown } | undefined): void {
+  const tenant = rights().tenants?.find((id) => id === object?.tenantId);
   useLayoutEffect(() => {
-    if (tenant && rights().tenants && tenant !== selectedTenant()) refine({ tenant });
+    if (tenant && tenant !== selectedTenant()) refine({ tenant });
   }, [tenant]);
 }
 

@@ -2,6 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { rightsVersion } from "../access/rights.ts";
+import { selectedTenant } from "../access/tenant.ts";
 import { search } from "../api/client.ts";
 import type { View } from "../app.tsx";
 import { destination, type Guess, guesses, type Hit, type Item } from "../guess.ts";
@@ -147,10 +148,17 @@ function Section(first: Found) {
 }
 
 function Nothing({ text }: { text: string }) {
+  const tenant = selectedTenant();
   const fault = readLine(text, instanceWords);
   return (
     <section class="panel">
-      <Empty title={text ? "No results." : "What are you looking for?"}>
+      <Empty
+        title={
+          text
+            ? `No results${tenant ? ` in the tenant ${tenant}` : ""}.`
+            : "What are you looking for?"
+        }
+      >
         {typeof fault === "string" && <p>{fault}</p>}
         <p>
           Search for a key, a business id, a value, part of an error message, or the name or id of a

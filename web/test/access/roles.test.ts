@@ -107,8 +107,10 @@ const views = (page: Page) =>
   page.getByRole("navigation", { name: "Views" }).getByRole("link").allInnerTexts();
 const changes = (page: Page) =>
   page
-    .getByRole("button", {
-      name: /^(Retry|Cancel|Migrate|Move|Suspend|Edit|Add|Create|Delete|Remove|Revoke|Start an|Take|Claim|Complete task|Evaluate|Actions)\b/,
+    .getByRole("button")
+    .filter({
+      hasText:
+        /^(Retry|Cancel|Migrate|Move|Suspend|Edit|Add|Create|Delete|Remove|Revoke|Start an|Take|Claim|Complete task|Evaluate|Actions)\b/,
     })
     .allInnerTexts();
 
@@ -263,7 +265,9 @@ test("commands and batch operations stay in the selected tenant", async () => {
     await button(page, "Cancel instances…").click();
     await button(page, "Cancel 1 instance").click();
     await page.locator("h1").getByText("Completed").waitFor();
-    // A link to an instance selects its tenant.
+    // A link to an operation or an instance selects its tenant.
+    await page.goto(page.url().replace(south, north));
+    await page.waitForURL(`**?tenant=${south}`);
     await page.goto(`/instances/${other}`);
     await page.waitForURL(`**?tenant=${north}`);
     await button(page, "Cancel instance").waitFor();

@@ -1,5 +1,6 @@
 // The home page: what is stuck and why, then what runs.
 
+import { rights } from "../../access/rights.ts";
 import { mayOpen } from "../../access/views.ts";
 import type { Total } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
@@ -37,14 +38,16 @@ const Home: View = () => {
   if (all.data?.items.length === 0 && mayOpen("deploy")) return <Welcome problems={problems} />;
   return (
     <>
-      <Title name={current?.stuck.count ? `${number(current.stuck.count)} stuck` : "Home"}>
+      <Title
+        name={current?.stuck.count ? `${number(current.stuck.count)} stuck` : "Home"}
+        actions={rights().tenants && <IncidentsElsewhere />}
+      >
         {current ? headline(current.stuck) : "Home"}{" "}
         {current && <small class="total">{details(current, found)}</small>}
       </Title>
       <Failure error={stuck.error ?? all.error} />
       <BackupProblems problems={problems} hasLink />
       <SkippedWorkers />
-      <IncidentsElsewhere />
       {found > 0 && (
         <section class="panel" aria-label="Causes">
           <Causes items={stuck.data?.items ?? []} words={[]} />

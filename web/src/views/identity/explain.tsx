@@ -53,7 +53,7 @@ export function Explain({ query, isOwn }: { query: URLSearchParams; isOwn: boole
   const question = edited ?? { ...questionOf(query), claims };
   // An answer must never stand beside another question.
   const asked = !edited && query.has("permission") && question;
-  const { data, error } = useLoaded(
+  const { data, error, reload } = useLoaded(
     async (signal) => asked && explain(requestOf(asked, isOwn), signal),
     [asked, isOwn],
   );
@@ -66,6 +66,7 @@ export function Explain({ query, isOwn }: { query: URLSearchParams; isOwn: boole
     refine({ ...question, claims: undefined });
     setClaims(question.claims);
     setEdited(undefined);
+    reload();
   };
   return (
     <section class="panel" aria-labelledby="explain">

@@ -99,8 +99,7 @@ export function OneObject({ kind, id }: { kind: Kind; id: string }) {
       </Title>
       {isExternal ? (
         <p class="notice">
-          The cluster stores no {kind.noun} with this ID. It may come from the identity provider or
-          the configuration.
+          The cluster stores no {kind.noun} with this ID. It may come from the configuration.
         </p>
       ) : (
         <Failure error={error} />

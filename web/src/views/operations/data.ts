@@ -1,5 +1,6 @@
 // Batch operations, and what came of what they have changed.
 
+import { ANY_TENANT } from "../../access/tenant.ts";
 import { search } from "../../api/client.ts";
 import type { Mapping } from "../../migration.ts";
 import {
@@ -167,7 +168,7 @@ async function byKey<T>(
   const found = new Map<string, T>();
   // An empty list would be no condition.
   if (keys.length === 0) return found;
-  const filter = { ...also, [field]: { $in: [...new Set(keys)] } };
+  const filter = { ...ANY_TENANT, ...also, [field]: { $in: [...new Set(keys)] } };
   const { items } = await search<T>(path, { filter, page: { limit: 10 * PART } }, signal);
   for (const item of items) found.set(String(item[field]), item);
   return found;

@@ -1,5 +1,6 @@
 // The filter of a batch operation, with the message of each incident cause in place of its number.
 
+import { ANY_TENANT } from "../../access/tenant.ts";
 import { useLoaded } from "../../live.ts";
 import { headline } from "../../outcome.ts";
 import { causes } from "../incidents/data.ts";
@@ -9,7 +10,7 @@ import { describeFilter } from "./filter.ts";
 export function Description({ operation: { filter } }: { operation: Operation }) {
   const cause = filter?.incidentCause;
   const { data } = useLoaded(
-    async (signal) => (cause ? causes({ cause }, 10, signal) : undefined),
+    async (signal) => (cause ? causes({ ...ANY_TENANT, cause }, 10, signal) : undefined),
     [cause],
     { live: false },
   );

@@ -6,6 +6,7 @@ const labels = new Map([
   ["processDefinitionVersion", "version"],
   ["processInstanceKey", "key"],
   ["parentProcessInstanceKey", "parent"],
+  ["tenantId", "tenant"],
   ["elementId", "element"],
   ["incidentCause", "cause"],
   ["$ilike", "like"],

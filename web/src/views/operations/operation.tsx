@@ -9,6 +9,7 @@ import { address } from "../../router.ts";
 import { List } from "../../ui/list.tsx";
 import { counted, Empty, Failure, number, Title } from "../../ui/parts.tsx";
 import { type Kind, State } from "../../ui/state.tsx";
+import { useTenantOf } from "../../ui/tenant.tsx";
 import { Ago, Time } from "../../ui/time.tsx";
 import type { Definition } from "../definitions.ts";
 import {
@@ -37,6 +38,7 @@ export function OneOperation({ of }: { of: string }) {
     [of],
   );
   const operation = loaded.data;
+  useTenantOf(operation?.filter ?? undefined);
   const isUnknown = loaded.error instanceof Problem && loaded.error.status === 404;
   const title = operation ? nameOf(operation.batchOperationType) : "Operation";
   return (

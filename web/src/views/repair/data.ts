@@ -1,5 +1,6 @@
 // Counts the instances of a batch operation, previews it and starts it.
 
+import { selectedTenant } from "../../access/tenant.ts";
 import { call, count, search, type Total } from "../../api/client.ts";
 import { type Preview, preview, timerLines } from "../../api/preview.ts";
 import type { FlowElement } from "../../migration.ts";
@@ -49,7 +50,8 @@ export async function affected(
   repair: Repair,
   signal: AbortSignal,
 ): Promise<Affected> {
-  const filter = repairable(given, repair);
+  // The operation must keep the counted tenant, even if the user navigates while it starts.
+  const filter = { ...repairable(given, repair), tenantId: selectedTenant() };
   const needsResume = ["retry", "move", "migrate"].includes(repair);
   const resumable = narrowed(given, {
     state: "SUSPENDED",
