@@ -65,13 +65,18 @@ pub fn replay_line(settings: &Settings) -> String {
         .map_or(String::new(), |plant| format!(" --plant {}", plant.name()));
     let cluster = settings.cluster.map_or("", |_| " --cluster");
     let newer = if settings.has_newer { " --newer" } else { "" };
+    let tenants = if settings.has_tenants {
+        " --tenants"
+    } else {
+        ""
+    };
     let waiters = if settings.has_waiters {
         " --waiters"
     } else {
         ""
     };
     format!(
-        "cargo run --release -p skep-sim --{cluster}{newer}{waiters} --seed {}{plant}",
+        "cargo run --release -p skep-sim --{cluster}{newer}{waiters}{tenants} --seed {}{plant}",
         settings.seed
     )
 }
