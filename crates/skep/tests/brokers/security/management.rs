@@ -245,6 +245,7 @@ fn rest_port_tells_operators_from_clients() {
     require_credentials(&mut place);
     place.set("CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME", "u");
     place.set("CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD", "y");
+    place.set("CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED", "false");
     place.set("MANAGEMENT_ENDPOINT_BACKUPS_ACCESS", "read-only");
     let _broker = place.start();
     // More than the failed logins that are allowed.
