@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Instant;
 
 use skep_protocol::{CheckpointId, Command, Envelope, Intent, RequestId};
-use skep_protocol::{DeploymentIntent, JobIntent, ProcessInstanceIntent};
+use skep_protocol::{DeploymentIntent, IdentityIntent, JobIntent, ProcessInstanceIntent};
 use skep_rate::{Bucket, Rate};
 use skep_state::{FlushTicket, StateError};
 
@@ -157,7 +157,9 @@ impl Inbox {
             return Err(Refusal::NotLeader);
         }
         let waiting = self.shared.commands.fetch_add(1, Ordering::Relaxed);
-        if waiting >= self.shared.limits.waiting_max as usize {
+        // Revocations must get through under backpressure. Each node reads once at a time.
+        let is_exempt = dry_run.command.identity_query().is_some();
+        if waiting >= self.shared.limits.waiting_max as usize && !is_exempt {
             self.shared.commands.fetch_sub(1, Ordering::Relaxed);
             return Err(Refusal::Busy);
         }
@@ -229,6 +231,8 @@ fn relieves(intent: Intent) -> bool {
         Intent::Job(JobIntent::Complete | JobIntent::Fail)
             | Intent::ProcessInstance(ProcessInstanceIntent::Cancel)
             | Intent::Deployment(DeploymentIntent::Create)
+            // The caller that causes the load can be locked out.
+            | Intent::Identity(IdentityIntent::Update | IdentityIntent::Delete)
     )
 }
 
@@ -321,6 +325,22 @@ mod tests {
         assert_eq!(inbox.submit(creation(), None), Err(Refusal::WriteRate));
         assert_eq!(inbox.submit(completion(), None), Ok(()));
         assert_eq!(inbox.waiting(), 2);
+    }
+
+    #[test]
+    fn revocations_and_their_polls_pass_a_full_inbox() {
+        let (inbox, _receiver) = inbox(FlowControl::default());
+        while inbox.submit(creation(), None).is_ok() {}
+        let value = skep_protocol::values::Identity::default();
+        let revocation = Command::new(Key::NONE, IdentityIntent::Delete, value.clone());
+        assert_eq!(inbox.submit(revocation, None), Ok(()));
+        inbox.set_disk_full(true);
+        let dry_run = |command| {
+            let answer = Box::new(drop);
+            inbox.submit_dry_run(DryRun { command, answer })
+        };
+        assert_eq!(dry_run(creation()), Err(Refusal::Busy));
+        assert_eq!(dry_run(value.into_query()), Ok(()));
     }
 
     #[test]

@@ -24,8 +24,35 @@ pub fn condition(
     filter: &Map<String, Json>,
     path: &str,
 ) -> Result<Condition, RequestError> {
-    let all = nested(entity, filter, path, 0)?;
+    let all = nested(
+        &|filter, path| fields(entity, filter, path),
+        filter,
+        path,
+        0,
+    )?;
     check_count(all.tests(), path)?;
+    Ok(all)
+}
+
+/// Reads a filter of rows that have these text fields.
+pub fn of_texts(
+    known: &[&'static str],
+    filter: &Map<String, Json>,
+) -> Result<Condition, RequestError> {
+    let fields = |filter: &Map<String, Json>, path: &str| {
+        let mut all = Vec::new();
+        for (name, asked) in filter {
+            if !CONNECTIVES.contains(&name.as_str()) && !asked.is_null() {
+                let path = format!("{path}.{name}");
+                let field = known.iter().find(|field| *field == name);
+                let field = Field::text(field.ok_or_else(|| RequestError::property(&path))?);
+                all.extend(tests(name, &field, Class::Text, asked, &path)?);
+            }
+        }
+        Ok(all)
+    };
+    let all = nested(&fields, filter, "filter", 0)?;
+    check_count(all.tests(), "filter")?;
     Ok(all)
 }
 
@@ -52,12 +79,12 @@ fn collect(
 }
 
 fn nested(
-    entity: Entity,
+    fields: &impl Fn(&Map<String, Json>, &str) -> Result<Vec<Condition>, RequestError>,
     filter: &Map<String, Json>,
     path: &str,
     depth: usize,
 ) -> Result<Condition, RequestError> {
-    let mut all = fields(entity, filter, path)?;
+    let mut all = fields(filter, path)?;
     for (level, name) in CONNECTIVES.into_iter().enumerate() {
         let inner = format!("{path}.{name}");
         let entries = match filter.get(name) {
@@ -69,7 +96,7 @@ fn nested(
             Some(_) => return Err(RequestError::property(&inner)),
         };
         let entries = entries.iter().map(|entry| match entry {
-            Json::Object(entry) => nested(entity, entry, &inner, level + 1),
+            Json::Object(entry) => nested(fields, entry, &inner, level + 1),
             _ => Err(RequestError::property(&inner)),
         });
         let entries = collect(entries, &inner)?;

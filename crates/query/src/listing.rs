@@ -4,7 +4,6 @@
 use serde_json::{Map, Value as Json};
 
 use crate::body::object;
-use crate::field::{Class, Field};
 use crate::page::put_page;
 use crate::{Condition, Entity, Item, Order, Paging, RequestError, Sort, Test, Value, filter};
 
@@ -14,6 +13,8 @@ pub struct ListRequest {
     /// The filter, which the caller reads.
     pub filter: Map<String, Json>,
     order: Order,
+    /// Whether no two rows have the same sort values.
+    is_unique: bool,
 }
 
 impl ListRequest {
@@ -23,6 +24,7 @@ impl ListRequest {
         let mut read = ListRequest {
             filter: Map::new(),
             order: Order::default(),
+            is_unique: false,
         };
         for (name, value) in object(body)? {
             match (name.as_str(), value) {
@@ -52,25 +54,14 @@ impl ListRequest {
         &self,
         fields: &[&'static str],
     ) -> Result<impl Fn(&Json) -> bool + use<>, RequestError> {
-        let mut all = Vec::new();
-        for (name, asked) in self.filter.iter().filter(|(_, asked)| !asked.is_null()) {
-            let path = format!("filter.{name}");
-            let known = fields.iter().find(|field| *field == name);
-            let field = Field::text(known.ok_or_else(|| RequestError::property(&path))?);
-            all.extend(filter::operators::tests(
-                name,
-                &field,
-                Class::Text,
-                asked,
-                &path,
-            )?);
-        }
-        Ok(move |row: &Json| all.iter().all(|condition| holds(condition, row)))
+        let condition = filter::of_texts(fields, &self.filter)?;
+        Ok(move |row: &Json| holds(&condition, row))
     }
 
-    /// Sorts by a unique field last, so that a cursor skips no row when others are deleted.
+    /// Sorts by a unique field last, so that a cursor stays exact while rows come and go.
     #[must_use]
     pub fn then_by(mut self, field: &str) -> ListRequest {
+        self.is_unique = true;
         self.order.sort.push(Sort {
             field: field.to_owned(),
             descending: false,
@@ -83,6 +74,7 @@ impl ListRequest {
         let total = rows.len() as u64;
         let order = &self.order;
         let item = |(index, row): (usize, Map<String, Json>)| {
+            let index = if self.is_unique { 0 } else { index };
             let values = order
                 .sort
                 .iter()
@@ -123,7 +115,9 @@ fn holds(condition: &Condition, row: &Json) -> bool {
             Test::ILike(pattern) => pattern.matches_ignoring_case(text),
             _ => unreachable!("a text field has no other test"),
         }),
-        _ => unreachable!("an operator tests one field"),
+        Condition::All(all) => all.iter().all(|one| holds(one, row)),
+        Condition::Any(any) => any.iter().any(|one| holds(one, row)),
+        Condition::Related(..) => unreachable!("a list has no related rows"),
     }
 }
 

@@ -5,6 +5,7 @@
 mod agents;
 mod batch_operations;
 mod cluster;
+mod identity;
 mod instances;
 mod listeners;
 mod resources;
@@ -53,6 +54,7 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         ..Purge::default()
     };
     all.push((PurgeIntent::Purged.into(), purge.into()));
+    all.extend(identity::all());
     all
 }
 

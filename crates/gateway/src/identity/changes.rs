@@ -27,7 +27,7 @@ impl DirectoryFeed {
         deadline: Instant,
     ) -> Result<Entry, Failure> {
         // The configured entries come first.
-        if self.confirmed().is_err() {
+        if !self.confirmed().is_ok_and(|known| known.head.version > 0) {
             self.refresh().await?;
         }
         let command = Command::new(Key::NONE, intent, change).given_by(actor);
@@ -86,7 +86,7 @@ pub async fn execute(
     // A revocation has to outlast an outage of partition 1.
     distribution::wait(brokers, &event, deadline).await;
     match event.value {
-        RecordValue::Identity(answer) => Ok(*answer),
+        RecordValue::Identity(answer) => Ok(answer),
         _ => unreachable!("an IDENTITY command is answered with an IDENTITY event"),
     }
 }

@@ -2,6 +2,7 @@
 
 use skep_auth::hash_password;
 use skep_identity::{Directory, Entry, Initialization, Kind};
+use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{Identity, IdentityHead};
 use skep_protocol::{Command, FeatureLevel, IdentityIntent, Key};
 use tokio::time::Instant;
@@ -43,7 +44,9 @@ impl Initial {
                 );
             }
         }
-        if brokers.feature_level() < FeatureLevel::TIMELINES {
+        if brokers.feature_level() < FeatureLevel::TIMELINES
+            || !brokers.topology().has_leader(DEPLOYMENT_PARTITION)
+        {
             return false;
         }
         let mut done = 0;

@@ -97,6 +97,7 @@ pub fn routes() -> Vec<Route> {
     let mut routes = vec![
         Route::new(Method::POST, "/setup/user", Rule::Open, "Create the first administrator", entities::set_up),
         Route::new(Method::POST, "/authorizations/explanation", Rule::Authenticated, "Explain why a caller may or may not do something", explanation::explain),
+        Route::new(Method::POST, "/groups/{groupId}/roles/search", Rule::Filtered(ResourceType::Group, Read), "Find the roles of a group", searches::roles_of_group),
         Route::new(Method::GET, "/authentication/me", Rule::Authenticated, "Who the client is", own::me),
         Route::new(Method::GET, "/authentication/me/permissions", Rule::Authenticated, "The client's effective permissions", own::permissions),
         Route::new(Method::POST, "/authentication/me/authorizations/search", Rule::Authenticated, "Find the client's authorizations", searches::own_authorizations),

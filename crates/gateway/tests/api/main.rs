@@ -10,6 +10,7 @@ mod conditionals;
 mod console;
 mod decisions;
 mod deployed;
+mod directory;
 mod dry_runs;
 mod fuzz;
 mod grpc;

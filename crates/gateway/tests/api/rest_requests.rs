@@ -119,44 +119,6 @@ async fn licence_and_client_have_all_their_fields() {
 }
 
 #[tokio::test]
-async fn nobody_is_found_and_changes_are_refused_with_a_reason() {
-    let rest = Rest::echoing().await;
-    for name in [
-        "users",
-        "groups",
-        "roles",
-        "mapping-rules",
-        "authorizations",
-    ] {
-        let found = rest.call("POST", &format!("/v2/{name}/search"), "{}").await;
-        let nobody = json!({
-            "items": [], "page": {"totalItems": 0, "hasMoreTotalItems": false, "startCursor": null, "endCursor": null},
-        });
-        assert_eq!((found.status, found.body), (200, nobody), "{name}");
-        assert_eq!(
-            rest.call("GET", &format!("/v2/{name}/7"), "").await.status,
-            404
-        );
-        for (method, path) in [
-            ("POST", format!("/v2/{name}")),
-            ("PUT", format!("/v2/{name}/7")),
-            ("DELETE", format!("/v2/{name}/7")),
-        ] {
-            let refused = rest.call(method, &path, r#"{"name": "bee"}"#).await;
-            assert_eq!(
-                (refused.status, &refused.body["title"]),
-                (403, &json!("Forbidden"))
-            );
-            assert!(
-                refused.detail().contains("no identity management"),
-                "{}",
-                refused.detail()
-            );
-        }
-    }
-}
-
-#[tokio::test]
 async fn the_default_tenant_is_the_only_one() {
     let rest = Rest::echoing().await;
     let tenant = json!({"tenantId": "<default>", "name": "Default", "description": null});

@@ -85,6 +85,18 @@ pub async fn members(
     .await
 }
 
+pub async fn roles_of_group(asked: Asked, JsonText(body): JsonText) -> Result<String, Problem> {
+    let directory = directory(&asked, Kind::Group).await?;
+    in_turn(move || {
+        let is_visible = may_read(&asked, Kind::Group, asked.parameter(0));
+        let owned = directory.owned_by(Kind::Group, asked.parameter(0));
+        let memberships = owned.filter(|entry| is_visible && entry.kind() == Kind::Role);
+        let roles = memberships.filter_map(|entry| directory.get(Kind::Role, &entry.id));
+        page(&body, fields(Kind::Role), roles.map(row))
+    })
+    .await
+}
+
 pub async fn own_authorizations(asked: Asked, JsonText(body): JsonText) -> Result<String, Problem> {
     let directory = super::own::known_directory(&asked);
     in_turn(move || {
