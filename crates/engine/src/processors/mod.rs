@@ -18,6 +18,7 @@ pub(crate) mod document;
 pub(crate) mod expression;
 pub(crate) mod global_listener;
 pub(crate) mod history_deletion;
+pub(crate) mod identity;
 pub(crate) mod incident;
 pub(crate) mod job;
 pub(crate) mod job_batch;

@@ -17,7 +17,7 @@ use crate::definitions::Definitions;
 use crate::processing::{Processing, Result};
 use crate::remembered::Remembered;
 use crate::tables::purge::{self, Progress};
-use crate::tables::{awaited_results, channels, global_listeners, keys, prefix};
+use crate::tables::{awaited_results, channels, global_listeners, identity, keys, prefix};
 
 /// Evaluates a PURGE command.
 pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
@@ -148,6 +148,7 @@ fn delete_some(p: &mut Processing, mut progress: Progress) -> Result<()> {
     p.outcome.sets_clock = true;
     if progress.cursor.is_none() {
         progress.completed = progress.change_id;
+        identity::purged(p.txn)?;
         p.event(Key::NONE, PurgeIntent::Purged, value_of(&progress));
         // Consumers of the log drop everything at PURGED, but configured listeners remain.
         for listener in global_listeners::all(p.txn)? {

@@ -12,13 +12,14 @@ use crate::limits::{PURGE_BYTES_MAX, PURGE_KEYS_MAX};
 
 /// Keys are never reused, so a late request of one test cannot affect the next. The other tables
 /// hold agreements with other partitions and with the backup store.
-const KEPT: [u8; 6] = [
+const KEPT: [u8; 7] = [
     prefix::KEYS,
     prefix::CHANNELS,
     prefix::OUTBOX,
     prefix::CHECKPOINT,
     prefix::BACKUPS,
     prefix::PURGE,
+    prefix::IDENTITY_HEAD,
 ];
 
 /// The latest purge of this partition.

@@ -14,7 +14,7 @@ use crate::limits::{DISTRIBUTION_PAUSE_MAX, DISTRIBUTION_PAUSE_MIN, DISTRIBUTION
 use crate::routing;
 
 /// Waits for the other partitions, if the event is that of a distributed command.
-pub(super) async fn wait(brokers: &dyn Brokers, event: &Command, deadline: Instant) {
+pub async fn wait(brokers: &dyn Brokers, event: &Command, deadline: Instant) {
     if !is_distributed(event.intent.value_type()) || brokers.topology().partition_count() < 2 {
         return;
     }
@@ -35,6 +35,7 @@ const fn is_distributed(value_type: ValueType) -> bool {
             | ValueType::ClusterVariable
             | ValueType::GlobalListener
             | ValueType::GlobalListenerBatch
+            | ValueType::Identity
             | ValueType::Clock
             | ValueType::Signal
             | ValueType::BatchOperationLifecycleManagement
