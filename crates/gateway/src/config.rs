@@ -5,8 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skep_auth::Authenticator;
+use skep_identity::Checks;
 
+use crate::access::TenantLimits;
 use crate::call_stats::CallStats;
+use crate::identity::DirectoryFeed;
 use crate::operations::Operations;
 use crate::secrets::SecretStore;
 
@@ -21,6 +24,14 @@ pub struct GatewayConfig {
     pub long_polling: LongPollingConfig,
     /// Authenticates clients; without it, every client is accepted.
     pub authenticator: Option<Arc<Authenticator>>,
+    /// What is checked for authenticated clients.
+    pub checks: Checks,
+    /// Whether the REST API has the routes of tenants.
+    pub tenants_api: bool,
+    /// The node's copy of users, roles and tenants; without it, each server keeps its own.
+    pub directory: Option<Arc<DirectoryFeed>>,
+    /// The rate limits of tenants, which the servers of a node share.
+    pub tenant_limits: Option<Arc<TenantLimits>>,
     /// Whether the REST API's port serves the web console.
     pub console: bool,
     /// Where documents are stored until the cluster replicates them.
@@ -57,6 +68,10 @@ impl Default for GatewayConfig {
             max_message_size: 4 << 20,
             long_polling: LongPollingConfig::default(),
             authenticator: None,
+            checks: Checks::default(),
+            tenants_api: true,
+            directory: None,
+            tenant_limits: None,
             console: true,
             documents: None,
             max_document_size: 100 << 20,

@@ -2,7 +2,9 @@
 //! to decide whether to retry. The REST API answers the same texts.
 
 use prost::Message;
-use skep_protocol::{Command, Intent, PartitionId, Rejection, RejectionType};
+use skep_auth::Denied;
+use skep_protocol::access::Forbidden;
+use skep_protocol::{Command, Intent, PartitionId, Rejection, RejectionType, Tenant};
 use thiserror::Error;
 use tonic::{Code, Status};
 
@@ -27,6 +29,27 @@ pub enum Failure {
     /// The request itself is invalid.
     #[error("{0}")]
     Invalid(String),
+    /// The caller has no valid credentials.
+    #[error("{0}")]
+    Denied(Denied),
+    /// The caller lacks a permission or a tenant.
+    #[error(transparent)]
+    Forbidden(#[from] Forbidden),
+    /// The caller's rights may have been revoked without this gateway's knowledge.
+    #[error(
+        "Expected to check the caller's permissions, but no partition has recently confirmed the users and authorizations; try again later"
+    )]
+    StaleDirectory,
+    /// The tenant has exceeded this rate limit.
+    #[error(
+        "Tenant '{0}' has exceeded its rate limit of {1} per second (camunda.security.multiTenancy.rateLimit); try again later"
+    )]
+    TenantRate(Tenant, u32),
+    /// The caller's rights were revoked while it waited for this instance.
+    #[error(
+        "Process instance {0} has completed, but its result is withheld, because the caller's access was revoked"
+    )]
+    ResultWithheld(i64),
     /// A broker answered with neither an event nor a rejection.
     #[error("{0}")]
     Broker(BrokerError),
@@ -110,10 +133,17 @@ impl Failure {
                 BrokerError::Internal { .. } => Code::Internal,
             },
             Failure::Invalid(_) => Code::InvalidArgument,
+            Failure::Denied(Denied::TooOften) | Failure::TenantRate(..) => Code::ResourceExhausted,
+            Failure::Denied(denied) if denied.is_unavailable() => Code::Unavailable,
+            Failure::Denied(_) => Code::Unauthenticated,
+            Failure::Forbidden(_) => Code::PermissionDenied,
+            // PERMISSION_DENIED would say that the command had no effect.
+            Failure::ResultWithheld(_) => Code::FailedPrecondition,
             Failure::TimedOut(_) => Code::DeadlineExceeded,
             Failure::UnknownPartition(_)
             | Failure::InactivePartition(_)
             | Failure::NoTopology
+            | Failure::StaleDirectory
             | Failure::Stopping => Code::Unavailable,
             Failure::PartitionsExhausted(_) | Failure::ActivationExhausted(_) => {
                 Code::ResourceExhausted

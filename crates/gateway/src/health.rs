@@ -59,7 +59,7 @@ impl HealthCalls {
         let bytes_max = HEALTH_REQUEST_BYTES_MAX;
         match call.route().1 {
             "Check" => call.unary(bytes_max, |request| ready(self.check(request))),
-            "Watch" => call.streaming(bytes_max, None, |request| self.watch(request)),
+            "Watch" => call.streaming(bytes_max, None, |request| ready(self.watch(request))),
             _ => call.refuse(Status::unimplemented("The service has no such method")),
         }
     }

@@ -3,18 +3,18 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use http::header::AUTHORIZATION;
-use http::{HeaderMap, HeaderValue};
-use skep_auth::Denied;
+use http::HeaderMap;
 use skep_tls::{Accepted, Listener};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tonic::Status;
 use tracing::{debug, info, warn};
 
+use crate::access::Caller;
 use crate::brokers::Brokers;
 use crate::commands::Gateway;
 use crate::config::GatewayConfig;
+use crate::failure::Failure;
 use crate::grpc::{Call, Running, serve_connection};
 use crate::health::{self, HealthCalls};
 use crate::incoming::Client;
@@ -91,9 +91,9 @@ impl Services {
         match call.route().0 {
             rpc::SERVICE => {
                 call.count_in(&self.gateway.config.calls);
-                match too_much.or_else(|| self.denied(call.headers(), client)) {
+                match too_much {
                     Some(status) => call.refuse(status),
-                    None => rpc::start(&self.gateway, call),
+                    None => self.admit(call, client),
                 }
             }
             _ if let Some(status) = too_much => call.refuse(status),
@@ -102,15 +102,23 @@ impl Services {
         }
     }
 
-    /// The status for a client without valid credentials. The health service needs none.
-    fn denied(&self, headers: &HeaderMap, Client(peer): &Client) -> Option<Status> {
-        let authenticator = self.gateway.config.authenticator.as_ref()?;
-        let header = headers.get(AUTHORIZATION).map(HeaderValue::as_bytes);
-        let denied = authenticator.check(header, peer).err()?;
-        Some(match denied {
-            Denied::TooOften => Status::resource_exhausted(denied.to_string()),
-            Denied::NoKeys => Status::unavailable(denied.to_string()),
-            _ => Status::unauthenticated(denied.to_string()),
+    /// Starts a call of the gateway service. The health service needs no credentials.
+    fn admit<'a>(&'a self, call: Call<'a>, Client(peer): &Client) -> Running<'a> {
+        let Some(admission) = &self.gateway.admission else {
+            return rpc::start(&self.gateway, Caller::UNCHECKED, call);
+        };
+        let start = move |admitted: Result<Caller, Failure>, call: Call<'a>| match admitted {
+            Ok(caller) => rpc::start(&self.gateway, caller, call),
+            Err(failure) => call.refuse(failure.into()),
+        };
+        let rule = rpc::rule(call.route().1);
+        if let Some(admitted) = admission.admit_at_once(call.headers(), peer, rule) {
+            return start(admitted, call);
+        }
+        let peer = Arc::clone(peer);
+        Box::pin(async move {
+            let admitted = admission.admit(call.headers(), &peer, rule).await;
+            start(admitted, call).await
         })
     }
 }

@@ -1,5 +1,6 @@
 //! Process instances: creation, cancellation, modification, migration.
 
+use skep_protocol::access::{Permission, ResourceType};
 use skep_protocol::values::{
     ProcessInstance, ProcessInstanceBusinessId, ProcessInstanceCreation, ProcessInstanceMigration,
     ProcessInstanceModification, ProcessInstanceResult,
@@ -11,6 +12,7 @@ use skep_protocol::{
 };
 
 use super::{Gateway, Terms, check_name, variables_of};
+use crate::access::Caller;
 use crate::failure::Failure;
 use crate::limits::ACTIVATED_ELEMENTS_MAX;
 use crate::retry;
@@ -32,15 +34,28 @@ pub async fn create(
 /// Creates an instance, and waits until it has completed.
 pub async fn create_with_result(
     gateway: &Gateway,
+    caller: &Caller,
     creation: ProcessInstanceCreation,
     terms: Terms,
 ) -> Result<ProcessInstanceResult, Failure> {
     let intent = Intent::from(ProcessInstanceCreationIntent::CreateWithAwaitingResult);
+    let tenant = terms.tenant.clone();
     let event = send(gateway, intent, creation, terms).await?;
-    match event.value {
-        RecordValue::ProcessInstanceResult(result) => Ok(result),
-        _ => Err(Failure::unexpected_answer(intent.name(), &event)),
-    }
+    let RecordValue::ProcessInstanceResult(result) = event.value else {
+        return Err(Failure::unexpected_answer(intent.name(), &event));
+    };
+    // Never UNAUTHENTICATED or UNAVAILABLE: clients would retry, and start a second instance.
+    let still_permitted = caller.latest().and_then(|caller| {
+        caller.tenant("a result", tenant.id())?;
+        let permission = Permission::CreateProcessInstance;
+        caller.require(
+            ResourceType::ProcessDefinition,
+            permission,
+            &result.bpmn_process_id,
+        )
+    });
+    still_permitted.map_err(|_| Failure::ResultWithheld(result.process_instance_key))?;
+    Ok(result)
 }
 
 async fn send(

@@ -20,7 +20,7 @@ pub async fn publish(
     message.deadline = -1;
     let (brokers, key) = (&*gateway.brokers, &message.correlation_key);
     let partition = retry::partition_of_message(brokers, key, terms.deadline).await?;
-    let command = Command::new(Key::NONE, MessageIntent::Publish, message);
+    let command = terms.sign(Command::new(Key::NONE, MessageIntent::Publish, message));
     let published = gateway.on_partition(partition, &command, terms.deadline);
     Ok(published.await?.key)
 }
@@ -37,7 +37,11 @@ pub async fn correlate(
     message.variables = variables_of(message.variables)?;
     let (brokers, key) = (&*gateway.brokers, &message.correlation_key);
     let partition = retry::partition_of_message(brokers, key, terms.deadline).await?;
-    let command = Command::new(Key::NONE, MessageCorrelationIntent::Correlate, message);
+    let command = terms.sign(Command::new(
+        Key::NONE,
+        MessageCorrelationIntent::Correlate,
+        message,
+    ));
     let correlated = gateway.on_partition(partition, &command, terms.deadline);
     let event = correlated.await?;
     match event.value {

@@ -104,11 +104,6 @@ impl Terms {
         }
     }
 
-    /// The terms of the system's own commands.
-    pub fn unchecked(deadline: Instant) -> Terms {
-        Terms::of(&Caller::UNCHECKED, deadline)
-    }
-
     /// Sets the tenant.
     #[must_use]
     pub fn in_tenant(self, tenant: Tenant) -> Terms {

@@ -16,7 +16,7 @@ pub async fn broadcast(
     check_name("signal name", &signal.signal_name)?;
     signal.variables = variables_of(signal.variables)?;
     let intent = Intent::from(SignalIntent::Broadcast);
-    let command = Command::new(Key::NONE, intent, signal);
+    let command = terms.sign(Command::new(Key::NONE, intent, signal));
     let start = gateway.creations.next();
     let event = retry::on_any_partition(&*gateway.brokers, start, &command, terms.deadline)
         .await?

@@ -107,20 +107,25 @@ impl<'a> Call<'a> {
 
     /// The same with a stream of messages. The response's headers wait up to `header_delay` for the
     /// first one, so that both leave in one packet.
-    pub fn streaming<Q, A, S>(
+    pub fn streaming<Q, A, S, F>(
         mut self,
         bytes_max: usize,
         header_delay: Option<Duration>,
-        handler: impl FnOnce(Request<Q>) -> Result<Response<S>, Status> + Send + 'a,
+        handler: impl FnOnce(Request<Q>) -> F + Send + 'a,
     ) -> Running<'a>
     where
         Q: Message + Default,
         A: Message,
         S: Stream<Item = Result<A, Status>> + Send,
+        F: Future<Output = Result<Response<S>, Status>> + Send,
     {
         Box::pin(async move {
             let message = self.read(bytes_max).await;
-            let (metadata, messages, _) = match self.decode(message).and_then(handler) {
+            let opened = match self.decode(message) {
+                Ok(request) => handler(request),
+                Err(status) => return self.fail(status),
+            };
+            let (metadata, messages, _) = match opened.await {
                 Ok(response) => response.into_parts(),
                 Err(status) => return self.fail(status),
             };

@@ -10,7 +10,7 @@ use futures::StreamExt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use skep_protocol::{Actor, OperationReference};
+use skep_protocol::{Actor, OperationReference, Tenant};
 use tokio::time::{Instant, timeout_at};
 
 use super::live::Live;
@@ -19,7 +19,8 @@ use super::older::Older;
 use super::problem::Problem;
 use super::search::Indexes;
 use super::shape::{Schemas, Shape};
-use crate::commands::{self, Gateway, Terms};
+use crate::access::Caller;
+use crate::commands::{Gateway, Terms};
 use crate::limits::CLIENT_TIMEOUT_MAX;
 use crate::queries::Queries;
 use crate::stored_documents::Documents;
@@ -27,8 +28,10 @@ use crate::stored_documents::Documents;
 const JSON: &str = "application/json";
 
 /// A request without its body.
+#[derive(Clone)]
 pub struct Asked {
     pub gateway: Arc<Gateway>,
+    pub caller: Caller,
     /// What runs and has run.
     pub queries: Arc<dyn Queries>,
     /// Those who listen for changes.
@@ -76,11 +79,10 @@ impl Asked {
     }
 
     fn terms_within(&self, timeout: Duration) -> Terms {
-        Terms {
-            deadline: Instant::now() + timeout.min(CLIENT_TIMEOUT_MAX),
-            reference: OperationReference::NONE,
-            actor: self.actor(),
-        }
+        Terms::of(
+            &self.caller,
+            Instant::now() + timeout.min(CLIENT_TIMEOUT_MAX),
+        )
     }
 
     /// The same with the client's reference to the operation.
@@ -121,8 +123,7 @@ impl Asked {
 
     /// The client for records; `None` if everybody is let in.
     pub fn actor(&self) -> Option<Arc<Actor>> {
-        self.gateway
-            .actor(self.headers.get(header::AUTHORIZATION)?.as_bytes())
+        self.caller.actor()
     }
 
     /// The indexes of all partitions.
@@ -130,17 +131,24 @@ impl Asked {
         Indexes {
             brokers: Arc::clone(&self.gateway.brokers),
             queries: Arc::clone(&self.queries),
+            rights: self.caller.rights(),
             time_limit: self.gateway.config.request_timeout,
         }
     }
 
-    /// Refuses unknown tenants.
-    pub fn check_tenant(&self, tenant_id: Option<&str>) -> Result<(), Problem> {
+    /// The tenant that the request names, if the caller may act in it.
+    pub fn tenant(&self, id: Option<&str>) -> Result<Tenant, Problem> {
         let request = format_args!("request {}", self.route);
-        Ok(commands::check_tenant(
-            request,
-            tenant_id.unwrap_or_default(),
-        )?)
+        Ok(self.caller.tenant(request, id.unwrap_or_default())?)
+    }
+
+    /// The same for a request that starts new work, which counts towards the tenant's rate limit.
+    pub fn enter_tenant(&self, id: Option<&str>) -> Result<Tenant, Problem> {
+        let (request, id) = (
+            format_args!("request {}", self.route),
+            id.unwrap_or_default(),
+        );
+        Ok(self.gateway.enter_tenant(&self.caller, request, id)?)
     }
 }
 
@@ -270,6 +278,19 @@ impl<T: Shape + Serialize> Answer for Json<T> {
             body = older.cut(body);
         }
         ([(header::CONTENT_TYPE, JSON)], body).into_response()
+    }
+}
+
+/// The same with status 201.
+pub struct Created<T>(pub T);
+
+impl<T: Shape + Serialize> Answer for Created<T> {
+    fn describe(schemas: &mut Schemas) -> (u16, Option<(&'static str, Value)>) {
+        (201, Json::<T>::describe(schemas).1)
+    }
+
+    fn respond(self, older: Option<Older>) -> Response {
+        (StatusCode::CREATED, Json(self.0).respond(older)).into_response()
     }
 }
 

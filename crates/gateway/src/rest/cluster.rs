@@ -1,4 +1,4 @@
-//! What clients ask first: the topology, whether the cluster works, and who they are.
+//! What clients ask first: the topology, and whether the cluster works.
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
@@ -9,9 +9,7 @@ use super::older::Older;
 use super::problem::Problem;
 use super::shape::{Schemas, answers};
 use crate::brokers::{self, Health, Role};
-use crate::commands::DEFAULT_TENANT;
 use crate::rpc::topology::GATEWAY_VERSION;
-use crate::sign_in::has_session;
 
 answers! {
     /// The cluster, as this gateway knows it.
@@ -50,27 +48,6 @@ answers! {
         license_type: &'static str,
         is_commercial: bool,
         expires_at: Option<String>,
-    }
-    /// Who the client is.
-    Me {
-        username: String,
-        display_name: Option<String>,
-        email: Option<String>,
-        authorized_components: Vec<String>,
-        tenants: Vec<Tenant>,
-        groups: Vec<String>,
-        roles: Vec<String>,
-        sales_plan_type: Option<String>,
-        c8_links: NoLinks,
-        can_logout: bool,
-    }
-    /// There are none.
-    NoLinks {}
-    /// A tenant.
-    Tenant {
-        tenant_id: &'static str,
-        name: &'static str,
-        description: Option<String>,
     }
     /// Settings that clients may need.
     Configuration {
@@ -199,31 +176,6 @@ pub async fn license(_: Asked, (): ()) -> Result<Json<License>, Problem> {
     }))
 }
 
-/// Who the client is.
-pub async fn me(asked: Asked, (): ()) -> Result<Json<Me>, Problem> {
-    Ok(Json(Me {
-        username: asked.user(),
-        display_name: None,
-        email: None,
-        authorized_components: vec!["*".to_owned()],
-        tenants: vec![default_tenant()],
-        groups: Vec::new(),
-        roles: Vec::new(),
-        sales_plan_type: None,
-        c8_links: NoLinks {},
-        can_logout: has_session(&asked.headers),
-    }))
-}
-
-/// The only tenant.
-pub fn default_tenant() -> Tenant {
-    Tenant {
-        tenant_id: DEFAULT_TENANT,
-        name: "Default",
-        description: None,
-    }
-}
-
 /// Settings that clients may need.
 pub async fn configuration(asked: Asked, (): ()) -> Result<Json<Configuration>, Problem> {
     Ok(Json(Configuration {
@@ -237,7 +189,7 @@ pub async fn configuration(asked: Asked, (): ()) -> Result<Json<Configuration>, 
         },
         components: Components { active: Vec::new() },
         deployment: DeploymentSettings {
-            is_multi_tenancy_enabled: false,
+            is_multi_tenancy_enabled: asked.gateway.config.checks.tenants,
             max_request_size: asked.gateway.config.max_message_size as u64,
         },
         authentication: AuthenticationSettings {

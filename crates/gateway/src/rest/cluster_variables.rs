@@ -3,6 +3,7 @@
 use axum::http::StatusCode;
 use serde_json::Value;
 use skep_protocol::ClusterVariableIntent as Intent;
+use skep_protocol::access::{Permission, ResourceType};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{ClusterVariable, ClusterVariableKind};
 use skep_query::{Condition, Entity};
@@ -10,7 +11,7 @@ use skep_query::{Condition, Entity};
 use super::asked::{Asked, Json};
 use super::problem::Problem;
 use super::shape::{Document, answers, requests};
-use crate::commands::{DEFAULT_TENANT, cluster_variables};
+use crate::commands::cluster_variables;
 use crate::limits::{METADATA_ENTRIES_MAX, METADATA_KEY_CHARS_MAX, METADATA_VALUE_CHARS_MAX};
 
 requests! {
@@ -74,8 +75,8 @@ fn place(asked: &Asked) -> Result<(String, String), Problem> {
     if !of_tenant {
         return Ok((String::new(), asked.parameter(0).to_owned()));
     }
-    asked.check_tenant(Some(asked.parameter(0)))?;
-    Ok((DEFAULT_TENANT.to_owned(), asked.parameter(1).to_owned()))
+    let tenant = asked.tenant(Some(asked.parameter(0)))?;
+    Ok((tenant.id().to_owned(), asked.parameter(1).to_owned()))
 }
 
 /// Creates a variable.
@@ -133,16 +134,23 @@ async fn change(
     intent: Intent,
     variable: ClusterVariable,
 ) -> Result<ClusterVariableResult, Problem> {
-    let changed = cluster_variables::change(&asked.gateway, intent, variable, asked.terms());
+    let terms = match variable.tenant_id.as_str() {
+        "" => asked.terms(),
+        id => asked.terms().in_tenant(asked.enter_tenant(Some(id))?),
+    };
+    let changed = cluster_variables::change(&asked.gateway, intent, variable, terms);
     Ok(changed.await?.into())
 }
 
 /// Gets a variable with its whole value.
 pub async fn get(asked: Asked, (): ()) -> Result<String, Problem> {
     let (tenant_id, name) = place(&asked)?;
+    asked
+        .caller
+        .require(ResourceType::ClusterVariable, Permission::Read, &name)?;
     let of_name = Condition::is("name", name.as_str());
     let of_tenant = match tenant_id.as_str() {
-        "" => !Condition::is("tenantId", DEFAULT_TENANT),
+        "" => Condition::is("scope", "GLOBAL"),
         tenant => Condition::is("tenantId", tenant),
     };
     let condition = Condition::All(vec![of_name, of_tenant]);

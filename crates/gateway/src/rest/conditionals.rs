@@ -5,7 +5,7 @@ use skep_protocol::values::ConditionalEvaluation;
 use super::asked::{Asked, Json};
 use super::problem::Problem;
 use super::shape::{Document, Key, answers, requests};
-use crate::commands::{DEFAULT_TENANT, conditionals};
+use crate::commands::conditionals;
 
 requests! {
     /// Variables for the conditions of start events.
@@ -23,7 +23,7 @@ answers! {
     /// The instances that were started.
     EvaluatedConditions {
         conditional_evaluation_key: Key,
-        tenant_id: &'static str,
+        tenant_id: String,
         process_instances: Vec<StartedProcessInstance>,
     }
     /// An instance whose condition was true.
@@ -35,7 +35,8 @@ pub async fn evaluate(
     asked: Asked,
     sent: ConditionsToEvaluate,
 ) -> Result<Json<EvaluatedConditions>, Problem> {
-    asked.check_tenant(sent.tenant_id.as_deref())?;
+    let tenant = asked.enter_tenant(sent.tenant_id.as_deref())?;
+    let terms = asked.terms().in_tenant(tenant.clone());
     if sent.variables.0.is_none() {
         return Err(Problem::invalid_argument("No variables provided."));
     }
@@ -44,8 +45,7 @@ pub async fn evaluate(
         variables: sent.variables.text(),
         started: Vec::new(),
     };
-    let (key, evaluated) =
-        conditionals::evaluate(&asked.gateway, evaluation, asked.terms()).await?;
+    let (key, evaluated) = conditionals::evaluate(&asked.gateway, evaluation, terms).await?;
     let started = evaluated.started.into_iter();
     let started = started.map(|started| StartedProcessInstance {
         process_definition_key: Key(started.process_definition_key),
@@ -53,7 +53,7 @@ pub async fn evaluate(
     });
     Ok(Json(EvaluatedConditions {
         conditional_evaluation_key: Key(key.0),
-        tenant_id: DEFAULT_TENANT,
+        tenant_id: tenant.id().to_owned(),
         process_instances: started.collect(),
     }))
 }

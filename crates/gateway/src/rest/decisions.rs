@@ -1,12 +1,11 @@
 //! Evaluation of decisions.
 
-use skep_protocol::values;
+use skep_protocol::{Tenant, values};
 
 use super::asked::{Asked, Json};
 use super::dry_runs::{DRY_RUN, is_wanted};
 use super::problem::Problem;
 use super::shape::{Document, Key, answers, requests};
-use crate::commands::DEFAULT_TENANT;
 use crate::commands::decisions::{self, Evaluated};
 
 requests! {
@@ -36,7 +35,7 @@ answers! {
         failed_decision_definition_id: Option<String>,
         failure_message: Option<String>,
         output: String,
-        tenant_id: &'static str,
+        tenant_id: String,
     }
     /// A decision that was evaluated: the one that was asked for, or one that it requires.
     EvaluatedDecision {
@@ -47,7 +46,7 @@ answers! {
         decision_definition_key: Key,
         decision_evaluation_instance_key: String,
         output: String,
-        tenant_id: &'static str,
+        tenant_id: String,
         matched_rules: Vec<MatchedRule>,
         evaluated_inputs: Vec<EvaluatedInput>,
     }
@@ -75,7 +74,8 @@ pub async fn evaluate(
     asked: Asked,
     sent: DecisionToEvaluate,
 ) -> Result<Json<DecisionEvaluation>, Problem> {
-    asked.check_tenant(sent.tenant_id.as_deref())?;
+    let tenant = asked.enter_tenant(sent.tenant_id.as_deref())?;
+    let terms = asked.terms().in_tenant(tenant.clone());
     let id = sent.decision_definition_id.filter(|id| !id.is_empty());
     let names = "[decisionDefinitionId, decisionDefinitionKey]";
     let (decision_id, decision_key) = match (id, sent.decision_definition_key) {
@@ -97,13 +97,13 @@ pub async fn evaluate(
         ..Default::default()
     };
     let evaluated = match is_wanted(&asked.query, &[DRY_RUN])? {
-        true => decisions::dry_run(&asked.gateway, decision, asked.terms()).await?,
-        false => decisions::evaluate(&asked.gateway, decision, asked.terms()).await?,
+        true => decisions::dry_run(&asked.gateway, decision, terms).await?,
+        false => decisions::evaluate(&asked.gateway, decision, terms).await?,
     };
-    Ok(Json(evaluation(evaluated)))
+    Ok(Json(evaluation(evaluated, &tenant)))
 }
 
-fn evaluation(answer: Evaluated) -> DecisionEvaluation {
+fn evaluation(answer: Evaluated, tenant: &Tenant) -> DecisionEvaluation {
     let Evaluated { key, failed, value } = answer;
     let decisions = value.evaluated_decisions.into_iter().enumerate();
     let present = |text: String| Some(text).filter(|text| !text.is_empty());
@@ -117,7 +117,9 @@ fn evaluation(answer: Evaluated) -> DecisionEvaluation {
         decision_requirements_id: value.decision_requirements_id,
         decision_requirements_key: Key(value.decision_requirements_key),
         evaluated_decisions: decisions
-            .map(|(index, decision)| evaluated(format!("{}-{}", key.0, index + 1), decision))
+            .map(|(index, decision)| {
+                evaluated(format!("{}-{}", key.0, index + 1), decision, tenant)
+            })
             .collect(),
         failed_decision_definition_id: present(value.failed_decision_id),
         failure_message: present(value.evaluation_failure_message),
@@ -126,11 +128,15 @@ fn evaluation(answer: Evaluated) -> DecisionEvaluation {
         } else {
             value.decision_output
         },
-        tenant_id: DEFAULT_TENANT,
+        tenant_id: tenant.id().to_owned(),
     }
 }
 
-fn evaluated(instance: String, decision: values::EvaluatedDecision) -> EvaluatedDecision {
+fn evaluated(
+    instance: String,
+    decision: values::EvaluatedDecision,
+    tenant: &Tenant,
+) -> EvaluatedDecision {
     let inputs = decision.evaluated_inputs.into_iter();
     EvaluatedDecision {
         decision_definition_id: decision.decision_id,
@@ -140,7 +146,7 @@ fn evaluated(instance: String, decision: values::EvaluatedDecision) -> Evaluated
         decision_definition_key: Key(decision.decision_key),
         decision_evaluation_instance_key: instance,
         output: decision.decision_output,
-        tenant_id: DEFAULT_TENANT,
+        tenant_id: tenant.id().to_owned(),
         matched_rules: decision.matched_rules.into_iter().map(matched).collect(),
         evaluated_inputs: inputs
             .map(|input| EvaluatedInput {

@@ -5,6 +5,7 @@
 
 use std::collections::HashMap;
 
+use axum::http::StatusCode;
 use axum::response::Response;
 use serde::de::IgnoredAny;
 use serde_json::Value;
@@ -189,6 +190,15 @@ impl Answer for Done {
 pub async fn execute(asked: &Asked, command: Command, terms: Terms) -> Result<Done, Problem> {
     if is_wanted(&asked.query, &[DRY_RUN])? {
         let preview = preview(asked, command, terms).await?;
+        if let Some(rejection) = &preview.rejection
+            && rejection.status == StatusCode::FORBIDDEN
+        {
+            return Err(Problem::new(
+                StatusCode::FORBIDDEN,
+                rejection.title,
+                &rejection.detail,
+            ));
+        }
         return Ok(Done::Tried(Box::new(preview)));
     }
     asked.gateway.on_referred(command, terms).await?;

@@ -42,7 +42,11 @@ pub async fn evaluate(
     asked: Asked,
     sent: ExpressionToEvaluate,
 ) -> Result<Json<EvaluatedExpression>, Problem> {
-    asked.check_tenant(sent.tenant_id.as_deref())?;
+    let terms = match sent.tenant_id.as_deref().unwrap_or_default() {
+        // A scope has a tenant of its own.
+        "" if sent.scope_key.is_some_and(|key| key.0 != 0) => asked.terms(),
+        id => asked.terms().in_tenant(asked.enter_tenant(Some(id))?),
+    };
     if sent.expression.is_empty() {
         return Err(Problem::invalid_argument("No expression provided."));
     }
@@ -61,7 +65,7 @@ pub async fn evaluate(
                 |error| Problem::invalid_argument(format!("The evaluation ended badly: {error}"));
             here.map_err(failed)??
         }
-        _ => commands::expressions::evaluate(&asked.gateway, expression, asked.terms()).await?,
+        _ => commands::expressions::evaluate(&asked.gateway, expression, terms).await?,
     };
     let warnings = evaluated.warnings.into_iter();
     let secrets = evaluated.referenced_secrets.into_iter();

@@ -9,7 +9,7 @@ use super::asked::{Asked, Json};
 use super::dry_runs::{Done, execute};
 use super::problem::Problem;
 use super::shape::{Document, Key, answers, requests};
-use crate::commands::{DEFAULT_TENANT, instances};
+use crate::commands::instances;
 
 requests! {
     /// Which process to start, and how. Either a key or an id is needed.
@@ -72,7 +72,7 @@ answers! {
         process_definition_version: i32,
         process_definition_key: Key,
         process_instance_key: Key,
-        tenant_id: &'static str,
+        tenant_id: String,
         /// Those of the completed instance, if it was waited for.
         variables: Document,
         tags: Vec<String>,
@@ -89,8 +89,9 @@ fn present(text: String) -> Option<String> {
 
 /// Starts an instance, and waits for its end if that is asked for.
 pub async fn create(asked: Asked, new: NewInstance) -> Result<Json<CreatedInstance>, Problem> {
-    asked.check_tenant(new.tenant_id.as_deref())?;
+    let tenant = asked.enter_tenant(new.tenant_id.as_deref())?;
     let terms = asked.referred_within(new.operation_reference, new.request_timeout)?;
+    let terms = terms.in_tenant(tenant.clone());
     let (awaited, gateway) = (new.await_completion, &asked.gateway);
     let creation = creation(new)?;
     if !awaited {
@@ -100,13 +101,13 @@ pub async fn create(asked: Asked, new: NewInstance) -> Result<Json<CreatedInstan
             process_definition_version: created.version,
             process_definition_key: Key(created.process_definition_key),
             process_instance_key: Key(created.process_instance_key),
-            tenant_id: DEFAULT_TENANT,
+            tenant_id: tenant.id().to_owned(),
             variables: Document::of(String::new()),
             tags: created.tags,
             business_id: present(created.business_id),
         }));
     }
-    let result = instances::create_with_result(gateway, creation, terms).await?;
+    let result = instances::create_with_result(gateway, &asked.caller, creation, terms).await?;
     let (bytes, bytes_max) = (result.variables.len(), gateway.config.max_message_size);
     instances::check_size(result.process_instance_key, bytes, bytes_max)?;
     Ok(Json(CreatedInstance {
@@ -114,7 +115,7 @@ pub async fn create(asked: Asked, new: NewInstance) -> Result<Json<CreatedInstan
         process_definition_version: result.version,
         process_definition_key: Key(result.process_definition_key),
         process_instance_key: Key(result.process_instance_key),
-        tenant_id: DEFAULT_TENANT,
+        tenant_id: tenant.id().to_owned(),
         variables: Document::of(result.variables),
         tags: result.tags,
         business_id: present(result.business_id),

@@ -5,7 +5,7 @@ use skep_protocol::values::{Message, MessageCorrelation, Signal};
 use super::asked::{Asked, Json};
 use super::problem::Problem;
 use super::shape::{Document, Key, answers, requests};
-use crate::commands::{DEFAULT_TENANT, messages, signals};
+use crate::commands::{messages, signals};
 
 requests! {
     /// A message for the instances that wait for it.
@@ -42,16 +42,17 @@ requests! {
 
 answers! {
     /// A published message.
-    PublishedMessage { message_key: Key, tenant_id: &'static str }
+    PublishedMessage { message_key: Key, tenant_id: String }
     /// A message that an instance has got.
-    CorrelatedMessage { message_key: Key, process_instance_key: Key, tenant_id: &'static str }
+    CorrelatedMessage { message_key: Key, process_instance_key: Key, tenant_id: String }
     /// A signal that was broadcast.
-    BroadcastSignal { signal_key: Key, tenant_id: &'static str }
+    BroadcastSignal { signal_key: Key, tenant_id: String }
 }
 
 /// Publishes a message.
 pub async fn publish(asked: Asked, sent: NewMessage) -> Result<Json<PublishedMessage>, Problem> {
-    asked.check_tenant(sent.tenant_id.as_deref())?;
+    let tenant = asked.enter_tenant(sent.tenant_id.as_deref())?;
+    let terms = asked.terms().in_tenant(tenant.clone());
     if sent.name.is_empty() {
         return Err(Problem::invalid_argument("No name provided."));
     }
@@ -64,10 +65,10 @@ pub async fn publish(asked: Asked, sent: NewMessage) -> Result<Json<PublishedMes
         business_id: sent.business_id.unwrap_or_default(),
         ..Message::default()
     };
-    let key = messages::publish(&asked.gateway, message, asked.terms()).await?;
+    let key = messages::publish(&asked.gateway, message, terms).await?;
     Ok(Json(PublishedMessage {
         message_key: Key(key.0),
-        tenant_id: DEFAULT_TENANT,
+        tenant_id: tenant.id().to_owned(),
     }))
 }
 
@@ -76,7 +77,8 @@ pub async fn correlate(
     asked: Asked,
     sent: MessageToCorrelate,
 ) -> Result<Json<CorrelatedMessage>, Problem> {
-    asked.check_tenant(sent.tenant_id.as_deref())?;
+    let tenant = asked.enter_tenant(sent.tenant_id.as_deref())?;
+    let terms = asked.terms().in_tenant(tenant.clone());
     if sent.name.is_empty() {
         return Err(Problem::invalid_argument("No name provided."));
     }
@@ -87,17 +89,18 @@ pub async fn correlate(
         business_id: sent.business_id.unwrap_or_default(),
         ..MessageCorrelation::default()
     };
-    let correlated = messages::correlate(&asked.gateway, message, asked.terms()).await?;
+    let correlated = messages::correlate(&asked.gateway, message, terms).await?;
     Ok(Json(CorrelatedMessage {
         message_key: Key(correlated.message_key),
         process_instance_key: Key(correlated.process_instance_key),
-        tenant_id: DEFAULT_TENANT,
+        tenant_id: tenant.id().to_owned(),
     }))
 }
 
 /// Broadcasts a signal.
 pub async fn broadcast(asked: Asked, sent: NewSignal) -> Result<Json<BroadcastSignal>, Problem> {
-    asked.check_tenant(sent.tenant_id.as_deref())?;
+    let tenant = asked.enter_tenant(sent.tenant_id.as_deref())?;
+    let terms = asked.terms().in_tenant(tenant.clone());
     if sent.signal_name.is_empty() {
         return Err(Problem::invalid_argument("No signalName provided."));
     }
@@ -106,9 +109,9 @@ pub async fn broadcast(asked: Asked, sent: NewSignal) -> Result<Json<BroadcastSi
         variables: sent.variables.text(),
         ..Signal::default()
     };
-    let key = signals::broadcast(&asked.gateway, signal, asked.terms()).await?;
+    let key = signals::broadcast(&asked.gateway, signal, terms).await?;
     Ok(Json(BroadcastSignal {
         signal_key: Key(key.0),
-        tenant_id: DEFAULT_TENANT,
+        tenant_id: tenant.id().to_owned(),
     }))
 }

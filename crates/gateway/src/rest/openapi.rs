@@ -8,6 +8,7 @@ use super::asked::Asked;
 use super::problem::{Problem, ProblemDocument};
 use super::routes::{Route, table};
 use super::shape::{Schemas, Shape};
+use crate::access::Rule;
 use crate::rpc::topology::GATEWAY_VERSION;
 
 /// Answers the description.
@@ -45,6 +46,7 @@ fn operation(route: &Route, problem: &Value, schemas: &mut Schemas) -> Value {
     let failure = json!({"application/problem+json": {"schema": problem}});
     let mut operation = json!({
         "summary": route.summary,
+        "description": format!("Requires {}.", route.rule),
         "tags": [route.path.split('/').nth(1).unwrap_or_default()],
         "parameters": parameters(route),
         "responses": {
@@ -58,7 +60,7 @@ fn operation(route: &Route, problem: &Value, schemas: &mut Schemas) -> Value {
     if route.full_path() == route.path {
         operation["servers"] = json!([{"url": "/"}]);
     }
-    if route.is_open {
+    if route.rule == Rule::Open {
         operation["security"] = json!([]);
     }
     operation

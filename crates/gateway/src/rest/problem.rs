@@ -4,7 +4,9 @@ use std::fmt::Write as _;
 
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use skep_auth::Denied;
 use skep_protocol::RejectionType;
+use skep_protocol::access::Forbidden;
 use tonic::Code;
 
 use super::shape::answers;
@@ -71,6 +73,11 @@ impl Problem {
         Problem::of_http(StatusCode::FORBIDDEN, detail)
     }
 
+    /// The status of the answer.
+    pub fn status(&self) -> StatusCode {
+        self.status
+    }
+
     /// Status, title and detail.
     pub fn parts(self) -> (u16, &'static str, String) {
         (self.status.as_u16(), self.title, self.detail)
@@ -105,11 +112,18 @@ impl From<Failure> for Problem {
                     RejectionType::InvalidArgument | RejectionType::ExceededBatchRecordSize => {
                         StatusCode::BAD_REQUEST
                     }
+                    RejectionType::Forbidden => StatusCode::FORBIDDEN,
                     RejectionType::ProcessingError => StatusCode::INTERNAL_SERVER_ERROR,
                 };
                 (status, rejection.rejection_type.name())
             }
+            Failure::Denied(Denied::TooOften) => {
+                (StatusCode::TOO_MANY_REQUESTS, "RESOURCE_EXHAUSTED")
+            }
             failure => match failure.code() {
+                Code::Unauthenticated => (StatusCode::UNAUTHORIZED, "UNAUTHENTICATED"),
+                Code::FailedPrecondition => (StatusCode::CONFLICT, "INVALID_STATE"),
+                Code::PermissionDenied => (StatusCode::FORBIDDEN, "FORBIDDEN"),
                 Code::InvalidArgument => (StatusCode::BAD_REQUEST, "INVALID_ARGUMENT"),
                 Code::NotFound => (StatusCode::NOT_FOUND, "NOT_FOUND"),
                 Code::ResourceExhausted => (StatusCode::SERVICE_UNAVAILABLE, "RESOURCE_EXHAUSTED"),
@@ -119,6 +133,12 @@ impl From<Failure> for Problem {
             },
         };
         Problem::new(status, title, failure.text())
+    }
+}
+
+impl From<Forbidden> for Problem {
+    fn from(forbidden: Forbidden) -> Problem {
+        Failure::from(forbidden).into()
     }
 }
 

@@ -23,13 +23,11 @@ async fn no_history(_: Asked, (): ()) -> Result<(), Problem> {
 
 /// The routes, which say where to ask instead.
 pub fn routes() -> Vec<Route> {
-    let refused = |method, path, summary| Route {
-        is_offered: false,
-        ..Route::new(method, path, Rule::Authenticated, summary, refuse).queried(&[DRY_RUN])
+    let refused = |method, path, summary| {
+        Route::new(method, path, Rule::Authenticated, summary, refuse).queried(&[DRY_RUN])
     };
-    let history = |method, path| Route {
-        is_offered: false,
-        ..Route::new(
+    let history = |method, path| {
+        Route::new(
             method,
             path,
             Rule::Authenticated,

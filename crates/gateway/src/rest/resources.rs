@@ -4,6 +4,7 @@ use axum::body::Bytes;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
+use skep_protocol::Tenant;
 use skep_protocol::values::{self, DeploymentResource};
 
 use super::asked::{Answer, Asked, Content, Json};
@@ -11,7 +12,7 @@ use super::multipart;
 use super::older::Older;
 use super::problem::Problem;
 use super::shape::{Document, Key, Schemas, answers, requests};
-use crate::commands::{DEFAULT_TENANT, resources};
+use crate::commands::resources;
 
 /// Files to deploy together.
 pub struct Files {
@@ -33,7 +34,7 @@ answers! {
     /// What a deployment has created, or found unchanged.
     Deployment {
         deployment_key: Key,
-        tenant_id: &'static str,
+        tenant_id: String,
         deployments: Vec<Deployed>,
     }
     /// One of these.
@@ -50,14 +51,14 @@ answers! {
         process_definition_version: i32,
         process_definition_key: Key,
         resource_name: String,
-        tenant_id: &'static str,
+        tenant_id: String,
     }
     /// A decision.
     DeployedDecision {
         decision_definition_id: String,
         version: i32,
         name: String,
-        tenant_id: &'static str,
+        tenant_id: String,
         decision_requirements_id: String,
         decision_definition_key: Key,
         decision_requirements_key: Key,
@@ -68,7 +69,7 @@ answers! {
         decision_requirements_name: String,
         version: i32,
         resource_name: String,
-        tenant_id: &'static str,
+        tenant_id: String,
         decision_requirements_key: Key,
     }
     /// A form.
@@ -76,7 +77,7 @@ answers! {
         form_id: String,
         version: i32,
         resource_name: String,
-        tenant_id: &'static str,
+        tenant_id: String,
         form_key: Key,
     }
     /// Another file.
@@ -84,7 +85,7 @@ answers! {
         resource_id: String,
         version: i32,
         resource_name: String,
-        tenant_id: &'static str,
+        tenant_id: String,
         resource_key: Key,
     }
     /// A resource that was deleted.
@@ -115,7 +116,7 @@ impl Content for Files {
         for part in multipart::parts(headers, &body)? {
             match (&*part.name, part.file_name) {
                 ("tenantId", _) => {
-                    let text = std::str::from_utf8(&part.content).unwrap_or_default();
+                    let text = String::from_utf8_lossy(&part.content);
                     files.tenant_id = Some(text.trim().to_owned());
                 }
                 ("resources", Some(resource_name)) => files.resources.push(DeploymentResource {
@@ -135,13 +136,13 @@ impl Content for Files {
 
 /// Deploys resources.
 pub async fn deploy(asked: Asked, files: Files) -> Result<Json<Deployment>, Problem> {
-    asked.check_tenant(files.tenant_id.as_deref())?;
-    let terms = asked.terms();
+    let tenant = asked.enter_tenant(files.tenant_id.as_deref())?;
+    let terms = asked.terms().in_tenant(tenant.clone());
     let (key, created) = resources::deploy(&asked.gateway, files.resources, terms).await?;
     Ok(Json(Deployment {
         deployment_key: Key(key.0),
-        tenant_id: DEFAULT_TENANT,
-        deployments: deployed(created),
+        tenant_id: tenant.id().to_owned(),
+        deployments: deployed(created, &tenant),
     }))
 }
 
@@ -154,14 +155,14 @@ const NOTHING: Deployed = Deployed {
 };
 
 /// Processes, then decisions, then their requirements, then forms, then other files.
-fn deployed(created: values::Deployment) -> Vec<Deployed> {
+fn deployed(created: values::Deployment, tenant: &Tenant) -> Vec<Deployed> {
     let processes = created.processes.into_iter().map(|process| Deployed {
         process_definition: Some(DeployedProcess {
             process_definition_id: process.bpmn_process_id,
             process_definition_version: process.version,
             process_definition_key: Key(process.process_definition_key),
             resource_name: process.resource_name,
-            tenant_id: DEFAULT_TENANT,
+            tenant_id: tenant.id().to_owned(),
         }),
         ..NOTHING
     });
@@ -170,7 +171,7 @@ fn deployed(created: values::Deployment) -> Vec<Deployed> {
             decision_definition_id: decision.decision_id,
             version: decision.version,
             name: decision.decision_name,
-            tenant_id: DEFAULT_TENANT,
+            tenant_id: tenant.id().to_owned(),
             decision_requirements_id: decision.decision_requirements_id,
             decision_definition_key: Key(decision.decision_key),
             decision_requirements_key: Key(decision.decision_requirements_key),
@@ -186,7 +187,7 @@ fn deployed(created: values::Deployment) -> Vec<Deployed> {
                 decision_requirements_name: graph.decision_requirements_name,
                 version: graph.version,
                 resource_name: graph.resource_name,
-                tenant_id: DEFAULT_TENANT,
+                tenant_id: tenant.id().to_owned(),
                 decision_requirements_key: Key(graph.decision_requirements_key),
             }),
             ..NOTHING
@@ -196,7 +197,7 @@ fn deployed(created: values::Deployment) -> Vec<Deployed> {
             form_id: form.form_id,
             version: form.version,
             resource_name: form.resource_name,
-            tenant_id: DEFAULT_TENANT,
+            tenant_id: tenant.id().to_owned(),
             form_key: Key(form.form_key),
         }),
         ..NOTHING
@@ -206,7 +207,7 @@ fn deployed(created: values::Deployment) -> Vec<Deployed> {
             resource_id: file.resource_id,
             version: file.version,
             resource_name: file.resource_name,
-            tenant_id: DEFAULT_TENANT,
+            tenant_id: tenant.id().to_owned(),
             resource_key: Key(file.resource_key),
         }),
         ..NOTHING

@@ -49,8 +49,6 @@ pub struct Route {
     pub answer: Box<DescribeAnswer>,
     /// What it requires of its caller.
     pub rule: Rule,
-    /// Whether the cluster has what it is about. The others only answer that it does not.
-    pub is_offered: bool,
     /// Whether it is served below `/v1`, too, as in Zeebe 8.5.
     pub is_old: bool,
     /// Whether the handler gets the body as a stream, and not as bytes.
@@ -90,7 +88,6 @@ impl Route {
             request: Box::new(C::describe),
             answer: Box::new(A::describe),
             rule,
-            is_offered: true,
             is_old: false,
             is_streamed: C::IS_STREAMED,
             handler: Box::new(answered),
@@ -306,7 +303,7 @@ mod tests {
     #[test]
     fn the_manual_lists_every_route() {
         let mut text = "| request | what it does | requires |\n|---|---|---|\n".to_owned();
-        for route in table().iter().filter(|route| route.is_offered) {
+        for route in table() {
             let _ = writeln!(
                 text,
                 "| `{}` | {} | {} |",

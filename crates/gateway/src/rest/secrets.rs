@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::http::StatusCode;
+use skep_protocol::access::{Permission, ResourceType};
 
 use super::asked::{Asked, Json};
 use super::problem::Problem;
@@ -32,7 +33,7 @@ answers! {
     /// Why a reference has no value.
     SecretError {
         reference: String,
-        /// NOT_FOUND, INVALID_REFERENCE or UNREADABLE.
+        /// ACCESS_DENIED, NOT_FOUND, INVALID_REFERENCE or UNREADABLE.
         code: &'static str,
         message: &'static str,
     }
@@ -61,11 +62,19 @@ pub async fn resolve(
         let name = reference.strip_prefix(REFERENCE)?;
         crate::secrets::is_referable(name).then(|| name.to_owned())
     };
+    let (references, denied): (Vec<_>, Vec<_>) = references
+        .into_iter()
+        .partition(|reference| may(&asked, Permission::Reveal, reference));
+    let denied = denied.into_iter().map(|reference| SecretError {
+        reference,
+        code: "ACCESS_DENIED",
+        message: "Expected the permission 'REVEAL' on resource type 'SECRET' for '*' or this reference, but the caller does not have it",
+    });
     let names = references.iter().filter_map(name_of).collect();
     let values = asked.gateway.config.secrets.read(names).await;
     let mut answer = ResolvedSecrets {
         resolved: Vec::new(),
-        errors: Vec::new(),
+        errors: denied.collect(),
     };
     for reference in references {
         let found = name_of(&reference).and_then(|name| values.get(&name));
@@ -95,7 +104,14 @@ pub async fn resolve(
     Ok(Json(answer))
 }
 
-/// Lists the references to all secrets.
+fn may(asked: &Asked, permission: Permission, reference: &str) -> bool {
+    let required = asked
+        .caller
+        .require(ResourceType::Secret, permission, reference);
+    required.is_ok()
+}
+
+/// Lists the references to the secrets that the caller may read.
 pub async fn list(asked: Asked, (): ()) -> Result<Json<ListedSecrets>, Problem> {
     let names = asked.gateway.config.secrets.names().await;
     let names = names.map_err(|error| {
@@ -103,6 +119,7 @@ pub async fn list(asked: Asked, (): ()) -> Result<Json<ListedSecrets>, Problem> 
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", detail)
     })?;
     let references = names.iter().map(|name| format!("{REFERENCE}{name}"));
+    let references = references.filter(|reference| may(&asked, Permission::Read, reference));
     Ok(Json(ListedSecrets {
         references: references.collect(),
     }))

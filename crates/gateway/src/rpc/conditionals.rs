@@ -3,8 +3,9 @@
 use skep_protocol::values::ConditionalEvaluation;
 use tonic::{Request, Status};
 
-use super::{check_tenant, terms};
-use crate::commands::{DEFAULT_TENANT, Gateway, conditionals};
+use super::{enter_tenant, terms};
+use crate::access::Caller;
+use crate::commands::{Gateway, conditionals};
 use crate::proto::{
     EvaluateConditionalRequest, EvaluateConditionalResponse, ProcessInstanceReference,
 };
@@ -12,11 +13,13 @@ use crate::proto::{
 /// Starts the processes whose conditions are true with the client's variables.
 pub async fn evaluate(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<EvaluateConditionalRequest>,
 ) -> Result<EvaluateConditionalResponse, Status> {
-    let terms = terms(gateway, &request, None);
+    let terms = terms(gateway, caller, &request, None);
     let request = request.into_inner();
-    check_tenant("EvaluateConditional", &request.tenant_id)?;
+    let tenant = enter_tenant(gateway, caller, "EvaluateConditional", &request.tenant_id)?;
+    let terms = terms.in_tenant(tenant.clone());
     let asked = ConditionalEvaluation {
         process_definition_key: request.process_definition_key.unwrap_or(-1),
         variables: request.variables,
@@ -31,6 +34,6 @@ pub async fn evaluate(
     Ok(EvaluateConditionalResponse {
         process_instances: started.collect(),
         conditional_evaluation_key: key.0,
-        tenant_id: DEFAULT_TENANT.to_owned(),
+        tenant_id: tenant.id().to_owned(),
     })
 }

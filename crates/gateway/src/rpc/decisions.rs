@@ -1,11 +1,12 @@
 //! Calls about decisions.
 
-use skep_protocol::{RejectionType, values};
+use skep_protocol::{RejectionType, Tenant, values};
 use tonic::{Request, Status};
 
-use super::{check_tenant, terms};
+use super::{enter_tenant, terms};
+use crate::access::Caller;
+use crate::commands::Gateway;
 use crate::commands::decisions::{self, Evaluated};
-use crate::commands::{DEFAULT_TENANT, Gateway};
 use crate::failure::Failure;
 use crate::proto::{
     EvaluateDecisionRequest, EvaluateDecisionResponse, EvaluatedDecision, EvaluatedDecisionInput,
@@ -15,11 +16,13 @@ use crate::proto::{
 /// Evaluates a decision. A failed evaluation is a regular answer, not an error.
 pub async fn evaluate(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<EvaluateDecisionRequest>,
 ) -> Result<EvaluateDecisionResponse, Status> {
-    let terms = terms(gateway, &request, None);
+    let terms = terms(gateway, caller, &request, None);
     let request = request.into_inner();
-    check_tenant("EvaluateDecision", &request.tenant_id)?;
+    let tenant = enter_tenant(gateway, caller, "EvaluateDecision", &request.tenant_id)?;
+    let terms = terms.in_tenant(tenant.clone());
     let asked = values::DecisionEvaluation {
         decision_key: request.decision_key,
         decision_id: request.decision_id,
@@ -31,10 +34,10 @@ pub async fn evaluate(
     let known = |failure: Failure| {
         failure.known_as(RejectionType::NotFound, RejectionType::InvalidArgument)
     };
-    Ok(response(evaluated.map_err(known)?))
+    Ok(response(evaluated.map_err(known)?, &tenant))
 }
 
-fn response(answer: Evaluated) -> EvaluateDecisionResponse {
+fn response(answer: Evaluated, tenant: &Tenant) -> EvaluateDecisionResponse {
     let Evaluated {
         key,
         failed,
@@ -55,17 +58,17 @@ fn response(answer: Evaluated) -> EvaluateDecisionResponse {
         evaluated_decisions: evaluated
             .evaluated_decisions
             .into_iter()
-            .map(decision)
+            .map(|it| decision(it, tenant))
             .collect(),
         failed_decision_id: evaluated.failed_decision_id,
         failure_message: evaluated.evaluation_failure_message,
-        tenant_id: DEFAULT_TENANT.to_owned(),
+        tenant_id: tenant.id().to_owned(),
         decision_instance_key: key.0,
         decision_evaluation_key: key.0,
     }
 }
 
-fn decision(evaluated: values::EvaluatedDecision) -> EvaluatedDecision {
+fn decision(evaluated: values::EvaluatedDecision, tenant: &Tenant) -> EvaluatedDecision {
     let inputs = evaluated.evaluated_inputs.into_iter();
     EvaluatedDecision {
         decision_key: evaluated.decision_key,
@@ -82,7 +85,7 @@ fn decision(evaluated: values::EvaluatedDecision) -> EvaluatedDecision {
                 input_value: input.input_value,
             })
             .collect(),
-        tenant_id: DEFAULT_TENANT.to_owned(),
+        tenant_id: tenant.id().to_owned(),
         decision_evaluation_instance_key: String::new(),
     }
 }

@@ -10,8 +10,9 @@ use skep_protocol::values::{
 };
 use tonic::{Request, Status};
 
-use super::{actor, check_tenant, deadline, reference, terms};
-use crate::commands::{DEFAULT_TENANT, Gateway, Terms, instances};
+use super::{deadline, enter_tenant, reference, terms};
+use crate::access::Caller;
+use crate::commands::{Gateway, Terms, instances};
 use crate::documents;
 use crate::failure::Failure;
 use crate::proto::process_instance_creation_runtime_instruction::Instruction;
@@ -26,18 +27,25 @@ use crate::proto::{
 
 pub async fn create(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<CreateProcessInstanceRequest>,
 ) -> Result<CreateProcessInstanceResponse, Status> {
-    let terms = terms(gateway, &request, request.get_ref().operation_reference);
+    let terms = terms(
+        gateway,
+        caller,
+        &request,
+        request.get_ref().operation_reference,
+    );
     let request = request.into_inner();
-    check_tenant("CreateProcessInstance", &request.tenant_id)?;
+    let tenant = enter_tenant(gateway, caller, "CreateProcessInstance", &request.tenant_id)?;
+    let terms = terms.in_tenant(tenant.clone());
     let created = instances::create(gateway, creation(request, Vec::new())?, terms).await?;
     Ok(CreateProcessInstanceResponse {
         process_definition_key: created.process_definition_key,
         bpmn_process_id: created.bpmn_process_id,
         version: created.version,
         process_instance_key: created.process_instance_key,
-        tenant_id: DEFAULT_TENANT.to_owned(),
+        tenant_id: tenant.id().to_owned(),
         tags: created.tags,
         business_id: Some(created.business_id).filter(|id| !id.is_empty()),
     })
@@ -45,6 +53,7 @@ pub async fn create(
 
 pub async fn create_with_result(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<CreateProcessInstanceWithResultRequest>,
 ) -> Result<CreateProcessInstanceWithResultResponse, Status> {
     let timeout = match u64::try_from(request.get_ref().request_timeout) {
@@ -52,28 +61,32 @@ pub async fn create_with_result(
         _ => gateway.config.request_timeout,
     };
     let deadline = deadline::deadline(request.metadata(), timeout);
-    let actor = actor(gateway, request.metadata());
     let CreateProcessInstanceWithResultRequest {
         request,
         fetch_variables,
         ..
     } = request.into_inner();
     let request = request.unwrap_or_default();
-    check_tenant("CreateProcessInstanceWithResult", &request.tenant_id)?;
+    let tenant = enter_tenant(
+        gateway,
+        caller,
+        "CreateProcessInstanceWithResult",
+        &request.tenant_id,
+    )?;
     let terms = Terms {
-        deadline,
         reference: reference(request.operation_reference),
-        actor,
+        tenant: tenant.clone(),
+        ..Terms::of(caller, deadline)
     };
     let creation = creation(request, fetch_variables)?;
-    let result = instances::create_with_result(gateway, creation, terms).await?;
+    let result = instances::create_with_result(gateway, caller, creation, terms).await?;
     let response = CreateProcessInstanceWithResultResponse {
         process_definition_key: result.process_definition_key,
         bpmn_process_id: result.bpmn_process_id,
         version: result.version,
         process_instance_key: result.process_instance_key,
         variables: documents::or_empty_object(result.variables),
-        tenant_id: DEFAULT_TENANT.to_owned(),
+        tenant_id: tenant.id().to_owned(),
         tags: result.tags,
         business_id: Some(result.business_id).filter(|id| !id.is_empty()),
     };
@@ -113,9 +126,15 @@ fn creation(
 
 pub async fn assign_business_id(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<AssignProcessInstanceBusinessIdRequest>,
 ) -> Result<AssignProcessInstanceBusinessIdResponse, Status> {
-    let terms = terms(gateway, &request, request.get_ref().operation_reference);
+    let terms = terms(
+        gateway,
+        caller,
+        &request,
+        request.get_ref().operation_reference,
+    );
     let request = request.into_inner();
     let (key, id) = (request.process_instance_key, request.business_id);
     instances::assign_business_id(gateway, key, id, terms).await?;
@@ -124,18 +143,30 @@ pub async fn assign_business_id(
 
 pub async fn cancel(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<CancelProcessInstanceRequest>,
 ) -> Result<CancelProcessInstanceResponse, Status> {
-    let terms = terms(gateway, &request, request.get_ref().operation_reference);
+    let terms = terms(
+        gateway,
+        caller,
+        &request,
+        request.get_ref().operation_reference,
+    );
     instances::cancel(gateway, request.get_ref().process_instance_key, terms).await?;
     Ok(CancelProcessInstanceResponse {})
 }
 
 pub async fn modify(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<ModifyProcessInstanceRequest>,
 ) -> Result<ModifyProcessInstanceResponse, Status> {
-    let terms = terms(gateway, &request, request.get_ref().operation_reference);
+    let terms = terms(
+        gateway,
+        caller,
+        &request,
+        request.get_ref().operation_reference,
+    );
     let request = request.into_inner();
     let mut modification = ProcessInstanceModification {
         process_instance_key: request.process_instance_key,
@@ -197,9 +228,15 @@ fn scoped(
 
 pub async fn migrate(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<MigrateProcessInstanceRequest>,
 ) -> Result<MigrateProcessInstanceResponse, Status> {
-    let terms = terms(gateway, &request, request.get_ref().operation_reference);
+    let terms = terms(
+        gateway,
+        caller,
+        &request,
+        request.get_ref().operation_reference,
+    );
     let request = request.into_inner();
     let plan = request.migration_plan.unwrap_or_default();
     let mapping = plan.mapping_instructions.into_iter();

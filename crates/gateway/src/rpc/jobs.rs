@@ -5,6 +5,7 @@ use skep_protocol::values::{Job, job_attributes};
 use tonic::{Request, Status};
 
 use super::terms;
+use crate::access::Caller;
 use crate::commands::Gateway;
 use crate::commands::job_results::{self, Corrections, Given};
 use crate::commands::jobs::{change, job};
@@ -18,9 +19,10 @@ use crate::proto::{
 
 pub async fn complete(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<CompleteJobRequest>,
 ) -> Result<CompleteJobResponse, Status> {
-    let terms = terms(gateway, &request, None);
+    let terms = terms(gateway, caller, &request, None);
     let request = request.into_inner();
     let result = match request.result {
         Some(result) => job_results::checked(given(result))?,
@@ -63,9 +65,10 @@ fn given(result: JobResult) -> Given {
 
 pub async fn fail(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<FailJobRequest>,
 ) -> Result<FailJobResponse, Status> {
-    let terms = terms(gateway, &request, None);
+    let terms = terms(gateway, caller, &request, None);
     let request = request.into_inner();
     let job = Job {
         retries: request.retries,
@@ -81,9 +84,10 @@ pub async fn fail(
 
 pub async fn throw_error(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<ThrowErrorRequest>,
 ) -> Result<ThrowErrorResponse, Status> {
-    let terms = terms(gateway, &request, None);
+    let terms = terms(gateway, caller, &request, None);
     let request = request.into_inner();
     let job = Job {
         error_code: request.error_code,
@@ -98,9 +102,15 @@ pub async fn throw_error(
 
 pub async fn update_retries(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<UpdateJobRetriesRequest>,
 ) -> Result<UpdateJobRetriesResponse, Status> {
-    let terms = terms(gateway, &request, request.get_ref().operation_reference);
+    let terms = terms(
+        gateway,
+        caller,
+        &request,
+        request.get_ref().operation_reference,
+    );
     let request = request.into_inner();
     let job = Job {
         retries: request.retries,
@@ -114,9 +124,15 @@ pub async fn update_retries(
 
 pub async fn update_timeout(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<UpdateJobTimeoutRequest>,
 ) -> Result<UpdateJobTimeoutResponse, Status> {
-    let terms = terms(gateway, &request, request.get_ref().operation_reference);
+    let terms = terms(
+        gateway,
+        caller,
+        &request,
+        request.get_ref().operation_reference,
+    );
     let request = request.into_inner();
     let job = Job {
         timeout: request.timeout,
@@ -130,9 +146,15 @@ pub async fn update_timeout(
 
 pub async fn update_priority(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<UpdateJobPriorityRequest>,
 ) -> Result<UpdateJobPriorityResponse, Status> {
-    let terms = terms(gateway, &request, request.get_ref().operation_reference);
+    let terms = terms(
+        gateway,
+        caller,
+        &request,
+        request.get_ref().operation_reference,
+    );
     let request = request.into_inner();
     let Some(priority) = request.priority else {
         let text = "Expected to update the priority of a job, but none was given";

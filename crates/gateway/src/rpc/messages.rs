@@ -3,17 +3,20 @@
 use skep_protocol::values::Message;
 use tonic::{Request, Status};
 
-use super::{check_tenant, terms};
-use crate::commands::{DEFAULT_TENANT, Gateway, messages};
+use super::{enter_tenant, terms};
+use crate::access::Caller;
+use crate::commands::{Gateway, messages};
 use crate::proto::{PublishMessageRequest, PublishMessageResponse};
 
 pub async fn publish(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<PublishMessageRequest>,
 ) -> Result<PublishMessageResponse, Status> {
-    let terms = terms(gateway, &request, None);
+    let terms = terms(gateway, caller, &request, None);
     let request = request.into_inner();
-    check_tenant("PublishMessage", &request.tenant_id)?;
+    let tenant = enter_tenant(gateway, caller, "PublishMessage", &request.tenant_id)?;
+    let terms = terms.in_tenant(tenant.clone());
     let message = Message {
         name: request.name,
         correlation_key: request.correlation_key,
@@ -25,6 +28,6 @@ pub async fn publish(
     let key = messages::publish(gateway, message, terms).await?.0;
     Ok(PublishMessageResponse {
         key,
-        tenant_id: DEFAULT_TENANT.to_owned(),
+        tenant_id: tenant.id().to_owned(),
     })
 }

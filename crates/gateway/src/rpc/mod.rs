@@ -17,12 +17,13 @@ mod variables;
 
 use std::sync::Arc;
 
-use futures::TryFutureExt;
-use skep_protocol::{Actor, OperationReference};
-use tonic::metadata::{MetadataMap, MetadataValue};
-use tonic::{Request, Response, Status};
+use skep_protocol::access::{IdSet, Permission as P, ResourceType as R};
+use skep_protocol::{OperationReference, Tenant};
+use tonic::metadata::MetadataValue;
+use tonic::{Code, Extensions, Request, Response, Status};
 
-use crate::commands::{self, Gateway, Terms};
+use crate::access::{Caller, Rule};
+use crate::commands::{Gateway, Terms};
 use crate::failure::Failure;
 use crate::grpc::{Call, Running};
 use crate::limits::POLL_HEADER_DELAY;
@@ -30,17 +31,12 @@ use crate::limits::POLL_HEADER_DELAY;
 pub const SERVICE: &str = "gateway_protocol.Gateway";
 
 /// When the answer to a request is due, and the client's operation reference.
-fn terms<T>(gateway: &Gateway, request: &Request<T>, sent: Option<u64>) -> Terms {
+fn terms<T>(gateway: &Gateway, caller: &Caller, request: &Request<T>, sent: Option<u64>) -> Terms {
+    let deadline = deadline::deadline(request.metadata(), gateway.config.request_timeout);
     Terms {
-        deadline: deadline::deadline(request.metadata(), gateway.config.request_timeout),
         reference: reference(sent),
-        actor: actor(gateway, request.metadata()),
+        ..Terms::of(caller, deadline)
     }
-}
-
-/// The client, if it had to say who it is.
-fn actor(gateway: &Gateway, metadata: &MetadataMap) -> Option<Arc<Actor>> {
-    gateway.actor(metadata.get("authorization")?.as_encoded_bytes())
 }
 
 /// The client's operation reference. Clients may send any number; Zeebe's records have it signed.
@@ -50,59 +46,122 @@ fn reference(sent: Option<u64>) -> OperationReference {
     })
 }
 
-/// Refuses unknown tenants.
-fn check_tenant(rpc: &str, tenant_id: &str) -> Result<(), Failure> {
-    commands::check_tenant(format_args!("gRPC request {rpc}"), tenant_id)
+/// The tenant in which a call starts new work.
+fn enter_tenant(
+    gateway: &Gateway,
+    caller: &Caller,
+    rpc: &str,
+    id: &str,
+) -> Result<Tenant, Failure> {
+    gateway.enter_tenant(caller, format_args!("gRPC request {rpc}"), id)
 }
 
-/// Starts a call of this service.
-pub fn start<'a>(gateway: &'a Arc<Gateway>, call: Call<'a>) -> Running<'a> {
-    let bytes_max = gateway.config.max_message_size;
-    macro_rules! unary {
-        ($handler:path) => {
-            call.unary(bytes_max, |request| {
-                $handler(gateway, request).map_ok(Response::new)
+/// Defines the service, so that no method lacks a rule.
+macro_rules! calls {
+    ($($name:literal, $rule:expr, $kind:ident($handler:path $(, $option:expr)?);)+) => {
+        /// The methods of the gRPC service with their rules.
+        pub const CALLS: &[(&str, Rule)] = &[$(($name, $rule)),+];
+
+        /// Starts a call of this service.
+        pub fn start<'a>(gateway: &'a Arc<Gateway>, caller: Caller, call: Call<'a>) -> Running<'a> {
+            match call.route().1 {
+                $($name => $kind!(gateway, caller, call, $rule, $handler $(, $option)?),)+
+                _ => call.refuse(Status::unimplemented("The service has no such method")),
+            }
+        }
+    };
+}
+
+macro_rules! unary {
+    ($gateway:ident, $caller:ident, $call:ident, $rule:expr, $handler:path $(, $finish:expr)?) => {
+        $call.unary($gateway.config.max_message_size, move |request| {
+            checked($rule, $caller, request, move |caller, request| async move {
+                $handler($gateway, &caller, request).await.map(Response::new)$(.map($finish))?
             })
+        })
+    };
+}
+
+macro_rules! streaming {
+    ($gateway:ident, $caller:ident, $call:ident, $rule:expr, $handler:path, $header_delay:expr) => {
+        $call.streaming(
+            $gateway.config.max_message_size,
+            $header_delay,
+            move |request| {
+                checked($rule, $caller, request, move |caller, request| {
+                    std::future::ready($handler($gateway, &caller, request))
+                })
+            },
+        )
+    };
+}
+
+const ACTIVATE: Rule = Rule::Filtered(R::ProcessDefinition, P::UpdateProcessInstance);
+const CREATE: Rule = Rule::Engine(R::ProcessDefinition, P::CreateProcessInstance);
+const UPDATE: Rule = Rule::Engine(R::ProcessDefinition, P::UpdateProcessInstance);
+
+calls! {
+    "ActivateJobs", ACTIVATE, streaming(activate_jobs::activate, Some(POLL_HEADER_DELAY));
+    "AssignProcessInstanceBusinessId", UPDATE, unary(instances::assign_business_id);
+    "BroadcastSignal", UPDATE, unary(signals::broadcast);
+    "CancelProcessInstance", Rule::Engine(R::ProcessDefinition, P::CancelProcessInstance), unary(instances::cancel);
+    "CompleteJob", UPDATE, unary(jobs::complete);
+    "CreateProcessInstance", CREATE, unary(instances::create);
+    "CreateProcessInstanceWithResult", CREATE, unary(instances::create_with_result);
+    "DeleteResource", Rule::Engine(R::Resource, P::DeleteProcess), unary(resources::delete);
+    "DeployProcess", Rule::All(R::Resource, P::Create), unary(resources::deploy_processes);
+    "DeployResource", Rule::All(R::Resource, P::Create), unary(resources::deploy);
+    "EvaluateConditional", CREATE, unary(conditionals::evaluate);
+    "EvaluateDecision", Rule::Engine(R::DecisionDefinition, P::CreateDecisionInstance), unary(decisions::evaluate);
+    "FailJob", UPDATE, unary(jobs::fail);
+    "MigrateProcessInstance", UPDATE, unary(instances::migrate);
+    "ModifyProcessInstance", Rule::Engine(R::ProcessDefinition, P::ModifyProcessInstance), unary(instances::modify);
+    "PublishMessage", Rule::Engine(R::Message, P::Create), unary(messages::publish);
+    "ResolveIncident", UPDATE, unary(incidents::resolve);
+    "SetVariables", UPDATE, unary(variables::set);
+    "StreamActivatedJobs", ACTIVATE, streaming(stream_jobs::open, None);
+    "ThrowError", UPDATE, unary(jobs::throw_error);
+    "Topology", Rule::Diagnostic, unary(topology::topology, with_version);
+    "UpdateJobPriority", UPDATE, unary(jobs::update_priority);
+    "UpdateJobRetries", UPDATE, unary(jobs::update_retries);
+    "UpdateJobTimeout", UPDATE, unary(jobs::update_timeout);
+}
+
+/// The rule of a method. Only authenticated callers learn that one is unknown.
+pub fn rule(method: &str) -> Rule {
+    let known = CALLS.iter().find(|(name, _)| *name == method);
+    known.map_or(Rule::Diagnostic, |(_, rule)| *rule)
+}
+
+/// Runs a handler under its rule. A refused call has had no effect, and runs once more if the
+/// caller's rights turn out to have changed.
+async fn checked<Q: Clone, A, F: Future<Output = Result<A, Status>>>(
+    rule: Rule,
+    mut caller: Caller,
+    mut request: Request<Q>,
+    handler: impl Fn(Caller, Request<Q>) -> F,
+) -> Result<A, Status> {
+    let mut copy = caller.is_checked().then(|| {
+        let (metadata, message) = (request.metadata().clone(), request.get_ref().clone());
+        Box::new(Request::from_parts(metadata, Extensions::new(), message))
+    });
+    loop {
+        let refusal = match rule.check(&caller, IdSet::WILDCARD) {
+            Err(failure) => failure.into(),
+            Ok(()) => match handler(caller.clone(), request).await {
+                Err(status) if status.code() == Code::PermissionDenied => status,
+                answer => return answer,
+            },
         };
-    }
-    match call.route().1 {
-        "ActivateJobs" => call.streaming(bytes_max, Some(POLL_HEADER_DELAY), |request| {
-            activate_jobs::activate(gateway, request)
-        }),
-        "StreamActivatedJobs" => call.streaming(bytes_max, None, |request| {
-            stream_jobs::open(gateway, request)
-        }),
-        "Topology" => call.unary(bytes_max, |request| {
-            topology::topology(gateway, request).map_ok(with_version)
-        }),
-        "CompleteJob" => unary!(jobs::complete),
-        "FailJob" => unary!(jobs::fail),
-        "ThrowError" => unary!(jobs::throw_error),
-        "UpdateJobRetries" => unary!(jobs::update_retries),
-        "UpdateJobTimeout" => unary!(jobs::update_timeout),
-        "UpdateJobPriority" => unary!(jobs::update_priority),
-        "AssignProcessInstanceBusinessId" => unary!(instances::assign_business_id),
-        "CreateProcessInstance" => unary!(instances::create),
-        "CreateProcessInstanceWithResult" => unary!(instances::create_with_result),
-        "CancelProcessInstance" => unary!(instances::cancel),
-        "ModifyProcessInstance" => unary!(instances::modify),
-        "MigrateProcessInstance" => unary!(instances::migrate),
-        "SetVariables" => unary!(variables::set),
-        "ResolveIncident" => unary!(incidents::resolve),
-        "PublishMessage" => unary!(messages::publish),
-        "EvaluateDecision" => unary!(decisions::evaluate),
-        "EvaluateConditional" => unary!(conditionals::evaluate),
-        "BroadcastSignal" => unary!(signals::broadcast),
-        "DeployProcess" => unary!(resources::deploy_processes),
-        "DeleteResource" => unary!(resources::delete),
-        "DeployResource" => unary!(resources::deploy),
-        _ => call.refuse(Status::unimplemented("The service has no such method")),
+        let Some(copy) = copy.take() else {
+            return Err(refusal);
+        };
+        (caller, request) = (caller.refreshed().await.ok_or(refusal)?, *copy);
     }
 }
 
 /// Adds Skep's version. Those in the message are versions of the Zeebe API, which clients compare.
-fn with_version<T>(message: T) -> Response<T> {
-    let mut response = Response::new(message);
+fn with_version<T>(mut response: Response<T>) -> Response<T> {
     let version = MetadataValue::from_static(env!("CARGO_PKG_VERSION"));
     response.metadata_mut().insert("skep-version", version);
     response

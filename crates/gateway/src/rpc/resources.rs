@@ -1,10 +1,12 @@
 //! Calls about deployed resources.
 
+use skep_protocol::Tenant;
 use skep_protocol::values::{self, DeploymentResource};
 use tonic::{Request, Status};
 
-use super::{check_tenant, terms};
-use crate::commands::{DEFAULT_TENANT, Gateway, check_name, resources};
+use super::{enter_tenant, terms};
+use crate::access::Caller;
+use crate::commands::{Gateway, check_name, resources};
 use crate::failure::Failure;
 use crate::proto::{
     DecisionMetadata, DecisionRequirementsMetadata, DeleteResourceRequest, DeleteResourceResponse,
@@ -14,11 +16,13 @@ use crate::proto::{
 
 pub async fn deploy(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<DeployResourceRequest>,
 ) -> Result<DeployResourceResponse, Status> {
-    let terms = terms(gateway, &request, None);
+    let terms = terms(gateway, caller, &request, None);
     let request = request.into_inner();
-    check_tenant("DeployResource", &request.tenant_id)?;
+    let tenant = enter_tenant(gateway, caller, "DeployResource", &request.tenant_id)?;
+    let terms = terms.in_tenant(tenant.clone());
     for resource in &request.resources {
         check_name("name of a resource", &resource.name)?;
         check_type(&resource.name)?;
@@ -34,8 +38,8 @@ pub async fn deploy(
     let (key, created) = resources::deploy(gateway, deployed, terms).await?;
     Ok(DeployResourceResponse {
         key: key.0,
-        deployments: deployments(created),
-        tenant_id: DEFAULT_TENANT.to_owned(),
+        deployments: deployments(created, &tenant),
+        tenant_id: tenant.id().to_owned(),
     })
 }
 
@@ -58,11 +62,14 @@ fn check_type(name: &str) -> Result<(), Failure> {
 
 /// The deployed resources: processes, then decisions, then decision requirements graphs, then
 /// forms.
-fn deployments(created: values::Deployment) -> Vec<Deployment> {
-    let processes = created.processes.into_iter().map(metadata);
-    let decisions = created.decisions.into_iter().map(decision);
-    let graphs = created.decision_requirements.into_iter().map(requirements);
-    let forms = created.forms.into_iter().map(form);
+fn deployments(created: values::Deployment, tenant: &Tenant) -> Vec<Deployment> {
+    let processes = created.processes.into_iter().map(|it| metadata(it, tenant));
+    let decisions = created.decisions.into_iter().map(|it| decision(it, tenant));
+    let graphs = created
+        .decision_requirements
+        .into_iter()
+        .map(|it| requirements(it, tenant));
+    let forms = created.forms.into_iter().map(|it| form(it, tenant));
     processes
         .map(deployment::Metadata::Process)
         .chain(decisions.map(deployment::Metadata::Decision))
@@ -76,9 +83,13 @@ fn deployments(created: values::Deployment) -> Vec<Deployment> {
 
 pub async fn deploy_processes(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<DeployProcessRequest>,
 ) -> Result<DeployProcessResponse, Status> {
-    let terms = terms(gateway, &request, None);
+    let terms = terms(gateway, caller, &request, None);
+    // The request has no field for a tenant.
+    let tenant = enter_tenant(gateway, caller, "DeployProcess", Tenant::DEFAULT_ID)?;
+    let terms = terms.in_tenant(tenant.clone());
     let deployed = request
         .into_inner()
         .processes
@@ -91,15 +102,25 @@ pub async fn deploy_processes(
     let (key, created) = resources::deploy(gateway, deployed, terms).await?;
     Ok(DeployProcessResponse {
         key: key.0,
-        processes: created.processes.into_iter().map(metadata).collect(),
+        processes: created
+            .processes
+            .into_iter()
+            .map(|it| metadata(it, &tenant))
+            .collect(),
     })
 }
 
 pub async fn delete(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<DeleteResourceRequest>,
 ) -> Result<DeleteResourceResponse, Status> {
-    let terms = terms(gateway, &request, request.get_ref().operation_reference);
+    let terms = terms(
+        gateway,
+        caller,
+        &request,
+        request.get_ref().operation_reference,
+    );
     let request = request.get_ref();
     let and_history = request.delete_history.unwrap_or_default();
     resources::delete(gateway, request.resource_key, and_history, terms).await?;
@@ -108,17 +129,17 @@ pub async fn delete(
     })
 }
 
-fn metadata(process: values::ProcessMetadata) -> ProcessMetadata {
+fn metadata(process: values::ProcessMetadata, tenant: &Tenant) -> ProcessMetadata {
     ProcessMetadata {
         bpmn_process_id: process.bpmn_process_id,
         version: process.version,
         process_definition_key: process.process_definition_key,
         resource_name: process.resource_name,
-        tenant_id: DEFAULT_TENANT.to_owned(),
+        tenant_id: tenant.id().to_owned(),
     }
 }
 
-fn decision(decision: values::DecisionMetadata) -> DecisionMetadata {
+fn decision(decision: values::DecisionMetadata, tenant: &Tenant) -> DecisionMetadata {
     DecisionMetadata {
         dmn_decision_id: decision.decision_id,
         dmn_decision_name: decision.decision_name,
@@ -126,27 +147,30 @@ fn decision(decision: values::DecisionMetadata) -> DecisionMetadata {
         decision_key: decision.decision_key,
         dmn_decision_requirements_id: decision.decision_requirements_id,
         decision_requirements_key: decision.decision_requirements_key,
-        tenant_id: DEFAULT_TENANT.to_owned(),
+        tenant_id: tenant.id().to_owned(),
     }
 }
 
-fn requirements(graph: values::DecisionRequirementsMetadata) -> DecisionRequirementsMetadata {
+fn requirements(
+    graph: values::DecisionRequirementsMetadata,
+    tenant: &Tenant,
+) -> DecisionRequirementsMetadata {
     DecisionRequirementsMetadata {
         dmn_decision_requirements_id: graph.decision_requirements_id,
         dmn_decision_requirements_name: graph.decision_requirements_name,
         version: graph.version,
         decision_requirements_key: graph.decision_requirements_key,
         resource_name: graph.resource_name,
-        tenant_id: DEFAULT_TENANT.to_owned(),
+        tenant_id: tenant.id().to_owned(),
     }
 }
 
-fn form(form: values::FormMetadata) -> FormMetadata {
+fn form(form: values::FormMetadata, tenant: &Tenant) -> FormMetadata {
     FormMetadata {
         form_id: form.form_id,
         version: form.version,
         form_key: form.form_key,
         resource_name: form.resource_name,
-        tenant_id: DEFAULT_TENANT.to_owned(),
+        tenant_id: tenant.id().to_owned(),
     }
 }

@@ -3,17 +3,20 @@
 use skep_protocol::values::Signal;
 use tonic::{Request, Status};
 
-use super::{check_tenant, terms};
-use crate::commands::{DEFAULT_TENANT, Gateway, signals};
+use super::{enter_tenant, terms};
+use crate::access::Caller;
+use crate::commands::{Gateway, signals};
 use crate::proto::{BroadcastSignalRequest, BroadcastSignalResponse};
 
 pub async fn broadcast(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<BroadcastSignalRequest>,
 ) -> Result<BroadcastSignalResponse, Status> {
-    let terms = terms(gateway, &request, None);
+    let terms = terms(gateway, caller, &request, None);
     let request = request.into_inner();
-    check_tenant("BroadcastSignal", &request.tenant_id)?;
+    let tenant = enter_tenant(gateway, caller, "BroadcastSignal", &request.tenant_id)?;
+    let terms = terms.in_tenant(tenant.clone());
     let signal = Signal {
         signal_name: request.signal_name,
         variables: request.variables,
@@ -22,6 +25,6 @@ pub async fn broadcast(
     let key = signals::broadcast(gateway, signal, terms).await?.0;
     Ok(BroadcastSignalResponse {
         key,
-        tenant_id: DEFAULT_TENANT.to_owned(),
+        tenant_id: tenant.id().to_owned(),
     })
 }

@@ -2,6 +2,7 @@
 
 use tonic::{Request, Status};
 
+use crate::access::Caller;
 use crate::brokers::{BrokerInfo, Health, PartitionInfo, Role};
 use crate::commands::Gateway;
 use crate::proto::partition::{PartitionBrokerHealth, PartitionBrokerRole};
@@ -13,6 +14,7 @@ pub const GATEWAY_VERSION: &str = "8.10.0";
 
 pub async fn topology(
     gateway: &Gateway,
+    _: &Caller,
     _: Request<TopologyRequest>,
 ) -> Result<TopologyResponse, Status> {
     let topology = gateway.brokers.topology();

@@ -4,14 +4,21 @@ use skep_protocol::values::VariableDocument;
 use tonic::{Request, Status};
 
 use super::terms;
+use crate::access::Caller;
 use crate::commands::{Gateway, variables};
 use crate::proto::{SetVariablesRequest, SetVariablesResponse};
 
 pub async fn set(
     gateway: &Gateway,
+    caller: &Caller,
     request: Request<SetVariablesRequest>,
 ) -> Result<SetVariablesResponse, Status> {
-    let terms = terms(gateway, &request, request.get_ref().operation_reference);
+    let terms = terms(
+        gateway,
+        caller,
+        &request,
+        request.get_ref().operation_reference,
+    );
     let request = request.into_inner();
     let document = VariableDocument {
         scope_key: request.element_instance_key,

@@ -51,7 +51,7 @@ impl Server {
             "Poll" => call.streaming(
                 BYTES_MAX,
                 Some(POLL_HEADER_DELAY),
-                move |request: Request<String>| {
+                move |request: Request<String>| async move {
                     Ok(Response::new(stream::once(async move {
                         let _guard = guard;
                         self.release.notified().await;
@@ -59,13 +59,17 @@ impl Server {
                     })))
                 },
             ),
-            _ => call.streaming(BYTES_MAX, None, move |request: Request<String>| {
-                Ok(Response::new(stream::repeat_with(move || {
-                    let _guard = &guard;
-                    self.streamed.fetch_add(1, Ordering::Relaxed);
-                    Ok(request.get_ref().clone())
-                })))
-            }),
+            _ => call.streaming(
+                BYTES_MAX,
+                None,
+                move |request: Request<String>| async move {
+                    Ok(Response::new(stream::repeat_with(move || {
+                        let _guard = &guard;
+                        self.streamed.fetch_add(1, Ordering::Relaxed);
+                        Ok(request.get_ref().clone())
+                    })))
+                },
+            ),
         }
     }
 

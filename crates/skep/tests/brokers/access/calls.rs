@@ -83,6 +83,8 @@ async fn send(client: &mut GatewayClient<Channel>, method: &str, user: &str, obj
             jobs.message().await?.and_then(|it| it.jobs.first().map(|job| format!("{job:?}")))
         }
         "StreamActivatedJobs" => {
+            // A stream gets only jobs that are created while it is open.
+            objects.renew();
             let mut jobs = open!(stream_activated_jobs, StreamActivatedJobsRequest, r#type: objects.get("order"), timeout: 600_000, tenant_ids: ["north".to_owned()]);
             objects.get("jobKey");
             let first = tokio::time::timeout(patience, jobs.message()).await;

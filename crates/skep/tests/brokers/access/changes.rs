@@ -14,10 +14,12 @@ const PROCESS: &str = "PROCESS_DEFINITION";
 
 #[test]
 fn another_gateway_follows_changes_or_refuses() {
-    let (place, api) = secured(Cluster::new(1, 2, 1).places.remove(0));
-    let (front, other) = super::gateway_of(&place);
+    let mut place = Cluster::new(1, 2, 1).places.remove(0);
+    place.set("ZEEBE_BROKER_GATEWAY_ENABLE", "false");
     let broker = place.start();
-    let _gateway = Running::spawn_until(front.command(SKEP).arg("gateway"), "gateway is running");
+    let [(first, api), (front, other)] = [(); 2].map(|()| super::gateway_of(&place));
+    let _gateways = [&first, &front]
+        .map(|it| Running::spawn_until(it.command(SKEP).arg("gateway"), "gateway is running"));
     other.create_south();
     let (mut objects, mut grpc) = (Objects::deploy(api), Grpc::connect(&front));
 
