@@ -482,6 +482,7 @@ fn step(
     Ok(())
 }
 
+#[rustfmt::skip]
 fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
     use crate::processors as to;
     use RecordValue as Of;
@@ -537,27 +538,12 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         Of::ClusterVariable(_) => to::cluster_variable::process(p, command),
         Of::Expression(_) => to::expression::process(p, command),
         Of::SecretReference(_) => to::secret_reference::process(p, command),
-        Of::MessageStartEventSubscription(_)
-        | Of::Variable(_)
-        | Of::Escalation(_)
-        | Of::SignalSubscription(_)
-        | Of::CompensationSubscription(_)
-        | Of::Error(_)
-        | Of::ProcessInstanceResult(_)
-        | Of::Form(_)
-        | Of::Resource(_)
-        | Of::RuntimeInstruction(_)
-        | Of::AgentHistory(_)
-        | Of::User(_)
-        | Of::Group(_)
-        | Of::Role(_)
-        | Of::Tenant(_)
-        | Of::MappingRule(_)
-        | Of::Authorization(_)
-        | Of::AsyncRequest(_)
-        | Of::ProcessEvent(_)
-        | Of::Decision(_)
-        | Of::DecisionRequirements(_) => {
+        Of::MessageStartEventSubscription(_) | Of::Variable(_) | Of::Escalation(_)
+        | Of::SignalSubscription(_) | Of::CompensationSubscription(_) | Of::Error(_)
+        | Of::ProcessInstanceResult(_) | Of::Form(_) | Of::Resource(_) | Of::RuntimeInstruction(_)
+        | Of::AgentHistory(_) | Of::User(_) | Of::Group(_) | Of::Role(_) | Of::Tenant(_)
+        | Of::MappingRule(_) | Of::Authorization(_) | Of::AsyncRequest(_) | Of::ProcessEvent(_)
+        | Of::Decision(_) | Of::DecisionRequirements(_) => {
             let reason = format!("{} is not a command", command.intent.name());
             p.reject(command, Rejection::invalid_argument(reason));
             Ok(())

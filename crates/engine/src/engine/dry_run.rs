@@ -65,13 +65,7 @@ impl Engine {
             return backlogs(txn).map(Ok);
         }
         if !is_repair(&command) && command.intent != DecisionEvaluationIntent::Evaluate.into() {
-            let intent = command.intent;
-            let reason = format!(
-                "Expected a command that repairs a process instance, but {} {} has no dry run",
-                intent.value_type().name(),
-                intent.name()
-            );
-            return Ok(Err(Rejection::invalid_argument(reason)));
+            return Ok(Err(unsupported(command.intent)));
         }
         let brought_back = definitions_in(&command);
         // What an evaluation remembers is true only if its transaction is kept.
@@ -137,6 +131,15 @@ impl Engine {
         self.definitions = Definitions::default();
         failure.rejection(command)
     }
+}
+
+fn unsupported(intent: Intent) -> Rejection {
+    let reason = format!(
+        "Expected a command that repairs a process instance, but {} {} has no dry run",
+        intent.value_type().name(),
+        intent.name()
+    );
+    Rejection::invalid_argument(reason)
 }
 
 /// The rejection of the evaluated command, or its result if it is a decision.
