@@ -79,7 +79,7 @@ pub async fn explain(
     let principal = principal(&asked, &request, &directory)?;
     let id = request
         .resource_id
-        .filter(|id| !id.is_empty())
+        .filter(|id| !id.is_empty() && !needs_wildcard(resource_type, permission))
         .unwrap_or_else(|| IdSet::WILDCARD.to_owned());
     let task = match (resource_type, id.parse()) {
         (ResourceType::UserTask, Ok(key)) => Some((
@@ -126,6 +126,18 @@ pub async fn explain(
         Ok(Json(answer(&principal, checks, &question, &explanation)))
     })
     .await
+}
+
+/// Whether requests need this permission on `*`. Camunda's API accepts grants of it on single ids,
+/// which then have no effect.
+fn needs_wildcard(on: ResourceType, permission: Permission) -> bool {
+    use ResourceType as R;
+    match on {
+        R::Backup | R::Exporter | R::Expression | R::System => true,
+        R::Batch => !matches!(permission, Permission::Read | Permission::Update),
+        R::ClusterVariable | R::Message => false,
+        _ => permission == Permission::Create,
+    }
 }
 
 /// The caller that a request is about.
@@ -210,5 +222,22 @@ fn answer(
         tenant_chain: references(&explanation.tenant_chain),
         memberships: references(&explanation.memberships),
         sufficient_owners: references(&explanation.sufficient),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::access::Rule;
+
+    #[test]
+    fn what_a_route_needs_on_the_wildcard_is_explained_for_the_wildcard() {
+        for route in crate::rest::routes::table() {
+            if let Rule::All(on, permission) = route.rule {
+                assert!(needs_wildcard(on, permission), "{}", route.name());
+            }
+        }
+        assert!(needs_wildcard(ResourceType::Resource, Permission::Create));
+        assert!(!needs_wildcard(ResourceType::Resource, Permission::Read));
     }
 }
