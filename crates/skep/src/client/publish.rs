@@ -22,7 +22,6 @@ pub async fn publish(arguments: &PublishArguments) -> Result<(), Failure> {
         )
         .await?,
         tenant_id: arguments.tenant.id.clone(),
-        ..Default::default()
     };
     let mut gateway = connect(&arguments.gateway).await?;
     let answer = gateway.publish_message(request).await.map_err(refused)?;

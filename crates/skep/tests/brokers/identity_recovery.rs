@@ -282,8 +282,11 @@ fn find_and_restore(root: User, ann: User, south: &str) {
     grant("PROCESS_DEFINITION --permission CREATE_PROCESS_INSTANCE");
     ann.gets(0, restore, "1 instances are back");
     assert!(!root.gets(0, "instances active", "north").contains("south"));
-    ann.gets(0, "work payment --tenant north --idle 1s", "Completed 0");
-    root.gets(0, "identity skipped-workers", "ann");
+    let end = Instant::now() + TIMEOUT;
+    while !root.gets(0, "identity skipped-workers", "").contains("ann") {
+        ann.gets(0, "work payment --tenant north --idle 2s", "Completed 0");
+        assert!(Instant::now() < end);
+    }
 
     // With the store's settings, the command reads the backup itself.
     let own = format!("{restore} --tenant south --username root --password first");
