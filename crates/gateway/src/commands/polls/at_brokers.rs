@@ -37,7 +37,9 @@ impl<J: ClientJob> Poll<J> {
         let probe_timeout = gateway.config.long_polling.probe_timeout;
         // A waiter is not woken for forbidden jobs, so only a probe learns of them.
         let mut probe_after = match self.worker.is_restricted() {
-            true => probe_timeout.min(SKIPPED_PROBE_DELAY),
+            true => probe_timeout
+                .min(SKIPPED_PROBE_DELAY)
+                .min((until - Instant::now()) / 2),
             false => probe_timeout,
         };
         while let Some(placement) = gateway.coverage.place(&self.line, &*gateway.brokers, jobs) {

@@ -5,7 +5,7 @@ use skep_gateway::proto::{ActivateJobsRequest, StreamActivatedJobsRequest, Tenan
 use tonic::{Code, Streaming};
 
 use super::calls::{Grpc, signed};
-use super::{Api, eventually, form, gateway_of, secured};
+use super::{Api, eventually, form, gateway_of};
 use crate::common::cluster::Cluster;
 use crate::common::{Running, SKEP, TIMEOUT};
 
@@ -56,10 +56,12 @@ fn next<T>(grpc: &Grpc, stream: &mut Streaming<T>) -> Result<Option<T>, Code> {
 
 #[test]
 fn polls_and_streams_follow_their_callers_rights() {
-    let (place, direct) = secured(Cluster::new(1, 2, 1).places.remove(0));
-    let (front, api) = gateway_of(&place);
+    let mut place = Cluster::new(1, 2, 1).places.remove(0);
+    place.set("ZEEBE_BROKER_GATEWAY_ENABLE", "false");
     let _broker = place.start();
-    let _gateway = Running::spawn_until(front.command(SKEP).arg("gateway"), "gateway is running");
+    let [(front, api), (second, other)] = [(); 2].map(|()| gateway_of(&place));
+    let _gateways = [&front, &second]
+        .map(|one| Running::spawn_until(one.command(SKEP).arg("gateway"), "gateway is running"));
     api.create_south();
     api.admin("PUT /v2/tenants/south/users/admin", "");
     api.create_user("ann", "north");
@@ -74,11 +76,11 @@ fn polls_and_streams_follow_their_callers_rights() {
     assert_eq!(activate(api, "ann", &[]).0, 400);
     assert_eq!(activate(api, "ann", &["north", "south"]).0, 403);
     let grpc = Grpc::connect(&front);
-    polls(api, direct, &grpc);
-    streams(api, direct, &grpc);
+    polls(api, other, &grpc);
+    streams(api, other, &grpc);
 }
 
-fn polls(api: Api, direct: Api, grpc: &Grpc) {
+fn polls(api: Api, other: Api, grpc: &Grpc) {
     let poll = || {
         let request = ActivateJobsRequest {
             r#type: "work".to_owned(),
@@ -101,6 +103,11 @@ fn polls(api: Api, direct: Api, grpc: &Grpc) {
         is_skipped(api, "admin", "poll", "b").then_some(())
     });
     assert!(!is_skipped(api, "ann", "poll", "b"));
+    let short = json!({"type": "work", "worker": "short", "timeout": HOUR_MS, "maxJobsToActivate": 1, "requestTimeout": 200, "tenantIds": ["north"]});
+    eventually("a skipped short poll", || {
+        api.send("ann", "POST /v2/jobs/activation", &short.to_string());
+        is_skipped(api, "admin", "short", "b").then_some(())
+    });
     start(api, "north", "a");
     let jobs = next(grpc, &mut waiting).unwrap().unwrap().jobs;
     assert_eq!(
@@ -109,7 +116,7 @@ fn polls(api: Api, direct: Api, grpc: &Grpc) {
     );
 
     let mut waiting = poll();
-    let revocation = grant(direct, "b");
+    let revocation = grant(other, "b");
     assert_eq!(next(grpc, &mut waiting), Ok(None));
     assert!(!is_skipped(api, "admin", "poll", "b"));
     assert_eq!(
@@ -119,7 +126,7 @@ fn polls(api: Api, direct: Api, grpc: &Grpc) {
     api.admin(&revocation, "");
 
     let mut waiting = poll();
-    direct.admin("DELETE /v2/tenants/north/users/ann", "");
+    other.admin("DELETE /v2/tenants/north/users/ann", "");
     assert_eq!(next(grpc, &mut waiting), Err(Code::PermissionDenied));
     assert_eq!(
         activate(api, "admin", &["north", "south"]).1["jobs"][0]["tenantId"],
@@ -127,7 +134,7 @@ fn polls(api: Api, direct: Api, grpc: &Grpc) {
     );
 }
 
-fn streams(api: Api, direct: Api, grpc: &Grpc) {
+fn streams(api: Api, other: Api, grpc: &Grpc) {
     api.admin("PUT /v2/tenants/north/users/ann", "");
     let revocation = grant(api, "b");
     let request = StreamActivatedJobsRequest {
@@ -161,6 +168,6 @@ fn streams(api: Api, direct: Api, grpc: &Grpc) {
     );
     api.admin("PUT /v2/tenants/south/users/ann", "");
     expect("south", "a");
-    direct.admin("DELETE /v2/users/ann", "");
+    other.admin("DELETE /v2/users/ann", "");
     assert_eq!(next(grpc, &mut stream), Err(Code::Unauthenticated));
 }
