@@ -137,7 +137,12 @@ impl Row {
 
     fn accepts(&self, expected: Expected, (status, answer): &(u16, Value)) -> bool {
         let is_filtered = matches!(self.rule, Rule::Filtered(..));
-        let is_empty = *status == 200 && is_empty(answer);
+        let content = match &*self.name {
+            // Its page counts intervals.
+            "POST /v2/jobs/statistics/time-series" => &answer["items"],
+            _ => answer,
+        };
+        let is_empty = *status == 200 && is_empty(content);
         let says = |text| {
             answer["detail"]
                 .as_str()
