@@ -93,7 +93,7 @@ fn oversized_and_invalid_histograms_are_refused() {
     for (by, measure) in [
         (&[][..], time("startDate", 0, 1)),
         (&[], time("elementId", 0, 100)),
-        (&["state"; 4], time("startDate", 0, 100)),
+        (&["state"; 5], time("startDate", 0, 100)),
     ] {
         let found = histograms(&storage, by, measure);
         assert!(matches!(found, Err(IndexError::Refused(_))), "{found:?}");

@@ -185,6 +185,10 @@ fn populate(root: User, tenant: &str) {
             json!({"processDefinitionId": process, "variables": variables}),
         );
     }
+    eventually(|| {
+        root.search("message-subscriptions", &json!({"tenantId": tenant}))
+            .pop()
+    });
     post(
         "messages/publication",
         json!({"name": "paid", "correlationKey": "1", "timeToLive": 600_000, "variables": {"amount": 1}}),

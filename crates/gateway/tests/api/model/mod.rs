@@ -303,9 +303,13 @@ impl Brokers for Model {
     fn dry_run<'a>(
         &'a self,
         _: PartitionId,
-        _: &'a Command,
+        command: &'a Command,
     ) -> BoxFuture<'a, Result<Result<Preview, Rejection>, BrokerError>> {
-        async { Err(BrokerError::Timeout) }.boxed()
+        let unchanged = command.identity_query().map(|_| Preview {
+            identity: Some(Box::default()),
+            ..Preview::default()
+        });
+        async { unchanged.map(Ok).ok_or(BrokerError::Timeout) }.boxed()
     }
 
     fn topology(&self) -> Arc<Topology> {

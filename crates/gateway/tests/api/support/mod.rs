@@ -218,6 +218,7 @@ impl Queries for Fake {
                 items: rows.into_iter().map(item).collect(),
                 ..Found::default()
             }),
+            Question::Count(_) if rows.is_empty() => skep_query::Answer::Counted(Vec::new()),
             Question::Count(count) => skep_query::Answer::Counted(vec![Group {
                 values: count.by.iter().map(|_| Value::from("one")).collect(),
                 count: rows.len() as u64,
