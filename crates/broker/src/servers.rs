@@ -218,7 +218,9 @@ pub async fn serve_clients(
     };
     let directory = DirectoryFeed::new(brokers.clone(), gateway.security.initialization.clone());
     if authenticator.is_some() {
-        directory.follow();
+        let report = Arc::clone(&directory).report(gateway.security.checks);
+        let until = shutdown::requested(stopped.clone());
+        servers.push(tokio::spawn(shutdown::unless(until, report)));
     }
     let served_as = GatewayConfig {
         operations: Some(Arc::new(operations)),

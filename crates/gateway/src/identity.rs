@@ -12,7 +12,7 @@ mod initial;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError, Weak};
 
-use skep_identity::{Directory, External, Initialization};
+use skep_identity::{Checks, Directory, External, Initialization};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{info, warn};
@@ -21,6 +21,9 @@ use self::initial::Initial;
 use crate::brokers::Brokers;
 use crate::failure::Failure;
 use crate::limits::{DIRECTORY_AGE_MAX, DIRECTORY_POLL_INTERVAL, DIRECTORY_READ_PAUSE};
+
+/// More than the polls during an election.
+const COPIES_BEFORE_WARNING: u32 = 5;
 
 /// Follows the directory. It polls once a request has been checked against it.
 pub struct DirectoryFeed {
@@ -46,6 +49,8 @@ struct Reader {
     initial: Initial,
     /// When the last finished read began.
     began: Option<Instant>,
+    /// Consecutive reads that partition 1 has not answered.
+    copies: u32,
 }
 
 impl DirectoryFeed {
@@ -62,14 +67,31 @@ impl DirectoryFeed {
                 stored: Directory::default(),
                 initial: Initial::new(initialization),
                 began: None,
+                copies: 0,
             }),
         })
     }
 
     /// Polls from now on, until the feed is dropped.
-    pub fn follow(&self) {
+    fn follow(&self) {
         self.polling
             .call_once(|| drop(tokio::spawn(poll(self.this.clone()))));
+    }
+
+    /// Follows the directory, and logs each of its warnings when it begins to apply.
+    pub async fn report(self: Arc<Self>, checks: Checks) {
+        let (mut versions, mut logged) = (self.subscribe(), Vec::new());
+        versions.mark_changed();
+        while versions.changed().await.is_ok() {
+            let warnings = self
+                .last()
+                .map(|it| it.warnings(checks))
+                .unwrap_or_default();
+            for warning in warnings.iter().filter(|it| !logged.contains(*it)) {
+                warn!("{warning}");
+            }
+            logged = warnings;
+        }
     }
 
     /// The directory, if it was confirmed recently.
@@ -119,6 +141,16 @@ impl DirectoryFeed {
             && let Ok(initialized) = fetch::from_first(&*self.brokers, &read.directory).await
         {
             read = initialized;
+        }
+        reader.copies = if read.is_copy {
+            reader.copies.saturating_add(1)
+        } else {
+            0
+        };
+        if reader.copies == COPIES_BEFORE_WARNING {
+            warn!(
+                "partition 1 does not answer; users and authorizations come from another partition, which may lack the latest changes"
+            );
         }
         let mut known = self.known();
         let is_new = known.directory.is_none() || reader.stored.head != read.directory.head;

@@ -58,6 +58,16 @@ impl Directory {
                     "A restore is replacing the users and authorizations. Try again later",
                 ));
             }
+            (IdentityIntent::Create, [user])
+                if user.kind() == Kind::User
+                    && !command.external_users
+                    && !self.contains(user)
+                    && let Some(left) = self.owned_by(Kind::User, &user.id).next() =>
+            {
+                return Err(Rejection::invalid_state(format!(
+                    "The new user would inherit the {left} from a former user of the settings or an identity provider. Remove that first, or choose another username"
+                )));
+            }
             (IdentityIntent::Create, [entry]) => edit.create(entry, command, keys)?,
             (IdentityIntent::Update, [entry]) => edit.update(entry, command)?,
             (IdentityIntent::Delete, [entry]) => edit.delete(entry)?,

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, VecDeque, btree_map};
 
 use serde_json::Value;
-use skep_protocol::ActorKind;
 use skep_protocol::access::{Grants, IdSet, Rights};
+use skep_protocol::{ActorKind, Tenant};
 
-use crate::{Directory, Entry, Kind, claims};
+use crate::{ADMIN, Directory, Entry, Kind, claims};
 
 /// An authenticated caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -104,6 +104,32 @@ impl Directory {
         }
     }
 
+    /// What an operator should know about running this directory with these checks.
+    pub fn warnings(&self, checks: Checks) -> Vec<&'static str> {
+        let has_tenants = self.all(Kind::Tenant).nth(1).is_some();
+        let has_admin = self
+            .members(&Entry::new(Kind::Role, ADMIN))
+            .next()
+            .is_some();
+        let all = [
+            (
+                checks.authorizations && !has_admin,
+                "the role admin has no member: set camunda.security.initialization.defaultRoles.admin, or run skep identity recover-admin",
+            ),
+            (
+                checks.tenants && !checks.authorizations,
+                "every caller can join any tenant: set camunda.security.authorizations.enabled=true",
+            ),
+            (
+                has_tenants && !checks.tenants,
+                "tenants exist but are not checked. Their jobs are not activated, and without authorizations every caller can read their data: set camunda.security.multiTenancy.checksEnabled=true",
+            ),
+        ];
+        all.into_iter()
+            .filter_map(|(applies, text)| applies.then_some(text))
+            .collect()
+    }
+
     /// The rights of a caller.
     pub fn resolve(&self, principal: &Principal, checks: Checks) -> Rights {
         let memberships = self.memberships(principal);
@@ -111,7 +137,8 @@ impl Directory {
         Rights {
             tenants: match checks.tenants {
                 true => IdSet::Only(ids(Kind::Tenant)),
-                false => IdSet::All,
+                // Disabling tenant checks must not reveal the data of existing tenants.
+                false => IdSet::Only([Tenant::DEFAULT_ID.to_owned()].into()),
             },
             grants: checks
                 .authorizations

@@ -368,3 +368,39 @@ fn snapshot_of_version_1_is_read_unless_damaged() {
         assert!(Directory::decode(damaged).is_err());
     }
 }
+
+#[test]
+fn disabling_a_check_reveals_no_tenant_or_is_reported() {
+    let mut directory = Directory::default();
+    assert!(directory.warnings(BOTH)[0].contains("admin has no member"));
+    directory.extend([
+        entity(Tenant, "north"),
+        Entry::membership(Role, ADMIN, User, "ann"),
+    ]);
+    assert!(directory.warnings(BOTH).is_empty());
+    let checks = Checks {
+        tenants: false,
+        ..BOTH
+    };
+    let tenants = directory.resolve(&user("ann"), checks).tenants;
+    assert!(tenants.contains("<default>") && !tenants.contains("north"));
+    assert!(directory.warnings(checks)[0].contains("not checked"));
+    let checks = Checks {
+        authorizations: false,
+        ..BOTH
+    };
+    assert!(directory.warnings(checks)[0].contains("join any tenant"));
+}
+
+#[test]
+fn new_user_inherits_nothing_from_an_external_one() {
+    let mut directory = Directory::default();
+    let left = Entry::membership(Role, ADMIN, User, "ann");
+    directory.extend([left.clone()]);
+    assert_eq!(
+        change(&mut directory, Create, entity(User, "ann")),
+        Err(InvalidState)
+    );
+    change(&mut directory, Delete, left).unwrap();
+    change(&mut directory, Create, entity(User, "ann")).unwrap();
+}

@@ -16,6 +16,8 @@ use crate::limits::{DIRECTORY_AGE_MAX, DIRECTORY_FALLBACK_DELAY};
 pub struct Read {
     pub directory: Directory,
     pub at: Instant,
+    /// Whether it comes from another partition than the first.
+    pub is_copy: bool,
 }
 
 /// Reads from partition 1, which has every change first.
@@ -70,7 +72,11 @@ async fn read(
             directory.apply(delta);
         }
         if answer.after.is_none() && !answer.has_more {
-            return Ok(Read { directory, at });
+            return Ok(Read {
+                directory,
+                at,
+                is_copy: partition != DEPLOYMENT_PARTITION,
+            });
         }
     }
 }
