@@ -4,7 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use skep_identity::{ADMIN, Directory, Entry, Initialization, Kind};
+use skep_identity::{ADMIN, Directory, Entry, Initialization, Kind, RECOVERY_ACTOR};
+use skep_protocol::access::IdSet;
 use skep_protocol::values::Identity;
 use skep_protocol::{Actor, ActorKind, IdentityIntent};
 use tokio::time::Instant;
@@ -21,6 +22,8 @@ pub struct IdentityRecovery {
     pub brokers: Arc<dyn Brokers>,
     /// Whether stored users are the only ones who can sign in.
     pub has_only_stored_users: bool,
+    /// The users for whom a stored password has no effect.
+    pub external_users: IdSet,
 }
 
 impl IdentityRecovery {
@@ -54,6 +57,11 @@ impl IdentityRecovery {
         is_client: bool,
         password_hash: Option<&str>,
     ) -> Result<(), String> {
+        if password_hash.is_some() && self.external_users.contains(id) {
+            return Err(format!(
+                "the password of '{id}' is managed by the identity provider or in the authentication settings. Change it there, and omit --set-password"
+            ));
+        }
         let feed = self.feed();
         let directory = feed.snapshot().await.map_err(|failure| failure.text())?;
         let kind = if is_client { Kind::Client } else { Kind::User };
@@ -88,7 +96,7 @@ impl IdentityRecovery {
             };
             let actor = Actor {
                 kind: ActorKind::Client,
-                id: "recover-admin".to_owned(),
+                id: RECOVERY_ACTOR.to_owned(),
             };
             let applied = feed.apply(
                 intent,

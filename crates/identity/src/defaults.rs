@@ -8,6 +8,8 @@ use crate::{Entry, Kind};
 
 /// The role that has all permissions.
 pub const ADMIN: &str = "admin";
+/// The actor of changes that are requested through a data directory.
+pub const RECOVERY_ACTOR: &str = "recover-admin";
 const TASK_WORKER: &str = "task-worker";
 
 /// Keys follow from the order: append only.

@@ -19,7 +19,7 @@ mod resolve;
 mod validate;
 
 pub use claims::{InvalidClaim, check_claim, claim, matches as claim_matches};
-pub use defaults::{ADMIN, is_built_in};
+pub use defaults::{ADMIN, RECOVERY_ACTOR, is_built_in};
 pub use directory::Directory;
 pub use edit::{Edit, Event};
 pub use explain::{Explanation, Grant, Question};

@@ -5,7 +5,7 @@ use skep_protocol::{Rejection, Tenant};
 
 use crate::claims::check_claim;
 use crate::limits::{IDENTITY_NAME_CHARS_MAX as NAME_MAX, IDENTITY_TEXT_CHARS_MAX as TEXT_MAX};
-use crate::{Entry, Kind};
+use crate::{Entry, Kind, RECOVERY_ACTOR};
 
 /// Checks the fields of a new or changed entry, apart from its password.
 pub fn validate(entry: &Entry) -> Result<(), Rejection> {
@@ -60,6 +60,9 @@ fn id(kind: Kind, id: &str) -> Result<(), String> {
     match id {
         "." | ".." | "search" => Err(format!(
             "The {field} '{id}' is reserved, because it has a meaning in URLs. Choose another one"
+        )),
+        RECOVERY_ACTOR if kind == Kind::User => Err(format!(
+            "The {field} '{id}' is reserved, because it marks recoveries in the audit log. Choose another one"
         )),
         _ if kind == Kind::Tenant => Tenant::parse(id).map(drop).map_err(|it| it.to_string()),
         _ if id.chars().all(is_allowed) => Ok(()),

@@ -38,6 +38,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
 const FROM_COPY: &str = "Partition 1 does not answer, so the users, roles, authorizations and tenants are kept as another partition has them. Changes from just before the outage may be missing.";
 
+const NOT_UNDONE: &str = "Warning: this undo does not bring back the users and rights from before that restore. If the restore took those of the restored data, earlier passwords and revoked rights stay valid. Add --restore-identity to undo that too.";
+
 /// The identity of the running cluster. Errors are texts for operators.
 pub trait Identity: Send + Sync {
     /// All of it, with every change that was acknowledged before the call. With `accepts_copy`, a
@@ -95,6 +97,7 @@ impl Keeper {
     pub(crate) async fn decide(
         &self,
         restore_identity: bool,
+        undone: Option<&str>,
         notes: &mut Vec<String>,
     ) -> Reply<bool> {
         let (keeps, note) = match restore_identity {
@@ -108,6 +111,11 @@ impl Keeper {
                     true,
                     "The cluster has never stored users or rights, so it takes those of the restored data.",
                 ),
+                // The current identity is not known to descend from the one before that restore.
+                Ok((_, is_copy)) if undone.is_some() && undone != self.restore_id().as_deref() => {
+                    notes.extend(is_copy.then(|| FROM_COPY.to_owned()));
+                    (true, NOT_UNDONE)
+                }
                 Ok((_, false)) => (
                     true,
                     "The current users, roles, authorizations and tenants are kept; --restore-identity takes those of the restored data instead.",

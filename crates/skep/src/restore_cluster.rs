@@ -152,10 +152,14 @@ impl Cluster {
             ended = self.until_ended(id) => ended?,
             _ = interrupts.next() => return self.cancel(id).await,
         };
+        let undo = match restore_identity {
+            true => "skep restore undo --restore-identity",
+            false => "skep restore undo",
+        };
         output::print_line(format_args!(
             "The cluster was restored to {}{or_later}. The previous data is kept as {id} ({}):\n  \
-             skep restore undo                switches back to it\n  \
-             skep restore discard-previous    deletes it",
+             {undo:36}  switches back to it\n  \
+             skep restore discard-previous         deletes it",
             target(&preview.back_to),
             HumanBytes(kept_bytes),
         ))

@@ -7,6 +7,7 @@ use skep_cluster::router::Router;
 use skep_config::{AuthenticationConfig, BrokerConfig};
 use skep_data_dir::AdminRequest;
 use skep_gateway::IdentityRecovery;
+use skep_protocol::access::IdSet;
 use skep_recovery::identity::{Identity, Keeper};
 
 use crate::BrokerError;
@@ -20,6 +21,13 @@ pub fn open(config: &BrokerConfig, router: &Arc<Router>) -> Result<Arc<Keeper>, 
     let identity = OwnCluster(IdentityRecovery {
         brokers: router.clone(),
         has_only_stored_users: matches!(clients, Some(AuthenticationConfig::Basic(users)) if users.is_empty()),
+        external_users: match clients {
+            Some(AuthenticationConfig::Basic(users)) => {
+                IdSet::Only(users.iter().map(|user| user.name.clone()).collect())
+            }
+            Some(AuthenticationConfig::Oidc(_)) => IdSet::All,
+            None => IdSet::NONE,
+        },
     });
     let keeper = Keeper::open(config, Box::new(identity)).map(Arc::new);
     keeper.map_err(|error| BrokerError::DataDirectory(format!(

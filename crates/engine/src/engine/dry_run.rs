@@ -59,7 +59,7 @@ impl Engine {
         context: &Context,
     ) -> Result<Tried, StateError> {
         if let Some(query) = command.identity_query() {
-            return identity::fetch(txn, &query);
+            return identity::fetch(txn, &query, context.key_floor);
         }
         if let RecordValue::CommandDistribution(_) = command.value {
             return backlogs(txn).map(Ok);

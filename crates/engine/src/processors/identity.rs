@@ -8,7 +8,7 @@ use skep_identity::{Edit, Entry, Event, Kind};
 use skep_protocol::preview::Preview;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::Identity;
-use skep_protocol::{Command, IdentityIntent, Intent, Key, RecordValue, Rejection};
+use skep_protocol::{Command, IdentityIntent, Intent, Key, RecordValue, Rejection, RejectionType};
 use skep_state::Read;
 
 use crate::behaviours::{channel, distribution};
@@ -35,14 +35,21 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     Ok(())
 }
 
-/// Answers a read. A partly purged or replaced directory is never shown.
+/// Answers a read. A partly purged or replaced directory is never shown. A query with an entry
+/// also asks whether the data permits the initial setup.
 pub(crate) fn fetch(
     state: &dyn Read,
     query: &Identity,
+    key_floor: u64,
 ) -> Result<std::result::Result<Preview, Rejection>> {
     if identity::head(state)?.is_replacing || purge::get(state)?.is_running() {
         let reason = "A restore or a purge is replacing the users and authorizations";
         return Ok(Err(Rejection::invalid_state(reason)));
+    }
+    if !query.entries.is_empty()
+        && let Some(closed) = setup_refusal(state, key_floor)?
+    {
+        return Ok(Err(closed));
     }
     Ok(Ok(Preview {
         identity: Some(Box::new(identity::fetch(state, query)?)),
@@ -50,11 +57,24 @@ pub(crate) fn fetch(
     }))
 }
 
+/// Nobody may become the administrator of existing data without credentials. A key floor means that
+/// the cluster was restored, or that its backup store has the data of an earlier one.
+fn setup_refusal(state: &dyn Read, key_floor: u64) -> Result<Option<Rejection>> {
+    let reason = "The initial setup is closed, because the cluster already has data or backups, or was restored. To create an administrator, run `skep identity recover-admin` on a broker's machine";
+    let is_used = key_floor > 0 || identity::has_data_to_protect(state)?;
+    Ok(is_used.then(|| Rejection::new(RejectionType::Forbidden, reason)))
+}
+
 fn evaluate(
     p: &mut Processing,
     intent: IdentityIntent,
     value: &Identity,
 ) -> Result<std::result::Result<Edit, Rejection>> {
+    if intent == IdentityIntent::SetUp
+        && let Some(closed) = setup_refusal(p.txn, p.context.key_floor)?
+    {
+        return Ok(Err(closed));
+    }
     let directory = match p.remembered.directory.take() {
         Some(known) if known.head == identity::head(p.txn)? => known,
         _ => identity::load(p.txn)?,

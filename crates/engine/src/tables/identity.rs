@@ -27,6 +27,27 @@ pub fn restore_id(state: &dyn Read) -> Result<String, StateError> {
     Ok(head(state)?.restore_id)
 }
 
+/// Whether clients have stored anything here. Instances need a definition.
+pub(crate) fn has_data_to_protect(state: &dyn Read) -> Result<bool, StateError> {
+    let mut found = false;
+    for table in [
+        prefix::PROCESSES,
+        prefix::LATEST_PROCESSES,
+        prefix::LATEST_DECISION_REQUIREMENTS,
+        prefix::LATEST_FORMS,
+        prefix::LATEST_PLAIN_RESOURCES,
+        prefix::CLUSTER_VARIABLES,
+        prefix::MESSAGES,
+        prefix::DOCUMENTS,
+    ] {
+        scan(state, &TableKey::new(table), |_, _| {
+            found = true;
+            Ok(Visit::Stop)
+        })?;
+    }
+    Ok(found)
+}
+
 /// Reads the whole directory.
 pub fn load(state: &dyn Read) -> Result<Directory, StateError> {
     let mut directory = Directory::new(head(state)?, Vec::new());

@@ -39,6 +39,14 @@ impl DirectoryFeed {
         Ok(answer.entries.pop().unwrap_or_default())
     }
 
+    /// Checks that the cluster has no data that closes the initial setup. Writes no record.
+    pub async fn check_unused(&self) -> Result<(), Failure> {
+        let query = Identity::of(Entry::default());
+        super::fetch::ask(&*self.brokers, DEPLOYMENT_PARTITION, query)
+            .await
+            .map(drop)
+    }
+
     /// Replaces the whole directory, unless this restore has done so already. Concurrent calls for
     /// one restore must have the same directory.
     pub async fn replace(&self, directory: &Directory, restore_id: &str) -> Result<(), Failure> {

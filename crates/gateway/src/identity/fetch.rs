@@ -81,7 +81,7 @@ async fn read(
     }
 }
 
-async fn ask(
+pub async fn ask(
     brokers: &dyn Brokers,
     partition: PartitionId,
     query: Identity,
@@ -96,7 +96,11 @@ async fn ask(
         Ok(preview) => Ok(*preview.identity.ok_or(Failure::StaleDirectory)?),
         // A broker of an earlier release stores no directory.
         Err(rejection)
-            if may_be_older && rejection.rejection_type != RejectionType::InvalidState =>
+            if may_be_older
+                && !matches!(
+                    rejection.rejection_type,
+                    RejectionType::InvalidState | RejectionType::Forbidden
+                ) =>
         {
             Ok(Identity::default())
         }

@@ -74,8 +74,12 @@ impl InPlace {
                 (BackTo::Before(found), Vec::new())
             }
         };
+        let undone = match &back_to {
+            BackTo::Before(id) => Some(id.as_str()),
+            BackTo::Stored(_) => None,
+        };
         let keeps_identity = match &self.host.identity {
-            Some(keeper) => keeper.decide(restore_identity, &mut notes).await?,
+            Some(keeper) => keeper.decide(restore_identity, undone, &mut notes).await?,
             None => false,
         };
         Ok(Plan {

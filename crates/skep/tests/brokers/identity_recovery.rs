@@ -157,13 +157,58 @@ fn in_place_restore_keeps_the_current_identity() {
     assert!(ann.signs_in().contains("task-worker"));
 
     root.signs_in();
-    root.gets(
+    let restored = root.gets(
         0,
         &format!("{restore} --restore-identity"),
         "become valid again",
     );
     assert!(before.signs_in().contains("readonly-admin"));
     ann.gets(REFUSED, "identity whoami", "");
+    assert!(restored.contains("undo --restore-identity"), "{restored}");
+    root.signs_in();
+    root.gets(0, "restore undo --dry-run", "revoked rights stay valid");
+}
+
+#[test]
+fn setup_is_closed_with_data_and_after_a_restore() {
+    let mut place = Place::new(1);
+    place.serve_rest();
+    let assert_closed = |place: &Place| {
+        let body = r#"{"username": "eve", "password": "secret"}"#;
+        let answer = User(place, "", "").asks("POST /v2/setup/user", body);
+        assert_eq!(answer["status"], 403, "{answer}");
+        assert!(answer.to_string().contains("already has data"), "{answer}");
+    };
+    let broker = place.start();
+    place.skep(&["backup", "take", "1", "--wait"]);
+    let model = repository().join("examples/order.bpmn");
+    place.skep(&["deploy", model.to_str().unwrap()]);
+    assert_closed(&place);
+
+    broker.kill();
+    place.lose_data();
+    place.skep(&["restore", "--backupId=1"]);
+    place.set("CAMUNDA_SECURITY_AUTHENTICATION_METHOD", "basic");
+    let _broker = place.start();
+    assert_closed(&place);
+    let ann = User(&place, "ann", "secret");
+    ann.does(&["identity recover-admin ann --set-password < secret"]);
+    ann.gets(0, "identity whoami", "admin");
+}
+
+#[test]
+fn recovery_refuses_a_configured_password_and_the_reserved_name() {
+    let mut place = Place::without_store(1);
+    let prefix = "ZEEBE_BROKER_GATEWAY_SECURITY_AUTHENTICATION";
+    place.set(&format!("{prefix}_MODE"), "BASIC");
+    place.set(&format!("{prefix}_BASIC_USERS"), "ann:old");
+    let _broker = place.start();
+    let ann = User(&place, "ann", "old");
+    for (name, reason) in [("ann", "Change it there"), ("recover-admin", "is reserved")] {
+        let line = format!("identity recover-admin {name} --set-password < new");
+        ann.gets(REFUSED, &line, reason);
+    }
+    ann.does(&["identity recover-admin ann"]);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use skep_auth::{PASSWORD_BYTES_MAX, hash_password};
 use skep_identity::{Entry, Kind, validate};
 use skep_protocol::IdentityIntent::{self, Create, Delete, SetUp, Update};
+use skep_protocol::RejectionType;
 
 use super::bodies::{AuthorizationRequest, Body, User, UserRequest};
 use super::{check_enabled, directory, names};
@@ -67,6 +68,14 @@ pub async fn set_up(asked: Asked, body: UserRequest) -> Result<Created<User>, Pr
     // The engine checks this too, but a stranger must cost neither a hash nor a record.
     let is_open = directory(&asked, Kind::User).await?.check_setup();
     is_open.map_err(|closed| Problem::forbidden(closed.reason))?;
+    match asked.gateway.directory.check_unused().await {
+        Err(Failure::Rejected { rejection, .. })
+            if rejection.rejection_type == RejectionType::Forbidden =>
+        {
+            return Err(Problem::forbidden(rejection.reason));
+        }
+        checked => checked?,
+    }
     let (user, password) = body.into_entry()?;
     write(&asked, SetUp, (user.clone(), password)).await?;
     Ok(Created(UserRequest::show(&user)))
