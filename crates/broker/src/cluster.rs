@@ -4,6 +4,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use skep_cluster::access_checks::AccessChecks;
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::metrics::request_stats::RequestStats;
 use skep_cluster::partition::{Partition, Partitions};
@@ -129,6 +130,8 @@ pub fn join(
         shape: shape(config),
         address,
     };
+    let checks = config.checks;
+    let checks = AccessChecks::new(router.own, checks.authorizations, checks.tenants);
     let handler = NodeHandler {
         nodes: Arc::downgrade(&router.nodes),
         view: Arc::clone(&router.view),
@@ -136,6 +139,7 @@ pub fn join(
         exporters: Some(Arc::clone(exporters)),
         management: Arc::downgrade(management),
         own: identity.clone(),
+        checks: Arc::new(checks),
         misplaced,
     };
     let contacts = &internal.contacts;

@@ -5,6 +5,7 @@ pub mod admin;
 
 use std::sync::{Arc, Weak};
 
+use skep_cluster::access_checks::AccessChecks;
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::metrics::request_stats::RequestStats;
 use skep_cluster::partition::Partitions;
@@ -137,6 +138,8 @@ fn join(
         shape: Shape::default(),
         address: String::new(),
     };
+    let checks = config.clients.security.checks;
+    let checks = AccessChecks::new(router.own, checks.authorizations, checks.tenants);
     let handler = NodeHandler {
         nodes: Arc::downgrade(&router.nodes),
         view: Arc::clone(&router.view),
@@ -144,6 +147,7 @@ fn join(
         exporters: None,
         management: Weak::new(),
         own: identity.clone(),
+        checks: Arc::new(checks),
         misplaced: watch::Sender::new(None),
     };
     let security = node_security(config.tls.as_ref(), certificates)?;

@@ -1,6 +1,7 @@
 //! A node's view of its cluster: topology, routing of requests, and the protocols between replicas
 //! other than Raft (catch-up, roll call, agreement on backups).
 
+pub mod access_checks;
 pub mod backups;
 pub mod catch_up;
 pub mod drain;

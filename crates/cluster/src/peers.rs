@@ -21,6 +21,7 @@ use skep_transport::{Channel, GATEWAY_MIN, Handler, Identity, RequestError, Send
 use tokio::sync::{Notify, watch};
 use tracing::{debug, warn};
 
+use crate::access_checks::{AccessChecks, declared_in};
 use crate::catch_up::fetch::{self, Leader};
 use crate::catch_up::turns::Turns;
 use crate::catch_up::{Transfers, serve};
@@ -400,11 +401,27 @@ pub struct NodeHandler {
     pub management: Weak<Api>,
     /// The identity that other nodes receive.
     pub own: Identity,
+    /// The access checks of this node and of the others.
+    pub checks: Arc<AccessChecks>,
     /// Receives the reason if this broker must stop.
     pub misplaced: watch::Sender<Option<String>>,
 }
 
 impl NodeHandler {
+    /// Exchanges access checks with a broker. The request is queued at once, before any command.
+    fn declare_checks(&self, transport: &Transport, broker: NodeId) {
+        let checks = Arc::clone(&self.checks);
+        let answer = transport.request(broker, REQUESTS, checks.declaration(), STATUS_INTERVAL);
+        tokio::spawn(async move {
+            match answer.await {
+                Ok(answer) => checks.record(broker, declared_in(&answer).unwrap_or(0)),
+                Err(RequestError::Refused { .. }) => checks.record(broker, 0),
+                // It is repeated after the next status.
+                Err(_) => {}
+            }
+        });
+    }
+
     fn take(&self, from: NodeId, message: NodeMessage) {
         match message {
             NodeMessage::Envelope { target, envelope } => {
@@ -421,6 +438,12 @@ impl NodeHandler {
                             transport.expel(from, reason);
                         }
                         return;
+                    }
+                    match nodes.transport.get() {
+                        Some(transport) => self.declare_checks(transport, from),
+                        // A gateway must not route to a broker before it has declared its checks.
+                        None if self.own.node >= GATEWAY_MIN => return,
+                        None => {}
                     }
                 }
                 for told in &status.exporters {
@@ -553,6 +576,7 @@ impl Handler for NodeHandler {
 
     fn disconnected(&self, peer: NodeId) {
         self.view.disconnected(peer);
+        self.checks.forget(peer);
         self.local.remote_waits.forget(peer);
     }
 
@@ -590,6 +614,13 @@ impl Handler for NodeHandler {
         channel: Channel,
         payload: Bytes,
     ) -> BoxFuture<'static, Result<Bytes, String>> {
+        if let Some(checks) = declared_in(&payload).filter(|_| channel == REQUESTS) {
+            self.checks.record(from, checks);
+            return std::future::ready(Ok(self.checks.declaration())).boxed();
+        }
+        if let Some(reason) = self.checks.refusal_of(from) {
+            return async { Err(reason) }.boxed();
+        }
         if channel == CONSENSUS {
             return self.answer_raft(from, &payload);
         }

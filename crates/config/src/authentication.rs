@@ -115,6 +115,17 @@ pub(crate) fn checks(source: &Source, below: &str) -> Result<Checks, ConfigError
     })
 }
 
+/// The checks of a broker. Without an embedded gateway its authentication settings may be
+/// incomplete, and then only the switches count.
+pub(crate) fn broker_checks(source: &Source) -> Result<Checks, ConfigError> {
+    checks(source, "zeebe.broker.gateway").or_else(|_| {
+        Ok(Checks {
+            authorizations: source.switch(AUTHORIZATIONS)? == Some(true),
+            tenants: source.boolean(TENANT_CHECKS)?,
+        })
+    })
+}
+
 /// The mode that the user has set with a key.
 fn mode(source: &Source, key: &str) -> Result<Option<Mode>, ConfigError> {
     if !source.is_explicit(key)? {

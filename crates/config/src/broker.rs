@@ -4,6 +4,9 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use skep_identity::Checks;
+
+use crate::authentication::broker_checks;
 use crate::http::{self, ManagementConfig, RestConfig, address};
 use crate::tls::{TlsConfig, TlsKeys};
 use crate::{
@@ -49,6 +52,8 @@ pub struct BrokerConfig {
     pub index: Option<IndexConfig>,
     /// The embedded gateway; `None` if disabled.
     pub gateway: Option<GatewayListenConfig>,
+    /// The checks that it requires of standalone gateways.
+    pub checks: Checks,
     /// The management API.
     pub management: ManagementConfig,
 }
@@ -144,6 +149,7 @@ impl BrokerConfig {
             global_listeners: GlobalListenerConfig::from_source(source)?,
             index,
             management: http::management(source, gateway.as_mut())?,
+            checks: broker_checks(source)?,
             gateway,
         })
     }

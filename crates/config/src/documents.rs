@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::names::relaxed;
+use crate::names::{relaxed, squashed};
+use crate::patterns::INITIALIZATION;
 use crate::{ConfigError, profiles};
 
 /// Keys of a document's profile condition; the second one is from before Spring Boot 2.4.
@@ -26,13 +27,70 @@ pub(crate) fn documents(path: &str, yaml: &str) -> Result<Vec<Document>, ConfigE
     let read = serde_saphyr::from_multiple::<Value>(yaml);
     let read = read.map_err(|error| ConfigError::Syntax {
         path: path.to_owned(),
-        reason: error.to_string(),
+        reason: syntax_advice(&error),
     })?;
     read.iter().map(Document::new).collect()
 }
 
+/// The parser's own message is not used: it quotes the file, which may contain passwords.
+fn syntax_advice(error: &serde_saphyr::Error) -> String {
+    let place = error
+        .location()
+        .map(|at| format!("at line {}, column {}, ", at.line(), at.column()));
+    format!(
+        "{}check the indentation and brackets, remove duplicate keys, and quote values with special characters",
+        place.unwrap_or_default()
+    )
+}
+
+/// Refuses initial users that YAML does not read as written: `007` is the number 7, and
+/// `{password: a,b}` has a key `b`, which the error must therefore not show.
+fn check_initial_users(root: &Value) -> Result<(), ConfigError> {
+    const FIELDS: [&str; 4] = ["username", "password", "name", "email"];
+    let users = squashed(&format!("{INITIALIZATION}.users"));
+    let mut open = vec![(String::new(), root)];
+    while let Some((path, value)) = open.pop() {
+        let rest = path.strip_prefix(&users).unwrap_or_default();
+        let (index, field) = rest.split_at(rest.bytes().take_while(u8::is_ascii_digit).count());
+        let field = field.trim_start_matches('.');
+        let is_field = !index.is_empty() && rest.contains('.');
+        let reason = match value {
+            Value::Null if is_field && !FIELDS.contains(&field) => format!(
+                "it has a key other than {}. Remove it, or quote a value that contains a comma",
+                FIELDS.join(", ")
+            ),
+            Value::Null | Value::String(_) => continue,
+            _ if FIELDS.contains(&field) => format!("its {field} is not a string. Quote it"),
+            Value::Object(map) => {
+                // Keeps a key that consists of digits apart from the index.
+                let dot = if index.is_empty() { "" } else { "." };
+                open.extend(
+                    map.iter()
+                        .map(|(key, it)| (format!("{path}{dot}{}", squashed(key)), it)),
+                );
+                continue;
+            }
+            Value::Array(items) => {
+                open.extend(
+                    items
+                        .iter()
+                        .enumerate()
+                        .map(|(at, it)| (format!("{path}{at}"), it)),
+                );
+                continue;
+            }
+            _ => continue,
+        };
+        return Err(ConfigError::Incomplete(format!(
+            "{INITIALIZATION}.users[{index}] is invalid: {reason}."
+        )));
+    }
+    Ok(())
+}
+
 impl Document {
     fn new(root: &Value) -> Result<Document, ConfigError> {
+        check_initial_users(root)?;
         let mut values = BTreeMap::new();
         flatten(root, &mut values);
         let indexed = values.iter().filter_map(|(key, value)| {

@@ -18,7 +18,7 @@ pub enum ConfigError {
     Syntax {
         /// The file.
         path: String,
-        /// The parser's message, with line and column.
+        /// Line and column, with advice.
         reason: String,
     },
     /// A key has an invalid value.

@@ -9,6 +9,50 @@ fn config(environment: &[(&str, &str)]) -> Result<BrokerConfig, ConfigError> {
 }
 
 #[test]
+fn initial_password_is_read_as_written_or_refused_without_being_shown() {
+    let read = |password: &str| {
+        let yaml = format!(
+            "camunda.security.initialization.users:\n- {{username: a, password: {password}}}"
+        );
+        let source = Source::new("a.yaml", &yaml, Vec::<(String, String)>::new())?;
+        let security = BrokerConfig::from_source(&source)?
+            .gateway
+            .unwrap()
+            .security;
+        Ok::<_, ConfigError>(security.initialization.users[0].password.clone())
+    };
+    for (passwords, advice) in [
+        (
+            &["007", "1.50", "0x1F", "1e3", "True", "[zq]"][..],
+            "users[0] is invalid: its password",
+        ),
+        (
+            &["abc,zq", "abc,123", "abc,zq: "],
+            "users[0] is invalid: it has a key",
+        ),
+        (&["*zq", "zq]"], "at line 2"),
+    ] {
+        for password in passwords {
+            let error = read(password).unwrap_err().to_string();
+            assert!(error.contains(advice), "{password}: {error}");
+            assert!(
+                !error.contains(password) && !error.contains("zq"),
+                "{error}"
+            );
+            assert_eq!(read(&format!("'{password}'")).unwrap(), *password);
+        }
+    }
+}
+
+#[test]
+fn broker_without_a_gateway_requires_the_configured_checks() {
+    let disabled = ("ZEEBE_BROKER_GATEWAY_ENABLE", "false");
+    assert!(!config(&[disabled]).unwrap().checks.authorizations);
+    let enabled = ("CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED", "true");
+    assert!(config(&[disabled, enabled]).unwrap().checks.authorizations);
+}
+
+#[test]
 fn console_is_a_client_of_the_provider_if_it_has_an_id() {
     let below = "ZEEBE_BROKER_GATEWAY_SECURITY_AUTHENTICATION_";
     let read = |environment: &[(&str, &str)]| {

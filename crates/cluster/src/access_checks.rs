@@ -1,0 +1,133 @@
+//! Compares the access checks of nodes (docs/internals/formats/node-message.md). Gateways enforce
+//! them, so a single one without them would open the whole cluster.
+//!
+//! **Invariant**: a node that has declared nothing on its connection counts as checking nothing.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use bytes::Bytes;
+use skep_protocol::NodeId;
+use skep_transport::GATEWAY_MIN;
+use tracing::{error, warn};
+
+/// Version and kind of a declaration.
+const HEADER: [u8; 2] = [1, 10];
+
+/// The bit and the setting of each check.
+const SETTINGS: [(u8, &str); 2] = [
+    (1, "camunda.security.authorizations.enabled=true"),
+    (2, "camunda.security.multiTenancy.checksEnabled=true"),
+];
+
+/// The checks of this node and of the connected ones.
+pub struct AccessChecks {
+    node: NodeId,
+    own: u8,
+    peers: Mutex<BTreeMap<NodeId, u8>>,
+}
+
+/// The settings that are in `required` but not in `actual`.
+fn missing(required: u8, actual: u8) -> Option<String> {
+    let missing = SETTINGS
+        .iter()
+        .filter(|(bit, _)| required & !actual & bit != 0);
+    let missing: Vec<&str> = missing.map(|(_, setting)| *setting).collect();
+    (!missing.is_empty()).then(|| missing.join(" and "))
+}
+
+fn refusal(settings: &str) -> String {
+    format!(
+        "the broker refuses the gateway, which checks less or runs an earlier release: start the gateway with the broker's release and {settings}"
+    )
+}
+
+/// The checks in a declaration; `None` for any other payload.
+pub(crate) fn declared_in(payload: &[u8]) -> Option<u8> {
+    payload.strip_prefix(&HEADER)?.first().copied()
+}
+
+impl AccessChecks {
+    /// For a node that is configured with these checks.
+    pub fn new(node: NodeId, authorizations: bool, tenants: bool) -> AccessChecks {
+        AccessChecks {
+            node,
+            own: u8::from(authorizations) | (u8::from(tenants) << 1),
+            peers: Mutex::default(),
+        }
+    }
+
+    fn peers(&self) -> MutexGuard<'_, BTreeMap<NodeId, u8>> {
+        // Every change leaves the value consistent.
+        self.peers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn declaration(&self) -> Bytes {
+        vec![HEADER[0], HEADER[1], self.own].into()
+    }
+
+    /// Records the checks of a node, and logs a difference once per connection.
+    pub(crate) fn record(&self, peer: NodeId, checks: u8) {
+        if self.peers().insert(peer, checks) == Some(checks) {
+            return;
+        }
+        if self.node >= GATEWAY_MIN {
+            if let Some(settings) = missing(checks, self.own) {
+                error!(broker = peer.0, "{}", refusal(&settings));
+            }
+        } else if let Some(settings) = missing(self.own, checks) {
+            if peer >= GATEWAY_MIN {
+                warn!(gateway = peer.0, "{}", refusal(&settings));
+            } else {
+                warn!(
+                    broker = peer.0,
+                    "another broker checks less, and clients can bypass the checks through it until it runs this release with {settings}"
+                );
+            }
+        }
+    }
+
+    pub(crate) fn forget(&self, peer: NodeId) {
+        self.peers().remove(&peer);
+    }
+
+    /// Why the requests of a node are refused, if they are. Brokers are always served, because they
+    /// differ during a rolling restart.
+    pub(crate) fn refusal_of(&self, peer: NodeId) -> Option<String> {
+        if self.own == 0 || peer < GATEWAY_MIN {
+            return None;
+        }
+        let checks = self.peers().get(&peer).copied().unwrap_or(0);
+        let settings = missing(self.own, checks)?;
+        self.record(peer, checks);
+        Some(refusal(&settings))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn gateway_is_served_only_while_it_declares_all_checks_of_the_broker() {
+        let all = [(false, false), (true, false), (false, true), (true, true)];
+        for (required, actual) in all.into_iter().flat_map(|a| all.map(|b| (a, b))) {
+            let broker = AccessChecks::new(NodeId(0), required.0, required.1);
+            let undeclared = broker.refusal_of(GATEWAY_MIN);
+            assert_eq!(undeclared.is_some(), required.0 || required.1);
+            assert_eq!(broker.refusal_of(NodeId(1)), None);
+
+            let declaration = AccessChecks::new(GATEWAY_MIN, actual.0, actual.1).declaration();
+            // No other request may take this kind.
+            assert!(skep_protocol::node_message::NodeRequest::decode(&declaration).is_err());
+            broker.record(GATEWAY_MIN, declared_in(&declaration).unwrap());
+            let reason = broker.refusal_of(GATEWAY_MIN).unwrap_or_default();
+            let lacks = [required.0 && !actual.0, required.1 && !actual.1];
+            assert_eq!(SETTINGS.map(|(_, key)| reason.contains(key)), lacks);
+            assert_eq!(reason.is_empty(), lacks == [false; 2]);
+
+            broker.forget(GATEWAY_MIN);
+            assert_eq!(broker.refusal_of(GATEWAY_MIN), undeclared);
+        }
+    }
+}
