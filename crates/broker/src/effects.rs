@@ -5,12 +5,14 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use skep_cluster::backups::PartitionBackups;
+use skep_cluster::job_delivery::return_undelivered;
 use skep_cluster::router::Router;
 use skep_consumers::exporters::Exporters;
 use skep_partition::consensus::ConsensusEvent;
 use skep_partition::{
     Activity, Bookkeeping, Effects, Event, FrozenBackup, Happened, LocalPosition, Refusal, Role,
 };
+use skep_protocol::values::JobBatch;
 use skep_protocol::{
     CheckpointId, Envelope, Epoch, FeatureLevel, PartitionId, RequestId, Response, Tenant,
 };
@@ -23,6 +25,8 @@ pub struct NodeEffects {
     pub partition: PartitionId,
     /// Reaches all partitions, on this node and others.
     pub router: Arc<Router>,
+    /// Runs the effects that have to wait.
+    pub runtime: tokio::runtime::Handle,
     /// Writes frozen layers to the store.
     pub write_back: Arc<WriteBack>,
     /// The partition's store.
@@ -62,6 +66,11 @@ impl Effects for NodeEffects {
 
     fn waiter_claimed(&mut self, request: RequestId) {
         self.router.local.waiter_claimed(self.partition, request);
+    }
+
+    fn jobs_undelivered(&mut self, activated: JobBatch, at: Instant) {
+        self.runtime
+            .spawn(return_undelivered(self.router.clone(), activated, at));
     }
 
     fn flush(&mut self, ticket: FlushTicket) {

@@ -151,6 +151,7 @@ async fn start_replica(
         write_back: Arc::clone(&shared.write_back),
         store: Arc::clone(&store) as Arc<dyn Compact>,
         backups,
+        runtime: tokio::runtime::Handle::current(),
         elected: None,
         exporters: Arc::clone(exporters),
     };

@@ -1,4 +1,5 @@
-//! Sends the jobs of a wait only to a node that is responsive (docs/internals/job-activation.md).
+//! Sends the jobs of a wait only to a responsive node, and returns jobs that were never sent
+//! (docs/internals/job-activation.md).
 //!
 //! **Invariant**: only jobs that never left this node are returned, so no worker has them.
 
@@ -6,10 +7,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt, stream};
-use skep_gateway::BrokerError;
+use skep_gateway::{BrokerError, Brokers};
 use skep_protocol::node_message::JobsFound;
-use skep_protocol::values::{ActivatedJob, Job};
+use skep_protocol::values::{ActivatedJob, Job, JobBatch};
 use skep_protocol::{Command, JobIntent, Key, NodeId, PartitionId};
+use tokio::time::sleep;
 use tracing::warn;
 
 use crate::local_partitions::LocalPartitions;
@@ -24,6 +26,9 @@ const TIMEOUT_MARGIN: Duration = Duration::from_secs(5);
 
 /// Jobs of one wait that are returned at once, which leaves the inbox to clients.
 const RETURNED_AT_ONCE: usize = 16;
+
+/// Pause before a job is returned again to a partition without a leader.
+const ELECTION_PAUSE: Duration = Duration::from_millis(100);
 
 /// Jobs that are returned if this is dropped, as with the connection.
 struct Unsent {
@@ -86,23 +91,61 @@ impl Drop for Unsent {
     }
 }
 
+/// Returns to the next leader the jobs that this node activated as it lost the leadership.
+pub async fn return_undelivered(brokers: Arc<dyn Brokers>, batch: JobBatch, since: Instant) {
+    let time_limit =
+        Duration::from_millis(batch.timeout.unsigned_abs()).saturating_sub(TIMEOUT_MARGIN);
+    let brokers = &*brokers;
+    let send = |job| async move {
+        let (partition, command) = failure_of(
+            job,
+            "The leader changed before the job was sent to its worker",
+        );
+        while since.elapsed() < time_limit {
+            match brokers.execute(partition, &command).await {
+                Ok(_) => return,
+                Err(
+                    BrokerError::PartitionLeaderMismatch { .. } | BrokerError::Unavailable { .. },
+                ) => sleep(ELECTION_PAUSE).await,
+                // It may have been executed, and a repetition could fail another worker's activation.
+                Err(error) => return not_returned(command.key, &error),
+            }
+        }
+    };
+    stream::iter(batch.jobs)
+        .for_each_concurrent(RETURNED_AT_ONCE, send)
+        .await;
+}
+
 /// Fails a job with unchanged retries. Unlike YIELD, this is accepted under backpressure.
-async fn hand_back(local: &LocalPartitions, activated: ActivatedJob) {
+fn failure_of(activated: ActivatedJob, reason: &str) -> (PartitionId, Command) {
     let (key, job) = (Key(activated.key), activated.job.unwrap_or_default());
     let job = Job {
         retries: job.retries,
         lease_token: job.lease_token,
-        error_message: "The gateway that asked for the job did not respond".to_owned(),
+        error_message: reason.to_owned(),
         deadline: -1,
         recurring_time: -1,
         ..Job::default()
     };
-    let command = Command::new(key, JobIntent::Fail, job);
+    (
+        PartitionId(key.partition() as u32),
+        Command::new(key, JobIntent::Fail, job),
+    )
+}
+
+async fn hand_back(local: &LocalPartitions, activated: ActivatedJob) {
+    let (partition, command) = failure_of(
+        activated,
+        "The gateway that asked for the job did not respond",
+    );
+    let key = command.key;
     // A rejection means that the job is no longer activated.
-    if let Err(error) = local
-        .execute(PartitionId(key.partition() as u32), command)
-        .await
-    {
-        warn!(job_key = key.0, %error, "a job could not be returned; it stays activated until its timeout");
+    if let Err(error) = local.execute(partition, command).await {
+        not_returned(key, &error);
     }
+}
+
+fn not_returned(key: Key, error: &BrokerError) {
+    warn!(job_key = key.0, %error, "a job could not be returned; it stays activated until its timeout");
 }

@@ -7,7 +7,7 @@ pub mod catch_up;
 pub mod drain;
 mod feature_level;
 pub mod identity_gate;
-mod job_delivery;
+pub mod job_delivery;
 mod job_waits;
 pub mod local_partitions;
 pub mod metrics;

@@ -92,7 +92,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         }
         match own {
             Some((batch, _)) => self.take_effect(batch),
-            None => Ok(()),
+            None => {
+                self.undelivered.applied(header.sequence, &mut self.effects);
+                Ok(())
+            }
         }
     }
 

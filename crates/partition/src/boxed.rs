@@ -1,7 +1,10 @@
 //! [`Consensus`] and [`Effects`] behind pointers. With them, the replica that a broker runs is
 //! compiled in this crate, which is optimised, and not in the broker's, which is not.
 
+use std::time::Instant;
+
 use bytes::Bytes;
+use skep_protocol::values::JobBatch;
 use skep_protocol::{
     CheckpointId, Envelope, Epoch, FeatureLevel, Index, PartitionId, RequestId, Response, Tenant,
 };
@@ -41,6 +44,7 @@ impl Effects for Box<dyn Effects> {
         send(target: PartitionId, envelope: Envelope);
         jobs_available(job_type: &str, tenant: &Tenant);
         waiter_claimed(request: RequestId);
+        jobs_undelivered(activated: JobBatch, at: Instant);
         flush(ticket: FlushTicket);
         back_up(backup: FrozenBackup);
         give_up_backup(checkpoint_id: CheckpointId);

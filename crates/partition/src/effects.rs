@@ -1,5 +1,8 @@
 //! A replica's effects on the outside world. Called on the replica's thread; must not block.
 
+use std::time::Instant;
+
+use skep_protocol::values::JobBatch;
 use skep_protocol::{Envelope, Epoch, FeatureLevel, PartitionId, RequestId, Response, Tenant};
 use skep_state::FlushTicket;
 
@@ -55,6 +58,9 @@ pub trait Effects: Send {
 
     /// This replica has taken a request from the [`crate::JobWaiters`], and will answer or refuse it.
     fn waiter_claimed(&mut self, _request: RequestId) {}
+
+    /// These jobs were activated at that time, but their request was refused with the leadership.
+    fn jobs_undelivered(&mut self, _activated: JobBatch, _at: Instant) {}
 
     /// Writes a frozen layer to the store, in order; answered by [`crate::Event::Flushed`].
     fn flush(&mut self, ticket: FlushTicket);

@@ -181,6 +181,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             // Another leader's entry ends this replica's leadership, even before Raft reports it.
             self.lose_leadership(&Lost::Fenced);
         }
+        self.undelivered.clear();
         self.applied.epoch += 1;
         self.applied.sequence = 0;
         self.applied.time = self.applied.time.max(entry.time);
@@ -287,7 +288,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.forget_evaluations();
         if let Leadership::Leading(leading) = former {
             let batches = leading.in_flight.len();
-            for (batch, number) in leading.in_flight.into_iter().zip(1..) {
+            for (mut batch, number) in leading.in_flight.into_iter().zip(1..) {
+                self.undelivered.keep(&mut batch);
                 for request in batch.requests {
                     let refusal = why.of_batch(number == batches);
                     self.effects.refuse(request, refusal.clone());

@@ -51,6 +51,7 @@ mod replace;
 mod replica;
 mod resend;
 pub mod thread;
+mod undelivered;
 
 pub use apply::into_layer;
 pub use backups::FrozenBackup;

@@ -95,6 +95,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             "a replica that leads has refused to be held back, and was held back until now"
         );
         self.overlay = Overlay::new(self.overlay.store());
+        self.undelivered.clear();
         self.applied = read_supported(&self.overlay)?;
         self.effects
             .feature_level_applied(self.applied.feature_level());

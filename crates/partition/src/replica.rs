@@ -29,6 +29,7 @@ use crate::open_incidents::OpenIncidents;
 use crate::own_work::{OwnWork, Stopwatch};
 use crate::replace::HeldBack;
 use crate::resend::Resend;
+use crate::undelivered::Undelivered;
 use crate::{
     Bookkeeping, Consensus, DryRun, Effects, Event, FrozenBackup, LocalPosition, Reading, Refusal,
     ReplicaError, Role,
@@ -105,6 +106,7 @@ pub struct Replica<C, E> {
     pub(crate) job_waiters: Option<Arc<JobWaiters>>,
     /// Job types whose waiters are still to be served.
     pub(crate) offers: Vec<Offer>,
+    pub(crate) undelivered: Undelivered,
     pub(crate) stopwatch: Stopwatch,
     /// Number of client commands taken from the queue since the caller last asked.
     pub(crate) commands_taken: usize,
@@ -167,6 +169,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             queue: VecDeque::new(),
             own_work: OwnWork::default(),
             job_waiters: None,
+            undelivered: Undelivered::default(),
             offers: Vec::new(),
             stopwatch: Stopwatch::default(),
             commands_taken: 0,

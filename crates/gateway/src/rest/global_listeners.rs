@@ -1,15 +1,11 @@
 //! Requests about listeners of all user tasks.
 
-use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
-use serde_json::Value;
 use skep_protocol::GlobalListenerIntent;
 use skep_protocol::values::{GlobalListener, GlobalListenerSource};
 
-use super::asked::{Answer, Asked, Json};
-use super::older::Older;
+use super::asked::{Asked, Created, Json};
 use super::problem::Problem;
-use super::shape::{Schemas, answers, requests};
+use super::shape::{answers, requests};
 use crate::commands::global_listeners::change;
 
 /// Attempts of a listener's jobs.
@@ -77,22 +73,11 @@ impl From<GlobalListener> for GlobalTaskListener {
     }
 }
 
-/// A new listener, as the answer to its creation.
-pub struct Created(GlobalTaskListener);
-
-impl Answer for Created {
-    fn describe(schemas: &mut Schemas) -> (u16, Option<(&'static str, Value)>) {
-        let (_, content) = Json::<GlobalTaskListener>::describe(schemas);
-        (201, content)
-    }
-
-    fn respond(self, older: Option<Older>) -> Response {
-        (StatusCode::CREATED, Json(self.0).respond(older)).into_response()
-    }
-}
-
 /// Creates a listener.
-pub async fn create(asked: Asked, request: NewGlobalTaskListener) -> Result<Created, Problem> {
+pub async fn create(
+    asked: Asked,
+    request: NewGlobalTaskListener,
+) -> Result<Created<GlobalTaskListener>, Problem> {
     let update = GlobalTaskListenerUpdate {
         r#type: request.r#type,
         event_types: request.event_types,

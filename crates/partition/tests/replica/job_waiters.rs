@@ -169,6 +169,27 @@ fn new_leader_offers_the_jobs_of_a_lost_activation() {
 }
 
 #[test]
+fn jobs_of_a_refused_activation_are_reported_only_if_it_commits() {
+    for commits in [true, false] {
+        let (mut place, waiters) = drained();
+        park(&waiters, 1, 5);
+        create(&mut place, 2);
+        let proposed = place.run();
+        place.handle(Event::Consensus(ConsensusEvent::LostLeadership { term: 1 }));
+        assert_eq!(place.refusal(id(1)), Some(Refusal::LeaderLost));
+        if !commits {
+            place.lead();
+        }
+        assert_eq!(place.replica.effects().undelivered, 0);
+        place.commit_all(proposed);
+        assert_eq!(
+            place.replica.effects().undelivered,
+            if commits { 2 } else { 0 }
+        );
+    }
+}
+
+#[test]
 fn leased_job_is_announced_although_a_waiter_finds_none() {
     let (mut place, waiters) = drained();
     let leasing = JobBatch {

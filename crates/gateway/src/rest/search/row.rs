@@ -24,6 +24,17 @@ impl Row {
     pub fn text(&self, field: &str) -> Option<&str> {
         self.0.get(field)?.as_str()
     }
+
+    /// The texts of the list in this field.
+    pub fn texts(&self, field: &str) -> Vec<String> {
+        let items = self
+            .0
+            .get(field)
+            .and_then(Json::as_array)
+            .into_iter()
+            .flatten();
+        items.filter_map(Json::as_str).map(str::to_owned).collect()
+    }
 }
 
 /// How a response treats the long value of a variable.

@@ -59,6 +59,7 @@ pub struct Kept {
     pub role: Option<Role>,
     /// Number of announcements of jobs.
     pub announced: usize,
+    pub undelivered: usize,
     pub refuses_waiters: bool,
 }
 
@@ -77,6 +78,13 @@ impl Effects for Kept {
 
     fn jobs_available(&mut self, _: &str, _: &skep_protocol::Tenant) {
         self.announced += 1;
+    }
+    fn jobs_undelivered(
+        &mut self,
+        activated: skep_protocol::values::JobBatch,
+        _: std::time::Instant,
+    ) {
+        self.undelivered += activated.jobs.len();
     }
     fn admits_waiters(&self) -> bool {
         !self.refuses_waiters
