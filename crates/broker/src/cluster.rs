@@ -131,7 +131,13 @@ pub fn join(
         address,
     };
     let checks = config.checks;
-    let checks = AccessChecks::new(router.own, checks.authorizations, checks.tenants);
+    let checks = AccessChecks::new(router.own, checks.authorizations, checks.tenants)
+        .with_authentication(
+            config
+                .gateway
+                .as_ref()
+                .map(|it| it.authentication.is_some()),
+        );
     let handler = NodeHandler {
         nodes: Arc::downgrade(&router.nodes),
         view: Arc::clone(&router.view),

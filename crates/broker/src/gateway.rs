@@ -48,7 +48,12 @@ impl Gateway {
         let certificates = Arc::new(Certificates::default());
         let metrics = GatewayMetrics::new(&certificates);
         let calls = Arc::clone(&metrics.calls);
+        let checks = config.clients.security.checks;
+        let checks = AccessChecks::new(router.own, checks.authorizations, checks.tenants);
+        let checks =
+            Arc::new(checks.with_authentication(Some(config.clients.authentication.is_some())));
         let admin = Arc::new(GatewayAdmin {
+            checks: Arc::clone(&checks),
             router: Arc::clone(&router),
             metrics,
         });
@@ -72,7 +77,7 @@ impl Gateway {
             &mut servers,
         );
         let (served, rest) = clients.await?;
-        join(&config, &router, &certificates)?;
+        join(&config, &router, checks, &certificates)?;
         servers.push(tokio::spawn(certificates.watch(stopped)));
         let listening = Listening {
             gateway: Some(served),
@@ -127,6 +132,7 @@ fn make_router() -> Router {
 fn join(
     config: &GatewayConfig,
     router: &Router,
+    checks: Arc<AccessChecks>,
     certificates: &Certificates,
 ) -> Result<(), BrokerError> {
     info!(contacts = ?config.contacts, "looks for brokers");
@@ -138,8 +144,6 @@ fn join(
         shape: Shape::default(),
         address: String::new(),
     };
-    let checks = config.clients.security.checks;
-    let checks = AccessChecks::new(router.own, checks.authorizations, checks.tenants);
     let handler = NodeHandler {
         nodes: Arc::downgrade(&router.nodes),
         view: Arc::clone(&router.view),
@@ -147,7 +151,7 @@ fn join(
         exporters: None,
         management: Weak::new(),
         own: identity.clone(),
-        checks: Arc::new(checks),
+        checks,
         misplaced: watch::Sender::new(None),
     };
     let security = node_security(config.tls.as_ref(), certificates)?;

@@ -217,11 +217,14 @@ pub async fn serve_clients(
         last_purge: skep_gateway::LastPurge::default(),
     };
     let directory = DirectoryFeed::new(brokers.clone(), gateway.security.initialization.clone());
-    if authenticator.is_some() {
-        let report = Arc::clone(&directory).report(gateway.security.checks);
-        let until = shutdown::requested(stopped.clone());
-        servers.push(tokio::spawn(shutdown::unless(until, report)));
-    }
+    let (feed, until) = (Arc::clone(&directory), shutdown::requested(stopped.clone()));
+    servers.push(match authenticator {
+        Some(_) => tokio::spawn(shutdown::unless(
+            until,
+            feed.report(gateway.security.checks),
+        )),
+        None => tokio::spawn(shutdown::unless(until, feed.report_if_protected())),
+    });
     let served_as = GatewayConfig {
         operations: Some(Arc::new(operations)),
         directory: Some(directory),

@@ -20,6 +20,11 @@ const SETTINGS: [(u8, &str); 2] = [
     (2, "camunda.security.multiTenancy.checksEnabled=true"),
 ];
 
+/// Bits for a node that serves clients with, or without, credentials. Released configurations may
+/// mix the two, so a difference is only logged.
+const AUTHENTICATES: u8 = 4;
+const IS_OPEN: u8 = 8;
+
 /// The checks of this node and of the connected ones.
 pub struct AccessChecks {
     node: NodeId,
@@ -57,6 +62,27 @@ impl AccessChecks {
         }
     }
 
+    /// Adds whether the node's clients need credentials; `None` if it serves none.
+    #[must_use]
+    pub fn with_authentication(mut self, is_required: Option<bool>) -> AccessChecks {
+        self.own |= is_required.map_or(0, |is| if is { AUTHENTICATES } else { IS_OPEN });
+        self
+    }
+
+    /// Why a connected broker refuses this standalone gateway, if one does.
+    pub fn own_refusal(&self) -> Option<String> {
+        let settings = self
+            .peers()
+            .values()
+            .find_map(|&theirs| missing(theirs, self.own));
+        Some(refusal(&settings?))
+    }
+
+    fn differs_in_authentication(&self, checks: u8) -> bool {
+        let both = AUTHENTICATES | IS_OPEN;
+        (self.own | checks) & both == both
+    }
+
     fn peers(&self) -> MutexGuard<'_, BTreeMap<NodeId, u8>> {
         // Every change leaves the value consistent.
         self.peers.lock().unwrap_or_else(PoisonError::into_inner)
@@ -70,6 +96,12 @@ impl AccessChecks {
     pub(crate) fn record(&self, peer: NodeId, checks: u8) {
         if self.peers().insert(peer, checks) == Some(checks) {
             return;
+        }
+        if self.differs_in_authentication(checks) {
+            warn!(
+                peer = peer.0,
+                "only one of this node and its peer requires credentials; clients of the other have full access unless it is refused. Configure authentication on every node"
+            );
         }
         if self.node >= GATEWAY_MIN {
             if let Some(settings) = missing(checks, self.own) {
@@ -94,7 +126,7 @@ impl AccessChecks {
     /// Why the requests of a node are refused, if they are. Brokers are always served, because they
     /// differ during a rolling restart.
     pub(crate) fn refusal_of(&self, peer: NodeId) -> Option<String> {
-        if self.own == 0 || peer < GATEWAY_MIN {
+        if self.own & !(AUTHENTICATES | IS_OPEN) == 0 || peer < GATEWAY_MIN {
             return None;
         }
         let checks = self.peers().get(&peer).copied().unwrap_or(0);
@@ -107,6 +139,22 @@ impl AccessChecks {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn open_gateway_is_reported_but_refused_only_for_a_missing_check() {
+        for has_checks in [false, true] {
+            let broker =
+                AccessChecks::new(NodeId(0), has_checks, false).with_authentication(Some(true));
+            let gateway =
+                AccessChecks::new(GATEWAY_MIN, false, false).with_authentication(Some(false));
+            broker.record(GATEWAY_MIN, gateway.own);
+            gateway.record(NodeId(0), broker.own);
+            assert!(broker.differs_in_authentication(gateway.own));
+            assert!(!broker.differs_in_authentication(broker.own));
+            assert_eq!(gateway.own_refusal(), broker.refusal_of(GATEWAY_MIN));
+            assert_eq!(gateway.own_refusal().is_some(), has_checks);
+        }
+    }
 
     #[test]
     fn gateway_is_served_only_while_it_declares_all_checks_of_the_broker() {

@@ -94,6 +94,21 @@ impl DirectoryFeed {
         }
     }
 
+    /// For a node without authentication: warns once if the cluster seems meant to have it.
+    pub async fn report_if_protected(self: Arc<Self>) {
+        let directory = loop {
+            sleep(DIRECTORY_POLL_INTERVAL).await;
+            if let Ok(directory) = self.snapshot().await {
+                break directory;
+            }
+        };
+        if directory.stored_after("").next().is_some() {
+            warn!(
+                "the cluster has users, roles or tenants, but this node requires no credentials, so every client can read and change all data: set camunda.security.authentication.method"
+            );
+        }
+    }
+
     /// The directory, if it was confirmed recently.
     pub fn current(&self) -> Result<Arc<Directory>, Failure> {
         self.follow();

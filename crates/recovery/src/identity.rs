@@ -38,7 +38,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
 const FROM_COPY: &str = "Partition 1 does not answer, so the users, roles, authorizations and tenants are kept as another partition has them. Changes from just before the outage may be missing.";
 
-const NOT_UNDONE: &str = "Warning: this undo does not bring back the users and rights from before that restore. If the restore took those of the restored data, earlier passwords and revoked rights stay valid. Add --restore-identity to undo that too.";
+const NOT_UNDONE: &str = "that restore did not keep the users and rights, so after an undo of the data alone, earlier passwords and revoked rights stay valid. Add --restore-identity (restoreIdentity) to undo both";
 
 /// The identity of the running cluster. Errors are texts for operators.
 pub trait Identity: Send + Sync {
@@ -112,9 +112,12 @@ impl Keeper {
                     "The cluster has never stored users or rights, so it takes those of the restored data.",
                 ),
                 // The current identity is not known to descend from the one before that restore.
-                Ok((_, is_copy)) if undone.is_some() && undone != self.restore_id().as_deref() => {
-                    notes.extend(is_copy.then(|| FROM_COPY.to_owned()));
-                    (true, NOT_UNDONE)
+                Ok(_)
+                    if !self.is_open
+                        && undone.is_some()
+                        && undone != self.restore_id().as_deref() =>
+                {
+                    return Err(RequestError::Conflict(NOT_UNDONE.to_owned()));
                 }
                 Ok((_, false)) => (
                     true,

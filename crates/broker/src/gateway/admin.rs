@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use skep_cluster::access_checks::AccessChecks;
 use skep_cluster::router::Router;
 use skep_cluster::topology::ClusterView;
 use skep_management::{Health, Node};
@@ -13,6 +14,8 @@ use crate::metrics::gateway::GatewayMetrics;
 pub struct GatewayAdmin {
     /// Reaches the brokers.
     pub router: Arc<Router>,
+    /// Tells whether the brokers refuse it.
+    pub checks: Arc<AccessChecks>,
     /// The gateway's metrics.
     pub metrics: GatewayMetrics,
 }
@@ -31,11 +34,15 @@ pub fn health(view: &ClusterView) -> Health {
 
 impl Node for GatewayAdmin {
     fn health(&self) -> Health {
-        health(&self.router.view)
+        let mut health = health(&self.router.view);
+        health.ready &= self.checks.own_refusal().is_none();
+        health
     }
 
     fn problems(&self) -> Vec<String> {
-        self.router.view.problems()
+        let mut problems = self.router.view.problems();
+        problems.extend(self.checks.own_refusal());
+        problems
     }
 
     fn metrics(&self) -> String {

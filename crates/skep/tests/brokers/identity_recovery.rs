@@ -166,7 +166,9 @@ fn in_place_restore_keeps_the_current_identity() {
     ann.gets(REFUSED, "identity whoami", "");
     assert!(restored.contains("undo --restore-identity"), "{restored}");
     root.signs_in();
-    root.gets(0, "restore undo --dry-run", "revoked rights stay valid");
+    root.gets(REFUSED, "restore undo --yes", "revoked rights stay valid");
+    root.does(&["restore undo --yes --restore-identity"]);
+    assert!(ann.signs_in().contains("task-worker"));
 }
 
 #[test]
@@ -422,4 +424,18 @@ fn identity_is_managed_and_a_lock_out_is_ended() {
     );
     let _broker = place.start();
     root.signs_in();
+}
+
+#[test]
+fn start_without_authentication_warns_of_stored_users() {
+    let mut place = Place::new(1);
+    place.serve_rest();
+    let broker = place.start();
+    let user = r#"{"username": "ann", "password": "secret"}"#;
+    assert_eq!(
+        User(&place, "", "").asks("POST /v2/users", user)["username"],
+        "ann"
+    );
+    drop(broker);
+    place.start().line("this node requires no credentials");
 }

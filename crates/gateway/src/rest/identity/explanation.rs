@@ -203,6 +203,9 @@ fn answer(
         (true, false) => format!("No authorization gives '{id}' the permission {wanted}."),
     };
     match question.tenant {
+        Some(_) if !explanation.has_tenant && !checks.tenants => {
+            reason += " Multi-tenancy is disabled, so requests can name only <default>."
+        }
         Some(tenant) if !explanation.has_tenant => {
             reason += &format!(" '{id}' is not a member of tenant '{tenant}'.")
         }
