@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::names::{relaxed, squashed};
 use crate::patterns::INITIALIZATION;
-use crate::{ConfigError, profiles};
+use crate::{ConfigError, profiles, unquoted};
 
 /// Keys of a document's profile condition; the second one is from before Spring Boot 2.4.
 const ON_PROFILE: [&str; 2] = ["spring.config.activate.onprofile", "spring.profiles"];
@@ -29,6 +29,11 @@ pub(crate) fn documents(path: &str, yaml: &str) -> Result<Vec<Document>, ConfigE
         path: path.to_owned(),
         reason: syntax_advice(&error),
     })?;
+    if let Some(line) = unquoted::truncated_secret(yaml) {
+        return Err(ConfigError::Incomplete(format!(
+            "the secret at line {line} of {path} begins with ! or &, so YAML reads its first word as a tag or an anchor: quote the value."
+        )));
+    }
     read.iter().map(Document::new).collect()
 }
 

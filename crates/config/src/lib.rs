@@ -45,6 +45,7 @@ mod security;
 mod source;
 mod tls;
 mod units;
+mod unquoted;
 mod users;
 
 pub use authentication::AuthenticationConfig;

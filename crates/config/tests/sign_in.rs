@@ -101,3 +101,39 @@ fn console_is_a_client_of_the_provider_if_it_has_an_id() {
         assert!(error.contains(named), "{error}");
     }
 }
+
+#[test]
+fn secret_is_not_read_as_a_yaml_tag_or_anchor() {
+    let read = |yaml: &str| Source::new("a.yaml", yaml, Vec::<(String, String)>::new());
+    let user = "camunda.security.initialization.users:\n- username: &unused a\n  password:";
+    for key in [
+        user,
+        "a: [b, {c: d}]\ncamunda.security.authentication:\n  oidc.client-secret:",
+        "---\nzeebe.broker.data.backup:\n  encryption.key:",
+        "a: &zq b\nmanagement.server.authentication.basic.users:\n-",
+    ] {
+        for secret in ["!zq rest", "&zq rest", "!zq", "&zq", "! zq", "!!zq rest"] {
+            let error = read(&format!("{key} {secret}\n"))
+                .map(drop)
+                .unwrap_err()
+                .to_string();
+            assert!(
+                error.contains("line 3") && error.contains("quote"),
+                "{secret}: {error}"
+            );
+            assert!(!error.contains("zq"), "{error}");
+        }
+    }
+    for (written, meant) in [
+        ("'!zq rest'", "!zq rest"),
+        ("'&zq rest'", "&zq rest"),
+        ("a!b &c", "a!b &c"),
+        ("!!str 007", "007"),
+        ("&shared 'rest'", "rest"),
+        ("&shared rest\n- {username: b, password: *shared}", "rest"),
+    ] {
+        let source = read(&format!("{user} {written}")).unwrap();
+        let gateway = BrokerConfig::from_source(&source).unwrap().gateway.unwrap();
+        assert_eq!(gateway.security.initialization.users[0].password, meant);
+    }
+}
