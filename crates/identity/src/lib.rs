@@ -16,6 +16,7 @@ mod explain;
 mod initialization;
 pub mod limits;
 mod resolve;
+mod resource_ids;
 mod validate;
 
 pub use claims::{InvalidClaim, check_claim, claim, matches as claim_matches};
@@ -25,5 +26,6 @@ pub use edit::{Edit, Event};
 pub use explain::{Explanation, Grant, Question};
 pub use initialization::{External, InitialUser, Initialization, InvalidInitialization};
 pub use resolve::{Checks, Memberships, Owner, Principal};
+pub use resource_ids::{impossible_id, needs_wildcard};
 pub use skep_protocol::values::{IdentityEntry as Entry, IdentityKind as Kind};
 pub use validate::validate;

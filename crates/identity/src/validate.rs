@@ -5,7 +5,7 @@ use skep_protocol::{Rejection, Tenant};
 
 use crate::claims::check_claim;
 use crate::limits::{IDENTITY_NAME_CHARS_MAX as NAME_MAX, IDENTITY_TEXT_CHARS_MAX as TEXT_MAX};
-use crate::{Entry, Kind, RECOVERY_ACTOR};
+use crate::{Entry, Kind, RECOVERY_ACTOR, impossible_id, needs_wildcard};
 
 /// Checks the fields of a new or changed entry, apart from its password.
 pub fn validate(entry: &Entry) -> Result<(), Rejection> {
@@ -56,7 +56,6 @@ fn id(kind: Kind, id: &str) -> Result<(), String> {
         _ => return Err(format!("Entries of kind {} cannot be stored", kind.name())),
     };
     required(field, id, NAME_MAX)?;
-    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "_~@.+-".contains(letter);
     match id {
         "." | ".." | "search" => Err(format!(
             "The {field} '{id}' is reserved, because it has a meaning in URLs. Choose another one"
@@ -65,11 +64,15 @@ fn id(kind: Kind, id: &str) -> Result<(), String> {
             "The {field} '{id}' is reserved, because it marks recoveries in the audit log. Choose another one"
         )),
         _ if kind == Kind::Tenant => Tenant::parse(id).map(drop).map_err(|it| it.to_string()),
-        _ if id.chars().all(is_allowed) => Ok(()),
+        _ if id.chars().all(is_id_character) => Ok(()),
         _ => Err(format!(
             "Expected a {field} of only letters, digits and _~@.+-, but got '{id}'"
         )),
     }
+}
+
+pub(crate) fn is_id_character(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || "_~@.+-".contains(letter)
 }
 
 fn membership(entry: &Entry) -> Result<(), String> {
@@ -119,10 +122,19 @@ fn authorization(entry: &Entry) -> Result<(), String> {
         (Some(_), _) => {
             Err("Expected either resourceId or resourcePropertyName, but got both".to_owned())
         }
-        (None, id) if id != IdSet::WILDCARD && id.contains('*') => {
+        (None, IdSet::WILDCARD) => Ok(()),
+        (None, id) if id.contains('*') => {
             Err("Expected one exact resourceId or '*', but got a pattern".to_owned())
         }
-        (None, id) => required("resourceId", id, TEXT_MAX),
+        (None, id) => {
+            required("resourceId", id, TEXT_MAX)?;
+            match entry.permissions().find(|&it| needs_wildcard(on, it)) {
+                Some(permission) => Err(format!(
+                    "The permission {permission} of {on} applies only on '*', but the resourceId is '{id}'. Grant it on '*', or leave it out"
+                )),
+                None => impossible_id(on, id).map_or(Ok(()), Err),
+            }
+        }
     }
 }
 

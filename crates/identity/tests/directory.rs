@@ -404,3 +404,56 @@ fn new_user_inherits_nothing_from_an_external_one() {
     change(&mut directory, Delete, left).unwrap();
     change(&mut directory, Create, entity(User, "ann")).unwrap();
 }
+
+#[test]
+fn grant_that_can_never_match_is_refused() {
+    for (on, permission, good, bad, advice) in [
+        (
+            R::Secret,
+            P::Reveal,
+            "camunda.secrets.A",
+            "A",
+            "camunda.secrets.",
+        ),
+        (
+            R::Secret,
+            P::Read,
+            "camunda.secrets.a-1",
+            "camunda.secrets.",
+            "a name",
+        ),
+        (R::AuditLog, P::Read, "ADMIN", "admin", "USER_TASKS"),
+        (R::Component, P::Access, "identity", "Operate", "tasklist"),
+        (
+            R::UserTask,
+            P::Claim,
+            "7",
+            "assignee",
+            "resourcePropertyName",
+        ),
+        (R::Batch, P::Read, "7", "07", "key"),
+        (R::Authorization, P::Delete, "7", "ann", "key"),
+        (R::Tenant, P::Read, "<default>", "a@b", "tenant id"),
+        (R::User, P::Read, "a@b", "ann,bob", "letters"),
+        (R::Role, P::Update, "clerk", "clerk ", "letters"),
+        (R::MappingRule, P::Read, "a", "a b", "letters"),
+        (
+            R::GlobalListener,
+            P::CreateTaskListener,
+            "a",
+            "a b",
+            "letters",
+        ),
+        (R::ClusterVariable, P::Create, "a", "a b", "letters"),
+        (R::Backup, P::Read, "*", "7", "only on '*'"),
+        (R::Resource, P::Create, "*", "order", "only on '*'"),
+    ] {
+        let check = |id| validate(&Entry::authorization(User, "ann", on, id, &[permission]));
+        assert_eq!((check(good), check("*")), (Ok(()), Ok(())));
+        let reason = check(bad).unwrap_err().reason;
+        assert!(
+            reason.contains(advice) && reason.contains(on.name()),
+            "{reason}"
+        );
+    }
+}

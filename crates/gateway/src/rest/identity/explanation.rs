@@ -1,6 +1,8 @@
 //! Explains why a caller may, or may not, do something.
 
-use skep_identity::{Checks, Directory, Explanation, Kind, Owner, Principal, Question};
+use skep_identity::{
+    Checks, Directory, Explanation, Kind, Owner, Principal, Question, impossible_id, needs_wildcard,
+};
 use skep_protocol::access::{IdSet, Permission, ResourceType, Task};
 use skep_protocol::{ActorKind, Tenant};
 use skep_query::Entity;
@@ -81,6 +83,9 @@ pub async fn explain(
         .resource_id
         .filter(|id| !id.is_empty() && !needs_wildcard(resource_type, permission))
         .unwrap_or_else(|| IdSet::WILDCARD.to_owned());
+    if let Some(reason) = impossible_id(resource_type, &id) {
+        return Err(Problem::invalid_argument(reason));
+    }
     let task = match (resource_type, id.parse()) {
         (ResourceType::UserTask, Ok(key)) => Some((
             key,
@@ -126,18 +131,6 @@ pub async fn explain(
         Ok(Json(answer(&principal, checks, &question, &explanation)))
     })
     .await
-}
-
-/// Whether requests need this permission on `*`. Camunda's API accepts grants of it on single ids,
-/// which then have no effect.
-fn needs_wildcard(on: ResourceType, permission: Permission) -> bool {
-    use ResourceType as R;
-    match on {
-        R::Backup | R::Exporter | R::Expression | R::System => true,
-        R::Batch => !matches!(permission, Permission::Read | Permission::Update),
-        R::ClusterVariable | R::Message => false,
-        _ => permission == Permission::Create,
-    }
 }
 
 /// The caller that a request is about.
