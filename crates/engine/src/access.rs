@@ -14,7 +14,7 @@ mod receivers;
 mod rules;
 
 use skep_protocol::access::{Forbidden, IdSet, Permission, ResourceType, Rights, Task};
-use skep_protocol::{Command, Rejection, RejectionType, Tenant};
+use skep_protocol::{Command, Key, Rejection, RejectionType, Tenant};
 
 use crate::processing::{Processing, Result};
 use objects::{Found, Kind};
@@ -127,6 +127,15 @@ fn decide(p: &Processing, command: &Command, admission: &Admission, need: Need) 
                 IdSet::WILDCARD,
             )
             .and_then(|()| require_on(rights, Permission::ReadProcessInstance, object())),
+        Need::Migration(target) => {
+            let (on, update) = (
+                ResourceType::ProcessDefinition,
+                Permission::UpdateProcessInstance,
+            );
+            let target = migration_target(p, target)?;
+            require_on(rights, update, object())
+                .and_then(|()| target.map_or(Ok(()), |id| rights.require(on, update, &id)))
+        }
         Need::AnyStart => receivers::require_any_start(rights),
         Need::Correlation(message) => receivers::of_message(p, rights, message)?,
         Need::Broadcast(name) => receivers::of_signal(p, rights, name)?,
@@ -150,6 +159,14 @@ fn decide(p: &Processing, command: &Command, admission: &Admission, need: Need) 
         }
     };
     Ok(checked.map_err(Refusal::from))
+}
+
+/// The process id of a migration's target. The processor rejects a target that the tenant does not
+/// have, without revealing its id.
+pub(crate) fn migration_target(p: &Processing, definition: Key) -> Result<Option<String>> {
+    let target = crate::tables::processes::get(p.txn, definition)?;
+    let target = target.filter(|it| Tenant::from_stored(&it.tenant) == p.tenant);
+    Ok(target.map(|it| it.bpmn_process_id))
 }
 
 fn require_on(

@@ -33,6 +33,8 @@ pub(super) enum Need<'a> {
     OnObject(P),
     /// To evaluate expressions, and to read the object.
     ScopedEvaluation,
+    /// To update instances of the object's process, and of this target definition.
+    Migration(Key),
     /// To start some process. The processor checks those that it starts.
     AnyStart,
     /// One for each receiver of this message.
@@ -89,7 +91,11 @@ pub(super) fn of(command: &Command) -> Rule<'_> {
         Of::ProcessInstanceModification(_) => {
             on(Object::ElementInstance(key), P::ModifyProcessInstance)
         }
-        Of::ProcessInstanceMigration(_) | Of::ProcessInstanceBusinessId(_) => update(key.0),
+        Of::ProcessInstanceMigration(it) => Rule(
+            Scope::Of(Object::ElementInstance(key)),
+            Need::Migration(Key(it.target_process_definition_key)),
+        ),
+        Of::ProcessInstanceBusinessId(_) => update(key.0),
         Of::VariableDocument(it) => update(it.scope_key),
         Of::AdHocSubProcessInstruction(it) => update(it.ad_hoc_sub_process_instance_key),
         Of::AgentInstance(it) if intent != AgentInstanceIntent::Complete.into() => {
@@ -133,8 +139,12 @@ pub(super) fn of(command: &Command) -> Rule<'_> {
     }
 }
 
-/// The rule of a dry run that lists waiting joins, or stands for an item of a batch operation.
+/// The rule of a dry run that lists waiting joins, checks the receivers of a signal, or stands for
+/// an item of a batch operation.
 pub(super) fn of_query(command: &Command) -> Option<Rule<'_>> {
+    if let Of::Signal(_) = command.value {
+        return Some(of(command));
+    }
     let instance = Object::ElementInstance(command.key);
     let Of::BatchOperationCreation(creation) = &command.value else {
         let lists_joins = command.intent == ProcessInstanceIntent::ActivateElement.into();

@@ -48,7 +48,7 @@ impl Engine {
     ///
     /// The creation of a batch operation stands for what the operation does to one item, whose key
     /// the command has. A COMMAND_DISTRIBUTION command asks how far the other partitions have applied
-    /// the commands of this one.
+    /// the commands of this one. A signal is only checked against the rights of its sender.
     ///
     /// # Errors
     /// If the state cannot be read. The caller must stop the replica.
@@ -64,7 +64,11 @@ impl Engine {
         if let RecordValue::CommandDistribution(_) = command.value {
             return backlogs(txn).map(Ok);
         }
-        if !is_repair(&command) && command.intent != DecisionEvaluationIntent::Evaluate.into() {
+        let is_signal = matches!(command.value, RecordValue::Signal(_));
+        if !is_signal
+            && !is_repair(&command)
+            && command.intent != DecisionEvaluationIntent::Evaluate.into()
+        {
             return Ok(Err(unsupported(command.intent)));
         }
         let brought_back = definitions_in(&command);
@@ -84,6 +88,9 @@ impl Engine {
             Ok(()) => {}
             Err(Refusal::Unknown) => return unknown::dry_run(&p, command),
             Err(Refusal::Forbidden(rejection)) => return Ok(Err(rejection)),
+        }
+        if is_signal {
+            return Ok(Ok(Preview::default()));
         }
         if command.intent == ProcessInstanceIntent::ActivateElement.into() {
             return joins::waiting(&mut p, command.key).map(Ok);

@@ -13,7 +13,6 @@ use skep_protocol::{
 
 use crate::behaviours::{batch_operations as behaviour, instance_tree};
 use crate::instances::ElementInstance;
-use crate::limits;
 use crate::processing::{Processing, Result};
 use crate::processors::{
     history_deletion, incident, job, process_instance, process_instance_migration,
@@ -22,6 +21,7 @@ use crate::processors::{
 use crate::tables::batch_operations::{self, Phase};
 use crate::tables::element_instances::ElementState;
 use crate::tables::{incidents, jobs};
+use crate::{access, limits};
 
 /// Evaluates a BATCH_OPERATION_EXECUTION command.
 pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
@@ -79,7 +79,7 @@ fn execute(
     }
 }
 
-/// Refuses an item whose process or decision the creator may not change.
+/// Refuses an item whose process, decision or migration target the creator may not change.
 fn check_permission(
     p: &mut Processing,
     creation: &BatchOperationCreation,
@@ -97,9 +97,16 @@ fn check_permission(
         _ => item.resource_id,
     };
     let (resource_type, permission) = kind.item_permission();
-    Ok(match creation.permitted_ids.contains(&id) {
-        true => Ok(()),
-        false => Err(Forbidden::Permission {
+    let target = match kind {
+        BatchOperationType::MigrateProcessInstance => {
+            access::migration_target(p, Key(creation.target_process_definition_key))?
+        }
+        _ => None,
+    };
+    let mut ids = std::iter::once(id).chain(target);
+    Ok(match ids.find(|id| !creation.permitted_ids.contains(id)) {
+        None => Ok(()),
+        Some(id) => Err(Forbidden::Permission {
             resource_type,
             permission,
             id,

@@ -59,6 +59,16 @@ fn grants_cover_one_id_also_in_dry_runs_and_results() {
     let mut objects = Objects::deploy(api);
 
     api.grant("ann", "SECRET", "REVEAL", "camunda.secrets.OWN");
+    for (id, status) in [("camunda.secrets.OWN", 200), ("OWN", 400)] {
+        let question =
+            json!({"resourceType": "SECRET", "permissionType": "REVEAL", "resourceId": id});
+        let answer = api.send(
+            "ann",
+            "POST /v2/authorizations/explanation",
+            &question.to_string(),
+        );
+        assert_eq!(answer.0, status, "{answer:?}");
+    }
     let references = ["OWN", "OTHER", "ABSENT"].map(|name| format!("camunda.secrets.{name}"));
     let body = json!({"references": references}).to_string();
     let (_, secrets) = api.send("ann", "POST /v2/secrets/resolve", &body);
@@ -130,4 +140,68 @@ fn requests_need_a_valid_tenant_within_its_rate_limit() {
     assert_eq!(publish("south").1["tenantId"], "south");
     let (_, metrics) = place.get("/metrics");
     assert!(metrics.contains("skep_gateway_tenant_rate_limited_total{tenant=\"north\"} 1\n"));
+}
+
+#[test]
+fn signal_is_refused_for_a_receiver_on_any_partition() {
+    let (place, api) = secured(Cluster::new(1, 2, 1).places.remove(0));
+    let _broker = place.start();
+    api.create_south();
+    api.create_user("ann", "north");
+    api.grant("ann", PROCESS, "UPDATE_PROCESS_INSTANCE", "small");
+    let mut objects = Objects::deploy(api);
+    let signal = objects.fill(r#"{"signalName": "{correlationKey}", "tenantId": "north"}"#);
+    let broadcast = || api.send("ann", "POST /v2/signals/broadcast", &signal);
+    // The partitions take turns at accepting signals.
+    for (status, answer) in [broadcast(), broadcast()] {
+        assert_eq!(status, 403, "{answer}");
+        assert!(text(&answer["detail"]).contains("'order'"), "{answer}");
+    }
+    api.grant("ann", PROCESS, "UPDATE_PROCESS_INSTANCE", "order");
+    assert_eq!(broadcast().0, 200);
+    let caught = r#"POST /v2/element-instances/search {"filter": {"elementId": "listen", "state": "COMPLETED"}}"#;
+    objects.run(caught, "/items/0");
+}
+
+#[test]
+fn migration_needs_the_permission_on_its_target() {
+    let (place, api) = secured(Place::without_store(1));
+    let _broker = place.start();
+    api.create_south();
+    api.create_user("ann", "north");
+    api.grant("ann", PROCESS, "UPDATE_PROCESS_INSTANCE", "small");
+    api.grant("ann", PROCESS, "READ_PROCESS_INSTANCE", "small");
+    api.grant("ann", "BATCH", "CREATE", "*");
+    let mut objects = Objects::deploy(api);
+    let plan = objects.fill(r#"{"targetProcessDefinitionKey": "{processDefinitionKey}", "mappingInstructions": [{"sourceElementId": "work", "targetElementId": "work"}]}"#);
+    let single = objects.fill("POST /v2/process-instances/{smallKey}/migration");
+    objects.renew();
+    objects.run("GET /v2/process-instances/{smallKey}", "/state");
+    let filter = objects.fill(r#"{"processInstanceKey": "{smallKey}"}"#);
+    let mut batch_item = |state: &str| {
+        let body = format!(r#"{{"filter": {filter}, "migrationPlan": {plan}}}"#);
+        assert_eq!(
+            api.send("ann", "POST /v2/process-instances/migration", &body)
+                .0,
+            200
+        );
+        let search = json!({"filter": {"state": state}});
+        objects.run(
+            &format!("POST /v2/batch-operation-items/search {search}"),
+            "/items/0",
+        )
+    };
+
+    for query in ["?dryRun=true", ""] {
+        let (status, answer) = api.send("ann", &format!("{single}{query}"), &plan);
+        assert_eq!(status, 403, "{answer}");
+        assert!(
+            text(&answer["detail"]).contains("'*' or 'order'"),
+            "{answer}"
+        );
+    }
+    assert!(text(&batch_item("FAILED")["errorMessage"]).contains("'*' or 'order'"));
+    api.grant("ann", PROCESS, "UPDATE_PROCESS_INSTANCE", "order");
+    assert_eq!(api.send("ann", &single, &plan).0, 204);
+    batch_item("COMPLETED");
 }
