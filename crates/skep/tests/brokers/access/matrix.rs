@@ -9,7 +9,7 @@ use skep_protocol::access::{Permission as P, ResourceType as R};
 
 use super::calls::Grpc;
 use super::objects::{Objects, split};
-use super::{ANONYMOUS, Api, data, secured};
+use super::{ANONYMOUS, Api, data, eventually, secured, text};
 use crate::common::{PAUSE, Place, TIMEOUT};
 
 /// Each has one user of the same name in `north`.
@@ -158,7 +158,8 @@ impl Row {
             (Expected::OtherTenant, 404) => !says("north"),
             (Expected::OtherTenant, _) => self.is_read() && is_empty,
             (Expected::Served, _) if let Some(other) = self.option("status") => {
-                other.contains(&status.to_string())
+                let (code, detail) = other.split_once(' ').unwrap();
+                code == status.to_string() && says(detail)
             }
             // Routes that only name their alternative.
             (Expected::Served, 403) => {
@@ -230,7 +231,16 @@ impl Matrix {
             if place > 0 && !row.is_read() {
                 self.prepare(row);
             }
+            if let Some((name, line)) = row.option("own").and_then(|it| it.split_once(' ')) {
+                let (request, body) = split(line);
+                let created =
+                    eventually(line, || api.send(user, request, body).1.get(name).map(text));
+                self.objects.set(name, created);
+            }
             self.send(row, &[user], TIMEOUT);
+        }
+        if let Some(after) = row.option("after") {
+            self.objects.run(after, "");
         }
         for revocation in revocations {
             api.admin(&revocation, "");
@@ -252,9 +262,13 @@ impl Matrix {
             // Concurrent refusals share one refresh of the directory.
             Some(line) => std::thread::scope(|scope| {
                 let (request, body) = split(&line);
-                let threads = users
-                    .iter()
-                    .map(|user| scope.spawn(move || api.send(user, request, body)));
+                let send = move |user| {
+                    eventually(request, || {
+                        let answer = api.send(user, request, body);
+                        (row.option("retry") != Some(&answer.0.to_string())).then_some(answer)
+                    })
+                };
+                let threads = users.iter().map(|user| scope.spawn(move || send(user)));
                 Vec::from_iter(threads)
                     .into_iter()
                     .map(|it| it.join().unwrap())

@@ -86,6 +86,10 @@ impl Objects {
         pick(self.api.admin(request, body)).expect(&filled)
     }
 
+    pub fn set(&mut self, name: &str, value: String) {
+        self.known.insert(name.to_owned(), value);
+    }
+
     pub fn get(&mut self, name: &str) -> String {
         if let Some(known) = self.known.get(name) {
             return known.clone();
@@ -98,8 +102,15 @@ impl Objects {
             "new" => return unique,
             "number" => self.count.to_string(),
             "order" | "clientId" => unique,
+            "now" => jiff::Timestamp::now().as_millisecond().to_string(),
             "from" => hours(-1),
             "to" => hours(1),
+            // Only a suspended batch operation stays open. It may end before it is suspended.
+            "suspendedBatchKey" => eventually(name, || {
+                self.renew();
+                let suspend = self.fill("POST /v2/batch-operations/{openBatchKey}/suspension");
+                (self.api.send("admin", &suspend, "").0 == 204).then(|| self.get("openBatchKey"))
+            }),
             "report" => return self.fill(REPORT),
             "deployment" => form("resources", &[("a.bpmn", &small_process(&unique))]),
             "file" | "files" => form(name, &[("a.txt", "content")]),
