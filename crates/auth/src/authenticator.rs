@@ -37,7 +37,7 @@ enum Kind {
 /// How far a check gets without computing a password hash.
 enum Checked<'a> {
     Done(Verified),
-    Pending(&'a Arc<Users>, Credentials, Attempt),
+    Pending(&'a Arc<Users>, Credentials, Attempt, &'a [u8]),
 }
 
 impl fmt::Debug for Authenticator {
@@ -110,7 +110,7 @@ impl Authenticator {
     pub fn check_configured(&self, headers: &HeaderMap, peer: &Peer) -> Result<Verified, Denied> {
         match self.begin(self.secret(headers)?, (headers, peer), None)? {
             Checked::Done(verified) => Ok(verified),
-            Checked::Pending(_, _, attempt) => {
+            Checked::Pending(_, _, attempt, _) => {
                 self.failures.count(&attempt);
                 Err(Denied::Unknown)
             }
@@ -127,12 +127,12 @@ impl Authenticator {
         after(header.as_bytes(), scheme)
     }
 
-    fn begin(
-        &self,
-        secret: &[u8],
+    fn begin<'a>(
+        &'a self,
+        secret: &'a [u8],
         (headers, peer): (&HeaderMap, &Peer),
         directory: Option<&Directory>,
-    ) -> Result<Checked<'_>, Denied> {
+    ) -> Result<Checked<'a>, Denied> {
         let attempt = peer.attempt(secret, headers, &self.proxies);
         let admit = || self.failures.admit(&attempt);
         let result = match &self.kind {
@@ -142,19 +142,25 @@ impl Authenticator {
                 None if peer.is_known() => provider.check(secret),
                 None => admit().and_then(|()| provider.check(secret)),
             },
+            Kind::Basic(_)
+                if let Some(verified) = peer.verified(&attempt)
+                    && directory.is_some_and(|all| verified.holds(all).is_ok()) =>
+            {
+                return admit().map(|()| Checked::Done(verified));
+            }
             Kind::Basic(users) => match admit().and_then(|()| Credentials::decode(secret)) {
                 Ok(given) if users.is_configured(given.name()) => users.check_configured(&given),
                 Ok(given) => {
                     let stored = directory.and_then(|all| all.password_hash(given.name()));
                     match users.cached(&given, stored, (&self.failures, &attempt)) {
                         Some(verified) => Ok(verified),
-                        None => return Ok(Checked::Pending(users, given, attempt)),
+                        None => return Ok(Checked::Pending(users, given, attempt, secret)),
                     }
                 }
                 Err(denied) => Err(denied),
             },
         };
-        self.failures.record(&attempt, peer, &result);
+        self.failures.record(&attempt, secret, peer, &result);
         result.map(Checked::Done)
     }
 
@@ -164,15 +170,15 @@ impl Authenticator {
         peer: &Peer,
         directory: Option<&Directory>,
     ) -> Result<Verified, Denied> {
-        let (users, given, attempt) = match checked {
+        let (users, given, attempt, secret) = match checked {
             Checked::Done(verified) => return Ok(verified),
-            Checked::Pending(users, given, attempt) => (users, given, attempt),
+            Checked::Pending(users, given, attempt, secret) => (users, given, attempt, secret),
         };
         let directory = directory.ok_or(Denied::Unavailable)?;
         let stored = directory.password_hash(given.name()).map(Arc::from);
         let failures = Arc::clone(&self.failures);
         let result = users.verify(given, stored, (failures, attempt)).await;
-        self.failures.record(&attempt, peer, &result);
+        self.failures.record(&attempt, secret, peer, &result);
         result
     }
 

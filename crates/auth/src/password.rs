@@ -3,8 +3,10 @@
 //! **Invariant**: requests compute hashes off the runtime, and only [`HASHINGS_MAX`] at a time, even
 //! if they are cancelled meanwhile.
 
-use argon2::password_hash::SaltString;
-use argon2::{Argon2, PasswordHash, PasswordHasher, PasswordVerifier};
+use argon2::password_hash::{self, Decimal, Ident, Output, Salt, SaltString};
+use argon2::{
+    Algorithm, Argon2, Block, Params, PasswordHash, PasswordHasher, PasswordVerifier, Version,
+};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -15,6 +17,45 @@ use crate::seal::random;
 
 static TURNS: Semaphore = Semaphore::const_new(HASHINGS_MAX);
 
+/// glibc always returns an allocation of this size to the system. It keeps smaller ones in the
+/// arena of each thread that has computed a hash. Pages that are not used cost nothing.
+const RESERVED_BYTES: usize = 64 << 20;
+
+/// Argon2 in memory that is released afterwards.
+struct Hasher;
+
+impl PasswordHasher for Hasher {
+    type Params = Params;
+
+    fn hash_password_customized<'a>(
+        &self,
+        password: &[u8],
+        algorithm: Option<Ident<'a>>,
+        version: Option<Decimal>,
+        params: Params,
+        salt: impl Into<Salt<'a>>,
+    ) -> password_hash::Result<PasswordHash<'a>> {
+        let algorithm = algorithm.map_or(Ok(Algorithm::default()), Algorithm::try_from)?;
+        let version = version.map_or(Ok(Version::default()), Version::try_from)?;
+        let (salt, mut buffer) = (salt.into(), [0; Salt::MAX_LENGTH]);
+        let decoded = salt.decode_b64(&mut buffer)?;
+        let mut memory = Vec::with_capacity(RESERVED_BYTES / Block::SIZE);
+        memory.resize(params.block_count(), Block::default());
+        let length = params.output_len().unwrap_or(Params::DEFAULT_OUTPUT_LEN);
+        let argon2 = Argon2::new(algorithm, version, params);
+        let hash = Output::init_with(length, |out| {
+            Ok(argon2.hash_password_into_with_memory(password, decoded, out, memory)?)
+        })?;
+        Ok(PasswordHash {
+            algorithm: algorithm.ident(),
+            version: Some(version.into()),
+            params: argon2.params().try_into()?,
+            salt: Some(salt),
+            hash: Some(hash),
+        })
+    }
+}
+
 /// Hashes a password with a new salt. Fails with [`Denied::Busy`] if too many others wait.
 pub async fn hash_password(password: &str) -> Result<String, Denied> {
     let password = password.to_owned();
@@ -24,7 +65,7 @@ pub async fn hash_password(password: &str) -> Result<String, Denied> {
 /// The same on the calling thread.
 pub fn hash_password_blocking(password: &str) -> String {
     let salt = SaltString::encode_b64(&random::<16>()).expect("the salt has a valid length");
-    let hash = Argon2::default().hash_password(password.as_bytes(), &salt);
+    let hash = Hasher.hash_password(password.as_bytes(), &salt);
     hash.expect("no password has 4 GiB").to_string()
 }
 
@@ -35,7 +76,7 @@ pub(crate) fn verify(password: &str, hash: Option<&str>) -> bool {
         std::hint::black_box(hash_password_blocking(password));
         return false;
     };
-    let verified = Argon2::default().verify_password(password.as_bytes(), &hash);
+    let verified = Hasher.verify_password(password.as_bytes(), &hash);
     verified.is_ok()
 }
 
@@ -56,6 +97,13 @@ pub(crate) async fn in_turn<T: Send + 'static>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn hash_equals_that_of_the_library() {
+        let salt = SaltString::encode_b64(&[7; 16]).unwrap();
+        let expected = Argon2::default().hash_password(b"honey", &salt).unwrap();
+        assert_eq!(Hasher.hash_password(b"honey", &salt), Ok(expected));
+    }
 
     #[test]
     fn hash_is_salted_and_fits_only_its_password() {

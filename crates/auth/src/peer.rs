@@ -7,17 +7,18 @@
 //!   user cannot guess the passwords of others.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use blake3::Hash;
+use constant_time_eq::constant_time_eq;
 use http::HeaderMap;
 use ipnet::IpNet;
 use quick_cache::sync::Cache;
 use skep_rate::{PerAddress, Rate};
 
-use crate::Denied;
 use crate::limits::CACHED_FAILURES_MAX;
+use crate::{Denied, Verified};
 
 /// Failed attempts that an address may make: ten for typing errors, then one a second. So passwords
 /// cannot be guessed faster.
@@ -26,8 +27,15 @@ const WRONG: Rate = Rate::new(1, 10);
 /// A connection on which requests arrive.
 pub struct Peer {
     address: IpAddr,
-    /// The digest of the credentials that were last accepted on this connection.
-    proved: Mutex<Option<Hash>>,
+    proved: Mutex<Option<Proved>>,
+}
+
+/// The credentials that were last accepted on a connection.
+struct Proved {
+    /// Comparing a token is much cheaper than hashing it.
+    secret: Box<[u8]>,
+    digest: Hash,
+    verified: Verified,
 }
 
 /// A request's claim to be somebody.
@@ -45,7 +53,7 @@ impl Peer {
         Peer { address, proved }
     }
 
-    fn proved(&self) -> MutexGuard<'_, Option<Hash>> {
+    fn proved(&self) -> MutexGuard<'_, Option<Proved>> {
         self.proved.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -55,12 +63,37 @@ impl Peer {
     }
 
     pub(crate) fn attempt(&self, secret: &[u8], headers: &HeaderMap, proxies: &[IpNet]) -> Attempt {
-        let (digest, address) = (blake3::hash(secret), self.client(headers, proxies));
+        let address = self.client(headers, proxies);
+        let repeated = match &*self.proved() {
+            Some(proved) if constant_time_eq(&proved.secret, secret) => Some(proved.digest),
+            _ => None,
+        };
         Attempt {
             address,
-            digest,
+            digest: repeated.unwrap_or_else(|| blake3::hash(secret)),
             // A proxy sends the requests of many clients on one connection.
-            is_exempt: address == self.address && *self.proved() == Some(digest),
+            is_exempt: address == self.address && repeated.is_some(),
+        }
+    }
+
+    /// The earlier result for the same credentials. They may have become invalid since.
+    pub(crate) fn verified(&self, attempt: &Attempt) -> Option<Verified> {
+        let proved = self.proved();
+        let same = proved.as_ref().filter(|it| it.digest == attempt.digest)?;
+        Some(same.verified.clone())
+    }
+
+    fn remember(&self, secret: &[u8], digest: Hash, verified: &Verified) {
+        let mut proved = self.proved();
+        let is_same = |it: &Proved| {
+            it.digest == digest && Arc::ptr_eq(&it.verified.principal, &verified.principal)
+        };
+        if !proved.as_ref().is_some_and(is_same) {
+            *proved = Some(Proved {
+                secret: secret.into(),
+                digest,
+                verified: verified.clone(),
+            });
         }
     }
 
@@ -128,9 +161,15 @@ impl Failures {
     }
 
     /// Records the result of an attempt.
-    pub fn record<T>(&self, attempt: &Attempt, peer: &Peer, result: &Result<T, Denied>) {
+    pub fn record(
+        &self,
+        attempt: &Attempt,
+        secret: &[u8],
+        peer: &Peer,
+        result: &Result<Verified, Denied>,
+    ) {
         match result {
-            Ok(_) if !attempt.is_exempt => *peer.proved() = Some(attempt.digest),
+            Ok(verified) => peer.remember(secret, attempt.digest, verified),
             Err(Denied::Unknown | Denied::Token) => self.count(attempt),
             _ => {}
         }
@@ -144,6 +183,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+    use crate::verified::Validity;
 
     thread_local!(static NOW: Cell<Instant> = Cell::new(Instant::now()));
 
@@ -155,7 +195,8 @@ mod tests {
     fn tried(failures: &Failures, peer: &Peer, secret: u8, result: Result<(), Denied>) -> bool {
         let attempt = peer.attempt(&[secret], &HeaderMap::new(), &[]);
         let admitted = failures.admit(&attempt);
-        failures.record(&attempt, peer, &admitted.and(result));
+        let result = result.map(|()| Verified::user("ann", Validity::Configured));
+        failures.record(&attempt, &[secret], peer, &admitted.and(result));
         admitted.is_ok()
     }
 

@@ -67,6 +67,23 @@ async fn password_is_cached_until_its_hash_changes() {
 }
 
 #[tokio::test]
+async fn connection_is_trusted_only_with_the_same_valid_password() {
+    let (gateway, old, peer) = (Authenticator::basic(&[]), with_ada("old"), peer());
+    let check =
+        async |given, directory| gateway.check(&headers(given), &peer, directory).await.err();
+    let (new, deleted) = (with_ada("new"), Directory::default());
+    for (given, directory, denied) in [
+        ("ada:odd", Some(&old), Denied::Unknown),
+        ("ada:old", Some(&new), Denied::Unknown),
+        ("ada:old", Some(&deleted), Denied::Unknown),
+        ("ada:old", None, Denied::Unavailable),
+    ] {
+        assert_eq!(check("ada:old", Some(&old)).await, None);
+        assert_eq!(check(given, directory).await, Some(denied));
+    }
+}
+
+#[tokio::test]
 async fn guesses_count_even_if_nobody_waits_for_the_answer() {
     let (gateway, directory) = (Authenticator::basic(&[]), with_ada("right"));
     check(&gateway, "ada:right", Some(&directory))

@@ -17,16 +17,17 @@ mod variables;
 
 use std::sync::Arc;
 
+use prost::Message;
 use skep_protocol::access::{IdSet, Permission as P, ResourceType as R};
 use skep_protocol::{OperationReference, Tenant};
 use tonic::metadata::MetadataValue;
-use tonic::{Code, Extensions, Request, Response, Status};
+use tonic::{Code, Request, Response, Status};
 
 use crate::access::{Caller, Rule};
 use crate::commands::{Gateway, Terms};
 use crate::failure::Failure;
 use crate::grpc::{Call, Running};
-use crate::limits::POLL_HEADER_DELAY;
+use crate::limits::{CLIENT_TIMEOUT_MAX, POLL_HEADER_DELAY};
 
 pub const SERVICE: &str = "gateway_protocol.Gateway";
 
@@ -135,15 +136,16 @@ pub fn rule(method: &str) -> Rule {
 
 /// Runs a handler under its rule. A refused call has had no effect, and runs once more if the
 /// caller's rights turn out to have changed.
-async fn checked<Q: Clone, A, F: Future<Output = Result<A, Status>>>(
+async fn checked<Q: Message + Default, A, F: Future<Output = Result<A, Status>>>(
     rule: Rule,
     mut caller: Caller,
     mut request: Request<Q>,
     handler: impl Fn(Caller, Request<Q>) -> F,
 ) -> Result<A, Status> {
+    // One allocation. A clone would take several, and keep the buffer of the headers alive.
     let mut copy = caller.is_checked().then(|| {
-        let (metadata, message) = (request.metadata().clone(), request.get_ref().clone());
-        Box::new(Request::from_parts(metadata, Extensions::new(), message))
+        let timeout = deadline::client_timeout(request.metadata());
+        (request.get_ref().encode_to_vec(), timeout)
     });
     loop {
         let refusal = match rule.check(&caller, IdSet::WILDCARD) {
@@ -153,10 +155,15 @@ async fn checked<Q: Clone, A, F: Future<Output = Result<A, Status>>>(
                 answer => return answer,
             },
         };
-        let Some(copy) = copy.take() else {
+        let Some((message, timeout)) = copy.take() else {
             return Err(refusal);
         };
-        (caller, request) = (caller.refreshed().await.ok_or(refusal)?, *copy);
+        caller = caller.refreshed().await.ok_or(refusal)?;
+        let message = Q::decode(&message[..]).map_err(|it| Status::internal(it.to_string()))?;
+        request = Request::new(message);
+        if let Some(timeout) = timeout {
+            request.set_timeout(timeout.min(CLIENT_TIMEOUT_MAX));
+        }
     }
 }
 
