@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use skep_protocol::Key;
+use skep_protocol::{Key, Tenant};
 use skep_state::{KeyReader, Read, StateError, TableKey, Visit};
 
 use crate::tables::{prefix, processes, scan};
 
-/// The number of running process instances by the id of their process, called ones included.
+/// The number of running process instances by the id of their process, called ones included. Outside
+/// the default tenant the id is written `tenant/id`.
 ///
 /// # Errors
 /// If the state cannot be read.
@@ -22,7 +23,11 @@ pub fn running_instances(state: &dyn Read) -> Result<BTreeMap<String, u64>, Stat
     let mut running = BTreeMap::new();
     for (definition, count) in by_definition {
         let process = processes::get(state, Key(definition))?;
-        let id = process.map_or_else(|| definition.to_string(), |it| it.bpmn_process_id);
+        let id = match process.map(|it| (Tenant::from_stored(&it.tenant), it.bpmn_process_id)) {
+            Some((tenant, id)) if tenant.is_default() => id,
+            Some((tenant, id)) => format!("{tenant}/{id}"),
+            None => definition.to_string(),
+        };
         *running.entry(id).or_default() += count;
     }
     Ok(running)
