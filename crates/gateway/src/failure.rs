@@ -40,6 +40,17 @@ pub enum Failure {
         "Expected to check the caller's permissions, but no partition has recently confirmed the users and authorizations; try again later"
     )]
     StaleDirectory,
+    /// Partition 1 has a change that can revoke rights, but other partitions may not.
+    #[error(
+        "{outcome}, but not confirmed by {}. A gateway that reaches no other partition may grant the earlier rights until the change arrives there, which needs no further request. Repeat the request to check",
+        list(.partitions)
+    )]
+    UnconfirmedRevocation {
+        /// What partition 1 has done.
+        outcome: String,
+        /// The partitions that have not acknowledged it.
+        partitions: Vec<PartitionId>,
+    },
     /// The tenant has exceeded this rate limit.
     #[error(
         "Tenant '{0}' has exceeded its rate limit of {1} per second (camunda.security.multiTenancy.rateLimit); try again later"
@@ -144,6 +155,7 @@ impl Failure {
             | Failure::InactivePartition(_)
             | Failure::NoTopology
             | Failure::StaleDirectory
+            | Failure::UnconfirmedRevocation { .. }
             | Failure::Stopping => Code::Unavailable,
             Failure::PartitionsExhausted(_) | Failure::ActivationExhausted(_) => {
                 Code::ResourceExhausted
@@ -216,6 +228,12 @@ struct Any {
     type_url: String,
     #[prost(bytes = "vec", tag = "2")]
     value: Vec<u8>,
+}
+
+fn list(partitions: &[PartitionId]) -> String {
+    let ids: Vec<String> = partitions.iter().map(ToString::to_string).collect();
+    let plural = if ids.len() == 1 { "" } else { "s" };
+    format!("partition{plural} {}", ids.join(", "))
 }
 
 fn cause(error: &BrokerError) -> Any {

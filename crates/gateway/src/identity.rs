@@ -4,6 +4,7 @@
 //! - A current directory was confirmed by a partition within [`DIRECTORY_AGE_MAX`].
 //! - Only partition 1 can move the copy to an earlier version, as after a restore.
 //! - A change is answered only after this node has seen it, or has stopped trusting its copy.
+//! - An update or a deletion succeeds only after every partition has applied it.
 
 mod changes;
 mod fetch;

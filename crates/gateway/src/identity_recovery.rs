@@ -11,6 +11,7 @@ use skep_protocol::{Actor, ActorKind, IdentityIntent};
 use tokio::time::Instant;
 
 use crate::brokers::Brokers;
+use crate::failure::Failure;
 use crate::identity::DirectoryFeed;
 
 /// How long partition 1 may take for a change.
@@ -89,6 +90,7 @@ impl IdentityRecovery {
         if directory.at(&membership.path()).is_none() {
             changes.push((IdentityIntent::Create, membership));
         }
+        let mut result = Ok(());
         for (intent, entry) in changes {
             let change = Identity {
                 external_users: true,
@@ -104,8 +106,17 @@ impl IdentityRecovery {
                 Some(actor.into()),
                 Instant::now() + CHANGE_TIMEOUT,
             );
-            applied.await.map_err(|failure| failure.text())?;
+            match applied.await {
+                Ok(_) => {}
+                // The administrator may be needed to repair that very partition.
+                Err(failure @ Failure::UnconfirmedRevocation { .. }) => {
+                    result = Err(format!(
+                        "'{id}' has the role admin and the new password. {failure}"
+                    ));
+                }
+                Err(failure) => return Err(failure.text()),
+            }
         }
-        Ok(())
+        result
     }
 }

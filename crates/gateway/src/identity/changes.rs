@@ -7,7 +7,7 @@ use skep_identity::limits::PAGE_BYTES;
 use skep_identity::{Directory, Entry};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::Identity;
-use skep_protocol::{Actor, Command, IdentityIntent, Key, RecordValue};
+use skep_protocol::{Actor, Command, IdentityIntent, Key, RecordValue, RejectionType};
 use tokio::time::Instant;
 
 use super::DirectoryFeed;
@@ -31,12 +31,46 @@ impl DirectoryFeed {
             self.refresh().await?;
         }
         let command = Command::new(Key::NONE, intent, change).given_by(actor);
-        let mut answer = execute(&*self.brokers, &command, deadline).await?;
+        // Rights only add up, so a new entry revokes none.
+        if matches!(intent, IdentityIntent::Create | IdentityIntent::SetUp) {
+            let answer = execute(&*self.brokers, &command, deadline).await?;
+            return Ok(self.catch_up(answer).await);
+        }
+        let (result, outcome) = match send(&*self.brokers, &command, deadline).await {
+            Ok(event) => (
+                Ok(self.catch_up(value_of(event)).await),
+                "The change is stored".to_owned(),
+            ),
+            // The client may be repeating an unconfirmed deletion, and would take this for success.
+            Err(Failure::Rejected { intent, rejection })
+                if rejection.rejection_type == RejectionType::NotFound =>
+            {
+                let outcome = format!(
+                    "{}. If it was deleted, that change is stored",
+                    rejection.reason
+                );
+                (Err(Failure::Rejected { intent, rejection }), outcome)
+            }
+            Err(failure) => return Err(failure),
+        };
+        let partitions =
+            distribution::confirm(&*self.brokers, DEPLOYMENT_PARTITION, deadline).await;
+        match partitions.is_empty() {
+            true => result,
+            false => Err(Failure::UnconfirmedRevocation {
+                outcome,
+                partitions,
+            }),
+        }
+    }
+
+    /// Brings the copy up to an answered change, or stops trusting it. Returns the changed entry.
+    async fn catch_up(&self, mut answer: Identity) -> Entry {
         let seen = self.refresh().await;
         if !seen.is_ok_and(|seen| seen.head.version >= answer.head.version) {
             self.known().confirmed = None;
         }
-        Ok(answer.entries.pop().unwrap_or_default())
+        answer.entries.pop().unwrap_or_default()
     }
 
     /// Checks that the cluster has no data that closes the initial setup. Writes no record.
@@ -82,19 +116,30 @@ pub fn first_page<'a>(entries: impl Iterator<Item = &'a Entry>) -> (Vec<Entry>, 
     (page, false)
 }
 
-/// Executes an IDENTITY command.
+/// Executes an IDENTITY command, and waits for the partitions that have a leader.
 pub async fn execute(
     brokers: &dyn Brokers,
     command: &Command,
     deadline: Instant,
 ) -> Result<Identity, Failure> {
+    let event = send(brokers, command, deadline).await?;
+    distribution::wait(brokers, &event, deadline).await;
+    Ok(value_of(event))
+}
+
+async fn send(
+    brokers: &dyn Brokers,
+    command: &Command,
+    deadline: Instant,
+) -> Result<Command, Failure> {
     let intent = command.intent;
     let answer = retry::on_partition(brokers, DEPLOYMENT_PARTITION, command, deadline).await?;
-    let event = answer.map_err(|rejection| Failure::Rejected { intent, rejection })?;
-    // A revocation has to outlast an outage of partition 1.
-    distribution::wait(brokers, &event, deadline).await;
+    answer.map_err(|rejection| Failure::Rejected { intent, rejection })
+}
+
+fn value_of(event: Command) -> Identity {
     match event.value {
-        RecordValue::Identity(answer) => Ok(answer),
+        RecordValue::Identity(answer) => answer,
         _ => unreachable!("an IDENTITY command is answered with an IDENTITY event"),
     }
 }

@@ -13,7 +13,7 @@ use skep_gateway::{
 };
 use skep_identity::limits::DELTAS_KEPT;
 use skep_identity::{Directory, Entry, Initialization, Kind};
-use skep_protocol::IdentityIntent::{Create, Delete, Replace};
+use skep_protocol::IdentityIntent::{Create, Delete, Replace, Update};
 use skep_protocol::preview::Preview;
 use skep_protocol::values::{Identity, Purge};
 use skep_protocol::*;
@@ -32,6 +32,8 @@ const CONTEXT: Context = Context {
 struct State {
     partitions: Vec<(Engine, Overlay)>,
     down: Vec<u32>,
+    /// What was sent to a partition while it was down.
+    undelivered: Vec<(u32, Envelope)>,
     is_old: bool,
     /// One of these is executed after each read, from the end.
     meanwhile: Vec<Command>,
@@ -74,22 +76,36 @@ impl State {
                 "{record:?}"
             );
         }
-        for send in outcome.sends.clone() {
+        let commands = outcome.sends.iter().map(|send| {
+            let (number, command) = (send.number, send.command.clone());
+            (send.target, EnvelopeBody::Command { number, command })
+        });
+        let acknowledgements = outcome
+            .acknowledgements
+            .iter()
+            .map(|&(target, number)| (target, EnvelopeBody::Acknowledgement { number }));
+        for (target, body) in commands.chain(acknowledgements) {
             let envelope = Envelope {
                 source: PartitionId(id),
                 checkpoint_id: CheckpointId::NONE,
                 generation: 0,
-                body: EnvelopeBody::Command {
-                    number: send.number,
-                    command: send.command,
-                },
+                body,
                 cut: CutId::NONE,
             };
-            if !self.down.contains(&send.target.0) {
-                self.evaluate(send.target.0, Input::Envelope(envelope));
+            if self.down.contains(&target.0) {
+                self.undelivered.push((target.0, envelope));
+            } else {
+                self.evaluate(target.0, Input::Envelope(envelope));
             }
         }
         outcome
+    }
+
+    fn heal(&mut self) {
+        self.down.clear();
+        for (target, envelope) in std::mem::take(&mut self.undelivered) {
+            self.evaluate(target, Input::Envelope(envelope));
+        }
     }
 
     fn run(&mut self, command: Command) -> ResponseResult {
@@ -166,7 +182,7 @@ impl Brokers for Cluster {
         if state.down.contains(&partition.0) {
             return futures::future::pending().boxed();
         }
-        if state.is_old || command.identity_query().is_none() {
+        if state.is_old {
             return ready(Ok(Err(Rejection::invalid_argument("no dry run")))).boxed();
         }
         let (engine, overlay) = &mut state.partitions[partition.0 as usize - 1];
@@ -268,15 +284,85 @@ async fn another_partition_serves_unless_it_lacks_a_revocation() {
     cluster.assert_followed_by(&feed).await;
 
     cluster.state().down = vec![2];
+    assert!(feed.current().unwrap().password_hash("ann").is_some());
     let deadline = Instant::now() + Duration::from_secs(15);
     feed.apply(Delete, Identity::of(user("ann")), None, deadline)
         .await
-        .unwrap();
+        .unwrap_err();
     assert_eq!(feed.current().unwrap().password_hash("ann"), None);
     cluster.state().down = vec![1];
     advance(Duration::from_secs(5)).await;
     assert!(feed.refresh().await.is_err());
     assert_eq!(feed.last().unwrap().password_hash("ann"), None);
+}
+
+/// The outcome of a change, as its client sees it.
+async fn outcome(feed: &DirectoryFeed, intent: IdentityIntent, id: &str) -> String {
+    let deadline = Instant::now() + Duration::from_secs(15);
+    match feed
+        .apply(intent, Identity::of(user(id)), None, deadline)
+        .await
+    {
+        Ok(_) => "Ok".to_owned(),
+        Err(failure) => format!("{:?}: {failure}", failure.code()),
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn revocation_succeeds_only_when_every_partition_has_it() {
+    let (cluster, feed) = Cluster::new(vec![]);
+    cluster.state().down = vec![2];
+    for id in ["ann", "bob"] {
+        assert_eq!(outcome(&feed, Create, id).await, "Ok");
+    }
+    for (intent, start) in [
+        (Update, "Unavailable: The change is stored"),
+        (Update, "Unavailable: The change is stored"),
+        (Delete, "Unavailable: The change is stored"),
+        (Delete, "Unavailable: There is no user 'ann'"),
+    ] {
+        let text = outcome(&feed, intent, "ann").await;
+        assert!(
+            text.starts_with(start) && text.contains("partition 2"),
+            "{text}"
+        );
+    }
+
+    // A partition that returns during the wait does not fail the request.
+    let heal = async {
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        cluster.state().heal();
+    };
+    assert_eq!(tokio::join!(outcome(&feed, Delete, "bob"), heal).0, "Ok");
+    assert!(outcome(&feed, Delete, "ann").await.starts_with("NotFound"));
+    cluster.state().down = vec![1];
+    let other = DirectoryFeed::new(cluster.clone(), Initialization::default());
+    cluster.assert_followed_by(&other).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn revocation_fails_if_partition_1_cannot_confirm_it() {
+    let (cluster, feed) = Cluster::new(vec![]);
+    assert_eq!(outcome(&feed, Create, "ann").await, "Ok");
+    // Partition 1 still executes the command, and answers nothing afterwards.
+    cluster.state().down = vec![1, 2];
+    let text = outcome(&feed, Delete, "ann").await;
+    assert!(
+        text.starts_with("Unavailable: The change is stored"),
+        "{text}"
+    );
+    assert!(feed.current().is_err());
+}
+
+#[tokio::test(start_paused = true)]
+async fn copy_that_no_partition_confirms_expires() {
+    let (cluster, feed) = Cluster::new(vec![]);
+    cluster.assert_followed_by(&feed).await;
+    cluster.state().down = vec![1, 2];
+    assert!(feed.current().is_ok());
+    // Open streams take one more second to notice.
+    advance(Duration::from_secs(4)).await;
+    assert!(feed.current().is_err());
 }
 
 #[tokio::test(start_paused = true)]
