@@ -85,6 +85,9 @@ impl Admission {
         let directory = self.directory(rule);
         if let Some(directory) = &directory {
             verified.holds(directory).map_err(Failure::Denied)?;
+        } else if rule != Rule::Diagnostic && verified.holds(&Directory::default()).is_err() {
+            // A stored user may have been deleted, which matters without checks too.
+            return Err(Failure::StaleDirectory);
         }
         // A gateway that has never reached a partition still shows its topology.
         let directory = directory.or_else(|| (rule == Rule::Diagnostic).then(Arc::default));

@@ -80,6 +80,30 @@ fn polls_and_streams_follow_their_callers_rights() {
     streams(api, other, &grpc);
 }
 
+#[test]
+fn stream_ends_when_its_stored_user_cannot_be_confirmed() {
+    let mut place = Cluster::new(1, 1, 1).places.remove(0);
+    place.set("ZEEBE_BROKER_GATEWAY_ENABLE", "false");
+    let broker = place.start();
+    let (mut front, api) = gateway_of(&place);
+    front.set("CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED", "false");
+    front.set("CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED", "false");
+    let _gateway = Running::spawn_until(front.command(SKEP).arg("gateway"), "gateway is running");
+    api.create_south();
+    let request = StreamActivatedJobsRequest {
+        r#type: "work".to_owned(),
+        worker: "stream".to_owned(),
+        timeout: HOUR_MS,
+        ..Default::default()
+    };
+    let grpc = Grpc::connect(&front);
+    let mut client = grpc.1.clone();
+    let opening = client.stream_activated_jobs(signed("admin", request));
+    let mut stream = grpc.0.block_on(opening).unwrap().into_inner();
+    broker.kill();
+    assert_eq!(next(&grpc, &mut stream), Err(Code::Unavailable));
+}
+
 fn polls(api: Api, other: Api, grpc: &Grpc) {
     let poll = || {
         let request = ActivateJobsRequest {
