@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::common::cluster::{Cluster, begin};
 use crate::common::{PAUSE, Place, SKEP, TIMEOUT, repository, text_of};
@@ -172,6 +172,100 @@ fn in_place_restore_keeps_the_current_identity() {
 }
 
 #[test]
+fn identity_cannot_change_while_brokers_switch() {
+    let mut cluster = Cluster::new(2, 1, 1);
+    cluster.places.iter_mut().for_each(secure);
+    let _brokers = cluster.start();
+    let (first, second) = (&cluster.places[0], &cluster.places[1]);
+    let root = User(first, "root", "first");
+    root.signs_in();
+    root.does(&["identity user create ann < old", "backup take 1 --wait"]);
+    // The second broker blocks when it writes its promise, so the first stays in that stage.
+    let pipe = second.data().join("in-place-restore.json.tmp");
+    assert!(
+        second
+            .command("mkfifo")
+            .arg(&pipe)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let is_refused = |answer: Value| {
+        answer["status"] == 503 && answer.to_string().contains("An in-place restore")
+    };
+    let await_gate = |is_closed: bool| {
+        let end = Instant::now() + TIMEOUT;
+        while is_refused(root.asks("DELETE /v2/users/absent", "")) != is_closed {
+            assert!(Instant::now() < end);
+            std::thread::sleep(PAUSE);
+        }
+    };
+    std::thread::scope(|scope| {
+        let restoring = scope.spawn(|| root.run("restore cluster --backupId=1 --yes"));
+        await_gate(true);
+        for (request, body) in [
+            ("DELETE /v2/users/ann", ""),
+            ("PUT /v2/users/ann", r#"{"name": "Changed"}"#),
+            ("PUT /v2/roles/admin/users/ann", ""),
+        ] {
+            assert!(is_refused(root.asks(request, body)), "{request}");
+        }
+        assert!(root.asks("GET /v2/users/ann", "")["username"] == "ann");
+        // A pipe cannot be synced, so the restore is aborted.
+        std::fs::read(&pipe).unwrap();
+        assert_ne!(restoring.join().unwrap().0, 0);
+    });
+    await_gate(false);
+    assert_ne!(root.asks("GET /v2/users/ann", "")["name"], "Changed");
+    root.does(&[
+        "identity role assign admin --user ann",
+        "identity user delete ann",
+    ]);
+}
+
+#[test]
+fn revocation_is_unconfirmed_while_a_partition_is_down() {
+    let mut cluster = Cluster::new(2, 2, 1);
+    cluster.places.iter_mut().for_each(secure);
+    cluster.set("ZEEBE_BROKER_GATEWAY_CLUSTER_REQUESTTIMEOUT", "4s");
+    let mut brokers = cluster.start();
+    let (first, second) = (&cluster.places[0], &cluster.places[1]);
+    let root = User(first, "root", "first");
+    root.signs_in();
+    root.does(&[
+        "identity user create ann < old",
+        "identity user create bob < old",
+    ]);
+    brokers.pop().unwrap().kill();
+    let delete = || root.asks("DELETE /v2/users/ann", "");
+    for answer in [delete(), delete()] {
+        assert!(
+            answer["status"] == 503 && answer.to_string().contains("partition 2"),
+            "{answer}"
+        );
+    }
+    User(first, "ann", "old").gets(REFUSED, "identity whoami", "");
+    root.gets(
+        REFUSED,
+        "identity recover-admin bob --set-password < new",
+        "is stored",
+    );
+    User(first, "bob", "new").gets(0, "identity whoami", "admin");
+
+    brokers.push(second.start());
+    let end = Instant::now() + TIMEOUT;
+    while delete()["status"] != 404 {
+        assert!(Instant::now() < end);
+    }
+    brokers.remove(0).kill();
+    User(second, "root", "first").signs_in();
+    while User(second, "ann", "old").run("identity whoami").0 != REFUSED {
+        assert!(Instant::now() < end);
+        std::thread::sleep(PAUSE);
+    }
+}
+
+#[test]
 fn setup_is_closed_with_data_and_after_a_restore() {
     let mut place = Place::new(1);
     place.serve_rest();
@@ -285,6 +379,12 @@ fn instances_of_one_tenant_are_found_and_restored() {
         "identity user create ann < secret",
         "identity tenant assign north --user ann",
     ]);
+    let rehearsal = place.run(&["backup", "rehearse", "1", "--json"]);
+    let rehearsal: Value = serde_json::from_slice(&rehearsal.stdout).unwrap();
+    assert_eq!(
+        rehearsal["runningInstances"],
+        json!({"north/order": 1, "south/order": 1})
+    );
     root.gets(0, "cancel order --tenant north", &north);
     root.gets(0, "cancel order", &south);
     find_and_restore(root, ann, &south);

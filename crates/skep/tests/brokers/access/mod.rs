@@ -5,6 +5,7 @@ mod changes;
 mod identity;
 mod matrix;
 mod objects;
+mod upgrade;
 mod workers;
 
 use std::io::{BufRead, BufReader, Read, Write};
