@@ -12,7 +12,7 @@ use crate::tls::{TlsConfig, TlsKeys};
 use crate::{
     AuthenticationConfig, BackupConfig, ClusterConfig, ConfigError, ExporterConfig,
     FlowControlConfig, GlobalListenerConfig, IndexConfig, SecretStoreConfig, SecurityConfig,
-    Source,
+    Source, StandbyConfig,
 };
 
 /// All settings of a broker. A restore uses the same.
@@ -44,6 +44,8 @@ pub struct BrokerConfig {
     pub flow_control: FlowControlConfig,
     /// Backups.
     pub backup: BackupConfig,
+    /// The standby cluster.
+    pub standby: StandbyConfig,
     /// Exporters, in order of their ids.
     pub exporters: Vec<ExporterConfig>,
     /// Listeners of all user tasks.
@@ -124,6 +126,7 @@ impl BrokerConfig {
             let own = (cluster.internal.is_none()).then(|| directory.join("documents"));
             gateway.documents = documents.map(PathBuf::from).or(own);
         }
+        let backup = BackupConfig::from_source(source)?;
         Ok(BrokerConfig {
             node_id,
             partitions_count,
@@ -144,7 +147,8 @@ impl BrokerConfig {
             has_unique_business_ids: source
                 .boolean("camunda.processInstanceCreation.businessIdUniquenessEnabled")?,
             flow_control: FlowControlConfig::from_source(source)?,
-            backup: BackupConfig::from_source(source)?,
+            standby: StandbyConfig::from_source(source, &backup)?,
+            backup,
             exporters: ExporterConfig::from_source(source)?,
             global_listeners: GlobalListenerConfig::from_source(source)?,
             index,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{ConfigError, Source};
+use crate::{ConfigError, Source, standby};
 
 /// Settings of the continuous backup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,7 +43,12 @@ impl ContinuousConfig {
             interval: interval("zeebe.broker.data.backup.continuousInterval")?,
             bytes,
         };
-        let is_on = source.boolean("zeebe.broker.data.backup.continuous")?;
-        Ok(is_on.then_some(continuous))
+        let key = "zeebe.broker.data.backup.continuous";
+        let (is_on, is_standby) = (source.boolean(key)?, source.boolean(standby::ENABLED)?);
+        if is_standby && !is_on && source.is_chosen(key)? {
+            let expected = "true or unset with zeebe.broker.standby.enabled, because a promoted standby continues the log archive";
+            return Err(source.wrong(key, &source.text(key)?, expected));
+        }
+        Ok((is_on || is_standby).then_some(continuous))
     }
 }

@@ -88,4 +88,24 @@ pub(super) const PROPERTIES: &[Property] = &[
         "4MB",
         "With the continuous backup: bytes of a partition's log that are stored at once, even before the interval is over.",
     ),
+    key(
+        "zeebe.broker.standby.enabled",
+        "false",
+        "Whether a broker without data starts as a standby of the cluster in the backup store. Implies the continuous backup. Afterwards the data directory determines the role, so the setting can stay after a promotion.",
+    ),
+    key(
+        "zeebe.broker.standby.delay",
+        "0",
+        "How far a standby stays behind the primary, from 1s to 365d; 0 for no delay. It can be promoted to any point since.",
+    ),
+    key(
+        "zeebe.broker.standby.lease",
+        "0",
+        "Strict fencing: a primary stops taking commands this long after it last read the backup store, and a promotion waits as long. From 2s to 1h; with 0, an outage of the store never stops the primary.",
+    ),
+    key(
+        "zeebe.broker.standby.heartbeatInterval",
+        "10s",
+        "With the continuous backup: how often an idle primary writes a heartbeat to the store, so that a standby can tell it from a failed one. From 100ms to 1h; 0 for none.",
+    ),
 ];
