@@ -46,6 +46,9 @@ pub struct Selection {
     pub filter: Filter,
     /// A time, a backup id, `latest` or `now`. The default is just before each instance's end.
     pub at: Option<String>,
+    /// The timeline to read, instead of the current one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timeline: Option<u32>,
     /// Whether to restore instances that were restored before.
     pub again: bool,
     /// The maximum number of instances that [`Mode::Find`] lists.

@@ -12,12 +12,15 @@
 
 mod backups;
 mod brokers;
+pub mod diverged;
 mod error;
 pub mod instances;
 mod operations;
 pub mod orders;
 mod recovery;
 mod restores;
+pub mod standby;
+pub mod standby_steps;
 
 pub use backups::*;
 pub use brokers::*;

@@ -4,7 +4,7 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Reply, RequestError};
-use crate::{backups, brokers, instances, orders, recovery, restores};
+use crate::{backups, brokers, diverged, instances, orders, recovery, restores, standby, standby_steps};
 
 /// The admin service of a broker, in this process or another.
 pub trait Admin: Send + Sync + 'static {
@@ -154,6 +154,32 @@ operations! {
     /// Executes a step of an in-place restore. Only brokers send this.
     Write restore_step(RestoreStep { order: orders::Order }) -> orders::Report;
 
+    /// Gets this broker's role, and the progress of a standby.
+    Read get_standby(GetStandby {}) -> standby::StandbyStatus;
+    /// Makes this standby the primary, without the help of the old one.
+    Write promote(Promote {
+        dry_run: bool,
+        /// `None` is the newest restore point, but a delayed standby refuses it.
+        to: Option<standby::PromoteTo>,
+        /// Whether to continue despite a failed verification or another site's recent promotion.
+        force: bool,
+        /// Whether the backup store is lost too.
+        without_store: bool,
+    }) -> standby::ChangeReport;
+    /// Exchanges the roles of this standby and its primary, without losing work.
+    Write switchover(Switchover {
+        dry_run: bool,
+        /// The time after which it is aborted; `None` for the default.
+        timeout_ms: Option<u64>,
+    }) -> standby::ChangeReport;
+    /// Makes this fenced primary a standby.
+    Write rejoin(Rejoin {
+        /// Whether to continue although its last work cannot be archived or exported.
+        force: bool,
+    }) -> standby::ChangeReport;
+    /// Executes a step of a promotion or switchover. Only standby brokers send this.
+    Write standby_step(StandbyStep { step: standby_steps::Step }) -> standby_steps::Report;
+
     /// Starts a job on this broker that finds, previews or restores ended process instances.
     Write start_instance_restoration(StartInstanceRestoration {
         selection: instances::Selection,
@@ -164,6 +190,11 @@ operations! {
         id: String,
         requester: Option<instances::Requester>,
     }) -> instances::Restoration;
+    /// Lists a page of the work that a side timeline has and the current one lacks.
+    Read list_diverged(ListDiverged {
+        query: diverged::Query,
+        requester: Option<instances::Requester>,
+    }) -> diverged::Divergence;
 
     /// Gets the disk usage of this broker and the positions of its replicas.
     Read get_broker(GetBroker {}) -> brokers::BrokerReport;

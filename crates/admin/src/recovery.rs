@@ -76,6 +76,10 @@ pub enum Cause {
     TakeOver,
     /// A cluster without data replaced another one, usually after the loss of a disk.
     EmptyStart,
+    /// A standby was promoted without the help of its primary.
+    Promotion,
+    /// A primary handed over to its standby.
+    Switchover,
 }
 
 /// The history of a store.

@@ -9,7 +9,7 @@ use skep_admin::Admin;
 
 use crate::permissions::Rule;
 use crate::responses::nothing;
-use crate::{backups, clock, cluster, exporting, health, in_place, purge};
+use crate::{backups, clock, cluster, exporting, health, in_place, purge, standby};
 
 /// An endpoint, which operators expose or not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -253,6 +253,41 @@ pub(crate) const ROUTES: &[Route] = &[
         endpoint: Some(Endpoint::Backups),
         forwarded_by: ForwardedBy::Gateways,
         methods: || delete(in_place::discard).fallback(nothing),
+    },
+    Route {
+        path: "/actuator/standby",
+        rule: Rule::Backups,
+        endpoint: Some(Endpoint::Backups),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || get(standby::status),
+    },
+    Route {
+        path: "/actuator/standby/promote",
+        rule: Rule::Standby,
+        endpoint: Some(Endpoint::Backups),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || post(standby::change::<standby::PromoteBody>),
+    },
+    Route {
+        path: "/actuator/standby/switchover",
+        rule: Rule::Standby,
+        endpoint: Some(Endpoint::Backups),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || post(standby::change::<standby::SwitchoverBody>),
+    },
+    Route {
+        path: "/actuator/standby/rejoin",
+        rule: Rule::Standby,
+        endpoint: Some(Endpoint::Backups),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || post(standby::change::<standby::RejoinBody>),
+    },
+    Route {
+        path: "/actuator/standby/diverged",
+        rule: Rule::Standby,
+        endpoint: Some(Endpoint::Backups),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || get(standby::diverged),
     },
     Route {
         path: "/actuator/partitions",

@@ -11,8 +11,8 @@ use axum::{Extension, Router};
 use serde_json::json;
 use skep_admin::{Admin, GetPartitions};
 
-use crate::Health;
 use crate::responses::{json_response, ok};
+use crate::{Health, Node};
 
 fn up(health: &Health, probe: &str) -> Option<bool> {
     Some(match probe {
@@ -80,6 +80,13 @@ pub fn routes(now: &HealthNow) -> Router {
         router = router.route(path, get(plain));
     }
     router
+}
+
+/// `GET /actuator/health/active`: tells a load balancer which site accepts commands.
+pub fn active(node: Arc<dyn Node>) -> Router {
+    let probe =
+        move |hidden: Hidden| async move { report(node.is_active(), &node.problems(), hidden) };
+    Router::new().route("/actuator/health/active", get(probe))
 }
 
 /// `GET /actuator/partitions`.

@@ -28,6 +28,7 @@ mod remote;
 mod responses;
 mod routes;
 mod shapes;
+mod standby;
 
 pub use axum::http::HeaderMap;
 pub use endpoints::{Endpoint, Exposure};

@@ -5,6 +5,10 @@ pub trait Node: Send + Sync + 'static {
     /// The node's health.
     fn health(&self) -> Health;
 
+    /// Whether a load balancer should send clients here: the site accepts commands, and the backup
+    /// store is not known to be another cluster's.
+    fn is_active(&self) -> bool;
+
     /// Problems that need attention, such as nodes refused because they or this one belong to
     /// another cluster.
     fn problems(&self) -> Vec<String>;

@@ -17,6 +17,9 @@ use crate::routes::guard::refuse;
 pub(crate) enum Rule {
     Backups,
     Restore,
+    /// As `Restore`, but never open with authorizations on, although it is below `/actuator`: it
+    /// changes roles, or lists instances and users.
+    Standby,
     Exporting,
     System,
 }
@@ -28,7 +31,7 @@ impl Rule {
             Rule::Backups if method.is_safe() => (R::Backup, P::Read),
             Rule::Backups if method == Method::DELETE => (R::Backup, P::Delete),
             Rule::Backups => (R::Backup, P::Create),
-            Rule::Restore => (R::Backup, P::Restore),
+            Rule::Restore | Rule::Standby => (R::Backup, P::Restore),
             Rule::Exporting => (R::Exporter, P::Pause),
             Rule::System if method.is_safe() => (R::System, P::Read),
             Rule::System => (R::System, P::Update),
@@ -149,7 +152,8 @@ mod tests {
                     method == "GET" || !needed.contains("READ"),
                     "{method} {path}"
                 );
-                let is_restore = method != "GET" && path.starts_with("/v2/");
+                let is_restore = (method != "GET" && path.starts_with("/v2/"))
+                    || path.starts_with("/actuator/standby/");
                 let expected = if is_restore { "BACKUP `RESTORE`" } else { "" };
                 assert_eq!(
                     verdict(false, true, method, path),

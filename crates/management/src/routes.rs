@@ -150,11 +150,12 @@ pub async fn serve<C: Clone + Send + Sync + 'static>(
 /// Paths that every node has.
 fn of_process(exposure: &Exposure, node: Arc<dyn Node>, loggers: Arc<dyn Loggers>) -> Router {
     let about = Arc::clone(&node);
+    let active = health::active(Arc::clone(&node));
     let health: HealthNow = Arc::new(move || (node.health(), node.problems()));
     let metrics: MetricsNow = Arc::new(move || about.metrics());
     let mut router = Router::new();
     if exposure.has(Endpoint::Health) {
-        router = router.merge(health::routes(&health));
+        router = router.merge(health::routes(&health)).merge(active);
     }
     if exposure.has(Endpoint::Prometheus) {
         router = router.merge(health::metrics(&metrics));

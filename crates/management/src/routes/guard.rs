@@ -151,6 +151,7 @@ impl Guard {
                 credentials(head).is_some_and(|given| operators.has_user(given))
                     && self.unauthenticated(head, from).is_none()
             }
+            None if matches!(rule, Rule::Standby) => protection.has_mtls,
             // As in Camunda, `/actuator` is open and a restore is not: it can bring back old rights.
             None => {
                 protection.has_mtls

@@ -28,6 +28,7 @@ struct Fake {
     clock: Mutex<Option<i64>>,
     generations: Mutex<BTreeMap<u32, u64>>,
     has_earlier_release: bool,
+    is_active: bool,
     silent: bool,
     store_hangs: bool,
 }
@@ -494,6 +495,7 @@ mod process;
 mod remote;
 mod reset;
 mod schedule;
+mod standby;
 
 fn request(method: &str, path: &str) -> Request {
     let request = Request::builder().method(method).uri(path);

@@ -1,5 +1,6 @@
 //! The answers of the scripted node.
 
+use skep_admin::standby::{ChangeOutcome, ChangeReport};
 use skep_admin::{
     BackupSchedule, BrokerReport, ClockChange, ClusterBroker, ClusterPartition, Request, Response,
 };
@@ -118,6 +119,9 @@ impl Node for Fake {
             alive: true,
         }
     }
+    fn is_active(&self) -> bool {
+        self.is_active
+    }
     fn problems(&self) -> Vec<String> {
         Vec::new()
     }
@@ -159,7 +163,17 @@ impl Fake {
 
     fn scripted(&self, request: Request) -> Reply<Response> {
         self.check()?;
+        let change = |dry_run| ChangeReport {
+            outcome: if dry_run {
+                ChangeOutcome::DryRun
+            } else {
+                ChangeOutcome::Started
+            },
+            ..ChangeReport::default()
+        };
         Ok(match request {
+            Request::Promote(it) => Response::Promote(change(it.dry_run)),
+            Request::Switchover(it) => Response::Switchover(change(it.dry_run)),
             Request::DeleteBackup(it) => {
                 let mut stored = self.stored.lock().unwrap();
                 stored.retain(|status| status.backup_id.0 != it.id);

@@ -110,6 +110,9 @@ impl Node for FakeGateway {
             alive: true,
         }
     }
+    fn is_active(&self) -> bool {
+        self.0.is_some()
+    }
     fn problems(&self) -> Vec<String> {
         let alone = self.0.is_none().then(|| "no broker".to_owned());
         alone.into_iter().collect()
