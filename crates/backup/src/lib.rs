@@ -87,6 +87,7 @@ pub use maintenance::verify::{Damage, Sample, VerifyReport, verify_backup};
 pub use point::RestorePoint;
 pub use restore::check::verify_state;
 pub use restore::index::restore_index;
+pub use restore::local::LocalChunks;
 pub use restore::look::{Look, SortedPairs};
 pub use restore::partition::{
     Progress, RestorableBackup, RestoreOptions, RestoreSink, SinkError, find_restorable,
@@ -96,7 +97,7 @@ pub use restore_error::RestoreError;
 pub use retry::RetryPolicy;
 pub use upload::agreement::{Agreement, Replicas};
 pub use upload::base::{Base, BaseBackup, newest_base};
-pub use upload::compare::hash_content;
+pub use upload::compare::{Mismatch, compare_content, hash_content};
 pub use upload::dirty::DirtyChunks;
 pub use upload::index::ChunkIndex;
 pub use upload::index_files::{IndexFile, IndexFiles};

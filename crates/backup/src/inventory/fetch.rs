@@ -88,6 +88,27 @@ pub(crate) async fn fetch_chunk(
         .map_err(|e| FetchError::Other(e.into()))?
 }
 
+/// Reads a patched chunk whose base the caller has.
+pub(crate) async fn fetch_patch(
+    store: &BlobRef,
+    chunk: &StoredChunk,
+    patch: PatchRef,
+    base: Bytes,
+    next: Option<Vec<u8>>,
+    retry: &RetryPolicy,
+) -> Result<PairRun, FetchError> {
+    let stored = fetch_object(store, chunk.object(), retry).await?;
+    let (object, info) = (chunk.object(), chunk.info.clone());
+    let check = move || {
+        let raw = check_object(&stored, &object)?;
+        let pairs = decode_pairs(patched(&raw, base, &patch, &info)?)?;
+        check_pairs(&pairs, &info, next.as_deref()).map(|()| pairs)
+    };
+    let checked = background::run(check).await;
+    let checked = checked.map_err(|e| FetchError::Other(e.into()))?;
+    checked.map_err(|kind| chunk.object().damaged(kind))
+}
+
 /// Checks a chunk as [`fetch_chunk`] does, but transfers it on the caller's task.
 pub(crate) async fn verify_chunk(
     store: &dyn BlobStore,

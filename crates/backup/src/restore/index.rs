@@ -12,7 +12,8 @@ use skep_blob::BlobRef;
 use crate::background;
 use crate::format::manifest::{StoredFile, StoredIndex};
 use crate::ids::PartitionId;
-use crate::inventory::fetch::{FetchError, fetch_chunk};
+use crate::inventory::fetch::FetchError;
+use crate::limits::INDEX_PIECE_BYTES;
 use crate::restore::partition::{RestoreOptions, SinkError};
 use crate::restore_error::RestoreError;
 
@@ -41,9 +42,25 @@ pub async fn restore_index(
         let failed = |detail: String| RestoreError::Sink { partition, detail };
         let created = std::fs::create_dir_all(directory);
         created.map_err(|error| failed(error.to_string()))?;
-        let fetched = stream::iter(&index.chunks).map(|chunk| async move {
+        let mut places = Vec::new();
+        for file in &index.files {
+            file.path_in(directory)
+                .map_err(|error| failed(error.detail))?;
+            let offsets = (0..file.bytes).step_by(INDEX_PIECE_BYTES as usize);
+            let offsets = offsets.take(index.chunks.len() - places.len());
+            places.extend(offsets.map(|offset| (file.name.as_str(), offset)));
+        }
+        let places = &places;
+        let fetched = stream::iter(0..index.chunks.len()).map(|number| async move {
             let share = Arc::clone(&options.chunks).acquire_owned().await;
-            let pairs = fetch_chunk(store, chunk, None, &options.retry).await;
+            let (chunk, place) = (
+                &index.chunks[number],
+                places.get(number).copied().unwrap_or_default(),
+            );
+            let pairs = options
+                .local
+                .index_chunk(store, chunk, place, &options.retry)
+                .await;
             (pairs, share)
         });
         let mut fetched = std::pin::pin!(fetched.buffered(options.parallelism));

@@ -2,5 +2,6 @@
 
 pub mod check;
 pub mod index;
+pub mod local;
 pub mod look;
 pub mod partition;

@@ -16,9 +16,10 @@ use crate::cancel::Cancel;
 use crate::chunk::PairRun;
 use crate::format::manifest::{ClusterManifest, PartitionManifest};
 use crate::ids::{BackupId, PartitionId};
-use crate::inventory::fetch::{FetchError, fetch_chunk};
+use crate::inventory::fetch::FetchError;
 use crate::inventory::status::{BackupState, BackupStatus, read_backup, read_status};
 use crate::limits::RESTORED_CHUNKS_MAX;
+use crate::restore::local::LocalChunks;
 use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;
 
@@ -67,6 +68,8 @@ pub struct RestoreOptions {
     pub retry: RetryPolicy,
     /// Cancels the restore.
     pub cancel: Cancel,
+    /// Chunks that are found here are not downloaded.
+    pub local: LocalChunks,
 }
 
 impl Default for RestoreOptions {
@@ -76,6 +79,7 @@ impl Default for RestoreOptions {
             chunks: Arc::new(Semaphore::new(RESTORED_CHUNKS_MAX)),
             retry: RetryPolicy::default(),
             cancel: Cancel::new(),
+            local: LocalChunks::default(),
         }
     }
 }
@@ -271,15 +275,19 @@ async fn feed(
     let chunks = &manifest.chunks;
     // Permits are acquired in order, so that a chunk never waits for a later one of its partition,
     // which in turn waits for the sink.
-    let shares = stream::iter(chunks.iter().enumerate()).then(|numbered| async move {
+    let shares = stream::iter(0..chunks.len()).then(|number| async move {
         let share = Arc::clone(&options.chunks).acquire_owned().await;
-        (numbered, share.expect("the semaphore is never closed"))
+        (number, share.expect("the semaphore is never closed"))
     });
-    let fetches = shares.map(|((number, chunk), share)| async move {
+    let fetches = shares.map(|(number, share)| async move {
+        let chunk = &chunks[number];
         let next = chunks
             .get(number + 1)
             .map(|next| next.info.first_key.clone());
-        let fetched = fetch_chunk(store, chunk, next, &options.retry).await;
+        let fetched = options
+            .local
+            .state_chunk(store, chunk, next, &options.retry)
+            .await;
         (chunk, share, fetched)
     });
     let mut fetches = std::pin::pin!(fetches.buffered(options.parallelism));

@@ -1,6 +1,7 @@
 //! Computes the root hash of a content without storing it. Replicas compare it before a backup is
-//! valid.
+//! valid, and a standby compares it with the manifest.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use crate::ChunkIndex;
@@ -9,6 +10,7 @@ use crate::cancel::Cancel;
 use crate::chunk::{RootHash, root_hash};
 use crate::content::{Content, Visit};
 use crate::error::BackupError;
+use crate::format::manifest::PartitionManifest;
 use crate::upload::base::BaseBackup;
 use crate::upload::plan::plan_chunks;
 
@@ -36,4 +38,43 @@ pub async fn hash_content(
         }
     });
     reading.wait().await?
+}
+
+/// How a content differs from a backup. It names no keys, which can contain users' data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "{differing} of the backup's {chunks} chunks differ; the state has {pairs} pairs and the backup {expected_pairs}"
+)]
+pub struct Mismatch {
+    /// Chunks of the backup that the content lacks.
+    pub differing: usize,
+    /// All chunks of the backup.
+    pub chunks: usize,
+    /// Pairs in the content.
+    pub pairs: u64,
+    /// Pairs in the backup.
+    pub expected_pairs: u64,
+}
+
+/// Reads the whole content as background work; `None` if it has exactly the pairs of the backup.
+/// The hashes in a manifest are those of the pairs, however they are stored, so no chunk is fetched.
+pub async fn compare_content(
+    content: Arc<dyn Content>,
+    manifest: &PartitionManifest,
+    cancel: &Cancel,
+) -> Result<Option<Mismatch>, BackupError> {
+    let (root, own) = hash_content(content, None, cancel).await?;
+    Ok((root != manifest.root_hash).then(|| {
+        let hashes: HashSet<_> = own.chunks().iter().map(|chunk| chunk.hash).collect();
+        let expected = manifest.chunks.iter().map(|chunk| &chunk.info);
+        Mismatch {
+            differing: expected
+                .clone()
+                .filter(|chunk| !hashes.contains(&chunk.hash))
+                .count(),
+            chunks: manifest.chunks.len(),
+            pairs: own.chunks().iter().map(|chunk| chunk.pairs).sum(),
+            expected_pairs: expected.fold(0, |sum, chunk| chunk.pairs.saturating_add(sum)),
+        }
+    }))
 }

@@ -11,6 +11,7 @@ mod history;
 mod index;
 mod journal;
 mod journal_upkeep;
+mod local;
 mod look;
 mod lost_objects;
 mod patches;
