@@ -88,6 +88,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.drop_ended_views()?;
         // Only a batch without records can be a barrier.
         if last < header.first_position.0 {
+            self.apply_fence()?;
             self.apply_feature_level()?;
         }
         match own {

@@ -3,7 +3,9 @@
 use std::time::Instant;
 
 use skep_protocol::values::JobBatch;
-use skep_protocol::{Envelope, Epoch, FeatureLevel, PartitionId, RequestId, Response, Tenant};
+use skep_protocol::{
+    Envelope, Epoch, FeatureLevel, Fence, PartitionId, RequestId, Response, Tenant,
+};
 use skep_state::FlushTicket;
 
 use crate::{Activity, Bookkeeping, FrozenBackup, LocalPosition};
@@ -32,6 +34,8 @@ pub enum Refusal {
     WriteRate,
     /// The disk is full; the command has not been and will not be executed.
     DiskFull,
+    /// Another site is taking over; the command has not been and will not be executed.
+    Fenced,
 }
 
 /// Receives the effects of applied batches.
@@ -87,6 +91,9 @@ pub trait Effects: Send {
 
     /// The applied state has this feature level.
     fn feature_level_applied(&mut self, _level: FeatureLevel) {}
+
+    /// The applied state has another fence.
+    fn fence_applied(&mut self, _fence: Fence) {}
 
     /// The role has changed.
     fn role_changed(&mut self, role: Role, epoch: Epoch);

@@ -33,11 +33,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             .effects
             .target_feature_level()
             .min(FeatureLevel::LATEST);
-        if target <= self.leading().feature_level {
+        if target <= self.leading().feature_level || self.fences.known.is_on() {
             return false;
         }
         self.leading().feature_level = target;
-        self.propose_barrier(target);
+        self.propose_barrier(Some((&FEATURE_LEVEL_KEY, target.encode())));
         true
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Instant;
 
-use skep_protocol::{CheckpointId, Command, Envelope, Intent, RequestId};
+use skep_protocol::{CheckpointId, Command, Envelope, Fence, Intent, RequestId};
 use skep_protocol::{DeploymentIntent, IdentityIntent, JobIntent, ProcessInstanceIntent};
 use skep_rate::{Bucket, Rate};
 use skep_state::{FlushTicket, StateError};
@@ -30,6 +30,8 @@ pub enum Event {
     DryRun(DryRun),
     /// A message from another partition.
     Envelope(Envelope),
+    /// The node has learned of a fence, or of its lifting.
+    Fence(Fence),
     /// An event from consensus.
     Consensus(ConsensusEvent),
     /// A frozen layer is durable in the store.

@@ -288,6 +288,17 @@ impl JobWaiters {
         evicted
     }
 
+    /// Removes the waiters of all types, and returns their requests.
+    pub fn evict_all(&self) -> Vec<RequestId> {
+        let mut table = self.table();
+        table.waiters = 0;
+        let waiters = table
+            .lines
+            .values_mut()
+            .flat_map(|line| line.waiters.drain(..));
+        waiters.map(|one| one.request).collect()
+    }
+
     /// Forgets the marks of a partition's earlier epochs. Returns the types that have waiters.
     pub(crate) fn reset(&self, partition: PartitionId) -> Vec<String> {
         let mut awaited = Vec::new();

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use skep_protocol::Position;
 use skep_protocol::{
-    CheckpointId, Epoch, EpochEntry, FeatureLevel, LogEntry, Name, PartitionId, RequestId,
+    CheckpointId, Epoch, EpochEntry, FeatureLevel, Fence, LogEntry, Name, PartitionId, RequestId,
     Response, Sequence, Tenant,
 };
 use tracing::{error, info};
@@ -15,9 +15,9 @@ use crate::limits::{ANNOUNCED_TYPES_MAX, DUE_POLL_MS};
 use crate::own_work::OwnWork;
 use crate::replica::Replica;
 use crate::{Activity, Consensus, Effects, Refusal, ReplicaError, Role};
-use skep_engine::Send;
 use skep_engine::tables::clock::Setting;
 use skep_engine::tables::{continuations, jobs};
+use skep_engine::{Input, Send};
 
 /// A replica's way from follower to leader.
 #[derive(Debug)]
@@ -63,6 +63,10 @@ pub(crate) struct Leading {
     pub time: i64,
     /// Feature level as of the last proposed batch.
     pub feature_level: FeatureLevel,
+    /// The fence that the proposed batches account for.
+    pub fence: Fence,
+    /// The replica's own commands that wait until the fence is lifted: bans, and the ends of backups.
+    pub deferred: Vec<Input>,
     /// False while the barrier at the start of the epoch is in flight.
     pub is_serving: bool,
     /// What a client has done to the clock, if it may.
@@ -204,6 +208,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             position: self.applied.position(),
             time: self.applied.time,
             feature_level: self.applied.feature_level(),
+            fence: self.fences.applied,
+            deferred: Vec::new(),
             is_serving: false,
             clock: None,
             in_flight: VecDeque::new(),
@@ -266,7 +272,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     }
 
     /// Announces available jobs: waiting workers have had no notification from this leader yet.
-    fn announce_jobs(&mut self) -> Result<(), ReplicaError> {
+    pub(crate) fn announce_jobs(&mut self) -> Result<(), ReplicaError> {
         for (job_type, tenant) in
             jobs::activatable_types(&self.overlay.applied(), ANNOUNCED_TYPES_MAX)?
         {

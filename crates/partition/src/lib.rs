@@ -37,6 +37,7 @@ mod empty_batch;
 mod error;
 mod event_queue;
 mod feature_level;
+mod fence;
 mod inbox;
 mod job_offers;
 mod job_types;
@@ -48,6 +49,7 @@ mod open_incidents;
 mod own_work;
 mod process;
 mod replace;
+pub mod replay;
 mod replica;
 mod resend;
 pub mod thread;
@@ -70,6 +72,7 @@ pub use metrics::ReplicaMetrics;
 pub use metrics::activity::{
     AGES, Activity, Aged, ELEMENT_TYPES, ElementAction, Happened, JobAction,
 };
+pub use process::failure_of;
 pub use replace::FrozenContent;
 #[cfg(feature = "testkit")]
 pub use replica::testkit;

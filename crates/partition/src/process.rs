@@ -7,9 +7,7 @@ use bytes::Bytes;
 use skep_engine::tables::clock::{self, Setting};
 use skep_engine::tables::{checkpoint, due_time};
 use skep_engine::{Context, Engine, Failed, Failure, Input, Outcome, Subject};
-use skep_protocol::{
-    BatchHeader, CheckpointId, FEATURE_LEVEL_KEY, FeatureLevel, Position, RequestId, WriteOp,
-};
+use skep_protocol::{BatchHeader, CheckpointId, Position, RequestId, WriteOp};
 use skep_state::{Layer, LimitExceeded, Op, Transaction};
 use tracing::{error, warn};
 
@@ -53,6 +51,10 @@ impl Building {
 impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Builds and proposes batches while there is work and room for it.
     pub(crate) fn process(&mut self) -> Result<(), ReplicaError> {
+        if self.fences.known.is_on() {
+            return self.process_fenced();
+        }
+        self.raise_fence()?;
         if self.has_room() {
             self.raise_feature_level();
         }
@@ -83,7 +85,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         }
     }
 
-    fn has_room(&self) -> bool {
+    pub(crate) fn has_room(&self) -> bool {
         let Leadership::Leading(leading) = &self.leadership else {
             return false;
         };
@@ -177,14 +179,15 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             Some(Setting::Ahead(ahead)) => Some(at.saturating_sub(ahead).max(leading.next_poll())),
             None => Some(at.max(leading.next_poll())),
         });
+        let works = !self.fences.known.is_on();
         // Without room, nothing can be done before the next event, which makes room.
         let due = due
             .into_iter()
             .chain(self.due_recheck_at())
             .min()
-            .filter(|_| self.has_room());
+            .filter(|_| works && self.has_room());
         // What is left after a turn in which nothing was proposed.
-        let is_left = !self.queue.is_empty() || !self.offers.is_empty();
+        let is_left = !self.queue.is_empty() || works && !self.offers.is_empty();
         let waiting = (self.has_room() && is_left).then_some(self.now);
         let counts_on = self.remembered.open_incidents.known().is_none();
         let counting = counts_on.then_some(self.now);
@@ -255,15 +258,14 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         building
     }
 
-    /// Proposes the batch that raises the feature level.
-    pub(crate) fn propose_barrier(&mut self, level: FeatureLevel) {
+    /// Proposes a batch without records, which has at most a cut and this key and value.
+    pub(crate) fn propose_barrier(&mut self, pair: Option<(&'static [u8], Bytes)>) {
         let building = self.begin_batch();
-        let mut write = Layer::default();
-        write.write(
-            Bytes::from_static(&FEATURE_LEVEL_KEY),
-            Op::Put(level.encode()),
-        );
-        self.overlay.absorb(write);
+        if let Some((key, value)) = pair {
+            let mut write = Layer::default();
+            write.write(Bytes::from_static(key), Op::Put(value));
+            self.overlay.absorb(write);
+        }
         self.propose(building);
     }
 
@@ -559,7 +561,7 @@ fn into_wire(op: &Op) -> WriteOp<&Bytes> {
 }
 
 /// Why an evaluation has not ended. `consequence` tells the operator what follows from a panic.
-pub(crate) fn failure_of(panic: &(dyn std::any::Any + Send), consequence: &str) -> Failure {
+pub fn failure_of(panic: &(dyn std::any::Any + Send), consequence: &str) -> Failure {
     match LimitExceeded::from_panic(panic) {
         Some(limit) => {
             warn!(%limit, "a command exceeds a limit and is rejected");

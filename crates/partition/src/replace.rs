@@ -99,6 +99,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.applied = read_supported(&self.overlay)?;
         self.effects
             .feature_level_applied(self.applied.feature_level());
+        self.apply_fence()?;
         self.local = log_id;
         self.log_bytes_since_rotation = 0;
         for backup in std::mem::take(&mut self.frozen) {

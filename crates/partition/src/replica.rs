@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use prost::Message as _;
 use skep_engine::{Engine, EngineConfig, Input, Rules, Subject, TimeZone};
-use skep_protocol::{BatchEncoder, CheckpointId, Command, Key, NodeId, PartitionId};
+use skep_protocol::{BatchEncoder, CheckpointId, Command, Fence, Key, NodeId, PartitionId};
 use skep_state::{Applied, Overlay, Store};
 use tracing::{info, warn};
 
@@ -15,6 +15,7 @@ use crate::consensus::{ConsensusEvent, Unproposed};
 use crate::crash_marker::{CrashMarker, NoCrashMarker};
 use crate::cuts::Cuts;
 use crate::feature_level::read_supported;
+use crate::fence::Fences;
 use crate::job_types::JobTypeNames;
 use crate::job_waiters::JobWaiters;
 use crate::job_waiters::Offer;
@@ -120,6 +121,7 @@ pub struct Replica<C, E> {
     pub(crate) held_back: HeldBack,
     pub(crate) resend: Resend,
     pub(crate) cuts: Cuts,
+    pub(crate) fences: Fences,
     /// Crash marker: says what is being evaluated.
     pub(crate) crash_marker: Box<dyn CrashMarker>,
     /// Instances to be banned before anything else is evaluated.
@@ -155,7 +157,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let applied = read_supported(&overlay)?;
         effects.feature_level_applied(applied.feature_level());
         let engine = new_engine(&config);
-        Ok(Replica {
+        let mut replica = Replica {
+            fences: Fences::default(),
             draws: config.seed,
             cuts: Cuts::every(config.cuts),
             config,
@@ -191,7 +194,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             untold_bytes: 0,
             #[cfg(feature = "testkit")]
             testkit: testkit::Testkit::default(),
-        })
+        };
+        replica.apply_fence()?;
+        Ok(replica)
     }
 
     /// From now on, keeps a crash marker, and bans instances or refuses commands that have crashed
@@ -220,6 +225,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             }),
             Event::DryRun(dry_run) => self.queue.push_back(Queued::DryRun(dry_run)),
             Event::Envelope(envelope) => self.take_envelope(envelope),
+            Event::Fence(fence) => self.fences.known = self.fences.known.max(fence),
             Event::Consensus(event) => self.handle_consensus(event)?,
             Event::Flushed(ticket) => {
                 self.overlay.flushed(&ticket);
@@ -412,6 +418,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 Role::Follower
             },
             bookkeeping: &self.applied,
+            fence: self.fences.applied,
             log_id: self.local,
             unflushed_bytes: self.overlay.unflushed_bytes(),
             waiting: self.queue.len(),
@@ -492,6 +499,8 @@ pub struct Inspection<'a> {
     pub role: Role,
     /// Progress as of the last applied entry.
     pub bookkeeping: &'a Bookkeeping,
+    /// The applied fence.
+    pub fence: Fence,
     /// Log id of the last applied entry.
     pub log_id: LocalPosition,
     /// Approximate memory of applied writes that are not in the store yet.

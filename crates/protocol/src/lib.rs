@@ -18,6 +18,7 @@ mod command;
 mod cut;
 mod error;
 mod feature_level;
+mod fence;
 mod ids;
 mod intent;
 pub mod marks;
@@ -43,6 +44,7 @@ pub use command::{Command, Envelope, EnvelopeBody, RequestId, Response, Response
 pub use cut::{CUT_KEY, Cut};
 pub use error::DecodeError;
 pub use feature_level::{FEATURE_LEVEL_KEY, FeatureLevel, FeatureStatus};
+pub use fence::{FENCE_KEY, Fence};
 pub use ids::{
     CheckpointId, CutId, Epoch, Index, Key, NodeId, OperationReference, PartitionId, Position,
     Sequence,

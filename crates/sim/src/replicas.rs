@@ -294,9 +294,11 @@ impl World {
                 let partition = &mut self.partitions[place.partition];
                 match refusal {
                     Refusal::LeaderLost => Ok(()),
-                    Refusal::NotLeader | Refusal::Busy | Refusal::WriteRate | Refusal::DiskFull => {
-                        partition.reference.once.refuse(partition.id, request)
-                    }
+                    Refusal::NotLeader
+                    | Refusal::Busy
+                    | Refusal::WriteRate
+                    | Refusal::DiskFull
+                    | Refusal::Fenced => partition.reference.once.refuse(partition.id, request),
                 }
             }
             Effect::Send(target, envelope) => self.send(place, target, &envelope),

@@ -8,6 +8,7 @@ mod cuts;
 mod dry_runs;
 mod empty_batches;
 mod feature_level;
+mod fence;
 mod followers;
 mod job_waiters;
 mod key_floor;
