@@ -20,12 +20,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use skep_config::{BrokerConfig, IndexConfig};
+use skep_config::BrokerConfig;
 use skep_data_dir::{DataDir, given_index};
 use skep_exporter::Feed;
 use skep_gateway::QueryError;
 use skep_index::given::OtherIndexes;
-use skep_index::{Index, Retention, RetentionRule, Settings, limits};
+use skep_index::{Index, Settings};
 use skep_partition::Inbox;
 use skep_protocol::{PartitionId, Position};
 use skep_query::{Answer, Changes, Question, Reached};
@@ -39,16 +39,6 @@ use crate::index::searchers::Searchers;
 
 pub use searchers::Searches;
 pub use shown::Shown;
-
-/// Size of all indexes of a broker, unless it is configured.
-const BYTES: u64 = 10 << 30;
-/// The part of the disk that they take at most, unless their size is configured.
-const PART_OF_DISK: u64 = 10;
-
-/// Memory of all indexes for new rows, and as much again for blocks of files.
-const MEMORY_BYTES: usize = 128 << 20;
-/// The least that one index works well with.
-const MEMORY_BYTES_MIN: usize = 2 << 20;
 
 /// How long a question waits for what was committed before it arrived. The index needs some
 /// milliseconds, unless it is behind.
@@ -109,13 +99,6 @@ impl Indexes {
         let Some(index) = &config.index else {
             return Ok(None);
         };
-        let made = std::fs::create_dir_all(&index.directory);
-        let disk = made.and_then(|()| disk_bytes(&index.directory));
-        let disk = disk.unwrap_or_else(|error| {
-            warn!(directory = %index.directory.display(), %error, "the index's directory cannot be used; searches fail until it can");
-            u64::MAX
-        });
-        let bytes = index.bytes.unwrap_or(BYTES.min(disk / PART_OF_DISK));
         let distribution = &config.cluster.distribution;
         let here = (1..=config.partitions_count)
             .filter(|partition| distribution.replicas(*partition).contains(&config.node_id));
@@ -123,7 +106,7 @@ impl Indexes {
         let log_disk = disk_bytes(&config.data.directory)? / here as u64;
         Ok(Some(Arc::new(Indexes {
             directory: index.directory.clone(),
-            settings: settings(index, bytes, here),
+            settings: Settings::configured(config, index),
             held_bytes_max: held_bytes_max(log_disk),
             are_backed_up: index.backup,
             searchers: Searchers::spawn()?,
@@ -237,6 +220,35 @@ impl Indexes {
             .await
     }
 
+    /// Answers a question from an index that does not follow a log: that of a standby.
+    pub async fn answer_from(
+        &self,
+        partition: PartitionId,
+        index: impl Fn() -> Option<Index>,
+        question: Question,
+    ) -> Result<Answer, QueryError> {
+        let ready = || {
+            index().ok_or_else(|| {
+                QueryError::Unavailable(format!("the index of partition {partition} is not ready"))
+            })
+        };
+        let Question::Changes(asked) = question else {
+            return self.searchers.answer(ready()?, question).await;
+        };
+        let deadline =
+            Instant::now() + Duration::from_millis(asked.patience_ms).min(CHANGES_TIMEOUT);
+        loop {
+            let indexed = ready()?.indexed().0;
+            if asked.since != Some(indexed) || Instant::now() >= deadline {
+                return Ok(Answer::Reached(Reached {
+                    indexed,
+                    committed: indexed,
+                }));
+            }
+            tokio::time::sleep(CHANGES_INTERVAL).await;
+        }
+    }
+
     /// Waits until the index is elsewhere, and says how far it is; `None` if it is not ready.
     async fn changes(&self, partition: Applied<'_>, asked: Changes) -> Option<Reached> {
         let (shown, backlog) = self.of(partition.id)?;
@@ -348,24 +360,4 @@ async fn within(time_limit: Duration, index: impl Fn() -> Option<Index>) -> Opti
         }
     };
     tokio::time::timeout(time_limit, waiting).await.ok()
-}
-
-/// The settings of each index, if there are this many.
-fn settings(config: &IndexConfig, bytes: u64, indexes: usize) -> Settings {
-    let share = |most: usize| (MEMORY_BYTES / indexes).clamp(MEMORY_BYTES_MIN, most);
-    let rule = |rule: &skep_config::RetentionRule| RetentionRule {
-        process_id: rule.process_id.clone(),
-        only_without_incident: rule.only_without_incident,
-        age: rule.age,
-    };
-    Settings {
-        retention: Retention {
-            age: config.age,
-            bytes: bytes / indexes as u64,
-            rules: config.rules.iter().map(rule).collect(),
-        },
-        hidden_variables: config.hidden_variables.clone(),
-        memory_bytes: share(limits::MEMORY_BYTES),
-        cache_bytes: share(limits::CACHE_BYTES),
-    }
 }

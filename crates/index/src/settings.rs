@@ -2,7 +2,20 @@
 
 use std::time::Duration;
 
+use skep_config::{BrokerConfig, IndexConfig};
+use skep_system::disk;
+use tracing::warn;
+
 use crate::limits;
+
+/// Size of all indexes of a broker, unless it is configured.
+const BYTES: u64 = 10 << 30;
+/// The part of the disk that they take at most, unless their size is configured.
+const PART_OF_DISK: u64 = 10;
+/// Memory of all indexes for new rows, and as much again for blocks of files.
+const MEMORY_BYTES: usize = 128 << 20;
+/// The least that one index works well with.
+const MEMORY_BYTES_MIN: usize = 2 << 20;
 
 /// Settings of the index of one partition.
 #[derive(Debug, Clone)]
@@ -15,6 +28,42 @@ pub struct Settings {
     pub retention: Retention,
     /// Patterns of the names of variables whose values the index must not have.
     pub hidden_variables: Vec<String>,
+}
+
+impl Settings {
+    /// The settings of each index of a broker. Creates their directory, to learn the size of its disk.
+    pub fn configured(broker: &BrokerConfig, config: &IndexConfig) -> Settings {
+        let made = std::fs::create_dir_all(&config.directory);
+        let disk = made.and_then(|()| Ok(disk::space(&config.directory)?.total));
+        let disk = disk.unwrap_or_else(|error| {
+            warn!(directory = %config.directory.display(), %error, "the index's directory cannot be used; searches fail until it can");
+            u64::MAX
+        });
+        let bytes = config.bytes.unwrap_or(BYTES.min(disk / PART_OF_DISK));
+        let is_here = |partition: &u32| {
+            broker
+                .cluster
+                .distribution
+                .keeps(broker.node_id, *partition)
+        };
+        let indexes = (1..=broker.partitions_count).filter(is_here).count().max(1);
+        let share = |most: usize| (MEMORY_BYTES / indexes).clamp(MEMORY_BYTES_MIN, most);
+        let rule = |rule: &skep_config::RetentionRule| RetentionRule {
+            process_id: rule.process_id.clone(),
+            only_without_incident: rule.only_without_incident,
+            age: rule.age,
+        };
+        Settings {
+            retention: Retention {
+                age: config.age,
+                bytes: bytes / indexes as u64,
+                rules: config.rules.iter().map(rule).collect(),
+            },
+            hidden_variables: config.hidden_variables.clone(),
+            memory_bytes: share(limits::MEMORY_BYTES),
+            cache_bytes: share(limits::CACHE_BYTES),
+        }
+    }
 }
 
 impl Default for Settings {

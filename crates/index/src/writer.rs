@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 
 use skep_exporter::{ExportError, Exported, Exporter, Mark};
-use skep_protocol::{Intent, Need, Position, RecordType};
+use skep_protocol::{Intent, LogEntry, Need, PartitionId, Position, RecordType};
 
 use crate::fold::{add_causes, without_cause};
 use crate::limits::COMPLETED_AT_ONCE;
@@ -44,6 +44,31 @@ impl IndexWriter {
             // After a crash the index begins anew, so earlier generations are not needed.
             self.storage.acknowledged(mark)?;
         }
+        Ok(())
+    }
+
+    /// Adds the records of a batch from the log archive.
+    pub fn add_batch(&mut self, partition: PartitionId, entry: &[u8]) -> Result<(), ExportError> {
+        let unreadable = |error: &dyn std::fmt::Display| ExportError::Log(error.to_string());
+        let header = LogEntry::decode_header(entry).map_err(|error| unreadable(&error))?;
+        let header = header.ok_or_else(|| unreadable(&"an archived entry is not a batch"))?;
+        let mut records = LogEntry::records(entry).map_err(|error| unreadable(&error))?;
+        let mut position = header.first_position;
+        while let Some((_, record)) = records
+            .next(Folder::needs)
+            .map_err(|error| unreadable(&error))?
+        {
+            if let Some(record) = record {
+                self.export(&Exported {
+                    partition,
+                    position,
+                    timestamp: header.time,
+                    record,
+                })?;
+            }
+            position = position.next();
+        }
+        self.reached(Position(position.0 - 1));
         Ok(())
     }
 

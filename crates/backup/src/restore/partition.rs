@@ -279,7 +279,8 @@ async fn feed(
         let share = Arc::clone(&options.chunks).acquire_owned().await;
         (number, share.expect("the semaphore is never closed"))
     });
-    let fetches = shares.map(|(number, share)| async move {
+    // Boxed, since the compiler cannot otherwise prove that a restore is `Send`.
+    let fetches = shares.boxed().map(|(number, share)| async move {
         let chunk = &chunks[number];
         let next = chunks
             .get(number + 1)
@@ -290,7 +291,7 @@ async fn feed(
             .await;
         (chunk, share, fetched)
     });
-    let mut fetches = std::pin::pin!(fetches.buffered(options.parallelism));
+    let mut fetches = fetches.buffered(options.parallelism).boxed();
     while let Some((chunk, share, fetched)) = fetches.next().await {
         let pairs = match fetched {
             Ok(pairs) => pairs,

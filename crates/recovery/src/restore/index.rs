@@ -11,11 +11,11 @@ use skep_backup::{
 };
 use skep_blob::BlobRef;
 use skep_data_dir::given_index;
-use skep_exporter::{Exported, Exporter as _, Progress};
+use skep_exporter::{Exporter as _, Progress};
 use skep_governor::{Kind, give_way, work};
 use skep_index::{Retention, Settings, given, pinned_mark};
 use skep_partition::{LocalPosition, next_after};
-use skep_protocol::{Epoch, LogEntry, PartitionId, Position, Sequence};
+use skep_protocol::{Epoch, PartitionId, Position, Sequence};
 use tokio::runtime::Handle;
 
 use crate::restore::journal::{Bundles, Journal};
@@ -136,7 +136,8 @@ fn feed(
     for bundle in bundles {
         let _work = work(Kind::Index);
         for entry in bundle {
-            add(&mut writer, PartitionId(partition.0), &entry)?;
+            let added = writer.add_batch(PartitionId(partition.0), &entry);
+            added.map_err(|error| text(&error))?;
             if writer.is_full() {
                 let mark = writer.flush().map_err(|error| text(&error))?;
                 writer.acknowledged(mark).map_err(|error| text(&error))?;
@@ -146,35 +147,6 @@ fn feed(
     }
     let mark = writer.flush().map_err(|error| text(&error))?;
     writer.acknowledged(mark).map_err(|error| text(&error))
-}
-
-fn add(
-    writer: &mut skep_index::IndexWriter,
-    partition: PartitionId,
-    entry: &[u8],
-) -> Result<(), String> {
-    let header = LogEntry::decode_header(entry).map_err(|error| error.to_string())?;
-    let header = header.ok_or("the journal has an entry that is no batch")?;
-    let mut records = LogEntry::records(entry).map_err(|error| error.to_string())?;
-    let mut position = header.first_position;
-    loop {
-        let next = records.next(|record_type, intent| writer.needs(record_type, intent));
-        let Some((_, record)) = next.map_err(|error| error.to_string())? else {
-            writer.reached(Position(position.0 - 1));
-            return Ok(());
-        };
-        if let Some(record) = record {
-            let exported = Exported {
-                partition,
-                position,
-                timestamp: header.time,
-                record,
-            };
-            let exported = writer.export(&exported);
-            exported.map_err(|error| error.to_string())?;
-        }
-        position = position.next();
-    }
 }
 
 #[cfg(test)]
