@@ -83,6 +83,16 @@ pub(crate) const SEGMENTS_TRIMMED_MAX: usize = 200_000;
 /// counts.
 pub(crate) const SEGMENT_READS: usize = 8;
 
+/// Memory for the segments that a standby keeps between its steps: several seconds of full load.
+pub(crate) const RECENT_SEGMENT_BYTES_MAX: usize = 64 * 1024 * 1024;
+
+/// Stored bytes of all partitions after which a standby's step ends at the next cut. Its writes are
+/// in memory, and a promotion waits for it.
+pub(crate) const STEP_BYTES: u64 = 4 * 1024 * 1024;
+
+/// The same in segments of one partition, for an archive of many small ones.
+pub(crate) const STEP_SEGMENTS: usize = 16;
+
 /// Segments that one call reads back, so that it ends soon. The next one goes on.
 pub(crate) const SEGMENTS_READ_BACK_MAX: usize = 1_000;
 
@@ -90,8 +100,8 @@ pub(crate) const SEGMENTS_READ_BACK_MAX: usize = 1_000;
 pub(crate) const TIMELINES_MAX: usize = 10_000;
 
 /// Maximum number of restores between a backup and a moment, each of which was followed by the next
-/// one before a backup was taken.
-pub(crate) const RESTORES_CHAINED_MAX: usize = 32;
+/// one before a backup was taken. Switchovers count, too. The planner recurses that deep.
+pub(crate) const RESTORES_CHAINED_MAX: usize = 128;
 
 /// Maximum number of key floors: each broker publishes one for each timeline.
 pub(crate) const KEY_FLOORS_MAX: usize = 1_000_000;

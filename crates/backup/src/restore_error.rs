@@ -144,6 +144,16 @@ pub enum RestoreError {
         /// The number of timelines.
         count: usize,
     },
+    /// A standby's data does not come from this store.
+    #[error(
+        "the history in {location} has no log {log}, which the standby's data comes from; nothing was changed. Configure the primary's backup store, or empty the data directory to follow this one"
+    )]
+    OtherStore {
+        /// The store.
+        location: String,
+        /// The key of the log.
+        log: String,
+    },
     /// The store may have newer backups that cannot be read with these encryption settings.
     #[error("{0}")]
     Hidden(String),
@@ -178,6 +188,14 @@ pub enum RestoreError {
         /// broker's files.
         broker_runs: bool,
     },
+    /// The data directory belongs to a standby broker.
+    #[error(
+        "data directory {} has the data of a standby; nothing was changed. To continue with it, start the broker and run 'skep standby promote'. Otherwise stop the broker and empty the directory", .path.display()
+    )]
+    StandbyData {
+        /// The directory.
+        path: PathBuf,
+    },
     /// The directory is empty, but a broker is still running on it.
     #[error(
         "a broker is still running on data directory {}, although the directory was emptied; nothing was restored. Stop the broker (commands that it accepts now are lost), then empty the directory and restore again", .path.display()
@@ -185,6 +203,16 @@ pub enum RestoreError {
     BrokerRuns {
         /// The directory.
         path: PathBuf,
+    },
+    /// The file with the broker's fence is damaged.
+    #[error(
+        "{}, which records whether another site has taken over, is damaged: {detail}. Make sure that the backup store is reachable, and remove only this file", .path.display()
+    )]
+    FenceDamaged {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong with it.
+        detail: String,
     },
     /// The file with the owner of the data directory is damaged.
     #[error(
@@ -291,11 +319,11 @@ impl RestoreError {
             Self::JournalDamaged { .. } => 22,
             Self::Unauthorized(_) => 30,
             Self::Unreachable(_) => 31,
-            Self::Store(_) => 32,
-            Self::DirectoryNotEmpty { .. } => 40,
+            Self::Store(_) | Self::OtherStore { .. } => 32,
+            Self::DirectoryNotEmpty { .. } | Self::StandbyData { .. } => 40,
             Self::NotADirectory { .. } => 41,
             Self::RestoredFromAnother { .. } | Self::RestoredOtherwise { .. } => 42,
-            Self::MarkerDamaged { .. } | Self::OwnerDamaged { .. } => 43,
+            Self::MarkerDamaged { .. } | Self::OwnerDamaged { .. } | Self::FenceDamaged { .. } => 43,
             Self::Disk { .. } => 44,
             Self::Sink { .. } => 45,
             Self::AtWork { .. } => 46,

@@ -32,6 +32,18 @@ pub enum Bug {
     IndexDamageBlocks,
     /// The planner lists the whole log archive.
     ArchiveListed,
+    /// A delayed standby applies whole segments, whatever their time.
+    DelayOvershot,
+    /// A standby follows a primary that has lost its data.
+    EmptyStartFollowed,
+    /// A standby that has passed a branch point does not rebase.
+    OvershootKept,
+    /// A switchover takes its final cut before the primary is fenced.
+    DrainedBeforeFence,
+    /// A primary resumes although its commit of a switchover may have reached the store.
+    UnansweredCommitLifts,
+    /// The loser of two promotions repeats its write on the winner's revision.
+    LostPromotionRepeated,
 }
 
 thread_local! {

@@ -38,7 +38,7 @@ const LEVELS: &[&[&str]] = &[
         "transport",
     ],
     &["partition", "data-dir"],
-    &["gateway", "management", "raft"],
+    &["gateway", "management", "raft", "standby"],
     &["backup-service"],
     &["consumers", "recovery"],
     &["cluster"],

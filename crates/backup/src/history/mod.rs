@@ -8,6 +8,7 @@
 //! - Planning writes nothing, and lists only the part of the log archive that the plan needs.
 
 mod bases;
+mod fencing;
 mod key_floors;
 pub mod legacy;
 mod overview;
@@ -19,9 +20,11 @@ mod timeline;
 mod trim;
 
 pub use key_floors::{highest_key_floor, key_ceiling, next_key_floor, publish_key_floor};
+pub use plan::goal::Goal;
 pub use plan::{Target, Wanted};
+pub use planner::follow::{Next, Rebase};
 pub use planner::{Coverage, Plan, Planner, Search, find_moment};
 pub use protection::Expiry;
-pub use record::{Recorded, read_owner};
-pub use timeline::{Cause, History, Origin, Timeline};
+pub use record::{Head, Recorded, read_owner};
+pub use timeline::{Cause, Handover, History, Origin, Timeline};
 pub use trim::{TrimReport, trim};

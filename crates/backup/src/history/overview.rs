@@ -6,7 +6,7 @@ use skep_admin::{
     BackupOverview, GapOverview, Overview, Relation, RestorableRange, TimelineOverview,
 };
 
-use crate::history::plan::{Facts, Need, Route};
+use crate::history::plan::{Facts, Leg, Need, Route};
 use crate::history::record::Recorded;
 use crate::history::timeline::Timeline;
 use crate::ids::BackupId;
@@ -90,6 +90,15 @@ impl Facts {
         } else if recent == own.len() {
             let from_ms = first.began_ms.max(self.branch_ms(first).unwrap_or(0));
             let route = self.after_origin(&first.log, Until::END, 0)?;
+            // Retention deletes the beginning of a log that has a backup of its own. Its first
+            // range then begins there, as in a log that no restore began.
+            let is_trimmed = |route: &Route| {
+                let is_own = |leg: &Leg| leg.log == first.log;
+                route.examined.as_ref().is_some_and(is_own)
+                    && !route.legs.iter().any(is_own)
+                    && route.gap.as_ref().is_none_or(|gap| !gap.is_damage)
+            };
+            let route = route.filter(|route| own.is_empty() || !is_trimmed(route));
             found.extend(route.map(|route| (from_ms, route)));
         }
         for base in own.iter().take(recent.min(RANGES_MAX) + 1).rev() {

@@ -1,6 +1,7 @@
 //! The rules that choose a restore point. Pure: a rule that lacks a fact stops and names it, and
 //! the planner fetches it and asks again. So only what a plan depends on is ever read.
 
+pub(super) mod goal;
 mod omitted;
 
 use std::collections::BTreeMap;
@@ -76,6 +77,8 @@ pub(crate) enum Need {
 pub(crate) struct Checkpoint {
     pub(crate) time_ms: u64,
     pub(crate) partitions: u32,
+    /// The log index of each partition's checkpoint.
+    pub(crate) indexes: Vec<u64>,
     /// The log that continues it in all partitions.
     pub(crate) log: Option<String>,
 }
@@ -141,6 +144,17 @@ impl Facts {
         }))
     }
 
+    /// The final cut of a fenced log. Only bookkeeping follows it.
+    fn closed_at(&self, log: &str) -> Option<CutId> {
+        self.recorded.history.last_of(log)?.closed.map(CutId)
+    }
+
+    /// That cut, if a time is not before it.
+    pub(crate) fn closing(&self, log: &str, until: Until) -> Option<Until> {
+        let is_passed = |cut: &CutId| matches!(until, Until::Time(time) if time >= cut.0);
+        self.closed_at(log).filter(is_passed).map(Until::Cut)
+    }
+
     /// Extends a route as far as the archive of a log leads.
     fn follow(
         &self,
@@ -149,6 +163,13 @@ impl Facts {
         start: Start,
         until: Until,
     ) -> Result<Route, Need> {
+        if let Some(end) = self.closing(log, until) {
+            let mut closed = self.follow(route.clone(), log, start, end)?;
+            if closed.legs.len() > route.legs.len() {
+                (closed.newest_ms, closed.gap) = (closed.time_ms, None);
+                return Ok(closed);
+            }
+        }
         let leg = Leg {
             base: route.base,
             log: log.to_owned(),
@@ -217,7 +238,7 @@ impl Facts {
         Ok(Some(route))
     }
 
-    fn at_origin(&self, origin: &Origin, depth: usize) -> Result<Option<Route>, Need> {
+    pub(crate) fn at_origin(&self, origin: &Origin, depth: usize) -> Result<Option<Route>, Need> {
         let Recorded { history, bases, .. } = &self.recorded;
         let (cut, Some(from)) = (CutId(origin.cut), &origin.from) else {
             return Ok(None);
@@ -543,7 +564,14 @@ impl Facts {
         let history = &self.recorded.history;
         let is_rival = |one: &&Timeline| {
             let has_ended = history.end_of(one).is_some_and(|end| end < time_ms);
-            one.number < timeline.number && one.log != timeline.log && !has_ended
+            // A promotion has decided against whatever the old primary did afterwards.
+            let mut since = history
+                .all()
+                .iter()
+                .take(timeline.number as usize)
+                .skip(one.number as usize);
+            let is_fenced = since.any(Timeline::fences);
+            one.number < timeline.number && one.log != timeline.log && !has_ended && !is_fenced
         };
         // Release 6db3a4c5 recorded no undo, so a log may have rested at this time and resumed later.
         let inferred = history.first_of(&timeline.log).filter(|first| first.legacy);

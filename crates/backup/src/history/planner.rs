@@ -1,6 +1,8 @@
 //! Answers what can be restored from a store, and from which objects: fetches the facts that the
 //! rules ask for.
 
+pub(super) mod follow;
+
 use std::collections::BTreeMap;
 
 use skep_admin::Overview;
@@ -10,6 +12,7 @@ use crate::error::BackupError;
 use crate::history::plan::{Checkpoint, Choice, Facts, Need, Refusal, Route, Target, Wanted};
 use crate::history::protection::{Expiry, Rules};
 use crate::history::record::Recorded;
+use crate::history::timeline::Origin;
 use crate::ids::BackupId;
 use crate::journal::misdated::misdated_cut;
 use crate::journal::moment::{JournalGap, Moment, shown, timeline_of};
@@ -245,6 +248,18 @@ impl<'a> Planner<'a> {
         })
     }
 
+    /// The restore point of a target, by the rules of [`find_moment`].
+    pub async fn find(&mut self, target: Target) -> Result<Moment, RestoreError> {
+        let choice = self.choose(target).await?;
+        self.moment(choice.route)
+    }
+
+    /// The restore point at which a timeline began; `None` if the store does not have it.
+    pub async fn branch_moment(&mut self, origin: &Origin) -> Result<Option<Moment>, RestoreError> {
+        let route = self.solve(&|facts| facts.at_origin(origin, 0)).await?;
+        route.map(|route| self.moment(route)).transpose()
+    }
+
     /// How far a log can be restored; `None` if it has no restore point.
     pub async fn coverage(&mut self, log: &str) -> Result<Option<Coverage>, RestoreError> {
         let tip = self.solve(&|facts| facts.tip(log)).await?;
@@ -304,6 +319,9 @@ impl<'a> Planner<'a> {
                         let checkpoint = Checkpoint {
                             time_ms: backup.time_ms(),
                             partitions: backup.cluster.partition_count,
+                            indexes: (backup.partitions.iter())
+                                .filter_map(|one| Some(one.log.as_ref()?.index))
+                                .collect(),
                             log: timeline_of(&backup).map(str::to_owned),
                         };
                         self.backups.insert(id, backup);
@@ -379,8 +397,7 @@ pub async fn find_moment(
     search: &Search,
 ) -> Result<Moment, RestoreError> {
     let mut planner = Planner::open(store, *search).await?;
-    let choice = planner.choose(wanted.into()).await?;
-    planner.moment(choice.route)
+    planner.find(wanted.into()).await
 }
 
 /// Whether another backup may be of use nevertheless.

@@ -102,6 +102,13 @@ impl Facts {
         let Some(left) = left else {
             return Ok(false);
         };
+        // The old primary may still return with work that it has not archived.
+        let is_open = history
+            .last_of(&left.log)
+            .is_some_and(|last| last.closed.is_none());
+        if is_ancestor && restored.fences() && is_open {
+            return Ok(true);
+        }
         let tip = self.tip(&left.log)?;
         Ok(tip.is_some_and(|tip| !self.descends_from(current, &tip)))
     }

@@ -139,6 +139,21 @@ pub(crate) async fn list_next(
         .names)
 }
 
+/// Up to a page of the segments that begin at or after this index.
+pub(crate) async fn list_page(
+    store: &dyn BlobStore,
+    journal: &JournalName,
+    first: u64,
+    retry: &RetryPolicy,
+) -> Result<Vec<SegmentName>, BlobError> {
+    let bounds = Bounds {
+        first: (first, u64::MAX),
+        count: PAGE,
+        until: (0, NO_END),
+    };
+    Ok(retry.run(|| scan(store, journal, bounds)).await?.names)
+}
+
 async fn list_some(
     store: &dyn BlobStore,
     journal: &JournalName,

@@ -18,6 +18,7 @@
 
 mod cursor;
 mod end;
+pub(crate) mod frontier;
 pub(crate) mod listing;
 pub(crate) mod misdated;
 pub(crate) mod moment;
@@ -25,7 +26,9 @@ pub(crate) mod names;
 mod place;
 mod read;
 mod read_back;
+mod recent;
 pub(crate) mod segment;
+pub(crate) mod step;
 pub(crate) mod survey;
 #[cfg(feature = "testkit")]
 pub mod testkit;
@@ -33,13 +36,16 @@ mod writer;
 
 pub use cursor::{JournalCursor, NextBatches};
 pub use end::{Compared, JournalEnd, archive_reaches, find_end};
-pub use moment::{JournalGap, Moment};
+pub use frontier::Stride;
+pub use moment::{JournalGap, Moment, shown};
 pub use names::JournalName;
 pub use place::{LogHash, LogPlace};
-pub use read::{Reached, read_journal};
+pub use read::{Emit, Reached, read_journal};
 pub use read_back::{
     DamagedSegment, Hole, RecentRead, SegmentsRead, read_recent, read_segments, verify_archive,
 };
+pub use recent::RecentSegments;
 pub use segment::{AddError, FinishedSegment, SegmentDraft, append};
+pub use step::{Cursor, Step};
 pub use survey::FIRST_OF_RESTORED;
 pub use writer::{CommittedLog, ContinueError, Continued, JournalWriter, NextPart};

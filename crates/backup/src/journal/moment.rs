@@ -124,7 +124,7 @@ impl fmt::Display for JournalGap {
 }
 
 /// A time for people.
-pub(crate) fn shown(ms: u64) -> String {
+pub fn shown(ms: u64) -> String {
     let ms = i64::try_from(ms).unwrap_or(i64::MAX);
     match jiff::Timestamp::from_millisecond(ms) {
         Ok(time) => time.to_string(),

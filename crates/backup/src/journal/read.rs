@@ -13,7 +13,8 @@ use crate::ids::PartitionId;
 use crate::journal::moment::{Moment, Part, Stretch, shown};
 use crate::journal::names::{SegmentName, cover};
 use crate::journal::place::{Effect, LogPlace};
-use crate::journal::segment::{self, Segment};
+use crate::journal::recent::RecentSegments;
+use crate::journal::segment::Segment;
 use crate::limits::SEGMENT_READS;
 use crate::restore::partition::SinkError;
 use crate::restore_error::RestoreError;
@@ -79,6 +80,7 @@ pub async fn read_journal(
         store,
         retry,
         partition,
+        recent: &RecentSegments::default(),
         reached: Reached::of(manifest),
         emit,
     };
@@ -88,7 +90,39 @@ pub async fn read_journal(
     Ok(reading.reached)
 }
 
+/// The same for a stretch that continues a standby's state.
+pub(crate) async fn read_stretch(
+    store: &BlobRef,
+    (stretch, recent): (&Stretch, &RecentSegments),
+    partition: PartitionId,
+    retry: &RetryPolicy,
+    emit: &mut Emit<'_>,
+) -> Result<Reached, RestoreError> {
+    let missing = || RestoreError::Internal(format!("the log has no partition {partition}"));
+    let start = stretch.part(partition).ok_or_else(missing)?.start;
+    let reached = Reached {
+        epoch: start.epoch,
+        sequence: start.sequence,
+        position: start.position,
+        time: start.time,
+        cut: start.cut,
+        batches: 0,
+        bytes: 0,
+    };
+    let mut reading = Reading {
+        store,
+        recent,
+        retry,
+        partition,
+        reached,
+        emit,
+    };
+    reading.read(stretch).await?;
+    Ok(reading.reached)
+}
+
 struct Reading<'a, 'e> {
+    recent: &'a RecentSegments,
     store: &'a BlobRef,
     retry: &'a RetryPolicy,
     partition: PartitionId,
@@ -150,8 +184,9 @@ impl Reading<'_, '_> {
         place: &mut LogPlace,
     ) -> Result<Option<(Option<SegmentName>, String)>, RestoreError> {
         let (store, retry, partition) = (self.store, self.retry, self.partition);
+        let recent = self.recent;
         let reads = stream::iter(cover(names, place.next.0)).map(|name| async move {
-            let read = segment::read(&**store, &part.journal, name, retry);
+            let read = recent.read(&**store, &part.journal, name, retry);
             (name, read.await)
         });
         let mut reads = std::pin::pin!(reads.buffered(SEGMENT_READS));

@@ -118,6 +118,11 @@ impl Segment {
         })
     }
 
+    /// Length of the entries.
+    pub(crate) fn raw_bytes(&self) -> usize {
+        self.entries.len()
+    }
+
     /// Goes through the entries in order, from the first one.
     pub(crate) fn walk(&self) -> Walk<'_> {
         Walk {
@@ -349,6 +354,13 @@ pub async fn append(
     }
 }
 
+/// The version of an intact segment that only a later release can read.
+fn newer_version(object: &[u8]) -> Option<u8> {
+    let (content, checksum) = object.split_last_chunk::<CHECKSUM_BYTES>()?;
+    let version = *content.strip_prefix(MAGIC)?.first()?;
+    (version > VERSION && blake3::hash(content).as_bytes() == checksum).then_some(version)
+}
+
 /// Reads and checks a segment, on a thread of its own since unpacking takes a while.
 pub(crate) async fn read(
     store: &dyn BlobStore,
@@ -368,6 +380,14 @@ pub(crate) async fn read(
         }
         read => read?,
     };
+    if let Some(found) = newer_version(&object) {
+        let (found, supported) = (found.into(), VERSION.into());
+        return Err(BackupError::TooNew {
+            path,
+            found,
+            supported,
+        });
+    }
     let decoding = move || Segment::decode(partition, &name, &object);
     Ok(crate::background::run(decoding).await?)
 }

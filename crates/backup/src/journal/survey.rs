@@ -409,7 +409,7 @@ fn common<'a>(all: impl Iterator<Item = &'a Ahead> + Clone, until: Until) -> Opt
 }
 
 /// Leaves out the segments behind a cut.
-fn up_to(mut part: Part, cut: CutId) -> Part {
+pub(crate) fn up_to(mut part: Part, cut: CutId) -> Part {
     let needed = cover(&part.names, part.from().0);
     let end = needed.iter().find(|name| name.cut >= cut);
     if let Some(end) = end {

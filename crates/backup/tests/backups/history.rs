@@ -497,3 +497,29 @@ async fn requests_do_not_grow_with_the_age_of_the_archive() {
     );
     assert_eq!(counts, [counts[0]; 3]);
 }
+
+#[tokio::test]
+async fn retention_after_a_restore_is_not_shown_as_a_gap() {
+    let (memory, store) = store();
+    branched(&store, 13_000, 29_000).await;
+    let mut trimmed = memory.paths();
+    trimmed.retain(|path| path.starts_with("journal/c2/"));
+    store.delete(&trimmed).await.unwrap();
+    for log in restored(1, 0) {
+        log.store(&store, "c2", &[(4, log.next())]).await;
+    }
+    let overview = planner(&store).await.overview(0).await.unwrap();
+    assert_eq!(overview.gaps, []);
+    let last = overview.ranges.last().unwrap();
+    assert_eq!(
+        (last.timeline, last.from_ms, last.to_ms),
+        (2, 32_000, 33_000)
+    );
+
+    // Without a backup of its own, the timeline needs what is missing.
+    let mut backup = memory.paths();
+    backup.retain(|path| path.starts_with(&format!("backups/{:020}", 8)));
+    store.delete(&backup).await.unwrap();
+    let overview = planner(&store).await.overview(0).await.unwrap();
+    assert_eq!(overview.gaps.len(), 1);
+}

@@ -1,0 +1,29 @@
+//! The follower's intervals and limits, with their reasons.
+
+use std::time::Duration;
+
+/// Pause after a poll that found nothing. It adds to the lag; each poll is two requests.
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Pause while there is a problem, and between reads of the heartbeat and of awaited manifests.
+pub(super) const SLOW_POLL_INTERVAL: Duration = Duration::from_secs(2);
+
+/// How often the backups are listed. Only this finds one that no archive leads to, and a restore by
+/// a release that writes no history.
+pub(super) const REFRESH_INTERVAL: Duration = Duration::from_secs(30);
+
+/// How long missing segments are awaited before a later backup is loaded instead. A backup can be
+/// complete an archive interval before the log up to it is.
+pub(super) const GAP_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Longest pause after a failed rebase, each of which may download much.
+pub(super) const REBASE_PAUSE_MAX: Duration = Duration::from_secs(60);
+
+/// The same between repairs, whose cause may persist even if they succeed.
+pub(super) const REPAIR_PAUSE_MAX: Duration = Duration::from_secs(30 * 60);
+
+/// How long the frozen views of a checkpoint, which hold disk space, wait for its manifests.
+pub(super) const MANIFEST_TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60);
+
+/// How long sealing waits for the key floors before it uses the last known ones.
+pub(super) const KEY_CEILING_TIMEOUT: Duration = Duration::from_secs(2);

@@ -1,0 +1,21 @@
+//! Keeps a broker's state at the restore point that the planner chooses: `docs/internals/standby.md`.
+//!
+//! # Invariants
+//! - The state is always at a cut of all partitions, or at a backup.
+//! - It goes back only if the history says so, never because an object is missing.
+//! - Nothing is written to the store.
+
+mod data;
+mod follower;
+mod limits;
+mod point;
+mod poll;
+mod problems;
+mod status;
+mod verify;
+
+pub use data::{Data, Verdict};
+pub use follower::{Follower, Settings};
+pub use point::Point;
+pub use skep_backup::journal::{Cursor, Step};
+pub use status::{Phase, Status, Verifications};

@@ -1,0 +1,313 @@
+//! The follower's loop: when it takes a step, when it waits, and when it rebases.
+
+use std::time::Duration;
+
+use skep_backup::RestoreError;
+use skep_backup::history::{Goal, Next, Planner};
+use skep_backup::journal::{Cursor, Stride};
+use tokio::time::{Instant, timeout};
+
+use super::follower::{Caller, Change, Follower, View};
+use super::limits::{
+    GAP_TIMEOUT, POLL_INTERVAL, REBASE_PAUSE_MAX, REFRESH_INTERVAL, REPAIR_PAUSE_MAX,
+    SLOW_POLL_INTERVAL,
+};
+use super::problems;
+use super::status::Phase;
+use crate::sites::Heartbeat;
+
+/// Spaces out attempts.
+#[derive(Default)]
+struct Backoff {
+    pause: Duration,
+    until: Option<Instant>,
+}
+
+impl Backoff {
+    fn is_due(&self) -> bool {
+        self.until <= Some(Instant::now())
+    }
+
+    fn defer(&mut self, longest: Duration) {
+        self.pause = (self.pause * 2).max(POLL_INTERVAL).min(longest);
+        self.until = Some(Instant::now() + self.pause);
+    }
+}
+
+/// The result of one poll.
+enum Polled {
+    Changed,
+    Unchanged,
+    Problem(String),
+}
+
+/// Why the state is replaced.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reason {
+    /// There is none, or the history has left it behind.
+    Diverged,
+    Gap,
+    Repair,
+}
+
+struct Poller<'a> {
+    follower: &'a Follower,
+    stride: Stride,
+    changed_at: Instant,
+    gap_since: Option<Instant>,
+    rebases: Backoff,
+    /// Why the last rebase failed.
+    failure: Option<String>,
+    repairs: Backoff,
+    heartbeats: Backoff,
+}
+
+impl Follower {
+    /// Checks that the store can be followed, and changes nothing. A store without a backup passes
+    /// if there is no state yet: the primary may start later.
+    pub async fn open(&self) -> Result<(), RestoreError> {
+        let (view, cursor) = (self.view(Duration::ZERO).await?, self.0.data.cursor());
+        let mut planner = self.planner(&view, cursor.as_ref())?;
+        if let (None, Some(goal)) = (cursor, self.goal(&planner, None)) {
+            planner.rebase(&goal, &self.0.recent).await?;
+        }
+        self.publish();
+        Ok(())
+    }
+
+    /// Follows and verifies until the state is sealed.
+    pub async fn run(&self) {
+        let poller = Poller {
+            follower: self,
+            stride: Stride::Normal,
+            changed_at: Instant::now(),
+            gap_since: None,
+            rebases: Backoff::default(),
+            failure: None,
+            repairs: Backoff::default(),
+            heartbeats: Backoff::default(),
+        };
+        let mut status = self.subscribe();
+        tokio::select! {
+            biased;
+            _ = status.wait_for(|status| status.phase == Phase::Sealed) => {}
+            () = Box::pin(poller.run()) => {}
+            () = Box::pin(self.verify()) => {}
+        }
+    }
+
+    fn goal(&self, planner: &Planner<'_>, cursor: Option<&Cursor>) -> Option<Goal> {
+        let (history, settings) = (&planner.recorded().history, &self.0.settings);
+        let first = history.first_of(&history.current()?.log)?;
+        if first.members.contains(&settings.token) {
+            return first.origin.clone().map(Goal::At);
+        }
+        let time_ms = match u64::try_from(settings.delay.as_millis()).unwrap_or(u64::MAX) {
+            0 => u64::MAX,
+            delay_ms => self.0.clock.now_ms().saturating_sub(delay_ms),
+        };
+        planner.goal(cursor, time_ms)
+    }
+}
+
+impl Poller<'_> {
+    async fn run(mut self) {
+        let follower = self.follower;
+        loop {
+            let (problem, pause) = match Box::pin(self.poll()).await {
+                Ok(Polled::Changed) => {
+                    (self.changed_at, self.gap_since) = (Instant::now(), None);
+                    (None, Duration::ZERO)
+                }
+                Ok(Polled::Unchanged) => (None, POLL_INTERVAL),
+                Ok(Polled::Problem(problem)) => (Some(problem), POLL_INTERVAL * 2),
+                Err(error) => (Some(problems::of_error(&error)), SLOW_POLL_INTERVAL),
+            };
+            if problem.is_some() || !follower.is_held() {
+                follower.set_problem(problem.or_else(|| follower.0.data.index_failure()));
+            }
+            let _ = timeout(pause, follower.0.woken.notified()).await;
+        }
+    }
+
+    async fn poll(&mut self) -> Result<Polled, RestoreError> {
+        let (follower, shared) = (self.follower, &self.follower.0);
+        // Read first: a hold that ends after a commit must not let an older history move the state.
+        let is_held = follower.is_held();
+        let view = follower.view(REFRESH_INTERVAL).await?;
+        (shared.status).send_modify(|status| status.polled_ms = Some(shared.clock.now_ms()));
+        follower.publish();
+        let cursor = shared.data.cursor();
+        let planner = follower.planner(&view, cursor.as_ref())?;
+        if is_held {
+            return Ok(Polled::Unchanged);
+        }
+        let Some((cursor, goal)) = cursor
+            .as_ref()
+            .zip(follower.goal(&planner, cursor.as_ref()))
+        else {
+            let waiting = problems::no_backup(&shared.store.location());
+            return self
+                .rebase(Reason::Diverged, (cursor.as_ref(), &view), waiting)
+                .await;
+        };
+        let at = (Some(cursor), &view);
+        let needs_repair =
+            shared.data.mismatch().is_some() || shared.data.index_failure().is_some();
+        if needs_repair && self.repairs.is_due() {
+            let repaired = self
+                .rebase(Reason::Repair, at, problems::UNREPAIRED.to_owned())
+                .await;
+            self.repairs.defer(REPAIR_PAUSE_MAX);
+            return repaired;
+        }
+        let gap = match planner
+            .next((cursor, &goal), self.stride, &shared.recent)
+            .await?
+        {
+            Next::Step(step) => match follower.apply(Change::Step(&step), Caller::Follower).await {
+                Err(RestoreError::JournalDamaged { detail, .. }) => {
+                    self.stride = Stride::Short;
+                    detail
+                }
+                applied => return applied.map(|is_applied| self.stepped(is_applied)),
+            },
+            Next::Gap(reason) => reason,
+            Next::Diverged => {
+                return self
+                    .rebase(Reason::Diverged, at, problems::DIVERGED.to_owned())
+                    .await;
+            }
+            next @ (Next::Arrived | Next::End) => {
+                return self.rest(&view, (cursor, &goal), &next).await;
+            }
+        };
+        follower.set_phase(Phase::CatchingUp);
+        match self.gap_since.get_or_insert_with(Instant::now).elapsed() < GAP_TIMEOUT {
+            true => Ok(Polled::Unchanged),
+            false => self.rebase(Reason::Gap, at, problems::gap(&gap)).await,
+        }
+    }
+
+    fn stepped(&self, is_applied: bool) -> Polled {
+        if self.follower.status().phase == Phase::Starting {
+            self.follower.set_phase(Phase::CatchingUp);
+        }
+        match is_applied {
+            true => Polled::Changed,
+            false => Polled::Unchanged,
+        }
+    }
+
+    /// There is nothing to apply. Finds out up to which time the state is complete.
+    async fn rest(
+        &mut self,
+        view: &View,
+        (cursor, goal): (&Cursor, &Goal),
+        next: &Next,
+    ) -> Result<Polled, RestoreError> {
+        let shared = &self.follower.0;
+        (self.stride, self.gap_since, self.failure) = (Stride::Normal, None, None);
+        self.follower.set_phase(Phase::Following);
+        let Goal::Before(timeline, time_ms) = goal else {
+            return Ok(Polled::Unchanged);
+        };
+        let mut complete_ms =
+            Some(*time_ms).filter(|time| *time < u64::MAX && matches!(next, Next::Arrived));
+        if complete_ms.is_none() && self.heartbeats.is_due() {
+            self.heartbeats.defer(SLOW_POLL_INTERVAL);
+            let heartbeat = Heartbeat::read(&*shared.store).await?;
+            let applied = heartbeat.filter(|one| one.log == cursor.log && one.cut <= cursor.cut);
+            complete_ms = applied.map(|one| one.time_ms);
+        }
+        shared.status.send_modify(|status| {
+            if status.cursor.as_ref() == Some(cursor) {
+                status.complete_ms = status.complete_ms.max(complete_ms);
+            }
+        });
+        let unrelated = problems::unrelated(&view.recorded.history, timeline);
+        let lacks_archive =
+            cursor.cut == 0 && matches!(next, Next::End) && self.changed_at.elapsed() > GAP_TIMEOUT;
+        let problem = view.hidden.clone().or(unrelated);
+        let problem = problem.or_else(|| lacks_archive.then(|| problems::no_archive(cursor.base)));
+        Ok(problem.map_or(Polled::Unchanged, Polled::Problem))
+    }
+
+    /// Replaces the state if the store has a suitable one; otherwise reports `waiting`.
+    async fn rebase(
+        &mut self,
+        reason: Reason,
+        (cursor, seen): (Option<&Cursor>, &View),
+        waiting: String,
+    ) -> Result<Polled, RestoreError> {
+        if !self.rebases.is_due() {
+            return Ok(Polled::Problem(self.failure.clone().unwrap_or(waiting)));
+        }
+        // For the newest backups. The reason may not hold under another history.
+        let view = self.follower.view(Duration::ZERO).await?;
+        if cursor.is_some() && view.recorded.history != seen.recorded.history {
+            return Ok(Polled::Unchanged);
+        }
+        let loaded = Box::pin(self.load(reason, cursor, &view)).await;
+        self.failure = loaded.as_ref().err().map(problems::of_error);
+        match loaded {
+            Ok(Some(is_applied)) => {
+                (self.rebases, self.stride) = (Backoff::default(), Stride::Normal);
+                return Ok(self.stepped(is_applied));
+            }
+            Ok(None) => self.rebases.defer(SLOW_POLL_INTERVAL),
+            Err(_) => self.rebases.defer(REBASE_PAUSE_MAX),
+        }
+        Ok(Polled::Problem(self.failure.clone().unwrap_or(waiting)))
+    }
+
+    /// `None` if the store has no suitable restore point.
+    async fn load(
+        &self,
+        reason: Reason,
+        cursor: Option<&Cursor>,
+        view: &View,
+    ) -> Result<Option<bool>, RestoreError> {
+        let (follower, shared) = (self.follower, &self.follower.0);
+        let mut planner = follower.planner(view, cursor)?;
+        let Some(goal) = follower.goal(&planner, cursor) else {
+            return Ok(None);
+        };
+        let Some(whole) = planner.rebase(&goal, &shared.recent).await? else {
+            return Ok(None);
+        };
+        let new = &whole.cursor;
+        let suits = cursor.is_none_or(|old| match reason {
+            Reason::Diverged => new != old,
+            Reason::Gap => planner.crosses(&whole, (old, &goal)),
+            Reason::Repair => {
+                (old.log != new.log && planner.is_ahead(new, (old, &goal))
+                    || old.log == new.log && old.time_ms <= new.time_ms)
+                    && shared
+                        .data
+                        .mismatch()
+                        .is_none_or(|(backup, _)| backup <= new.base)
+            }
+        });
+        if !suits {
+            return Ok(None);
+        }
+        let base = planner.base_only(&whole, &goal);
+        match follower
+            .apply(Change::Rebase(&whole, cursor), Caller::Follower)
+            .await
+        {
+            Err(RestoreError::JournalDamaged { .. })
+                if cursor.is_none_or(|old| {
+                    reason == Reason::Gap && planner.crosses(&base, (old, &goal))
+                }) =>
+            {
+                follower
+                    .apply(Change::Rebase(&base, cursor), Caller::Follower)
+                    .await
+                    .map(Some)
+            }
+            applied => applied.map(Some),
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! What a follower tells the operator when it cannot advance.
+
+use skep_backup::history::{History, Timeline};
+use skep_backup::{BackupId, RestoreError};
+
+pub(super) const DIVERGED: &str = "the primary has continued from another restore point, whose backup or log archive is not in the store yet; the standby keeps its data until it is";
+
+pub(super) const UNREPAIRED: &str = "the standby's data must be loaded again, but the store has no restore point that is recent enough; take a backup on the primary";
+
+pub(super) fn no_backup(location: &str) -> String {
+    format!(
+        "{location} has no usable backup of the primary yet; check that this is its backup store, and that it has zeebe.broker.data.backup.continuous=true"
+    )
+}
+
+pub(super) fn no_archive(base: BackupId) -> String {
+    format!(
+        "no log archive continues backup {base}, so the standby advances only with each backup; set zeebe.broker.data.backup.continuous=true on the primary"
+    )
+}
+
+pub(super) fn gap(reason: &str) -> String {
+    format!(
+        "the log archive cannot be followed: {reason}. The standby continues when the objects arrive, or from the primary's next backup"
+    )
+}
+
+/// Names a current timeline that has no data in common with the followed one.
+pub(super) fn unrelated(history: &History, followed: &Timeline) -> Option<String> {
+    let current = history.current()?;
+    (history.ancestry(current).last() != history.ancestry(followed).last()).then(|| {
+        format!(
+            "timeline {} began with other data, or with none, so the standby keeps that of timeline {}. Promote the standby or restore the primary; to follow the new cluster instead, empty the standby's data directories",
+            current.number, followed.number
+        )
+    })
+}
+
+/// The advice of some errors suits only somebody who chooses a backup.
+pub(super) fn of_error(error: &RestoreError) -> String {
+    const UPGRADE: &str = "upgrade the standby, which keeps its data meanwhile";
+    match error {
+        RestoreError::ChunkDamaged { path, kind, .. } => {
+            format!(
+                "chunk {path} is {kind}. The standby continues when the object arrives, or from the primary's next backup"
+            )
+        }
+        RestoreError::JournalDamaged { detail, .. } => gap(detail),
+        RestoreError::StateTooNew {
+            found, supported, ..
+        } => {
+            format!(
+                "the primary has state version {found}, this broker reads up to {supported}; {UPGRADE}"
+            )
+        }
+        RestoreError::FormatTooNew {
+            path,
+            found,
+            supported,
+        } => {
+            format!(
+                "{path} has format version {found}, this broker reads up to {supported}; {UPGRADE}"
+            )
+        }
+        error => error.to_string(),
+    }
+}
