@@ -17,7 +17,8 @@
 //! partitions/{p}.chunks/ what has come of another replica's content, while this one is given it
 //! exporting              PAUSED or SOFT_PAUSED while exporting is paused
 //! activation.json        the broker's token and key floor
-//! restore-marker.json    if it was restored
+//! restore-marker.json    if it was restored, or belongs to a standby
+//! standby/, set-aside/   see `standby.rs`
 //! in-place-restore.json  a restore of the running cluster that this broker takes part in
 //! kept-identity.json     the identity from before it, which replaces that of the restored data
 //! admin-request.json     put there by `skep identity recover-admin`
@@ -31,6 +32,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use skep_backup::RestoreError;
 use skep_system::clock::now_ms;
 use tracing::{info, warn};
 
@@ -189,6 +191,12 @@ fn restored(path: &Path) -> Result<Option<RestoreMarker>, OpenError> {
             "the data directory {} contains an interrupted restore. Run the restore again; it starts over",
             path.display()
         ))),
+        DataDirState::Standby(_) => Err(OpenError::DataDirectory(
+            RestoreError::StandbyData {
+                path: path.to_owned(),
+            }
+            .to_string(),
+        )),
         DataDirState::Restored(marker) => Ok(Some(marker)),
         DataDirState::Empty | DataDirState::Occupied { .. } => Ok(None),
     }

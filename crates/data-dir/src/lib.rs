@@ -4,10 +4,12 @@ mod activation;
 mod decisions;
 mod directory;
 mod error;
+mod fence;
 mod hold;
 mod identity;
 mod owner;
 pub mod ownership;
+mod standby;
 mod switch;
 mod target;
 
@@ -15,9 +17,11 @@ pub use activation::Activation;
 pub use decisions::{AtStart, Census, Promise};
 pub use directory::{DataDir, given_index, lock_within, partition_directory};
 pub use error::{OpenError, OwnerError};
+pub use fence::FenceRecord;
 pub use hold::{BROKER_LOCK, Hold, is_at};
 pub use identity::{AdminRequest, AdminResponse, IdentityFile, KeptIdentity};
 pub use owner::Owner;
+pub use standby::{Adopted, FENCE_FILE, RoleChange, StandbyRecord};
 pub use switch::{Kept, Places, Stage, Switch};
 pub use target::{
     DataDirState, Incarnation, RestoreMarker, RestoreTarget, inspect_data_dir, is_to_be_filled,

@@ -27,9 +27,10 @@ use crate::target::{
     write_synced,
 };
 
-const STATE: &str = "in-place-restore.json";
-const NEXT: &str = "next-restore";
-const KEPT: &str = "before-restore";
+pub(crate) const STATE: &str = "in-place-restore.json";
+pub(crate) const NEXT: &str = "next-restore";
+pub(crate) const KEPT: &str = "before-restore";
+pub(crate) const STORE_KEY: &str = "backup-store.json";
 
 const FORMAT: Format = Format {
     name: "skep-in-place-restore",
@@ -37,17 +38,17 @@ const FORMAT: Format = Format {
 };
 
 /// What a data directory's content consists of. Everything else there stays in place.
-const CONTENT: [&str; 7] = [
+pub(crate) const CONTENT: [&str; 7] = [
     "log",
     "log.synced",
     "partitions",
     "owner.json",
-    "backup-store.json",
+    STORE_KEY,
     "restore-marker.json",
     KeptIdentity::NAME,
 ];
 /// With what the names of an index's folders begin, in the directory of the indexes.
-const INDEX: &str = "partition-";
+pub(crate) const INDEX: &str = "partition-";
 
 /// How far a switch is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -258,7 +259,7 @@ impl Places {
         Ok(match inspect_data_dir(&self.data.join(KEPT).join(id))? {
             DataDirState::Restored(marker) => Some(marker.incarnation),
             DataDirState::Occupied { .. } => Some(Incarnation([0; 16])),
-            DataDirState::Empty | DataDirState::Interrupted => None,
+            DataDirState::Empty | DataDirState::Interrupted | DataDirState::Standby(_) => None,
         })
     }
 
@@ -302,7 +303,7 @@ fn next_step(
 }
 
 /// The entries of a folder; none if it does not exist.
-fn names(folder: &Path) -> Result<Vec<String>, RestoreError> {
+pub(crate) fn names(folder: &Path) -> Result<Vec<String>, RestoreError> {
     let entries = match fs::read_dir(folder) {
         Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries.and_then(Iterator::collect::<io::Result<Vec<_>>>),
@@ -314,7 +315,7 @@ fn names(folder: &Path) -> Result<Vec<String>, RestoreError> {
         .collect())
 }
 
-fn move_synced(from: &Path, to: &Path) -> Result<(), RestoreError> {
+pub(crate) fn move_synced(from: &Path, to: &Path) -> Result<(), RestoreError> {
     let [source, target] = [from, to].map(|path| path.parent().unwrap_or(Path::new(".")));
     fs::create_dir_all(target).map_err(disk("create directory", target))?;
     // The folder of the target may be new, and the one that it is in.
@@ -328,7 +329,7 @@ fn move_synced(from: &Path, to: &Path) -> Result<(), RestoreError> {
     sync_dir(source)
 }
 
-fn remove_dir_all(folder: &Path) -> Result<(), RestoreError> {
+pub(crate) fn remove_dir_all(folder: &Path) -> Result<(), RestoreError> {
     match fs::remove_dir_all(folder) {
         Err(e) if e.kind() != io::ErrorKind::NotFound => Err(disk("remove", folder)(e)),
         _ => Ok(()),

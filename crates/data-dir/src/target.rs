@@ -37,11 +37,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use skep_backup::document::Format;
+use skep_backup::document::{DocumentError, Format};
 use skep_backup::{BackupId, PartitionId, RestoreError, RestorePoint, document};
 use skep_protocol::CutId;
 
 use crate::hold::{Hold, is_at};
+use crate::standby::{self, StandbyRecord};
 
 pub(crate) const MARKER: &str = "restore-marker.json";
 pub(crate) const IN_PROGRESS: &str = "restore-in-progress.json";
@@ -160,7 +161,7 @@ impl RestoreMarker {
     }
 
     /// Readers of version 1 would look for messages elsewhere, so they get that only if they can.
-    fn encode(&self) -> Bytes {
+    pub(crate) fn encode(&self) -> Bytes {
         document::encode(MARKER_FORMAT.or_1(self.message_partitions.is_none()), self)
     }
 }
@@ -199,6 +200,8 @@ pub enum DataDirState {
     Interrupted,
     /// It was restored successfully; a broker may have run on it since.
     Restored(RestoreMarker),
+    /// It belongs to a standby broker, or is changing its role.
+    Standby(Box<StandbyRecord>),
     /// It contains other files; `entry` is the first one.
     Occupied {
         /// Name of an entry.
@@ -220,13 +223,16 @@ pub fn inspect_data_dir(path: &Path) -> Result<DataDirState, RestoreError> {
     };
     let entries = entries.map_err(disk("read data directory", path))?;
     if let Some(bytes) = read_optional(&path.join(MARKER))? {
-        let decoded = document::decode(MARKER_FORMAT, &bytes);
-        return decoded
-            .map(DataDirState::Restored)
-            .map_err(|e| RestoreError::MarkerDamaged {
-                path: path.join(MARKER),
-                detail: e.to_string(),
-            });
+        let decoded = match document::decode(standby::FORMAT, &bytes) {
+            Err(DocumentError::Damaged(_)) => {
+                document::decode(MARKER_FORMAT, &bytes).map(DataDirState::Restored)
+            }
+            record => record.map(DataDirState::Standby),
+        };
+        return decoded.map_err(|e| RestoreError::MarkerDamaged {
+            path: path.join(MARKER),
+            detail: e.to_string(),
+        });
     }
     // The content of the file does not matter: it may be incomplete.
     if path.join(IN_PROGRESS).exists() {
@@ -235,7 +241,9 @@ pub fn inspect_data_dir(path: &Path) -> Result<DataDirState, RestoreError> {
     let names = entries
         .iter()
         .map(|entry| entry.file_name().to_string_lossy().into_owned());
-    let mut names: Vec<String> = names.filter(|name| name != IGNORED).collect();
+    // A standby that was killed while it wrote its first record leaves the temporary file.
+    let is_relevant = |name: &String| name != IGNORED && name.strip_suffix(".tmp") != Some(MARKER);
+    let mut names: Vec<String> = names.filter(is_relevant).collect();
     names.sort();
     Ok(match names.into_iter().next() {
         None => DataDirState::Empty,
@@ -403,6 +411,9 @@ pub fn is_to_be_filled(
             entry,
             broker_runs: Hold::is_taken(path),
         }),
+        DataDirState::Standby(_) => Err(RestoreError::StandbyData {
+            path: path.to_owned(),
+        }),
         DataDirState::Interrupted | DataDirState::Empty => Ok(true),
     }
 }
@@ -502,7 +513,7 @@ pub(crate) fn sync_dir(path: &Path) -> Result<(), RestoreError> {
 }
 
 /// Syncs every file and directory below `root`, in case the code that wrote them has missed one.
-fn sync_tree(root: &Path) -> Result<(), RestoreError> {
+pub(crate) fn sync_tree(root: &Path) -> Result<(), RestoreError> {
     let mut pending = vec![root.to_owned()];
     while let Some(dir) = pending.pop() {
         let entries = fs::read_dir(&dir).and_then(Iterator::collect::<io::Result<Vec<_>>>);

@@ -1,8 +1,10 @@
 //! Rebuilds state from a backup store.
 
+pub mod diverged;
 pub mod identity;
 pub mod in_place;
 pub mod instances;
 pub mod past;
 pub mod planning;
 pub mod restore;
+pub mod standby;

@@ -1,12 +1,13 @@
 //! Restores a data directory: a backup, or a moment after it.
 
-mod added;
+pub(crate) mod added;
 mod index;
-mod journal;
-mod sink;
+pub(crate) mod journal;
+pub(crate) mod sink;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -14,8 +15,8 @@ use futures::future::join_all;
 use skep_backup::history::{Plan, Planner, Search, key_ceiling};
 use skep_backup::journal::Moment;
 use skep_backup::{
-    Cancel, PartitionId, PartitionManifest, Progress, RestorableBackup, RestoreError,
-    RestoreOptions, RestorePoint, RetryPolicy, restore_partition,
+    Cancel, ClusterManifest, Content, PartitionId, PartitionManifest, Progress, RestorableBackup,
+    RestoreError, RestoreOptions, RestorePoint, RetryPolicy, restore_partition,
 };
 use skep_blob::BlobRef;
 use skep_config::BrokerConfig;
@@ -137,14 +138,19 @@ impl Found {
         self.partition_count - self.backed_up()
     }
 
-    /// Number of partitions that messages are spread over, if the cluster has more. It never
-    /// changes, so that open subscriptions and stored messages are where they are looked for.
+    /// Number of partitions that messages are spread over, if the cluster has more.
     fn message_partitions(&self) -> Option<u32> {
-        let first = self.backup.cluster.partitions.first();
-        let known = first.and_then(|first| first.identity.message_partitions);
-        let count = known.unwrap_or_else(|| self.backed_up());
+        let count = message_partitions(&self.backup.cluster);
         (count < self.partition_count).then_some(count)
     }
+}
+
+/// Number of partitions that messages are spread over. It never changes, so that open subscriptions
+/// and stored messages are where they are looked for.
+pub(crate) fn message_partitions(backup: &ClusterManifest) -> u32 {
+    let first = backup.partitions.first();
+    let known = first.and_then(|first| first.identity.message_partitions);
+    known.unwrap_or(backup.partition_count)
 }
 
 /// Restores the data directory, or returns what would be done. After a failure or `cancel`, the
@@ -198,7 +204,9 @@ pub async fn restore(
         ..RestoreOptions::default()
     };
     let filling = Filling {
-        found: &found,
+        partitions: &found.backup.partitions,
+        moment: found.moment.clone(),
+        local: BTreeMap::new(),
         store,
         staging: target.staging(),
         progress,
@@ -252,7 +260,7 @@ fn would_do(directory: &Path, found: &Found) -> Result<Outcome, RestoreError> {
 
 /// Whether this broker has a partition of the backup. A single broker has all of them, whatever
 /// number is configured.
-fn is_kept(config: &BrokerConfig, partition: PartitionId) -> bool {
+pub(crate) fn is_kept(config: &BrokerConfig, partition: PartitionId) -> bool {
     let cluster = &config.cluster;
     cluster.size == 1 || cluster.distribution.keeps(config.node_id, partition.0)
 }
@@ -276,11 +284,20 @@ async fn find(
         }
         found => found?,
     };
-    let added = added::manifests(&found.backup, found.partition_count);
-    let partitions = &mut found.backup.partitions;
-    partitions.extend(added);
-    partitions.retain(|manifest| is_kept(config, manifest.identity.partition));
+    found.backup.partitions = kept_manifests(config, &found.backup, found.partition_count);
     Ok(found)
+}
+
+/// What this broker of a cluster with so many partitions restores.
+pub(crate) fn kept_manifests(
+    config: &BrokerConfig,
+    backup: &RestorableBackup,
+    partition_count: u32,
+) -> Vec<PartitionManifest> {
+    let mut partitions = backup.partitions.clone();
+    partitions.extend(added::manifests(backup, partition_count));
+    partitions.retain(|manifest| is_kept(config, manifest.identity.partition));
+    partitions
 }
 
 async fn find_with(
@@ -353,39 +370,39 @@ fn marker(found: &Found, nonce: &str) -> RestoreMarker {
 }
 
 /// Fills the data directory.
-struct Filling<'a> {
-    found: &'a Found,
-    store: &'a BlobRef,
-    staging: &'a Path,
-    progress: Arc<dyn Progress>,
-    options: RestoreOptions,
+pub(crate) struct Filling<'a> {
+    pub partitions: &'a [PartitionManifest],
+    /// The moment, unless it is the backup itself.
+    pub moment: Option<Arc<Moment>>,
+    /// States that may have chunks of the backup, by partition.
+    pub local: BTreeMap<u32, Arc<dyn Content>>,
+    pub store: &'a BlobRef,
+    pub staging: &'a Path,
+    pub progress: Arc<dyn Progress>,
+    pub options: RestoreOptions,
 }
 
 impl Filling<'_> {
-    /// Restores all partitions in parallel. If one fails, the others are cancelled and awaited: no
-    /// thread may still write when the directory is emptied afterwards.
     /// Returns what the search index lacks.
     async fn fill(&self, config: &BrokerConfig) -> Result<Vec<String>, RestoreError> {
         let journals = &Semaphore::new(PARTITIONS_AT_ONCE);
-        let partitions = &self.found.backup.partitions;
+        let partitions = self.partitions;
         for manifest in partitions {
-            if let Some(moment) = &self.found.moment {
+            if let Some(moment) = &self.moment {
                 let partition = manifest.identity.partition;
-                let source = source(partition, self.found.backed_up());
+                let source = source(partition, moment.base.cluster.partition_count);
                 let feeds_index = config.index.is_some() && manifest.index.is_some();
                 // The state and the index read it one after the other.
                 let bytes = moment.journal_bytes(source) * (1 + u64::from(feeds_index));
                 self.progress.begin_journal(partition, bytes);
             }
         }
-        let restored = join_all(partitions.iter().map(|manifest| async move {
-            let restored = self.fill_state(manifest, journals).await;
-            if restored.is_err() {
-                self.options.cancel.cancel();
-            }
-            restored
-        }));
-        first_failure(restored.await)?;
+        self.fill_states().await?;
+        let identities = partitions.iter().map(|manifest| &manifest.identity);
+        for identity in identities.filter(|one| one.partition.0 > one.partition_count) {
+            let (staging, partition) = (self.staging.to_owned(), identity.partition);
+            blocking(move || added::complete(&staging, partition)).await?;
+        }
         let Some(index) = &config.index else {
             return Ok(Vec::new());
         };
@@ -409,6 +426,20 @@ impl Filling<'_> {
             .collect())
     }
 
+    /// Restores all states in parallel, without completing added partitions. If one fails, the others
+    /// are cancelled and awaited: no thread may still write when the directory is emptied afterwards.
+    pub async fn fill_states(&self) -> Result<(), RestoreError> {
+        let journals = &Semaphore::new(PARTITIONS_AT_ONCE);
+        let restored = join_all(self.partitions.iter().map(|manifest| async move {
+            let restored = self.fill_state(manifest, journals).await;
+            if restored.is_err() {
+                self.options.cancel.cancel();
+            }
+            restored
+        }));
+        first_failure(restored.await).map(drop)
+    }
+
     async fn fill_state(
         &self,
         manifest: &PartitionManifest,
@@ -416,29 +447,21 @@ impl Filling<'_> {
     ) -> Result<(), RestoreError> {
         let (store, progress) = (self.store, &*self.progress);
         let sink = Box::new(StoreSink::begin(self.staging, manifest)?);
-        restore_partition(store, manifest, sink, progress, &self.options).await?;
         let partition = manifest.identity.partition;
-        let journal = self.journal(partition);
-        let is_added = partition.0 > self.found.backed_up();
-        if journal.is_none() && !is_added {
+        let mut options = self.options.clone();
+        options.local.state = self.local.get(&partition.0).cloned();
+        restore_partition(store, manifest, sink, progress, &options).await?;
+        let Some(journal) = self.journal(partition) else {
             return Ok(());
-        }
+        };
         let _permit = journals.acquire().await;
         let (staging, runtime) = (self.staging.to_owned(), Handle::current());
-        let completing = tokio::task::spawn_blocking(move || {
-            journal.map_or(Ok(()), |journal| journal.apply(&staging, &runtime))?;
-            match is_added {
-                true => added::complete(&staging, partition),
-                false => Ok(()),
-            }
-        });
-        let completed = completing.await;
-        completed.unwrap_or_else(|error| Err(RestoreError::Internal(error.to_string())))
+        blocking(move || journal.apply(&staging, &runtime)).await
     }
 
     /// What follows the backup; `None` if the backup itself is restored.
-    fn journal(&self, partition: PartitionId) -> Option<Journal> {
-        let moment = self.found.moment.as_ref()?;
+    pub fn journal(&self, partition: PartitionId) -> Option<Journal> {
+        let moment = self.moment.as_ref()?;
         Some(Journal {
             store: Arc::clone(self.store),
             moment: Arc::clone(moment),
@@ -448,6 +471,14 @@ impl Filling<'_> {
             cancel: self.options.cancel.clone(),
         })
     }
+}
+
+/// Runs blocking work; a panic becomes an error.
+pub(crate) async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, RestoreError> + Send + 'static,
+) -> Result<T, RestoreError> {
+    let worked = tokio::task::spawn_blocking(work).await;
+    worked.unwrap_or_else(|error| Err(RestoreError::Internal(error.to_string())))
 }
 
 fn first_failure<T>(mut restored: Vec<Result<T, RestoreError>>) -> Result<Vec<T>, RestoreError> {

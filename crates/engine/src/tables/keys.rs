@@ -7,7 +7,7 @@ use skep_state::{Read, StateError, TableKey, Txn};
 use super::{corrupt, prefix};
 
 /// The counter of the last assigned key.
-pub(crate) fn given(state: &dyn Read) -> Result<u64, StateError> {
+pub fn given(state: &dyn Read) -> Result<u64, StateError> {
     let table_key = TableKey::new(prefix::KEYS);
     Ok(match state.peek(table_key.as_bytes())? {
         Some(bytes) => u64::from_le_bytes(

@@ -10,7 +10,7 @@ use skep_backup::{PartitionId, PartitionManifest, RestorableBackup, RestoreError
 use skep_data_dir::partition_directory;
 use skep_engine::tables::added_partition;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
-use skep_state::{Overlay, Transaction};
+use skep_state::{Layer, Overlay, StateError, Transaction};
 use skep_store::{PartitionStore, StoreError, StoreOptions};
 
 use crate::restore::journal::write;
@@ -43,6 +43,13 @@ fn needed(chunks: &[StoredChunk]) -> Vec<StoredChunk> {
     needed.map(|(chunk, _)| chunk.clone()).collect()
 }
 
+/// The writes that complete the state of an added partition.
+pub fn completion(state: &Overlay) -> Result<Layer, StateError> {
+    let mut txn = Transaction::new(state);
+    added_partition::complete(&mut txn)?;
+    Ok(txn.into_writes())
+}
+
 /// Completes the state of an added partition, after all that it takes was written. Blocks.
 pub fn complete(staging: &Path, partition: PartitionId) -> Result<(), RestoreError> {
     let completed = || -> Result<(), StoreError> {
@@ -50,9 +57,7 @@ pub fn complete(staging: &Path, partition: PartitionId) -> Result<(), RestoreErr
         let store = Arc::new(PartitionStore::open(&directory, &StoreOptions::default())?);
         let below = Arc::clone(&store);
         let overlay = Overlay::new(below);
-        let mut txn = Transaction::new(&overlay);
-        added_partition::complete(&mut txn)?;
-        Ok(write(&store, &txn.into_writes())?)
+        Ok(write(&store, &completion(&overlay)?)?)
     };
     completed().map_err(|error| RestoreError::Sink {
         partition,

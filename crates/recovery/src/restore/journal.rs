@@ -20,12 +20,12 @@ use skep_backup::{
 };
 use skep_blob::BlobRef;
 use skep_data_dir::partition_directory;
-use skep_engine::tables::{added_partition, prefix};
 use skep_governor::{Kind, give_way, work};
-use skep_partition::{Bookkeeping, LocalPosition, into_layer};
+use skep_partition::replay::fold_batch;
+use skep_partition::{Bookkeeping, LocalPosition};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
-use skep_protocol::{CUT_KEY, Cut, CutId, LogEntry, WriteOp};
-use skep_state::{Layer, Op, StateError, Store as _};
+use skep_protocol::{CUT_KEY, Cut, CutId, LogEntry};
+use skep_state::{Layer, Op, Read, StateError, Store as _};
 use skep_store::{PartitionStore, StoreOptions};
 use tokio::runtime::Handle;
 
@@ -81,20 +81,8 @@ impl Journal {
         let is_added = self.source() != self.partition;
         let folding = |bundles| fold(&store, bundles, RUN_BYTES, is_added);
         let (mut rest, reached) = self.read(runtime, folding)?;
-        let mut applied = Bookkeeping::read(&store).map_err(|error| failed(error.to_string()))?;
-        let adopted = applied.adopt_level_of(&rest);
-        adopted.map_err(|error| failed(error.to_string()))?;
-        applied.epoch = reached.epoch.0;
-        applied.sequence = reached.sequence.0;
-        applied.position = reached.position.0;
-        applied.time = reached.time;
-        let cut = Cut {
-            id: self.moment.cut.unwrap_or(CutId::NONE),
-            is_last: false,
-        };
-        let (key, value) = applied.to_pair();
-        rest.write(&key[..], Op::Put(value.into()));
-        rest.write(Bytes::from_static(&CUT_KEY), Op::Put(cut.encode()));
+        note_reached(&store, &mut rest, &reached).map_err(|error| failed(error.to_string()))?;
+        note_cut(&mut rest, self.moment.cut.unwrap_or(CutId::NONE));
         write(&store, &rest).map_err(|error| failed(error.to_string()))
     }
 
@@ -157,6 +145,33 @@ impl Journal {
             }
         })
     }
+}
+
+/// Adds the bookkeeping to the last writes of a journal, which are not in `state` yet.
+pub fn note_reached(
+    state: &dyn Read,
+    writes: &mut Layer,
+    reached: &Reached,
+) -> Result<Bookkeeping, StateError> {
+    let mut applied = Bookkeeping::read(state)?;
+    applied.adopt_level_of(writes)?;
+    applied.epoch = reached.epoch.0;
+    applied.sequence = reached.sequence.0;
+    applied.position = reached.position.0;
+    applied.time = reached.time;
+    put(writes, applied.to_pair());
+    Ok(applied)
+}
+
+/// Adds the cut at which a restored state ends.
+pub fn note_cut(writes: &mut Layer, id: CutId) {
+    let cut = Cut { id, is_last: false };
+    writes.write(Bytes::from_static(&CUT_KEY), Op::Put(cut.encode()));
+}
+
+/// Adds a pair.
+pub fn put(writes: &mut Layer, (key, value): (Vec<u8>, Vec<u8>)) {
+    writes.write(&key[..], Op::Put(value.into()));
 }
 
 /// Tells how much of a journal was read, as if it had been written evenly over its time.
@@ -237,34 +252,10 @@ fn fold(
 fn add_all(layer: &mut Layer, entries: &[Bytes], is_added: bool) -> Result<(), String> {
     let _work = work(Kind::Backup);
     for entry in entries {
-        add(layer, entry, is_added)?;
+        fold_batch(layer, entry, is_added).map_err(|error| error.to_string())?;
         give_way();
     }
     Ok(())
-}
-
-fn add(layer: &mut Layer, entry: &[u8], is_added: bool) -> Result<(), String> {
-    let writes = LogEntry::writes(entry).map_err(|error| error.to_string())?;
-    for (key, op) in writes {
-        // The restored state has the checkpoint of its backup, and no running backups. A later
-        // checkpoint may be missing in other partitions, which would then take it for a new one.
-        let is_of_backup = matches!(key.first(), Some(&(prefix::CHECKPOINT | prefix::BACKUPS)));
-        let is_taken = !is_added || is_taken(&key, &op).map_err(|error| error.to_string())?;
-        if !is_of_backup && is_taken {
-            layer.write(key, into_layer(op));
-        }
-    }
-    Ok(())
-}
-
-/// Whether a partition that the backup lacks takes a write of partition 1.
-fn is_taken(key: &[u8], op: &WriteOp) -> Result<bool, StateError> {
-    match op {
-        WriteOp::Insert(value) | WriteOp::Put(value) => added_partition::takes(key, value),
-        WriteOp::Delete => Ok(key
-            .first()
-            .is_some_and(|one| added_partition::is_taken(*one))),
-    }
 }
 
 /// Writes to a store that is being restored.

@@ -34,20 +34,7 @@ impl StoreSink {
         std::fs::create_dir_all(&directory).map_err(|error| sink_error(error.to_string()))?;
         let load = PartitionStore::bulk_load(&directory, &StoreOptions::default())
             .map_err(|error| sink_error(error.to_string()))?;
-        let position = Position(identity.checkpoint_position as i64);
-        let progress = Bookkeeping {
-            epoch: identity.epoch,
-            sequence: 0,
-            position: position.0,
-            time: manifest.restored_time_ms() as i64,
-            state_version: identity.state_version,
-        };
-        let latest = checkpoint::Checkpoint {
-            id: CheckpointId(identity.backup_id.0 as i64),
-            position,
-            // No message of the former cluster reaches a restored one, so all partitions start over.
-            generation: 0,
-        };
+        let (progress, latest) = bookkeeping(manifest);
         Ok(StoreSink {
             load: Some(load),
             bookkeeping: BTreeMap::from([progress.to_pair(), latest.to_pair()]),
@@ -78,6 +65,26 @@ impl StoreSink {
             detail: error.to_string(),
         })
     }
+}
+
+/// The bookkeeping of a restored backup, which its chunks leave out.
+pub fn bookkeeping(manifest: &PartitionManifest) -> (Bookkeeping, checkpoint::Checkpoint) {
+    let identity = &manifest.identity;
+    let position = Position(identity.checkpoint_position as i64);
+    let progress = Bookkeeping {
+        epoch: identity.epoch,
+        sequence: 0,
+        position: position.0,
+        time: manifest.restored_time_ms() as i64,
+        state_version: identity.state_version,
+    };
+    let latest = checkpoint::Checkpoint {
+        id: CheckpointId(identity.backup_id.0 as i64),
+        position,
+        // No message of the former cluster reaches a restored one, so all partitions start over.
+        generation: 0,
+    };
+    (progress, latest)
 }
 
 fn failed(error: &impl ToString) -> SinkError {

@@ -26,20 +26,20 @@ use skep_store::{PartitionStore, StoreOptions};
 
 use super::*;
 
-const TIMELINE: &str = "first";
+pub(crate) const TIMELINE: &str = "first";
 const PARTITIONS: u32 = 2;
 /// The time of the backup.
-const BEGAN: i64 = 1_766_063_000_000;
+pub(crate) const BEGAN: i64 = 1_766_063_000_000;
 const BATCHES: i64 = 60;
 const KEYS: u64 = 40;
 /// Tables of the engine: one of instances, and one of what was deployed, with keys from here on.
 const TABLES: [u8; 2] = [prefix::INCIDENT_BY_OWNER, prefix::LATEST_PROCESSES];
 const DEPLOYED_FROM: u8 = 20;
 
-type Pairs = BTreeMap<Vec<u8>, Vec<u8>>;
+pub(crate) type Pairs = BTreeMap<Vec<u8>, Vec<u8>>;
 
 /// Numbers that look random and are the same in each run.
-struct Random(u64);
+pub(crate) struct Random(pub u64);
 
 impl Random {
     fn below(&mut self, end: u64) -> u64 {
@@ -72,7 +72,7 @@ impl Content for History {
     }
 }
 
-fn identity(partition: u32) -> PartitionIdentity {
+pub(crate) fn identity(partition: u32) -> PartitionIdentity {
     PartitionIdentity {
         cluster_id: "test".to_owned(),
         backup_id: skep_backup::BackupId(7),
@@ -89,17 +89,27 @@ fn identity(partition: u32) -> PartitionIdentity {
 }
 
 pub(super) async fn back_up(store: &BlobRef, partition: u32, state: Pairs) {
-    let at = BTreeMap::new();
+    back_up_at(store, identity(partition), state, 0).await;
+}
+
+/// Stores a backup of the state after so many batches.
+pub(crate) async fn back_up_at(
+    store: &BlobRef,
+    identity: PartitionIdentity,
+    state: Pairs,
+    batches: u64,
+) {
+    let (at, time) = (BTreeMap::new(), BEGAN as u64 + batches * 1000);
     let request = UploadRequest {
-        identity: identity(partition),
+        identity,
         content: Arc::new(History { state, at }),
         base: Base::None,
-        checkpoint_time_ms: BEGAN as u64,
-        now_ms: Arc::new(|| BEGAN as u64 + 5),
+        checkpoint_time_ms: time,
+        now_ms: Arc::new(move || time + 5),
         index: None,
         log: Some(LogOfCheckpoint {
             timeline: TIMELINE.to_owned(),
-            index: 100,
+            index: 100 + batches,
         }),
         cancel: Cancel::new(),
     };
@@ -114,7 +124,7 @@ fn table_key(key: u8) -> Vec<u8> {
 }
 
 /// Writes some keys, as the engine does: one write for each, in order.
-fn writes(random: &mut Random, state: &mut Pairs, cut: i64) -> Vec<(Bytes, WriteOp)> {
+pub(crate) fn writes(random: &mut Random, state: &mut Pairs, cut: i64) -> Vec<(Bytes, WriteOp)> {
     let mut keys: Vec<_> = (0..4).map(|_| random.below(KEYS) as u8).collect();
     keys.sort_unstable();
     keys.dedup();
@@ -270,7 +280,7 @@ impl Node {
     }
 }
 
-fn at(time: i64) -> WantedPoint {
+pub(crate) fn at(time: i64) -> WantedPoint {
     WantedPoint::At(UNIX_EPOCH + Duration::from_millis(time as u64))
 }
 

@@ -1,0 +1,255 @@
+//! Applies a step of the archive.
+//!
+//! **Invariant**: everything that can fail comes before the first change, and all partitions change
+//! under one lock.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use bytes::Bytes;
+use futures::future::try_join_all;
+use skep_backup::journal::{Reached, Step};
+use skep_backup::{BackupId, PartitionId, RestoreError, RetryPolicy, SinkError};
+use skep_partition::Bookkeeping;
+use skep_partition::limits::FROZEN_VIEWS_MAX;
+use skep_partition::replay::fold_batch;
+use skep_protocol::{CheckpointId, DecodeError, LogEntry};
+use skep_state::{Layer, Overlay, StateError, View};
+
+use crate::restore::added::completion;
+use crate::restore::journal::{note_reached, source};
+use crate::standby::StandbyData;
+use crate::standby::commit::{Head, Stage};
+use crate::standby::generation::{Frozen, Generation, Partition, Writer, apply};
+use crate::standby::limits::STEP_BYTES_MAX;
+
+const TOO_LARGE: &str = "a step of the archive is too large for the memory";
+
+/// The batches of a step, by the partition whose log has them.
+type Batches = BTreeMap<PartitionId, (Vec<Bytes>, Reached)>;
+
+/// What a step does to a partition.
+#[derive(Default)]
+struct Staged {
+    writes: Layer,
+    applied: Bookkeeping,
+    /// For a partition that gets a log of its own: the writes that complete it.
+    completion: Option<Layer>,
+    /// Each checkpoint with its position, and the writes up to it.
+    checkpoints: Vec<(BackupId, i64, Layer)>,
+}
+
+impl StandbyData {
+    pub(super) async fn apply_step(&self, step: &Step) -> Result<(), RestoreError> {
+        self.check_count(&step.to)?;
+        let sources = self.partitions().into_iter().map(PartitionId);
+        let sources: BTreeSet<_> = sources
+            .map(|id| source(id, step.to.partition_count))
+            .collect();
+        let bytes = &AtomicUsize::new(0);
+        let reads = sources.into_iter().map(|id| async move {
+            let mut entries = Vec::new();
+            let mut emit = |entry: Bytes| {
+                if bytes.fetch_add(entry.len(), Ordering::Relaxed) > STEP_BYTES_MAX {
+                    let detail = self.current().give_up(TOO_LARGE).to_string();
+                    return Err(SinkError { detail });
+                }
+                entries.push(entry);
+                Ok(())
+            };
+            // The follower repeats a failed step.
+            let reached = step
+                .read(&self.store, id, &RetryPolicy::never(), &mut emit)
+                .await?;
+            Ok::<_, RestoreError>((id, (entries, reached)))
+        });
+        let batches: Batches = try_join_all(reads).await?.into_iter().collect();
+        let (step, room) = (
+            step.clone(),
+            STEP_BYTES_MAX.saturating_sub(bytes.load(Ordering::Relaxed)),
+        );
+        self.blocking(move |data| data.apply_batches(&step, &batches, room))
+            .await
+    }
+
+    fn apply_batches(
+        &self,
+        step: &Step,
+        batches: &Batches,
+        mut room: usize,
+    ) -> Result<(), RestoreError> {
+        let generation = self.current();
+        let (mut writer, head) = generation.writer()?;
+        if !head.cursor.is_at(&step.from.origin(0)) {
+            return Err(RestoreError::Internal(
+                "the step does not begin at the cursor".to_owned(),
+            ));
+        }
+        if head.stage == Stage::Sealed {
+            return Err(generation.give_up("it was prepared for a promotion that is outdated"));
+        }
+        generation.commit_if_due(&mut writer)?;
+        let mut all = BTreeMap::new();
+        for (&id, partition) in &generation.state().partitions {
+            let staged = stage(&generation, (id, partition), step, batches, room)?;
+            room = room.saturating_sub(staged.bytes());
+            all.insert(id, staged);
+        }
+        let frozen = self.take_views(&generation, &mut writer, step, &mut all)?;
+        let mut state = generation.state_mut();
+        state.head = None;
+        for (id, staged) in all {
+            let partition = state.partition_mut(id);
+            apply(&mut partition.overlay, staged.writes);
+            partition.applied = staged.applied;
+        }
+        for (id, view) in frozen {
+            let views = &mut state.partition_mut(id).frozen;
+            views.retain(|earlier| earlier.id != view.id);
+            views.push_back(view);
+            views.drain(..views.len().saturating_sub(FROZEN_VIEWS_MAX));
+        }
+        state.head = Some(Head {
+            cursor: step.to.clone(),
+            stage: Stage::Following,
+            ..head
+        });
+        drop(state);
+        for (id, (entries, _)) in batches {
+            if let Some(index) = writer.indexes.get_mut(&id.0) {
+                entries.iter().for_each(|entry| index.feed(entry));
+            }
+        }
+        generation.state_mut().publish_indexes(&writer);
+        Ok(())
+    }
+
+    /// Freezes the states at checkpoints, and begins the indexes of partitions that get a log.
+    fn take_views(
+        &self,
+        generation: &Generation,
+        writer: &mut Writer,
+        step: &Step,
+        all: &mut BTreeMap<u32, Staged>,
+    ) -> Result<Vec<(u32, Frozen)>, RestoreError> {
+        let mut frozen = Vec::new();
+        if all
+            .values()
+            .all(|one| one.checkpoints.is_empty() && one.completion.is_none())
+        {
+            return Ok(frozen);
+        }
+        generation.commit(writer)?;
+        generation.await_stores(writer)?;
+        for (&number, staged) in all {
+            let store = generation.state().partitions[&number].overlay.store();
+            let view = |writes| {
+                view(Overlay::new(store.clone()), writes).map_err(generation.fault(number))
+            };
+            for (id, position, writes) in staged.checkpoints.drain(..) {
+                let (log, view) = (step.to.log.clone(), view(writes)?);
+                frozen.push((
+                    number,
+                    Frozen {
+                        id,
+                        log,
+                        position,
+                        view,
+                    },
+                ));
+            }
+            if let Some((folders, writes)) = self.folders.as_ref().zip(staged.completion.take()) {
+                let begun = folders.begin(number, &view(writes)?);
+                writer.indexes.remove(&number);
+                writer.has_new_index = true;
+                match begun {
+                    Ok(index) => drop(writer.indexes.insert(number, index)),
+                    Err(error) => {
+                        generation.state_mut().partition_mut(number).index = Err(error.to_string())
+                    }
+                }
+            }
+        }
+        Ok(frozen)
+    }
+}
+
+fn view(mut overlay: Overlay, writes: Layer) -> Result<View, StateError> {
+    apply(&mut overlay, writes);
+    overlay.rotate(Bytes::new());
+    overlay.view()
+}
+
+fn stage(
+    generation: &Generation,
+    (id, partition): (u32, &Partition),
+    step: &Step,
+    batches: &Batches,
+    room: usize,
+) -> Result<Staged, RestoreError> {
+    let (from, fault) = (
+        source(PartitionId(id), step.to.partition_count),
+        generation.fault(id),
+    );
+    if step.start(from).map(|start| start.position) != Some(partition.applied.position()) {
+        return Err(generation.give_up(format!("the archive does not continue partition {id}")));
+    }
+    let mut staged = Staged::default();
+    if from.0 == id && id > step.from.partition_count {
+        staged.writes = completion(&partition.overlay).map_err(&fault)?;
+        staged.completion = Some(staged.writes.clone());
+    }
+    let (entries, reached) = &batches[&from];
+    for entry in entries {
+        staged
+            .add(entry, from.0 != id)
+            .map_err(|error| unreadable(from, &error))?;
+        if staged.bytes() > room {
+            return Err(generation.give_up(TOO_LARGE));
+        }
+    }
+    staged.applied =
+        note_reached(&partition.overlay, &mut staged.writes, reached).map_err(fault)?;
+    Ok(staged)
+}
+
+/// The barrier of a feature level precedes everything else that this release does not know.
+fn unreadable(partition: PartitionId, error: &DecodeError) -> RestoreError {
+    match *error {
+        DecodeError::Unknown {
+            what: "feature level",
+            code,
+        } => RestoreError::StateTooNew {
+            found: u32::try_from(code).unwrap_or(u32::MAX),
+            supported: Bookkeeping::VERSION,
+            broker_version: "of the primary".to_owned(),
+        },
+        _ => RestoreError::JournalDamaged {
+            partition,
+            detail: error.to_string(),
+        },
+    }
+}
+
+impl Staged {
+    fn add(&mut self, entry: &[u8], is_added: bool) -> Result<(), DecodeError> {
+        fold_batch(&mut self.writes, entry, is_added)?;
+        if let Some(header) = LogEntry::decode_header(entry)?
+            && header.checkpoint != CheckpointId::NONE
+            && !is_added
+        {
+            if self.checkpoints.len() == FROZEN_VIEWS_MAX {
+                self.checkpoints.remove(0);
+            }
+            let id = BackupId(header.checkpoint.0.unsigned_abs());
+            let position =
+                header.first_position.0 + LogEntry::changes(entry, |_| ())?.records as i64 - 1;
+            self.checkpoints.push((id, position, self.writes.clone()));
+        }
+        Ok(())
+    }
+
+    fn bytes(&self) -> usize {
+        self.writes.bytes() * (1 + self.checkpoints.len())
+    }
+}

@@ -1,0 +1,237 @@
+//! Turns a standby's data into the restored data with which a timeline begins.
+//!
+//! **Invariant**: the result depends only on the timeline, and not on the backup that this broker
+//! has loaded: it is what a restore of the timeline's origin gives.
+
+use serde::Deserialize as _;
+use skep_backup::history::{Origin, Timeline};
+use skep_backup::journal::Cursor;
+use skep_backup::{
+    PartitionId, PartitionManifest, RestoreError, RetryPolicy, StoreOwner, read_backup,
+};
+use skep_data_dir::{Incarnation, RestoreMarker, RoleChange, StandbyRecord};
+use skep_engine::tables::checkpoint::Checkpoint;
+use skep_engine::tables::keys;
+use skep_partition::Bookkeeping;
+use skep_protocol::{CheckpointId, CutId, FEATURE_LEVEL_KEY, FeatureLevel, Position};
+use skep_state::{Layer, Op, StateError};
+use skep_system::clock::now_ms;
+
+use crate::restore::added::completion;
+use crate::restore::journal::{note_cut, put, source};
+use crate::restore::message_partitions;
+use crate::restore::sink::bookkeeping;
+use crate::standby::commit::{Head, Stage};
+use crate::standby::generation::{Partition, apply};
+use crate::standby::open::clear_checkpoints;
+use crate::standby::{StandbyData, lock};
+
+impl StandbyData {
+    pub(super) async fn seal_at(
+        &self,
+        timeline: &Timeline,
+        key_ceiling: u64,
+    ) -> Result<(), RestoreError> {
+        if lock(&self.record).change.is_some() {
+            return Ok(());
+        }
+        let origin = self.origin_of(timeline)?.clone();
+        let base = match timeline.number {
+            // Promoted without the store.
+            0 => Vec::new(),
+            _ => {
+                read_backup(&*self.store, origin.backup_id, &RetryPolicy::never())
+                    .await?
+                    .1
+            }
+        };
+        let timeline = timeline.clone();
+        self.blocking(move |data| {
+            let (head, counter) = data.seal_state(&origin, &base)?;
+            let cluster_id = base
+                .first()
+                .map_or(head.cluster_id, |one| one.identity.cluster_id.clone());
+            let marker = RestoreMarker {
+                partitions: data.partitions().into_iter().map(PartitionId).collect(),
+                // The store may not have the primary's latest floor.
+                key_ceiling: key_ceiling.max(counter),
+                ..data.marker(&timeline, cluster_id, head.message_partitions)?
+            };
+            data.record_seal(&timeline, marker)
+        })
+        .await
+    }
+
+    /// Records that the broker starts next as a replica without data of the cluster whose log began
+    /// in this timeline. Its marker keeps it from beginning an empty partition.
+    pub async fn join_empty(&self, timeline: &Timeline) -> Result<(), RestoreError> {
+        let backup = self.origin_of(timeline)?.backup_id;
+        let base = read_backup(&*self.store, backup, &RetryPolicy::never()).await;
+        let (cluster_id, spread) = match (base, self.current().head()) {
+            (Ok((base, _)), _) => (base.cluster_id.clone(), message_partitions(&base)),
+            // Retention may have deleted that backup. All related timelines spread messages alike.
+            (Err(_), Some(head)) => (head.cluster_id, head.message_partitions),
+            (Err(error), None) => return Err(error.into()),
+        };
+        let (marker, timeline) = (self.marker(timeline, cluster_id, spread)?, timeline.clone());
+        self.blocking(move |data| data.record_seal(&timeline, marker))
+            .await
+    }
+
+    fn origin_of<'a>(&self, timeline: &'a Timeline) -> Result<&'a Origin, RestoreError> {
+        let (number, configured) = (timeline.number, self.config.partitions_count);
+        match &timeline.origin {
+            Some(origin) if origin.partition_count == configured => Ok(origin),
+            Some(Origin {
+                partition_count, ..
+            }) => Err(RestoreError::Internal(format!(
+                "timeline {number} has {partition_count} partitions, but this broker has {configured}. Set partitionsCount to {partition_count}"
+            ))),
+            None => Err(RestoreError::Internal(format!(
+                "timeline {number} has no branch point"
+            ))),
+        }
+    }
+
+    /// The marker of a directory without partitions.
+    fn marker(
+        &self,
+        timeline: &Timeline,
+        cluster_id: String,
+        spread: u32,
+    ) -> Result<RestoreMarker, RestoreError> {
+        let origin = self.origin_of(timeline)?;
+        let incarnation = Incarnation::deserialize(&serde_json::json!(timeline.incarnation));
+        let invalid = |error| {
+            RestoreError::Internal(format!(
+                "the incarnation of timeline {}: {error}",
+                timeline.number
+            ))
+        };
+        Ok(RestoreMarker {
+            backup_id: origin.backup_id,
+            cut: origin.cut,
+            timeline: origin.from.clone(),
+            cluster_id,
+            incarnation: incarnation.map_err(invalid)?,
+            // A restore of the same point must not take the directory for its own result.
+            nonce: timeline.log.clone(),
+            partition_count: origin.partition_count,
+            message_partitions: (spread < origin.partition_count).then_some(spread),
+            partitions: Vec::new(),
+            restored_at_ms: now_ms(),
+            started_at_ms: None,
+            key_ceiling: 0,
+            next_timeline: timeline.number,
+        })
+    }
+
+    fn record_seal(&self, timeline: &Timeline, marker: RestoreMarker) -> Result<(), RestoreError> {
+        let owner = StoreOwner {
+            cluster: self.config.cluster_name.clone(),
+            key: timeline.log.clone(),
+            place: self.places.data.display().to_string(),
+            revision: StoreOwner::UNRECORDED.filter(|_| timeline.number == 0),
+        };
+        let change = Some(RoleChange::Seal {
+            marker: Box::new(marker),
+            owner,
+        });
+        self.record(|record| StandbyRecord {
+            change,
+            ..record.clone()
+        })?;
+        self.current().close();
+        Ok(())
+    }
+
+    /// Writes the last pairs to the stores. Returns the head, and the highest key counter.
+    fn seal_state(
+        &self,
+        origin: &Origin,
+        base: &[PartitionManifest],
+    ) -> Result<(Head, u64), RestoreError> {
+        let generation = self.current();
+        let (mut writer, head) = generation.writer()?;
+        if !head.cursor.is_at(origin) {
+            return Err(RestoreError::Internal(
+                "the state is not at the branch point".to_owned(),
+            ));
+        }
+        if head.stage == Stage::Adopted {
+            return Err(generation.give_up("it still has the bookkeeping of a primary"));
+        }
+        let (mut all, mut counter) = (Vec::new(), 0);
+        for (&id, partition) in &generation.state().partitions {
+            let fault = generation.fault(id);
+            counter = counter.max(keys::given(&partition.overlay).map_err(&fault)?);
+            all.push(last_writes((id, partition), &head.cursor, origin, base).map_err(fault)?);
+        }
+        let mut state = generation.state_mut();
+        state.head = None;
+        for (partition, (writes, applied)) in state.partitions.values_mut().zip(all) {
+            apply(&mut partition.overlay, writes);
+            partition.applied = applied;
+        }
+        state.head = Some(Head {
+            stage: Stage::Sealed,
+            ..head.clone()
+        });
+        drop(state);
+        generation.commit(&mut writer)?;
+        generation.await_stores(&mut writer)?;
+        if let Some(folders) = &self.folders {
+            folders.sweep(&generation.state().marks());
+        }
+        Ok((head, counter))
+    }
+}
+
+/// Rewrites everything that depends on the base backup. Without its manifests, all brokers write the
+/// same neutral values.
+fn last_writes(
+    (id, partition): (u32, &Partition),
+    cursor: &Cursor,
+    origin: &Origin,
+    base: &[PartitionManifest],
+) -> Result<(Layer, Bookkeeping), StateError> {
+    let (mut writes, mut applied) = (
+        clear_checkpoints(&partition.overlay)?,
+        partition.applied.clone(),
+    );
+    writes.write(&FEATURE_LEVEL_KEY[..], Op::Delete);
+    let from = source(PartitionId(id), base.len() as u32);
+    if let Some(manifest) = base.iter().find(|one| one.identity.partition == from) {
+        let (restored, checkpoint) = bookkeeping(manifest);
+        put(&mut writes, checkpoint.to_pair());
+        let place = manifest
+            .log
+            .as_ref()
+            .filter(|log| log.timeline == cursor.log);
+        if place.is_some_and(|log| cursor.next_index(from) == Some(log.index + 1)) {
+            applied = restored;
+        } else if applied.state_version > restored.state_version {
+            let level = FeatureLevel(applied.state_version).encode();
+            writes.write(&FEATURE_LEVEL_KEY[..], Op::Put(level));
+        }
+    } else {
+        let id = CheckpointId(origin.backup_id.0.cast_signed());
+        let checkpoint = Checkpoint {
+            id,
+            position: Position::NONE,
+            generation: 0,
+        };
+        put(&mut writes, checkpoint.to_pair());
+        applied.sequence = 0;
+    }
+    put(&mut writes, applied.to_pair());
+    if origin.cut != 0 {
+        note_cut(&mut writes, CutId(origin.cut));
+    }
+    if id > cursor.partition_count {
+        for (key, op) in completion(&partition.overlay)? {
+            writes.write(key, op);
+        }
+    }
+    Ok((writes, applied))
+}

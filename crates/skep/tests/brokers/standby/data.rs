@@ -1,0 +1,87 @@
+//! A standby's data directory: other shapes, a missed promotion, and programs that must refuse it.
+
+use super::*;
+use crate::common::orders::{create, deploy, each_once};
+use crate::common::text_of;
+
+fn generations(site: &Cluster) -> Vec<std::ffi::OsString> {
+    let entries = std::fs::read_dir(site.places[0].data().join("standby")).unwrap();
+    entries.map(|entry| entry.unwrap().file_name()).collect()
+}
+
+fn verify(active: &Cluster, standby: &Cluster) {
+    let id = jiff::Timestamp::now().as_millisecond() * 1_000_000;
+    active.places[0].take_backup(id.unsigned_abs());
+    let status = await_standby(&standby.places[0], |status| {
+        let verification = &status["following"]["verification"];
+        verification["lastBackupId"] == id || verification["mismatched"] != 0
+    });
+    assert_eq!(status["following"]["verification"]["mismatched"], 0);
+}
+
+#[test]
+fn added_partitions_and_adopted_data_follow_without_a_rebase() {
+    let a = primary(1, 1);
+    let (b, c) = (standby_of(&a, 1, 2), standby_of(&a, 1, 2));
+    let old = a.start();
+    deploy(&a.places[0]);
+    let _standbys = [start_standby(&b), start_standby(&c)];
+    let mut created = create(&a.places[0], 6);
+    switch_to(&b);
+    drop(old);
+    for (active, standby) in [(&b, &c), (&c, &b)] {
+        created = created.and(create(&active.places[0], 6));
+        await_caught_up(standby);
+        verify(active, standby);
+        assert_eq!(generations(standby), ["1"]);
+        switch_to(standby);
+    }
+    assert_eq!(each_once(&created, &b.places[0]), 18);
+}
+
+#[test]
+fn broker_that_missed_the_promotion_joins_as_an_empty_replica() {
+    let a = primary(1, 1);
+    let b = standby_of(&a, 3, 2);
+    let mut old = a.start();
+    deploy(&a.places[0]);
+    let created = create(&a.places[0], 6);
+    let mut new = start_standby(&b);
+    old.remove(0).kill();
+    new.remove(2).kill();
+    b.places[0].skep(&["standby", "promote", "--yes"]);
+    let created = created.and(create(&b.places[0], 6));
+    new.push(launch(&b.places[2]));
+    await_active(&b);
+    // The quorum now needs the broker that has joined.
+    new.remove(0).stop();
+    assert_eq!(each_once(&created, &b.places[2]), 12);
+}
+
+#[test]
+#[ignore = "needs an earlier build's program: tools/previous-build"]
+fn previous_release_and_restores_refuse_standby_data() {
+    let a = primary(1, 1);
+    let mut b = standby_of(&a, 1, 1);
+    let _old = a.start();
+    start_standby(&b).remove(0).stop();
+    let previous = std::env::var("SKEP_PREVIOUS_PROGRAM").unwrap();
+    for (program, restore, reason) in [
+        (previous.as_str(), "false", "skep-standby-data"),
+        (previous.as_str(), "if-empty", "skep-standby-data"),
+        (previous.as_str(), "true", "skep-standby-data"),
+        (SKEP, "true", "has the data of a standby"),
+    ] {
+        let mut command = b.places[0].command(program);
+        command.arg("broker").env("ZEEBE_RESTORE", restore);
+        let output = command
+            .env("ZEEBE_RESTORE_FROM_BACKUP_ID", "1")
+            .output()
+            .unwrap();
+        let text = text_of(&output);
+        assert!(!output.status.success() && text.contains(reason), "{text}");
+    }
+    b.set("ZEEBE_RESTORE", "if-empty");
+    let _standby = start_standby(&b);
+    assert_eq!(generations(&b), ["1"]);
+}
