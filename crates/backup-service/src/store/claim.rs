@@ -12,7 +12,7 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use skep_backup::history::{Cause, Origin, Planner, Recorded, Search, Timeline};
+use skep_backup::history::{Cause, History, Origin, Planner, Recorded, Search, Timeline};
 use skep_backup::testkit::Bug;
 use skep_backup::{BackupError, BackupState, RetryPolicy, StoreOwner, read_backup};
 use skep_blob::BlobStore;
@@ -46,6 +46,11 @@ pub(super) struct Restored {
 pub(super) enum ClaimError {
     #[error("it belongs to another cluster")]
     Foreign(StoreOwner),
+    /// Has the key of the cluster's log, and the timeline in which that began.
+    #[error(
+        "a standby has replaced this cluster, which can only return as a standby: see 'skep standby status'"
+    )]
+    Superseded(Settled),
     #[error("the cluster has not begun its timeline yet: that needs a quorum of its brokers")]
     Undecided,
     #[error(transparent)]
@@ -66,9 +71,13 @@ pub(super) struct Claim<'a> {
     pub is_place_unique: bool,
     /// The key of its log, if it has one.
     pub key: Option<String>,
+    /// Whether that log began with a promotion without the store.
+    pub is_unrecorded: bool,
     pub token: String,
     pub is_first_run: bool,
     pub restored: Option<&'a Restored>,
+    /// The in-place restore whose identity the data directory keeps.
+    pub kept_identity: Option<String>,
     pub now_ms: u64,
 }
 
@@ -78,6 +87,13 @@ impl Claim<'_> {
     pub async fn settle(&self, questions: u32) -> Result<Option<Settled>, ClaimError> {
         for _ in 0..ATTEMPTS {
             let recorded = Recorded::read(self.store, self.now_ms, &RetryPolicy::never()).await?;
+            self.check_successor(&recorded, &[])?;
+            if self.records_promotion(&recorded) {
+                match self.begin(&recorded, Cause::Promotion, Vec::new()).await? {
+                    None => continue,
+                    begun => return Ok(begun),
+                }
+            }
             let Some((owner, current)) = recorded.owner.as_ref().zip(recorded.history.current())
             else {
                 self.check_unowned(&recorded).await?;
@@ -98,6 +114,7 @@ impl Claim<'_> {
                     _ => Ok(Some(settled(&recorded, owner.clone()))),
                 };
             };
+            self.check_successor(&recorded, &answers)?;
             // A broker with a key knows which log the cluster continues.
             if !may_succeed || known_log(&recorded, &answers).is_some() {
                 return Err(ClaimError::Foreign(owner.clone()));
@@ -122,6 +139,7 @@ impl Claim<'_> {
             if let Some(peers) = self.peers.filter(|_| self.key.is_none()) {
                 self.key = known_log(&recorded, &peers.store_keys().await).cloned();
             }
+            self.check_successor(&recorded, &[])?;
             if let Some(owner) = recorded
                 .owner
                 .as_ref()
@@ -134,6 +152,35 @@ impl Claim<'_> {
             }
         }
         Err(ClaimError::Undecided)
+    }
+
+    /// Fails if a promotion or a switchover has ended the log of this broker's cluster.
+    fn check_successor(&self, recorded: &Recorded, answers: &[String]) -> Result<(), ClaimError> {
+        let history = &recorded.history;
+        let joined = || joined_log(history, &self.token, answers);
+        match self.key.clone().or_else(joined) {
+            Some(log) if history.successor_of(&log).is_some() => {
+                Err(ClaimError::Superseded(settled(recorded, self.owner(&log))))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether this cluster was promoted without the store, from a log of this store. Like every
+    /// promotion, the one that is recorded last wins.
+    fn records_promotion(&self, recorded: &Recorded) -> bool {
+        let from = self.restored.and_then(|own| own.origin.from.as_deref());
+        let is_known = |log| recorded.history.first_of(log).is_some();
+        self.is_unrecorded && from.is_some_and(is_known) && !is_known(self.log())
+    }
+
+    fn owner(&self, log: &str) -> StoreOwner {
+        StoreOwner {
+            cluster: self.cluster.to_owned(),
+            key: log.to_owned(),
+            place: self.place.to_owned(),
+            revision: None,
+        }
     }
 
     fn log(&self) -> &str {
@@ -241,6 +288,10 @@ impl Claim<'_> {
         let mut timeline = Timeline {
             incarnation: self.restored.map(|from| from.incarnation.clone()),
             members,
+            kept_identity: self
+                .kept_identity
+                .clone()
+                .filter(|_| matches!(cause, Cause::Restore | Cause::Undo)),
             legacy: is_first && !self.is_first_run,
             ..Timeline::new(cause, log, self.now_ms)
         };
@@ -256,12 +307,7 @@ impl Claim<'_> {
         } else {
             timeline.origin = self.restored.map(|from| from.origin.clone());
         }
-        let owner = StoreOwner {
-            cluster: self.cluster.to_owned(),
-            key: log.to_owned(),
-            place: self.place.to_owned(),
-            revision: None,
-        };
+        let owner = self.owner(log);
         let Some(begun) = recorded.begin(self.store, timeline, owner, &retry).await? else {
             return Ok(None);
         };
@@ -280,13 +326,27 @@ fn known_log<'a>(recorded: &'a Recorded, answers: &[String]) -> Option<&'a Strin
     logs.rfind(|log| !log.is_empty() && answers.contains(log))
 }
 
+/// The log of a broker without a key: the most recent one that it or another broker has begun, or
+/// whose key another broker has.
+pub(super) fn joined_log(history: &History, token: &str, answers: &[String]) -> Option<String> {
+    let is_ours = |key: &String| {
+        key == token
+            || answers
+                .iter()
+                .any(|one| one.trim_end_matches(RESTORED) == key)
+    };
+    let mut timelines = history.all().iter();
+    let joined = timelines.rfind(|one| is_ours(&one.log) || one.members.iter().any(is_ours));
+    joined.map(|timeline| timeline.log.clone())
+}
+
 fn settled(recorded: &Recorded, owner: StoreOwner) -> Settled {
     let first = recorded.history.first_of(&owner.key);
     (owner, first.map_or(1, |first| first.number))
 }
 
 /// A single line, whatever characters the name of a cluster or directory contains.
-pub(super) fn line(text: &str) -> String {
+pub fn line(text: &str) -> String {
     text.chars()
         .map(|c| if c.is_control() { ' ' } else { c })
         .collect()

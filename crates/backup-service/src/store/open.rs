@@ -141,6 +141,29 @@ pub(super) fn open_for_broker(
     Ok(for_broker(store, key, backup))
 }
 
+/// The store of a standby. Opening it creates nothing, and no write creates a container or a key
+/// ring. For a standby that `has_data`, a directory may be missing.
+pub fn open_for_standby(
+    config: &BackupStoreConfig,
+    backup: &BackupConfig,
+    has_data: bool,
+) -> Result<BlobRef, SetupError> {
+    let store: BlobRef = match config {
+        BackupStoreConfig::Sealed(store, key) => {
+            let kind = kind(store);
+            let key = read_key(key).map_err(|reason| SetupError::BackupStore { kind, reason })?;
+            let store = open_for_standby(store, backup, has_data)?;
+            return Ok(Arc::new(SealedStore::existing(store, key)));
+        }
+        BackupStoreConfig::Filesystem(path) if has_data => Arc::new(LocalBlobStore::at(path)),
+        config => open_layers(config, Purpose::Read)?.store,
+    };
+    Ok(match backup.append_only {
+        true => Arc::new(AppendOnlyStore::new(store)),
+        false => store,
+    })
+}
+
 /// The store of encrypted backups as it is, and its key; `None` if backups are not encrypted.
 pub fn open_keys(
     config: &BackupStoreConfig,

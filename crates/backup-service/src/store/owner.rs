@@ -11,12 +11,12 @@ use std::time::Duration;
 
 use futures::future::{BoxFuture, try_join_all};
 use skep_backup::history::{
-    Cause, Origin, Recorded, key_ceiling, next_key_floor, publish_key_floor, read_owner,
+    Cause, History, Origin, Recorded, key_ceiling, next_key_floor, publish_key_floor, read_owner,
 };
 use skep_backup::journal::archive_reaches;
 use skep_backup::{BackupError, PartitionId, RetryPolicy, StoreOwner};
 use skep_blob::{BlobError, BlobErrorKind, BlobRef, Guard};
-use skep_data_dir::{Activation, DataDirState};
+use skep_data_dir::{Activation, DataDirState, IdentityFile, KeptIdentity};
 use skep_protocol::{Index, TimelineName};
 use skep_system::clock::{Clock, SystemClock, process_nonce};
 use tokio::sync::Mutex;
@@ -25,7 +25,9 @@ use tracing::warn;
 
 use crate::error::SetupError;
 use crate::store::activation::{STORE_TIMEOUT, StartingData, activate, blank, save, timeline_name};
-use crate::store::claim::{Claim, ClaimError, Peers, RESTORED, Restored, Settled, line};
+use crate::store::claim::{
+    Claim, ClaimError, Peers, RESTORED, Restored, Settled, joined_log, line,
+};
 
 const OWNER: &str = StoreOwner::PATH;
 
@@ -62,6 +64,9 @@ pub struct OwnedStore {
     timeline: Arc<std::sync::Mutex<TimelineName>>,
     others: OnceLock<Arc<dyn Peers>>,
     last: Mutex<Option<Checked>>,
+    /// Once a standby has replaced the cluster: the directory of its log archive, which it may
+    /// still complete, and the error for every other change.
+    superseded: OnceLock<(String, BlobError)>,
 }
 
 /// Whether this process runs in a pod of Kubernetes. Pods of different namespaces have the same
@@ -70,7 +75,8 @@ fn is_pod() -> bool {
     std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
 }
 
-fn place(data: &Path) -> String {
+/// The machine and data directory, as the store names its owner.
+pub fn place(data: &Path) -> String {
     #[cfg(target_os = "linux")]
     let machine = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     #[cfg(not(target_os = "linux"))]
@@ -121,6 +127,7 @@ impl OwnedStore {
             timeline: Arc::default(),
             others: OnceLock::new(),
             last: Mutex::new(None),
+            superseded: OnceLock::new(),
         }
     }
 
@@ -249,8 +256,28 @@ impl OwnedStore {
 
     /// The key in this broker's data directory, if there is one.
     pub fn key(&self) -> Option<String> {
-        let kept = fs::read(self.directory.join(KEY_FILE)).ok()?;
-        StoreOwner::decode(&kept).map(|owner| owner.key)
+        self.kept().map(|owner| owner.key)
+    }
+
+    fn kept(&self) -> Option<StoreOwner> {
+        StoreOwner::decode(&fs::read(self.directory.join(KEY_FILE)).ok()?)
+    }
+
+    /// The key of the cluster's log. A broker without one asks the history and the other brokers.
+    pub async fn log(&self, history: &History) -> Option<String> {
+        if let Some(key) = self.key() {
+            return Some(key);
+        }
+        let answers = match self.others.get() {
+            Some(peers) => peers.store_keys().await,
+            None => Vec::new(),
+        };
+        joined_log(history, &self.activation().token, &answers)
+    }
+
+    /// The store without this guard, for the protocol that decides which site owns it.
+    pub fn unguarded(&self) -> BlobRef {
+        Arc::clone(&self.store)
     }
 
     /// What this broker answers to [`Peers::store_keys`].
@@ -288,7 +315,16 @@ impl OwnedStore {
         self.checked_within(CHECK_INTERVAL).await
     }
 
+    /// Checks whether it may read the store and archive its log, as a superseded cluster still may.
+    pub async fn checked_for_archive(&self) -> Result<(), BlobError> {
+        let checked = self.checked().await;
+        self.superseded.get().map_or(checked, |_| Ok(()))
+    }
+
     async fn checked_within(&self, valid_for: Duration) -> Result<(), BlobError> {
+        if let Some((_, refusal)) = self.superseded.get() {
+            return Err(refusal.clone());
+        }
         let mut last = self.last.lock().await;
         if let Some((at, answer)) = &*last {
             let interval = match answer {
@@ -321,6 +357,14 @@ impl OwnedStore {
         };
         if owner.is_none_or(|owner| Some(owner.key) != self.key()) {
             let settled = Box::pin(self.claim().settle(questions)).await;
+            if let Err(error @ ClaimError::Superseded(own)) = &settled {
+                if self.key().is_none() {
+                    self.keep_locally(own)?;
+                }
+                let archive = format!("journal/{}/", own.0.key);
+                let refusal = self.error(error.to_string());
+                self.superseded.get_or_init(|| (archive, refusal));
+            }
             if let Some(settled) = settled.map_err(|error| self.failed(error))? {
                 self.keep(settled).await?;
             }
@@ -334,8 +378,11 @@ impl OwnedStore {
     }
 
     fn claim(&self) -> Claim<'_> {
+        // A damaged file prevents the start of the broker.
+        let kept = KeptIdentity::read(&self.directory).ok().flatten();
         let activation = self.activation();
         Claim {
+            kept_identity: kept.map(|kept| kept.restore_id),
             store: &*self.store,
             peers: self.others.get().map(|peers| &**peers),
             cluster: &self.cluster,
@@ -343,6 +390,7 @@ impl OwnedStore {
             place: &self.place,
             is_place_unique: !is_pod(),
             key: self.key(),
+            is_unrecorded: self.kept().and_then(|own| own.revision) == StoreOwner::UNRECORDED,
             token: activation.token.clone(),
             is_first_run: activation.is_first_run,
             restored: self.restored.as_ref(),
@@ -372,14 +420,21 @@ impl OwnedStore {
     /// Records the owner beside the data, and in the store if its broker was interrupted.
     async fn keep(&self, (owner, timeline): Settled) -> Result<(), BlobError> {
         let stated = self.owner().await.ok().flatten();
-        if stated.is_none_or(|stated| stated.revision < owner.revision) {
+        if stated.is_none_or(|stated| {
+            let is_replaced = stated.revision == owner.revision && stated.key != owner.key;
+            is_replaced || stated.revision < owner.revision
+        }) {
             self.store.put(OWNER, owner.encode()).await?;
         }
+        self.keep_locally(&(owner, timeline))
+    }
+
+    fn keep_locally(&self, (owner, timeline): &Settled) -> Result<(), BlobError> {
         let mut activation = self.activation();
         let timeline = *activation
             .timelines
             .entry(owner.key.clone())
-            .or_insert(timeline);
+            .or_insert(*timeline);
         self.name_timeline(timeline, &owner.key);
         save(&activation, &self.directory);
         let file = self.directory.join(KEY_FILE);
@@ -392,6 +447,7 @@ impl OwnedStore {
             ClaimError::Foreign(owner) => self.refusal(&owner),
             ClaimError::Store(BackupError::Store(error)) => error,
             ClaimError::Store(error) => self.error(error.to_string()),
+            ClaimError::Superseded(_) => self.error(error.to_string()),
             ClaimError::Undecided => BlobError::new(
                 BlobErrorKind::Unreachable,
                 &self.store.location(),
@@ -418,12 +474,16 @@ impl OwnedStore {
 
 impl Guard for OwnedStore {
     fn admit(&self) -> BoxFuture<'_, Result<(), BlobError>> {
-        Box::pin(self.checked())
+        Box::pin(self.checked_for_archive())
     }
 
     fn before_write<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<(), BlobError>> {
         // Chunks and segments are frequent, and harm no other cluster.
-        match path.starts_with("backups/") {
+        let is_checked = match self.superseded.get() {
+            Some((archive, _)) => !path.starts_with(archive),
+            None => path.starts_with("backups/"),
+        };
+        match is_checked {
             true => Box::pin(self.checked_within(FENCE_INTERVAL)),
             false => Box::pin(async { Ok(()) }),
         }
@@ -435,180 +495,4 @@ impl Guard for OwnedStore {
 }
 
 #[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used, reason = "a test may panic")]
-
-    use skep_backup::BackupId;
-    use skep_blob::{BlobStore, GuardedStore, MemoryBlobStore};
-    use skep_data_dir::{Incarnation, RestoreMarker};
-
-    use super::*;
-
-    fn broker(store: &BlobRef, cluster: &str, data: &Path, from: Option<(&str, u8)>) -> OwnedStore {
-        fs::create_dir_all(data).unwrap();
-        let found = match from {
-            None => DataDirState::Empty,
-            Some((cluster, incarnation)) => DataDirState::Restored(RestoreMarker {
-                backup_id: BackupId(1),
-                cut: 0,
-                timeline: None,
-                cluster_id: cluster.to_owned(),
-                incarnation: Incarnation([incarnation; 16]),
-                nonce: String::new(),
-                partition_count: 1,
-                message_partitions: None,
-                partitions: Vec::new(),
-                restored_at_ms: 1,
-                started_at_ms: None,
-                key_ceiling: 0,
-                next_timeline: 0,
-            }),
-        };
-        OwnedStore::new(Arc::clone(store), (cluster, 1), data, &found)
-    }
-
-    async fn may_use(store: &OwnedStore) {
-        store.checked().await.unwrap();
-    }
-
-    #[tokio::test]
-    async fn a_store_that_another_cluster_uses_is_refused_by_name() {
-        let directory = tempfile::tempdir().unwrap();
-        let [one, two] = ["one", "two"].map(|name| directory.path().join(name));
-        let store: BlobRef = Arc::new(MemoryBlobStore::new());
-        may_use(&broker(&store, "orders", &one, None)).await;
-        for name in ["orders", "billing"] {
-            let other = broker(&store, name, &two, None);
-            let refused = other.checked().await.unwrap_err().to_string();
-            for part in ["'orders'", one.to_str().unwrap(), "basePath", "takeOver"] {
-                assert!(refused.contains(part), "{refused}");
-            }
-        }
-        // The owner's broker can still use the store, also after a restart.
-        may_use(&broker(&store, "orders", &one, None)).await;
-
-        let heir = broker(&store, "billing", &two, None);
-        heir.take_over().await.unwrap();
-        may_use(&heir).await;
-        let before = broker(&store, "orders", &one, None).checked().await;
-        assert!(before.unwrap_err().to_string().contains("'billing'"));
-    }
-
-    #[tokio::test]
-    async fn a_restored_cluster_goes_on_with_its_store() {
-        let directory = tempfile::tempdir().unwrap();
-        let at = |name: &str| directory.path().join(name);
-        let store: BlobRef = Arc::new(MemoryBlobStore::new());
-        may_use(&broker(&store, "orders", &at("old"), None)).await;
-        for node in ["new-0", "new-1"] {
-            may_use(&broker(&store, "orders", &at(node), Some(("orders", 7)))).await;
-        }
-        let old = broker(&store, "orders", &at("old"), None).checked().await;
-        assert!(old.is_err(), "two lives of a cluster share no store");
-        let stranger = broker(&store, "billing", &at("stranger"), Some(("billing", 8)));
-        assert!(stranger.checked().await.is_err());
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_former_owner_changes_no_backup_after_a_take_over() {
-        let directory = tempfile::tempdir().unwrap();
-        let store: BlobRef = Arc::new(MemoryBlobStore::new());
-        let [old, new] = ["old", "new"].map(|name| directory.path().join(name));
-        let old = Arc::new(broker(&store, "orders", &old, None));
-        let guarded = GuardedStore::new(Arc::clone(&store), old);
-        let path = "backups/1/manifest.json".to_owned();
-        guarded.put(&path, "one".into()).await.unwrap();
-        may_use(&broker(&store, "orders", &new, Some(("orders", 7)))).await;
-        tokio::time::advance(FENCE_INTERVAL).await;
-        let deleted = guarded.delete(std::slice::from_ref(&path)).await;
-        assert!(deleted.unwrap_err().to_string().contains("takeOver"));
-        assert!(guarded.put(&path, "two".into()).await.is_err());
-        assert_eq!(store.get(&path).await.unwrap(), "one");
-    }
-
-    #[tokio::test]
-    async fn timelines_with_one_number_in_two_stores_have_different_ids() {
-        let directory = tempfile::tempdir().unwrap();
-        let mut names = Vec::new();
-        for name in ["original", "copy"] {
-            let store: BlobRef = Arc::new(MemoryBlobStore::new());
-            let owned = broker(
-                &store,
-                "orders",
-                &directory.path().join(name),
-                Some(("orders", 7)),
-            );
-            may_use(&owned).await;
-            names.push(*owned.timeline().lock().unwrap());
-        }
-        assert_eq!(names[0].number, names[1].number);
-        assert_ne!(names[0].id, names[1].id);
-    }
-
-    #[tokio::test]
-    async fn broker_with_removed_data_keeps_its_backup_store() {
-        let directory = tempfile::tempdir().unwrap();
-        let data = directory.path().join("data");
-        let store: BlobRef = Arc::new(MemoryBlobStore::new());
-        may_use(&broker(&store, "orders", &data, None)).await;
-        fs::remove_dir_all(&data).unwrap();
-        may_use(&broker(&store, "orders", &data, None)).await;
-    }
-
-    #[derive(Debug)]
-    struct Connected(Vec<Arc<OwnedStore>>);
-
-    impl Peers for Connected {
-        fn store_keys(&self) -> BoxFuture<'_, Vec<String>> {
-            Box::pin(async { self.0.iter().map(|peer| peer.key_or_token()).collect() })
-        }
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_late_broker_joins_its_restore_and_a_repetition_gets_a_new_timeline() {
-        let directory = tempfile::tempdir().unwrap();
-        let store: BlobRef = Arc::new(MemoryBlobStore::new());
-        may_use(&broker(
-            &store,
-            "orders",
-            &directory.path().join("old"),
-            None,
-        ))
-        .await;
-        let restored = |name: &str, peers: &[&Arc<OwnedStore>]| {
-            let one = broker(
-                &store,
-                "orders",
-                &directory.path().join(name),
-                Some(("orders", 7)),
-            );
-            one.meet_others(Arc::new(Connected(
-                peers.iter().copied().cloned().collect(),
-            )));
-            Arc::new(OwnedStore {
-                cluster_size: 3,
-                ..one
-            })
-        };
-        let timeline = async |broker: &OwnedStore| {
-            may_use(broker).await;
-            broker.timeline().lock().unwrap().number
-        };
-        let b = restored("b", &[]);
-        assert!(
-            b.checked()
-                .await
-                .unwrap_err()
-                .to_string()
-                .contains("quorum")
-        );
-        let a = restored("a", &[&b]);
-        assert_eq!(timeline(&a).await, 2);
-        // The first broker is gone before the second one has seen the timeline.
-        assert_eq!(timeline(&restored("c", &[&b])).await, 2);
-        assert_eq!((timeline(&b).await, a.repetition().await), (2, None));
-
-        assert_eq!(timeline(&restored("b2", &[&restored("c2", &[])])).await, 3);
-        assert_eq!(a.repetition().await, Some(3));
-    }
-}
+mod tests;

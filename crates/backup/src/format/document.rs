@@ -126,7 +126,7 @@ pub fn decode<T: DeserializeOwned>(format: Format, bytes: &[u8]) -> Result<T, Do
 }
 
 /// Reads and decodes an object; `None` if it does not exist.
-pub(crate) async fn read<T: DeserializeOwned + Send>(
+pub async fn read<T: DeserializeOwned + Send>(
     store: &dyn BlobStore,
     path: &str,
     format: Format,

@@ -31,6 +31,10 @@ impl StoreOwner {
     /// The path of the document in the store.
     pub const PATH: &str = "owner.json";
 
+    /// The `revision` beside the data of a cluster that was promoted without the store, until the
+    /// history has its timeline.
+    pub const UNRECORDED: Option<u32> = Some(0);
+
     /// Encodes the document.
     pub fn encode(&self) -> Bytes {
         document::encode(FORMAT, self)

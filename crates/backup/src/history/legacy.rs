@@ -33,6 +33,11 @@ struct Restored {
     /// Earlier releases recorded none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     members: Vec<String>,
+    /// Only for a promotion or a switchover, like the incarnation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cause: Option<Cause>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    incarnation: Option<String>,
     #[serde(flatten)]
     origin: Origin,
 }
@@ -51,6 +56,8 @@ pub async fn record_origin(
     let began_ms = timeline.began_ms;
     let (kind, bytes) = match (timeline.origin.clone(), timeline.cause) {
         (Some(origin), _) => {
+            let cause = timeline.fences().then_some(timeline.cause);
+            let incarnation = cause.and(timeline.incarnation.clone());
             let (timeline, members) = (timeline.log.clone(), timeline.members.clone());
             (
                 "json",
@@ -60,6 +67,8 @@ pub async fn record_origin(
                         timeline,
                         began_ms,
                         members,
+                        cause,
+                        incarnation,
                         origin,
                     },
                 ),
@@ -134,6 +143,15 @@ impl Traces {
         self.begun
             .values()
             .filter_map(|one| Some(one.origin.as_ref()?.backup_id))
+    }
+
+    /// Appends only the promotions and switchovers that the history lacks.
+    pub(crate) fn complete_fences(&self, history: &mut History) {
+        let mut missing = Vec::from_iter(self.begun.values().filter(|one| one.fences()));
+        missing.sort_by_key(|timeline| timeline.began_ms);
+        for timeline in missing {
+            history.push(timeline.clone());
+        }
     }
 
     /// Appends a timeline for each log that the history lacks. Nothing records their order, so they
@@ -216,7 +234,12 @@ async fn read_one(
             read.map(|(restored, _)| Timeline {
                 origin: Some(restored.origin),
                 members: restored.members,
-                ..Timeline::new(Cause::Restore, log, restored.began_ms)
+                incarnation: restored.incarnation,
+                ..Timeline::new(
+                    restored.cause.unwrap_or(Cause::Restore),
+                    log,
+                    restored.began_ms,
+                )
             })
         }
         "empty" => {

@@ -19,6 +19,7 @@ mod record;
 mod timeline;
 mod trim;
 
+pub use fencing::HEARTBEAT_PATH;
 pub use key_floors::{highest_key_floor, key_ceiling, next_key_floor, publish_key_floor};
 pub use plan::goal::Goal;
 pub use plan::{Target, Wanted};

@@ -77,6 +77,33 @@ pub async fn read_owner(
     Ok(read.map(|(owner, _)| owner))
 }
 
+/// The history as far as it decides which site is active. Reading it lists no backups, so it lacks
+/// the timelines of earlier releases that no revision has yet.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Head {
+    /// The timelines.
+    pub history: History,
+    /// The number of the newest revision; 0 if there is none.
+    pub revision: u32,
+}
+
+impl Head {
+    /// Reads the newest revision, and the promotions whose revision is late, damaged or replaced.
+    pub async fn read(store: &dyn BlobStore, retry: &RetryPolicy) -> Result<Head, BackupError> {
+        let (read, revision) = read_revision(store, retry).await?;
+        let mut history = read.timelines;
+        let traces = Traces::read(store, &history, retry).await?;
+        traces.complete_fences(&mut history);
+        Ok(Head { history, revision })
+    }
+
+    /// Whether the next revision exists. This takes one request.
+    pub async fn is_outdated(&self, store: &dyn BlobStore) -> Result<bool, BackupError> {
+        let next = path(self.revision.saturating_add(1));
+        Ok(document::exists(store, &next, &RetryPolicy::never()).await?)
+    }
+}
+
 /// What a store records about its history.
 #[derive(Clone, Debug)]
 pub struct Recorded {
@@ -115,7 +142,7 @@ impl Recorded {
         };
         let (read, revision) = read_revision(store, retry).await?;
         let traces = Traces::read(store, &read.timelines, retry).await?;
-        let owner = match (stated, read.owner) {
+        let mut owner = match (stated, read.owner) {
             (Some(stated), Some(recorded)) => {
                 let is_superseded = match stated.revision {
                     Some(_) => stated.revision <= recorded.revision,
@@ -132,6 +159,15 @@ impl Recorded {
         let mut history = read.timelines;
         let key = owner.as_ref().map(|owner| owner.key.as_str());
         traces.complete(&mut history, &bases, key);
+        // In a replicated bucket, the owner may be older than a promotion. That is not an undo.
+        if let Some((owner, current)) = owner.as_mut().zip(history.current())
+            && owner.key != current.log
+            && history.successor_of(&owner.key).is_some()
+        {
+            owner.key.clone_from(&current.log);
+            "an unknown place".clone_into(&mut owner.place);
+        }
+        let key = owner.as_ref().map(|owner| owner.key.as_str());
         let lasting = history
             .all()
             .iter()
@@ -221,6 +257,8 @@ impl Recorded {
         if let Some(origin) = &mut timeline.origin {
             origin.from = legacy::source(origin, &history, &self.bases);
         }
+        // Until its brokers record their own.
+        timeline.protection = history.current().map_or(0, |last| last.protection);
         history.push(timeline.clone());
         if !self
             .replace(store, history.clone(), owner.clone(), retry)
@@ -249,7 +287,29 @@ impl Recorded {
         }))
     }
 
-    /// Writes the next revision. Returns false if it exists.
+    /// The history and its revision.
+    pub fn head(&self) -> Head {
+        Head {
+            history: self.history.clone(),
+            revision: self.revision,
+        }
+    }
+
+    /// Records changes to the existing timelines of `self.history`. Returns false if the store's
+    /// history has changed since it was read.
+    pub async fn amend(
+        &mut self,
+        store: &dyn BlobStore,
+        retry: &RetryPolicy,
+    ) -> Result<bool, BackupError> {
+        // `owner.json` stays: a late write of it could replace that of a new owner.
+        let (timelines, owner) = (self.history.clone(), self.owner.clone());
+        let is_written = self.write_next(store, timelines, owner, retry).await?;
+        self.revision = self.revision.saturating_add(u32::from(is_written));
+        Ok(is_written)
+    }
+
+    /// Writes the next revision and the owner. Returns false if the revision exists.
     pub(crate) async fn replace(
         &self,
         store: &dyn BlobStore,
@@ -257,10 +317,32 @@ impl Recorded {
         mut owner: StoreOwner,
         retry: &RetryPolicy,
     ) -> Result<bool, BackupError> {
+        owner.revision = Some(self.revision.saturating_add(1));
+        let stated = owner.encode();
+        let is_written = self
+            .write_next(store, timelines, Some(owner), retry)
+            .await?;
+        if is_written {
+            retry
+                .run(|| store.put(StoreOwner::PATH, stated.clone()))
+                .await?;
+        }
+        Ok(is_written)
+    }
+
+    async fn write_next(
+        &self,
+        store: &dyn BlobStore,
+        timelines: History,
+        owner: Option<StoreOwner>,
+        retry: &RetryPolicy,
+    ) -> Result<bool, BackupError> {
         let number = self.revision.saturating_add(1);
-        owner.revision = Some(number);
         let revision = Revision {
-            owner: Some(owner.clone()),
+            owner: owner.map(|owner| StoreOwner {
+                revision: Some(number),
+                ..owner
+            }),
             replaces: self.owner.as_ref().map(|owner| owner.key.clone()),
             timelines,
         };
@@ -278,12 +360,6 @@ impl Recorded {
             outcome => outcome?,
         };
         // The object may be that of an earlier attempt whose response was lost.
-        if outcome == PutOutcome::AlreadyExists && retry.run(|| store.get(&path)).await? != bytes {
-            return Ok(false);
-        }
-        retry
-            .run(|| store.put(StoreOwner::PATH, owner.encode()))
-            .await?;
-        Ok(true)
+        Ok(outcome != PutOutcome::AlreadyExists || retry.run(|| store.get(&path)).await? == bytes)
     }
 }

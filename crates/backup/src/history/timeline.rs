@@ -59,6 +59,36 @@ pub struct Timeline {
     /// Whether it may have backups that name no log, as those of release fd00b61 do.
     #[serde(default, skip_serializing_if = "is_default")]
     pub legacy: bool,
+    /// The in-place restore whose kept identity replaces that of the state it began with.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub kept_identity: Option<String>,
+    /// The access checks of its brokers, as bits. A standby must not serve reads with fewer.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub protection: u8,
+    /// The lease that its brokers observe, in milliseconds; 0 for none.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub lease_ms: u64,
+    /// Its latest attempt at a switchover.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub handover: Option<Handover>,
+    /// The final cut of a fenced cluster: all work that it acknowledged is archived before it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub closed: Option<i64>,
+    /// Whether that cluster has also exported all its records, so its brokers may become standbys.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub retired: bool,
+}
+
+/// A primary's attempt at a switchover. It is open until it is aborted or another timeline begins.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Handover {
+    /// Chosen by the only process that may commit it.
+    pub attempt: String,
+    /// The number of its fence in the partitions.
+    pub fence: u64,
+    /// Whether it was aborted.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub aborted: bool,
 }
 
 impl Timeline {
@@ -75,6 +105,12 @@ impl Timeline {
             incarnation: None,
             members: Vec::new(),
             legacy: false,
+            kept_identity: None,
+            protection: 0,
+            lease_ms: 0,
+            handover: None,
+            closed: None,
+            retired: false,
         }
     }
 }
@@ -110,8 +146,13 @@ impl History {
         self.0.iter().rfind(|timeline| timeline.log == log)
     }
 
+    /// The same, to change what its cluster records about itself.
+    pub fn last_of_mut(&mut self, log: &str) -> Option<&mut Timeline> {
+        self.0.iter_mut().rfind(|timeline| timeline.log == log)
+    }
+
     /// The timeline that wrote the part of a log with this time.
-    pub(crate) fn of(&self, log: &str, time_ms: u64) -> Option<&Timeline> {
+    pub fn of(&self, log: &str, time_ms: u64) -> Option<&Timeline> {
         let has_begun = |one: &Timeline| one.resumed_ms.unwrap_or(one.began_ms) < time_ms;
         let found = self.0.iter().rfind(|one| one.log == log && has_begun(one));
         found.or_else(|| self.first_of(log))

@@ -28,10 +28,13 @@ use skep_blob::{BlobErrorKind, BlobRef, PutOutcome};
 
 use crate::chunk::StoredObject;
 use crate::error::BackupError;
+use crate::format::document::exists;
 use crate::format::layout::{BackupObject, CHUNKS, ChunkName, MARKS};
 use crate::format::manifest::{ClusterManifest, PartitionManifest};
 use crate::format::marker::{Started, is_deleted, mark_started};
-use crate::history::{History, Recorded, Timeline, highest_key_floor, publish_key_floor};
+use crate::history::{
+    HEARTBEAT_PATH, History, Recorded, Timeline, highest_key_floor, publish_key_floor,
+};
 use crate::ids::{BackupId, PartitionId};
 use crate::inventory::complete::complete_backup;
 use crate::inventory::fetch::{DamageKind, FetchError, fetch_checked};
@@ -259,6 +262,19 @@ impl Copy<'_> {
                 .chain(ours.history.all())
             {
                 merged.push(timeline.clone());
+            }
+            // A promotion in a copy of a store, as in a drill, must not fence the cluster that runs
+            // on the original. Only such a store has a heartbeat.
+            if let Some(other) = &theirs.owner
+                && merged.successor_of(&other.key).is_some()
+                && exists(to, HEARTBEAT_PATH, retry)
+                    .await
+                    .map_err(|error| CopyError::Target(error.into()))?
+            {
+                return Err(CopyError::Foreign {
+                    place: to.location(),
+                    cluster: other.cluster.clone(),
+                });
             }
             if theirs
                 .replace(to, merged, owner.clone(), retry)

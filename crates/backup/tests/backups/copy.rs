@@ -3,10 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use skep_backup::history::{Cause, HEARTBEAT_PATH, Timeline};
 use skep_backup::*;
 use skep_blob::testkit::{Fault, FaultyBlobStore, Plan, RecordingBlobStore};
 use skep_blob::{BlobErrorKind, BlobRef, MemoryBlobStore};
 
+use crate::history::begin;
 use crate::support::*;
 
 const HOUR: Duration = Duration::from_secs(60 * 60);
@@ -136,6 +138,23 @@ async fn a_chunk_that_was_to_be_deleted_is_kept_for_the_copy() {
         assert_eq!(collected().await.deleted, 0);
     }
     has_all(&to, 2, &parts).await;
+}
+
+#[tokio::test]
+async fn copy_brings_no_promotion_into_a_store_in_use() {
+    let (from, _) = with_backup().await;
+    begin(&from, Timeline::new(Cause::Start, "one", 1)).await;
+    let to: BlobRef = Arc::new(MemoryBlobStore::new());
+    copy(&from, &to, 1).await.unwrap();
+    begin(&from, Timeline::new(Cause::Promotion, "two", 2)).await;
+    to.put(HEARTBEAT_PATH, "{}".into()).await.unwrap();
+    let refused = copy(&from, &to, 1).await;
+    assert!(
+        matches!(refused, Err(CopyError::Foreign { .. })),
+        "{refused:?}"
+    );
+    to.delete(&[HEARTBEAT_PATH.to_owned()]).await.unwrap();
+    copy(&from, &to, 1).await.unwrap();
 }
 
 #[tokio::test]

@@ -17,7 +17,7 @@ use crate::journal::{
 };
 use crate::support::PURGED;
 
-async fn begin(store: &BlobRef, timeline: Timeline) {
+pub async fn begin(store: &BlobRef, timeline: Timeline) {
     let retry = RetryPolicy::never();
     let owner = StoreOwner {
         cluster: "orders".to_owned(),

@@ -52,7 +52,7 @@ impl Write<'_> {
         let (directory, name) = path.rsplit_once('/').unwrap_or(("", path));
         let markers = ["deleted.", "verified-", "damaged-"];
         match directory.split('/').next().unwrap_or_default() {
-            "gc" | "catalogue" => Write::Maintenance,
+            "gc" | "catalogue" | "standby" => Write::Maintenance,
             BACKUPS if markers.iter().any(|marker| name.starts_with(marker)) => Write::Maintenance,
             BACKUPS if name.ends_with(".started.json") => Write::BackupStart,
             BACKUPS if name == MANIFEST => Write::BackupEnd,

@@ -1,0 +1,66 @@
+//! Which site is active after races and outages.
+
+use super::{
+    STORE, await_active, await_caught_up, is_active, launch, primary, standby_of, start_standby,
+    switch_to,
+};
+use crate::common::SKEP;
+use crate::common::orders::{create, deploy, each_once};
+
+#[test]
+fn loser_of_two_promotions_follows_the_winner() {
+    let old = primary(1, 2);
+    let mut sites = [standby_of(&old, 1, 2), standby_of(&old, 1, 2)];
+    sites[0].set("ZEEBE_BROKER_CLUSTER_CLUSTERNAME", "west");
+    sites[1].set("ZEEBE_BROKER_CLUSTER_CLUSTERNAME", "north");
+    let running = old.start();
+    deploy(&old.places[0]);
+    let before = create(&old.places[0], 5);
+    let _standbys = sites.each_ref().map(start_standby);
+    drop(running);
+
+    let promotions = sites.each_ref().map(|site| {
+        let mut command = site.places[0].command(SKEP);
+        command
+            .args(["standby", "promote", "--yes"])
+            .spawn()
+            .unwrap()
+    });
+    let (winner, loser) = match promotions.map(|mut one| one.wait().unwrap().success()) {
+        [true, false] => (&sites[0], &sites[1]),
+        [false, true] => (&sites[1], &sites[0]),
+        results => panic!("{results:?}"),
+    };
+    await_active(winner);
+    let after = create(&winner.places[0], 5);
+    assert!(!is_active(&loser.places[0]));
+    switch_to(loser);
+
+    // The first primary has missed two role changes.
+    let _returned = launch(&old.places[0]);
+    await_caught_up(&old);
+    assert_eq!(each_once(&before.and(after), &loser.places[0]), 10);
+}
+
+#[test]
+fn promotion_without_the_store_is_recorded_when_it_returns() {
+    let old = primary(1, 1);
+    let new = standby_of(&old, 1, 1);
+    let running = old.start();
+    deploy(&old.places[0]);
+    let before = create(&old.places[0], 5);
+    let _standby = start_standby(&new);
+    drop(running);
+    let store = old.places[0].variable(STORE);
+    let away = format!("{store}.away");
+    std::fs::rename(store, &away).unwrap();
+    std::fs::write(store, "not a directory").unwrap();
+
+    new.places[0].skep(&["standby", "promote", "--without-store", "--yes"]);
+    let after = create(&new.places[0], 5);
+    std::fs::remove_file(store).unwrap();
+    std::fs::rename(&away, store).unwrap();
+    let _returned = launch(&old.places[0]);
+    switch_to(&old);
+    assert_eq!(each_once(&before.and(after), &old.places[0]), 10);
+}

@@ -1,0 +1,169 @@
+//! The brokers of a standby site that take part in a role change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::future::join_all;
+use skep_admin::standby_steps::{Point, Report, Step};
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::sites::cluster::Peers;
+use crate::sites::limits::{FAST_POLL, STALL_TIMEOUT, STEP_TIMEOUT};
+
+/// Whether a broker has exactly this state. A cut is the same whichever backup led to it.
+pub(super) fn is_at(report: &Report, point: &Point) -> bool {
+    report.point.as_ref().is_some_and(|own| {
+        (&own.log, own.cut) == (&point.log, point.cut)
+            && (own.cut != 0 || own.backup_id == point.backup_id)
+    })
+}
+
+/// The brokers that have data and have answered every step so far.
+pub(super) struct Quorum<'a> {
+    peers: &'a dyn Peers,
+    replicas: &'a [Vec<u32>],
+    pub(super) reports: BTreeMap<u32, Report>,
+    /// The others, with the reason.
+    absent: BTreeMap<u32, String>,
+}
+
+impl<'a> Quorum<'a> {
+    /// Has all brokers of the site execute a step.
+    pub(super) async fn gather(
+        peers: &'a dyn Peers,
+        replicas: &'a [Vec<u32>],
+        step: Step,
+    ) -> Quorum<'a> {
+        let brokers: BTreeSet<u32> = replicas.iter().flatten().copied().collect();
+        let mut quorum = Quorum {
+            peers,
+            replicas,
+            reports: brokers
+                .into_iter()
+                .map(|id| (id, Report::default()))
+                .collect(),
+            absent: BTreeMap::new(),
+        };
+        quorum.ask(step).await;
+        quorum.exclude(|report| {
+            let problem = report.problem.as_deref().unwrap_or("it is still loading");
+            report
+                .point
+                .is_none()
+                .then(|| format!("has no data yet: {problem}"))
+        });
+        quorum
+    }
+
+    /// Has the remaining brokers execute a step.
+    pub(super) async fn ask(&mut self, step: Step) {
+        let brokers = self.brokers();
+        let calls = brokers
+            .iter()
+            .map(|id| timeout(STEP_TIMEOUT, self.peers.step(*id, step.clone())));
+        let answers = join_all(calls.collect::<Vec<_>>()).await;
+        for (id, answer) in brokers.into_iter().zip(answers) {
+            self.reports.remove(&id);
+            match answer {
+                Ok(Ok(report)) => drop(self.reports.insert(id, report)),
+                Ok(Err(error)) => {
+                    drop(self.absent.insert(id, format!("is not available: {error}")))
+                }
+                Err(_) => drop(self.absent.insert(id, "does not respond".to_owned())),
+            }
+        }
+    }
+
+    /// Leaves out the brokers for which there is a reason.
+    pub(super) fn exclude(&mut self, reason: impl Fn(&Report) -> Option<String>) {
+        let excluded = self
+            .reports
+            .iter()
+            .filter_map(|(id, report)| Some((*id, reason(report)?)));
+        self.absent.extend(excluded);
+        self.reports.retain(|id, _| !self.absent.contains_key(id));
+    }
+
+    /// The first partition of whose replicas no majority has this property.
+    pub(super) fn short_of(&self, counts: impl Fn(&Report) -> bool) -> Option<usize> {
+        let counts = |id: &&u32| self.reports.get(id).is_some_and(&counts);
+        let is_short =
+            |replicas: &Vec<u32>| replicas.iter().filter(counts).count() * 2 <= replicas.len();
+        self.replicas
+            .iter()
+            .position(is_short)
+            .map(|index| index + 1)
+    }
+
+    /// Fails unless every partition has a quorum, and no broker doubts its state or `force` is set.
+    pub(super) fn check(&self, force: bool) -> Result<(), String> {
+        if let Some(partition) = self.short_of(|_| true) {
+            let absent = self.absences().join(". ");
+            return Err(format!(
+                "partition {partition} has no quorum of standby brokers. {absent}"
+            ));
+        }
+        match self.doubts().first() {
+            Some(doubt) if !force => Err(format!(
+                "the state is not verified. {doubt}. Wait until 'skep standby status' shows no problem, or promote with --force"
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    fn absences(&self) -> Vec<String> {
+        self.absent
+            .iter()
+            .map(|(id, reason)| format!("Broker {id} {reason}"))
+            .collect()
+    }
+
+    fn doubts(&self) -> Vec<String> {
+        let reports = self.reports.iter();
+        reports
+            .filter_map(|(id, one)| Some(format!("On broker {id}, {}", one.mismatch.as_ref()?)))
+            .collect()
+    }
+
+    /// What the operator should know about the brokers.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let absent = self.absences().into_iter();
+        absent
+            .map(|one| format!("{one}. It will copy its data from the others"))
+            .chain(self.doubts())
+            .collect()
+    }
+
+    /// Moves the brokers to a point, until a quorum has proved that it can be read.
+    pub(super) async fn reach(&mut self, point: &Point, force: bool) -> Result<(), String> {
+        let failure = |report: &Report| {
+            let problem = report.problem.as_ref().filter(|_| !is_at(report, point));
+            problem.map(|problem| format!("cannot reach the restore point: {problem}"))
+        };
+        let mut hopeful = Instant::now();
+        loop {
+            self.ask(Step::Reach(point.clone())).await;
+            if self.short_of(|report| failure(report).is_none()).is_none() {
+                hopeful = Instant::now();
+            }
+            let has_arrived = self.short_of(|report| is_at(report, point)).is_none();
+            if has_arrived || hopeful.elapsed() > STALL_TIMEOUT {
+                self.exclude(failure);
+                return self.check(force);
+            }
+            self.check(force)?;
+            sleep(FAST_POLL).await;
+        }
+    }
+
+    pub(super) fn brokers(&self) -> Vec<u32> {
+        self.reports.keys().copied().collect()
+    }
+
+    pub(super) fn tokens(&self) -> Vec<String> {
+        self.reports.values().map(|one| one.token.clone()).collect()
+    }
+
+    pub(super) fn points(&self) -> impl Iterator<Item = &Point> {
+        self.reports.values().filter_map(|one| one.point.as_ref())
+    }
+}
