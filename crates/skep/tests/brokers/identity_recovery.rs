@@ -17,7 +17,7 @@ use crate::common::{PAUSE, Place, SKEP, TIMEOUT, repository, text_of};
 const NOT_FOUND: i32 = 5;
 const REFUSED: i32 = 6;
 
-fn secure(place: &mut Place) {
+pub fn secure(place: &mut Place) {
     place.serve_rest();
     for (name, value) in [
         ("AUTHENTICATION_METHOD", "basic"),
@@ -37,11 +37,11 @@ fn secure(place: &mut Place) {
 
 /// A user with a password, who has no access to the backup store.
 #[derive(Clone, Copy)]
-struct User<'a>(&'a Place, &'a str, &'a str);
+pub struct User<'a>(pub &'a Place, pub &'a str, pub &'a str);
 
 impl User<'_> {
     /// Runs `skep`. The text after ` < ` is its input.
-    fn run(self, line: &str) -> (i32, String) {
+    pub fn run(self, line: &str) -> (i32, String) {
         let (line, input) = line.split_once(" < ").unwrap_or((line, ""));
         let (stdin, mut writer) = std::io::pipe().unwrap();
         writeln!(writer, "{input}").unwrap();
@@ -72,7 +72,7 @@ impl User<'_> {
     }
 
     #[track_caller]
-    fn does(self, lines: &[&str]) {
+    pub fn does(self, lines: &[&str]) {
         for line in lines {
             self.gets(0, line, "");
         }
@@ -102,7 +102,7 @@ impl User<'_> {
 
     /// The first answer after a start.
     #[track_caller]
-    fn signs_in(self) -> String {
+    pub fn signs_in(self) -> String {
         let end = Instant::now() + TIMEOUT;
         loop {
             match self.run("identity whoami") {
