@@ -61,10 +61,12 @@ function App() {
   const found = names.find((one) => Object.hasOwn(views, one));
   const View = found === undefined ? undefined : views[found];
   const [loaded, setLoaded] = useState<number | Error>(0);
+  // Renders the view again when the commands that it may offer change.
+  const [, roleChanged] = useState(false);
   const view = View ? <View place={place} /> : <NotFound />;
   if (name === "sign-in") return <Shell>{view}</Shell>;
   return (
-    <Shell>
+    <Shell roleChanged={roleChanged}>
       <RightsLoader changed={setLoaded} />
       {loaded instanceof Error ? (
         <Unavailable error={loaded} />

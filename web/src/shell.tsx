@@ -3,12 +3,14 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { OWN_PERMISSIONS } from "./access/guard.tsx";
-import { rights } from "./access/rights.ts";
+import { rights, setReadOnly } from "./access/rights.ts";
 import { isPerTenant, mayOpen } from "./access/views.ts";
+import { call } from "./api/client.ts";
 import { leaderlessPartitions } from "./api/leaders.ts";
 import { features } from "./api/me.ts";
 import { useFreshness, useLoaded } from "./live.ts";
 import { go, usePlace } from "./router.ts";
+import { type Site, SiteBanner } from "./ui/standby.tsx";
 import { TenantSelect } from "./ui/tenant.tsx";
 import { duration } from "./ui/time.tsx";
 
@@ -33,7 +35,7 @@ const groups = [
   ],
 ] as const;
 
-/** Milliseconds between checks for leaders: losing one writes no record. */
+/** Milliseconds between checks for leaders and the site's role: their changes write no record. */
 const LEADERS_EVERY = 5000;
 
 function Icon({ path }: { path: string }) {
@@ -44,15 +46,34 @@ function Icon({ path }: { path: string }) {
   );
 }
 
-export function Shell({ children }: { children: ComponentChildren }) {
+interface Properties {
+  children: ComponentChildren;
+  roleChanged?: (isStandby: boolean) => void;
+}
+
+export function Shell({ children, roleChanged }: Properties) {
   const place = usePlace();
   const here = place.path[0] ?? "";
   const isSigningIn = here === "sign-in";
-  const { data: leaderless = [] } = useLoaded(
+  const { data: withoutLeader = [] } = useLoaded(
     async (signal) => (isSigningIn ? [] : leaderlessPartitions(signal)),
     [isSigningIn],
     { live: false, every: LEADERS_EVERY },
   );
+  const { data: site, error: siteError } = useLoaded(
+    async (signal) => {
+      if (isSigningIn) return undefined;
+      const next = await call<Site>("GET", "/standby", { signal, staysOnPage: true });
+      setReadOnly(next.role === "STANDBY");
+      roleChanged?.(next.role === "STANDBY");
+      return next;
+    },
+    [isSigningIn],
+    { live: false, every: LEADERS_EVERY },
+  );
+  const isStandby = site?.role === "STANDBY";
+  // A standby has no leaders.
+  const leaderless = isStandby || !(site || siteError) ? [] : withoutLeader;
   // The sidebar is a popover on narrow screens; on wide ones the style sheet always shows it.
   const side = useRef<HTMLElement>(null);
   useLayoutEffect(() => {
@@ -97,9 +118,10 @@ export function Shell({ children }: { children: ComponentChildren }) {
           </button>
           {!isSigningIn && mayOpen("search") && <SearchBox />}
           {isPerTenant(here) && <TenantSelect view={here} />}
-          <Live lacksLeader={leaderless.length > 0} />
+          <Live lacksLeader={leaderless.length > 0} isStandby={isStandby} />
         </header>
         <main id="main" tabIndex={-1}>
+          {site && <SiteBanner site={site} isOutdated={!!siteError} />}
           {leaderless.length > 0 && (
             <p class="notice" role="alert">
               No leader for {leaderless.length > 1 ? "partitions" : "partition"}{" "}
@@ -161,10 +183,10 @@ function SearchBox() {
   );
 }
 
-function Live({ lacksLeader }: { lacksLeader: boolean }) {
+function Live({ lacksLeader, isStandby }: { lacksLeader: boolean; isStandby: boolean }) {
   const { state, behind } = useFreshness();
   const text = {
-    live: lacksLeader ? "No leader" : "Live",
+    live: lacksLeader ? "No leader" : isStandby ? "Standby" : "Live",
     old: `Data is ${duration(behind)} old`,
     off: "Not connected",
   }[state];

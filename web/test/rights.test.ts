@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { mayBatch, mayOnTask, setRights } from "../src/access/rights.ts";
+import { mayBatch, mayOnTask, setReadOnly, setRights } from "../src/access/rights.ts";
 import { inTenant } from "../src/access/tenant.ts";
 import { mayOpen, startView } from "../src/access/views.ts";
 import { pathOf, user } from "../src/views/identity/kinds.ts";
@@ -87,4 +87,22 @@ test("a batch operation by filter is limited to the tenant", () => {
 test("an id cannot redirect a request to another object", () => {
   assert.equal(pathOf(user, "a/b?c"), "/users/a%2Fb%3Fc");
   assert.throws(() => pathOf(user, ".."), /not a valid user ID/);
+});
+
+test("a standby offers reads but no commands, whatever the caller's rights", (context) => {
+  context.after(() => setReadOnly(false));
+  const task = {
+    userTaskKey: "1",
+    processDefinitionId: "order",
+    assignee: "eva",
+    candidateUsers: [],
+    candidateGroups: [],
+  };
+  granted("USER_TASK COMPLETE @assignee");
+  assert.ok(mayOnTask("COMPLETE", task));
+  setReadOnly(true);
+  assert.ok(!mayOnTask("COMPLETE", task));
+  setRights({ username: null, groups: [], roles: [], tenants: null, grants: null });
+  assert.ok(!mayBatch("cancel") && !mayOpen("deploy"));
+  assert.ok(["instances", "tasks", "decisions", "identity"].every(mayOpen));
 });

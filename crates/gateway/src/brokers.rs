@@ -4,10 +4,11 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use skep_protocol::node_message::{JobWait, JobsFound};
+use skep_protocol::node_message::{JobWait, JobsFound, SiteRole};
 use skep_protocol::preview::Preview;
 use skep_protocol::{
-    Command, FeatureLevel, NodeId, PartitionId, Rejection, ResponseResult, Tenant,
+    Command, DocumentIntent, FeatureLevel, Intent, NodeId, PartitionId, Rejection, ResponseResult,
+    Tenant,
 };
 use thiserror::Error;
 use tokio::sync::{broadcast, oneshot};
@@ -101,6 +102,13 @@ pub enum BrokerError {
         /// What failed.
         message: String,
     },
+    /// This site takes no commands. The command was not accepted, and the client has to send it
+    /// again, because only it can reach the other site.
+    #[error("{message}")]
+    NotActive {
+        /// The reason.
+        message: String,
+    },
     /// The connection broke while the gateway waited for the answer. The command may have been
     /// accepted, so it is not sent again.
     #[error("{message}")]
@@ -163,6 +171,7 @@ pub struct Topology {
     leader_nodes: Vec<NodeId>,
     /// 0 for all.
     message_partitions: u32,
+    site: SiteRole,
 }
 
 /// What is known about a partition's leader.
@@ -246,6 +255,7 @@ impl Topology {
             replication_factor,
             leaders,
             message_partitions: 0,
+            site: SiteRole::Primary,
         }
     }
 
@@ -255,6 +265,53 @@ impl Topology {
             message_partitions,
             ..self
         }
+    }
+
+    /// The same for a site with this role.
+    pub fn with_site(self, site: SiteRole) -> Topology {
+        Topology { site, ..self }
+    }
+
+    /// The role of the site.
+    pub fn site(&self) -> SiteRole {
+        self.site
+    }
+
+    /// The role of the site as the APIs name it.
+    pub fn site_name(&self) -> &'static str {
+        match self.site {
+            SiteRole::Primary => "PRIMARY",
+            SiteRole::Fenced => "FENCED",
+            SiteRole::Standby => "STANDBY",
+        }
+    }
+
+    /// Whether the site is the primary, and some partition has a leader.
+    pub fn is_active(&self) -> bool {
+        self.site == SiteRole::Primary && !self.leader_nodes.is_empty()
+    }
+
+    /// Fails unless the site is the primary.
+    pub fn require_primary(&self) -> Result<(), BrokerError> {
+        let role = match self.site {
+            SiteRole::Primary => return Ok(()),
+            SiteRole::Fenced => "is fenced by a switchover, a promotion or an expired lease",
+            SiteRole::Standby => "is a standby",
+        };
+        Err(BrokerError::NotActive {
+            message: format!(
+                "This cluster {role} and takes no commands. Nothing was executed; retry at the active site"
+            ),
+        })
+    }
+
+    /// Whether the site is a standby and the command only reads, so that any replica answers it.
+    pub fn is_standby_read(&self, command: &Command) -> bool {
+        self.site == SiteRole::Standby
+            && matches!(
+                command.intent,
+                Intent::Document(DocumentIntent::Find | DocumentIntent::Fetch)
+            )
     }
 
     /// Number of partitions that messages are spread over: the first ones.

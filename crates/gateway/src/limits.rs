@@ -282,3 +282,10 @@ pub const SKIPPED_NAME_CHARS_MAX: usize = 256;
 
 /// How long a skipped worker is listed: several times the usual pause between polls.
 pub const SKIPPED_WORKER_RETENTION: Duration = Duration::from_secs(300);
+
+/// How long `GET /v2/standby` reuses a broker's status. It needs no permission, so it must not use
+/// up the rate limit of the admin service, which a promotion needs.
+pub const STANDBY_STATUS_AGE_MAX: Duration = Duration::from_millis(500);
+
+/// How long it waits for that status, which brokers have in memory. The role is known without it.
+pub const STANDBY_STATUS_TIMEOUT: Duration = Duration::from_secs(2);

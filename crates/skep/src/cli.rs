@@ -13,6 +13,7 @@ use crate::instances::{
     ProcessesArguments, SetArguments, TasksArguments, VariablesArguments,
 };
 use crate::restore::{RestoreArguments, RestoreChoice, restore_choice};
+use crate::standby::StandbyArguments;
 
 /// A workflow broker that Zeebe's clients use unmodified, with backup and restore at its heart.
 #[derive(Debug, Parser)]
@@ -57,6 +58,8 @@ pub enum Command {
     Restore(RestoreArguments),
     /// Take, list, show, verify, delete and wait for backups.
     Backup(BackupArguments),
+    /// Show a standby cluster's lag, promote it, or switch over to it.
+    Standby(StandbyArguments),
     /// Show brokers and partitions as clients see them.
     Status(StatusArguments),
     /// Deploy processes, decisions and forms, all or none of them.

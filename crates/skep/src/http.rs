@@ -24,6 +24,15 @@ impl Management {
     /// The API at an address such as `http://127.0.0.1:9600`.
     pub fn new(address: &str, tls: &TlsArguments) -> Result<Management, Failure> {
         let hint = "--management, or read the backup store directly with --store";
+        Management::with_hint(address, tls, hint)
+    }
+
+    /// The same, with the advice to give if it cannot be reached.
+    pub fn with_hint(
+        address: &str,
+        tls: &TlsArguments,
+        hint: &'static str,
+    ) -> Result<Management, Failure> {
         let server = Server {
             name: "management API",
             option: hint,

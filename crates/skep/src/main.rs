@@ -38,6 +38,7 @@ mod restore;
 mod restore_cluster;
 mod restore_instances;
 mod retry;
+mod standby;
 mod table;
 mod text;
 mod usage;
@@ -74,6 +75,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
             Command::Gateway(arguments) => gateway::run(arguments).await,
             Command::Restore(arguments) => restore::run(arguments).await,
             Command::Backup(arguments) => backup::run(arguments).await,
+            Command::Standby(arguments) => standby::run(arguments).await,
             Command::Identity(command) => identity::run(command).await,
             Command::Completions { shell } => manual::completions(shell),
             Command::Man { directory } => manual::man(directory.as_deref()),

@@ -25,7 +25,7 @@ use crate::{configuration, dev, logging, restore_instances};
 pub use arguments::{
     ClusterArguments, MANAGEMENT, OfflineArguments, PointArguments, RestoreArguments,
 };
-pub use choice::{RestoreChoice, restore_choice};
+pub use choice::{RestoreChoice, restore_choice, restore_time};
 
 /// Runs the selected operation.
 pub async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
@@ -55,10 +55,11 @@ pub async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
             Cluster::new(cluster)?.discard_previous(&restore).await
         }
         RestoreCommand::Instances {
+            timeline,
             dry_run,
             config,
             single,
-        } => restore_instances::run(&single, config.config.as_deref(), dry_run).await,
+        } => restore_instances::run(&single, timeline, config.config.as_deref(), dry_run).await,
     }
 }
 

@@ -21,7 +21,7 @@ use crate::http::Management;
 use crate::instances::is_consented;
 use crate::interrupt::Interrupts;
 use crate::restore::{ClusterArguments, MANAGEMENT, PointArguments, RestoreChoice};
-use crate::{output, text};
+use crate::{output, standby, text};
 
 const RESTORE: &str = "/v2/restore";
 const KEPT: &str = "/v2/restore/kept";
@@ -242,8 +242,9 @@ impl Cluster {
 }
 
 /// The data that restores have kept, and the recovery status, if a management API beside the gateway
-/// answers at once. The status may then take as long as the timeout of the backup store.
-pub async fn status_lines(gateway: &str, tls: &TlsArguments) -> Vec<String> {
+/// answers at once. The status may then take as long as the timeout of the backup store. A site that
+/// is not the primary has its lag and problems instead.
+pub async fn status_lines(gateway: &str, tls: &TlsArguments, is_primary: bool) -> Vec<String> {
     let host = gateway.rsplit("//").next().unwrap_or_default();
     let is_here = ["127.0.0.1", "localhost", "[::1]"];
     let is_here = is_here.iter().any(|own| host.starts_with(own));
@@ -255,6 +256,10 @@ pub async fn status_lines(gateway: &str, tls: &TlsArguments) -> Vec<String> {
     let Ok(management) = Management::new(&address, tls) else {
         return Vec::new();
     };
+    if !is_primary {
+        let lines = timeout(STATUS_TIMEOUT, standby::inactive_lines(&management)).await;
+        return lines.ok().flatten().unwrap_or_default();
+    }
     let answer = timeout(STATUS_TIMEOUT, management.call(Method::GET, KEPT, None)).await;
     let (Ok(Ok((_, body))), Ok(api)) = (answer, Api::new(&address, tls)) else {
         return Vec::new();

@@ -4,7 +4,7 @@ import { type ComponentChildren, Fragment } from "preact";
 import { useLayoutEffect } from "preact/hooks";
 import { go, type Place, refine } from "../router.ts";
 import { Empty, Title } from "../ui/parts.tsx";
-import { rights } from "./rights.ts";
+import { isReadOnly, rights } from "./rights.ts";
 import { rememberTenant, selectedTenant } from "./tenant.ts";
 import { isPerTenant, mayOpen, missingComponent, startView } from "./views.ts";
 
@@ -33,6 +33,7 @@ export function Guard({ place, children }: { place: Place; children: ComponentCh
     return () => removeEventListener("focus", rememberTenant);
   }, [place, start, tenant]);
   if (start) return null;
+  if (view === "deploy" && isReadOnly()) return <Title>A standby accepts no deployments</Title>;
   const reason = location.pathname !== OWN_PERMISSIONS && refusal(view, tenant);
   // The key discards selections and dialogs of another tenant.
   if (!reason) return <Fragment key={tenant}>{children}</Fragment>;

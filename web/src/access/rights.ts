@@ -56,6 +56,15 @@ export function setRights(next: Rights): void {
   version++;
 }
 
+let readOnly = false;
+
+/** Whether the site is a standby, which executes no commands. */
+export const isReadOnly = () => readOnly;
+
+export function setReadOnly(next: boolean): void {
+  readOnly = next;
+}
+
 const grantOf = (type: string, permission: string) =>
   current.grants?.find((one) => one.resourceType === type && one.permissionType === permission);
 
@@ -65,6 +74,7 @@ export function may<T extends keyof Permissions>(
   permission: Permissions[T],
   id?: string,
 ): boolean {
+  if (readOnly && !/^(READ|ACCESS)/.test(permission)) return false;
   if (!current.grants) return true;
   const grant = grantOf(type, permission);
   if (!grant || id === undefined) return !!grant;
@@ -105,6 +115,7 @@ interface Task {
 
 /** `UPDATE` implies the other two actions. */
 export function mayOnTask(action: TaskAction, task: Task): boolean {
+  if (readOnly) return false;
   if (task.isJobBased) return mayOnInstances("UPDATE", task.processDefinitionId);
   const { username, groups } = current;
   const namesCaller: Record<string, boolean> = {

@@ -1,5 +1,6 @@
 // The cluster: whether it takes work, what is behind, and what is running out.
 
+import { isReadOnly } from "../access/rights.ts";
 import { call } from "../api/client.ts";
 import type { View } from "../app.tsx";
 import { useLoaded } from "../live.ts";
@@ -51,7 +52,8 @@ const EVERY = 5000;
 export function troubles(brokers: Broker[]): string[] {
   const found: string[] = [];
   const partitions = new Map<number, Replica[]>();
-  for (const broker of brokers) {
+  // A standby has no leaders.
+  for (const broker of isReadOnly() ? [] : brokers) {
     for (const replica of broker.partitions) {
       const replicas = partitions.get(replica.partitionId) ?? [];
       partitions.set(replica.partitionId, [...replicas, replica]);
@@ -95,7 +97,7 @@ const Cluster: View = () => {
     <>
       <Title>Cluster</Title>
       <Failure error={error} />
-      {brokers.length > 0 && found.length === 0 && problems?.length === 0 && (
+      {!isReadOnly() && brokers.length > 0 && found.length === 0 && problems?.length === 0 && (
         <p>
           <State kind="done">Cluster is healthy</State> {counted(brokers.length, "broker")},{" "}
           {counted(

@@ -70,6 +70,8 @@ pub struct Gateway {
     pub coverage: Arc<Coverage>,
     pub streams: JobStreams,
     pub scopes: JobScopes,
+    /// The last status that a broker reported, with its time.
+    pub standby_status: tokio::sync::Mutex<Option<(Instant, skep_admin::standby::StandbyStatus)>>,
     /// Becomes true when the server has to stop.
     pub stop: watch::Sender<bool>,
     /// Tells the waiting polls what the brokers announce. It ends with the gateway.
@@ -143,6 +145,7 @@ impl Gateway {
             polls,
             coverage,
             streams: JobStreams::default(),
+            standby_status: tokio::sync::Mutex::default(),
             scopes: JobScopes::default(),
             stop: watch::Sender::new(false),
             _news: news,

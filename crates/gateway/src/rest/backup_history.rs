@@ -51,7 +51,7 @@ answers! {
     Timeline {
         timeline: u32,
         parent: Option<u32>,
-        /// `START`, `RESTORE`, `UNDO`, `TAKE_OVER` or `EMPTY_START`.
+        /// `START`, `RESTORE`, `UNDO`, `TAKE_OVER`, `EMPTY_START`, `PROMOTION` or `SWITCHOVER`.
         cause: &'static str,
         /// `CURRENT`, `ANCESTOR` or `ABANDONED`.
         relation: &'static str,
@@ -216,6 +216,8 @@ fn cause(cause: Cause) -> &'static str {
         Cause::Undo => "UNDO",
         Cause::TakeOver => "TAKE_OVER",
         Cause::EmptyStart => "EMPTY_START",
+        Cause::Promotion => "PROMOTION",
+        Cause::Switchover => "SWITCHOVER",
     }
 }
 

@@ -47,6 +47,7 @@ mod search;
 mod secrets;
 mod shape;
 mod skipped_workers;
+mod standby;
 mod usage;
 mod user_tasks;
 mod whole_cluster;
@@ -282,10 +283,20 @@ async fn serve(
     if let Some(console) = &console {
         console.complete(visit, &mut response);
     }
+    leave_inactive_site(&served.gateway, &mut response);
     config
         .calls
         .end_request(place, response.status(), begun.elapsed());
     response
+}
+
+/// Closes the connection unless the site is the primary, since a TCP proxy chooses the site only for
+/// a new one. This includes reads, which would otherwise stay on a standby and lag unnoticed.
+fn leave_inactive_site(gateway: &Gateway, response: &mut Response) {
+    if gateway.brokers.topology().require_primary().is_err() {
+        let close = header::HeaderValue::from_static("close");
+        response.headers_mut().insert(header::CONNECTION, close);
+    }
 }
 
 /// The caller of a request; 401 without valid credentials, or 429 after too many failures.

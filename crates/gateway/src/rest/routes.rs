@@ -22,8 +22,8 @@ use super::{
     activation, ad_hoc, agents, backup_history, backups, batches, brokers, clock, cluster,
     cluster_backups, cluster_variables, conditionals, decisions, documents, elements, expressions,
     global_listeners, identity, instances, jobs, live, messages, modification, openapi, rebalance,
-    recovery, resources, restoration, restoration_jobs, search, secrets, skipped_workers, usage,
-    user_tasks, whole_cluster,
+    recovery, resources, restoration, restoration_jobs, search, secrets, skipped_workers, standby,
+    usage, user_tasks, whole_cluster,
 };
 use crate::access::Rule;
 
@@ -281,6 +281,7 @@ fn commands() -> Vec<Route> {
         Route::new(GET, "/cluster/v2/topology", Diagnostic, "The topology, as that of one physical tenant", whole_cluster::topology),
         Route::new(GET, "/topology", Diagnostic, "Brokers, partitions and their leaders", cluster::topology).old(),
         Route::new(GET, "/status", Open, "Whether a partition can take commands", cluster::status),
+        Route::new(GET, "/standby", Diagnostic, "The role of this site, and a standby's lag", standby::status),
         Route::new(GET, "/license", Open, "The licence, in the form that clients expect", cluster::license),
         Route::new(GET, "/system/configuration", Diagnostic, "Settings that clients may need", cluster::configuration),
         Route::new(GET, "/changes", Authenticated, "Tells when something is new to find, as server-sent events", live::changes).queried(&["processInstanceKey"]),

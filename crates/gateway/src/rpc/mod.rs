@@ -77,7 +77,7 @@ macro_rules! unary {
     ($gateway:ident, $caller:ident, $call:ident, $rule:expr, $handler:path $(, $finish:expr)?) => {
         $call.unary($gateway.config.max_message_size, move |request| {
             checked($rule, $caller, request, move |caller, request| async move {
-                $handler($gateway, &caller, request).await.map(Response::new)$(.map($finish))?
+                $handler($gateway, &caller, request).await.map(Response::new)$(.map(|it| $finish($gateway, it)))?
             })
         })
     };
@@ -122,7 +122,7 @@ calls! {
     "SetVariables", UPDATE, unary(variables::set);
     "StreamActivatedJobs", ACTIVATE, streaming(stream_jobs::open, None);
     "ThrowError", UPDATE, unary(jobs::throw_error);
-    "Topology", Rule::Diagnostic, unary(topology::topology, with_version);
+    "Topology", Rule::Diagnostic, unary(topology::topology, with_metadata);
     "UpdateJobPriority", UPDATE, unary(jobs::update_priority);
     "UpdateJobRetries", UPDATE, unary(jobs::update_retries);
     "UpdateJobTimeout", UPDATE, unary(jobs::update_timeout);
@@ -167,8 +167,11 @@ async fn checked<Q: Message + Default, A, F: Future<Output = Result<A, Status>>>
     }
 }
 
-/// Adds Skep's version. Those in the message are versions of the Zeebe API, which clients compare.
-fn with_version<T>(mut response: Response<T>) -> Response<T> {
+/// Adds Skep's version and the site's role. The versions in the message are those of the Zeebe API,
+/// which clients compare.
+fn with_metadata<T>(gateway: &Gateway, mut response: Response<T>) -> Response<T> {
+    let role = MetadataValue::from_static(gateway.brokers.topology().site_name());
+    response.metadata_mut().insert("skep-site-role", role);
     let version = MetadataValue::from_static(env!("CARGO_PKG_VERSION"));
     response.metadata_mut().insert("skep-version", version);
     response

@@ -14,6 +14,7 @@ use skep_admin::{
     PreviewRestore, Reply, Request, RequestError, Response, RestorePreview, Selection, TakeBackup,
 };
 use skep_gateway::{BrokerInfo, GatewayConfig, Health, Operations, PartitionInfo, Role, Topology};
+use skep_protocol::node_message::SiteRole;
 use skep_protocol::{NodeId, PartitionId};
 
 type Row = (Option<u32>, Request, Reply<Response>);
@@ -359,4 +360,30 @@ async fn restore_preview_keeps_long_ids_and_checks_its_query() {
     for query in ["backupId=0", "backupId=1&timeline=2", "to=x", "timeline=-1"] {
         assert_eq!(rest.call("GET", &path(query), "").await.status, 400);
     }
+}
+
+#[tokio::test]
+async fn site_role_is_reported_even_if_no_broker_answers() {
+    let script = Script::of(&[]);
+    let primary = rest(&script, None).await;
+    assert_eq!(
+        primary.call("GET", "/v2/standby", "").await.body["role"],
+        "PRIMARY"
+    );
+    assert_eq!(
+        primary.call("GET", "/v2/standby?broker=1", "").await.status,
+        400
+    );
+    assert_eq!(*script.requests.lock().unwrap(), []);
+
+    let standby = rest(
+        &script,
+        Some(Topology::default().with_site(SiteRole::Standby)),
+    )
+    .await;
+    let expected = json!({
+        "role": "STANDBY", "dataUntilMs": null, "lagMs": null, "delayMs": null,
+        "problems": ["No broker has reported its status"],
+    });
+    assert_eq!(standby.call("GET", "/v2/standby", "").await.body, expected);
 }

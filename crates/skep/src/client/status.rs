@@ -19,17 +19,18 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
         .topology(proto::TopologyRequest {})
         .await;
     let (metadata, topology, _) = answer.map_err(refused)?.into_parts();
-    // Earlier releases do not send it.
-    let version = metadata
-        .get("skep-version")
-        .and_then(|value| value.to_str().ok());
+    // Earlier releases do not send these.
+    let header = |name: &str| metadata.get(name).and_then(|value| value.to_str().ok());
+    let version = header("skep-version");
+    let role = header("skep-site-role").unwrap_or("PRIMARY");
     let (address, _) = address_of(gateway);
-    let notes = status_lines(&gateway.gateway, &gateway.tls);
+    let notes = status_lines(&gateway.gateway, &gateway.tls, role == "PRIMARY");
     if arguments.json {
         let json = json!({
             "gateway": address,
             "version": version,
             "apiVersion": topology.gateway_version,
+            "role": role,
             "clusterSize": topology.cluster_size,
             "partitionsCount": topology.partitions_count,
             "replicationFactor": topology.replication_factor,
@@ -50,6 +51,12 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
         counted(topology.partitions_count, "partition"),
         topology.replication_factor,
     ))?;
+    if role != "PRIMARY" {
+        output::print_line(format_args!(
+            "Role: {}. This site refuses commands; see 'skep standby status'",
+            line(&role.to_lowercase())
+        ))?;
+    }
     for broker in &topology.brokers {
         // The topology's port is not one that clients can use.
         output::print_line(format_args!(

@@ -23,8 +23,14 @@ fn console_offers_only_what_a_role_permits() {
 
 fn run_suite(mut place: Place, suite: &str) {
     place.serve_rest();
-    let address = place.variable("CAMUNDA_REST_ADDRESS").to_owned();
     let broker = place.start();
+    run_browser(&place, suite);
+    assert_eq!(broker.stop(), Some(0));
+}
+
+/// Runs a suite of `web/test` against a running broker.
+pub fn run_browser(place: &Place, suite: &str) {
+    let address = place.variable("CAMUNDA_REST_ADDRESS");
     let output = place
         .command("node")
         .env("SKEP_CONSOLE", address)
@@ -34,5 +40,4 @@ fn run_suite(mut place: Place, suite: &str) {
         .unwrap();
     let text = text_of(&output);
     assert!(output.status.success(), "{}\n{text}", output.status);
-    assert_eq!(broker.stop(), Some(0));
 }

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::common::{PAUSE, Place, TIMEOUT, repository};
 
 const JSON: &str = "application/json";
-const PASSWORD: &str = "clover-honey";
+pub const PASSWORD: &str = "clover-honey";
 
 /// Switches all checks on, with the administrator `root`.
 pub fn with_checks(place: &mut Place) {

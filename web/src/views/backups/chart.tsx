@@ -16,6 +16,8 @@ const causes: Record<string, string> = {
   UNDO: "undo",
   TAKE_OVER: "take-over",
   EMPTY_START: "empty start",
+  PROMOTION: "promotion",
+  SWITCHOVER: "switchover",
 };
 
 interface Properties {

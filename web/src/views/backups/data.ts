@@ -1,6 +1,6 @@
 // Backups and the recovery status, as the REST API reports them.
 
-import { may } from "../../access/rights.ts";
+import { isReadOnly, may } from "../../access/rights.ts";
 import { call, callForText, Problem } from "../../api/client.ts";
 import { plain, read } from "../../json.ts";
 import { useLoaded } from "../../live.ts";
@@ -78,7 +78,8 @@ export function backupProblems(
 
 /** The current backup problems; undefined until they are known. */
 export function useBackupProblems(): string[] | undefined {
-  const isPermitted = may("BACKUP", "READ", "*");
+  // A standby takes no backups; its banner has its problems.
+  const isPermitted = may("BACKUP", "READ", "*") && !isReadOnly();
   const { data, error } = useLoaded(
     async (signal) => {
       if (!isPermitted) return [];

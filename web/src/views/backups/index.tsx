@@ -1,7 +1,7 @@
 // The Backups page: the recovery status, the timelines and the list of backups.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { may } from "../../access/rights.ts";
+import { isReadOnly, may } from "../../access/rights.ts";
 import { call, Problem } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
@@ -61,7 +61,12 @@ function useChange(value: string | undefined, react: () => void): void {
 const Backups: View = ({ place }) => {
   const period = place.query.get("since") ?? DEFAULT_PERIOD;
   const backups = useLoaded(listBackups, [], { pause: LIST_PAUSE, every: STATUS_EVERY });
-  const recovery = useLoaded(recoveryStatus, [], { live: false, every: STATUS_EVERY });
+  // Only the primary knows which work is at risk.
+  const recovery = useLoaded(
+    async (signal) => (isReadOnly() ? undefined : recoveryStatus(signal)),
+    [isReadOnly()],
+    { live: false, every: STATUS_EVERY },
+  );
   const history = useLoaded((signal) => readHistory(period, signal), [period], {
     live: false,
     every: HISTORY_EVERY,

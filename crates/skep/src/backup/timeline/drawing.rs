@@ -216,6 +216,8 @@ fn origin(timeline: &TimelineOverview) -> String {
         Cause::Undo => "undo",
         Cause::TakeOver => "take-over of the store",
         Cause::EmptyStart => "start without data",
+        Cause::Promotion => "promotion of a standby",
+        Cause::Switchover => "switchover",
     };
     match timeline.parent {
         Some(parent) => format!("{cause}, from timeline {parent}"),

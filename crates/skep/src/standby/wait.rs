@@ -1,0 +1,177 @@
+//! Waits for the end of a role change, across the restart of the brokers.
+
+use std::time::Duration;
+
+use skep_admin::standby::{ChangeReport, SiteRole, StandbyStatus};
+use tokio::time::{Instant, sleep};
+
+use crate::failure::{Code, Failure};
+use crate::text::line;
+
+/// Short, because operators redirect clients when the command returns.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a site may take to restart and elect leaders, in addition to a lease.
+const RESTART_TIMEOUT: Duration = Duration::from_secs(120);
+/// How long a site may answer without a sign of the change: a gateway asks any of its brokers.
+const UNKNOWN_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The end of a role change.
+pub struct Goal<'a> {
+    role: SiteRole,
+    report: &'a ChangeReport,
+}
+
+impl Goal<'_> {
+    /// The role that the change of this report leads to.
+    pub fn new(role: SiteRole, report: &ChangeReport) -> Goal<'_> {
+        Goal { role, report }
+    }
+
+    fn has_role(&self, status: &StandbyStatus) -> bool {
+        // Behind a load balancer, the old primary may answer.
+        let timelines = status.timeline.zip(self.report.timeline);
+        let is_old =
+            self.role == SiteRole::Primary && timelines.is_some_and(|(own, new)| own < new);
+        status.role == self.role && !is_old
+    }
+}
+
+/// Polls the status until the goal is reached. `Code::TimedOut` means that the outcome is unknown.
+pub async fn until(
+    goal: &Goal<'_>,
+    mut status: impl AsyncFnMut() -> Result<StandbyStatus, Failure>,
+) -> Result<StandbyStatus, Failure> {
+    let (mut last_running, mut shown) = (Instant::now(), String::new());
+    loop {
+        let (state, timeout) = match status().await {
+            Ok(status) if goal.has_role(&status) => {
+                if status.active || goal.role == SiteRole::Standby {
+                    return Ok(status);
+                }
+                let state = "the site is the primary, but does not accept commands yet";
+                (
+                    with_problems(state, &status),
+                    RESTART_TIMEOUT + lease(&status),
+                )
+            }
+            Ok(status) => match status.change.as_ref().map(|it| (it, &it.failure_reason)) {
+                Some((change, None)) => {
+                    last_running = Instant::now();
+                    (with_problems(&change.step, &status), RESTART_TIMEOUT)
+                }
+                Some((change, Some(reason)))
+                    if goal.report.change_id.as_ref() == Some(&change.change_id) =>
+                {
+                    let text = format!("the site keeps its role: {}", line(reason));
+                    return Err(Failure::new(Code::Refused, text));
+                }
+                _ => (
+                    with_problems("the broker does not have the new role", &status),
+                    UNKNOWN_TIMEOUT + lease(&status),
+                ),
+            },
+            // A promotion to an earlier time takes users and passwords back, too.
+            Err(failure) if failure.code() == Code::Refused => {
+                (failure.to_string(), UNKNOWN_TIMEOUT)
+            }
+            Err(_) => (
+                "the broker has not restarted yet".to_owned(),
+                RESTART_TIMEOUT,
+            ),
+        };
+        if last_running.elapsed() > timeout {
+            return Err(Failure::new(Code::TimedOut, state));
+        }
+        if state != shown {
+            eprintln!("  {state}");
+            shown = state;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn lease(status: &StandbyStatus) -> Duration {
+    Duration::from_millis(status.lease_ms.unwrap_or(0))
+}
+
+fn with_problems(state: &str, status: &StandbyStatus) -> String {
+    match status.problems.is_empty() {
+        true => line(state),
+        false => line(&format!("{state}: {}", status.problems.join("; "))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use skep_admin::standby::RoleChange;
+
+    use super::*;
+
+    type Response = Result<StandbyStatus, Code>;
+
+    fn primary(timeline: u32, active: bool) -> Response {
+        Ok(StandbyStatus {
+            timeline: Some(timeline),
+            active,
+            ..StandbyStatus::default()
+        })
+    }
+
+    fn standby(id: &str, failure: Option<&str>) -> Response {
+        let change = RoleChange {
+            change_id: id.to_owned(),
+            step: "running".to_owned(),
+            failure_reason: failure.map(str::to_owned),
+        };
+        Ok(StandbyStatus {
+            role: SiteRole::Standby,
+            change: Some(change),
+            ..StandbyStatus::default()
+        })
+    }
+
+    /// Waits for the change `own` to timeline 2. The last response repeats.
+    async fn outcome(responses: &[Response]) -> Response {
+        let report = ChangeReport {
+            change_id: Some("own".to_owned()),
+            timeline: Some(2),
+            ..ChangeReport::default()
+        };
+        let mut rest = responses.iter();
+        let status = async || {
+            let response = rest.next().or(responses.last()).expect("a response");
+            response.clone().map_err(|code| Failure::new(code, ""))
+        };
+        let result = until(&Goal::new(SiteRole::Primary, &report), status).await;
+        result.map_err(|failure| failure.code())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn success_needs_an_active_primary_on_the_new_timeline() {
+        // A running change outlasts every timeout.
+        let mut responses = vec![standby("own", None); 2000];
+        responses.extend([
+            primary(1, true),
+            Err(Code::Unreachable),
+            primary(2, false),
+            primary(2, true),
+        ]);
+        assert_eq!(outcome(&responses).await, primary(2, true));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_the_failure_of_this_change_is_certain() {
+        assert_eq!(
+            outcome(&[standby("own", Some("lost"))]).await,
+            Err(Code::Refused)
+        );
+        for last in [
+            standby("earlier", Some("lost")),
+            primary(2, false),
+            Err(Code::Unreachable),
+            Err(Code::Refused),
+        ] {
+            assert_eq!(outcome(&[last]).await, Err(Code::TimedOut));
+        }
+    }
+}
