@@ -5,6 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
+use futures::FutureExt as _;
+use futures::future::join;
 use skep_backup::Listings;
 use skep_backup_service::scheduler;
 use skep_backup_service::scheduler::settings::KeeperSettings;
@@ -15,9 +17,11 @@ use skep_blob::BlobRef;
 use skep_cluster::catch_up::Transfers;
 use skep_cluster::catch_up::replica::Executor;
 use skep_cluster::drain::coordinator::announce;
+use skep_cluster::fence::FenceFile;
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::partition::Partitions;
 use skep_cluster::router::Router;
+use skep_cluster::{batch_operations, global_listeners};
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_consumers::index::Indexes;
@@ -44,12 +48,13 @@ use crate::management::ManagedNode;
 use crate::management::instances::Restorations;
 use crate::management::recovery::archive_the_rest;
 use crate::management::service::AdminService;
+use crate::management::site::PrimarySite;
 use crate::metrics::Metrics;
 use crate::replicas::Shared;
 use crate::replicas::startup::start_replicas;
 use crate::servers::{exposure, serve_clients, serve_management};
 use crate::storage::Storage;
-use crate::{BrokerError, batch_operations, cluster, disk, global_listeners, time_zone};
+use crate::{BrokerError, cluster, disk, time_zone};
 
 /// How often unused chunks are collected.
 const COLLECT_INTERVAL: Duration = Duration::from_secs(60 * 60);
@@ -68,9 +73,9 @@ pub struct Listening {
 }
 
 /// The servers for clients and operators, which stop before everything else.
-struct Apis {
-    stop: watch::Sender<bool>,
-    servers: Vec<JoinHandle<()>>,
+pub struct Apis {
+    pub stop: watch::Sender<bool>,
+    pub servers: Vec<JoinHandle<()>>,
 }
 
 /// A running broker.
@@ -124,13 +129,15 @@ impl Broker {
             write_back: Arc::clone(&write_back),
             backups: store.as_ref().map(backups),
             transfers: move_content(&metrics, &router),
+            fence: open_fence(&router, &data)?,
             exporters: Arc::clone(&exporters),
         };
+        let (node, management) =
+            management_api(&shared, (&store, &keeper, &metrics), &identity, loggers);
+        node.site.look().await;
         let (replicas, waiting) = start_replicas(&shared, receivers).await;
         let disk_watch = start_disk_watch(&config, &data, &log, &router.local.partitions)?;
         let (stop, stopped) = watch::channel(false);
-        let (node, management) =
-            management_api(&shared, (&store, &keeper, &metrics), &identity, loggers);
         let misplaced = watch::Sender::new(None);
         let mut servers = lead_on(&config, &router, identity, &stopped);
         if let Some(port) = internal {
@@ -140,7 +147,7 @@ impl Broker {
                 port,
                 place,
                 &router,
-                &exporters,
+                Some(&exporters),
                 (&management, &certificates),
                 stopped,
             )?);
@@ -149,9 +156,7 @@ impl Broker {
         let counted = (Arc::clone(&metrics.calls), &certificates);
         let (listening, apis) = serve(&config, (Api::clone(&management), counted), router).await?;
         node.is_listening.store(true, Ordering::Release);
-        if let Some(store) = store {
-            servers.extend(maintain_store(store, &config, &node, &stopped));
-        }
+        servers.extend(watch_site(&config, &node, &stopped));
         Ok(Broker {
             listening,
             local: Arc::clone(&shared.router.local),
@@ -198,10 +203,13 @@ impl Broker {
         }
     }
 
-    /// Waits until the cluster goes back to a backup. This broker then has to stop, and start again:
-    /// its data directory gets the other content at the start.
+    /// Waits until the cluster goes back to a backup, or becomes a standby. This broker then has to
+    /// stop, and start again: its data directory gets the other content at the start.
     pub async fn switched(&self) {
-        self.node.in_place.switched().await;
+        tokio::select! {
+            () = self.node.in_place.switched() => {}
+            () = self.node.site.demoted() => {}
+        }
     }
 
     /// Stops in order: the clients are disconnected, the log archive is drained, leaderships are
@@ -244,7 +252,7 @@ impl Broker {
     }
 }
 
-async fn stop_servers(stop: &watch::Sender<bool>, servers: Vec<JoinHandle<()>>) {
+pub async fn stop_servers(stop: &watch::Sender<bool>, servers: Vec<JoinHandle<()>>) {
     stop.send_replace(true);
     for server in servers {
         if let Err(error) = server.await {
@@ -276,12 +284,12 @@ fn start_write_back() -> Result<Arc<WriteBack>, BrokerError> {
 }
 
 /// Checks what is to happen to the backups by itself.
-fn keeper_settings(config: &BrokerConfig) -> Result<Arc<KeeperSettings>, BrokerError> {
+pub fn keeper_settings(config: &BrokerConfig) -> Result<Arc<KeeperSettings>, BrokerError> {
     let time_zone = time_zone::choose(config.time_zone.as_deref());
     Ok(Arc::new(KeeperSettings::new(&config.backup, time_zone)?))
 }
 
-fn open_indexes(config: &BrokerConfig, local: &LocalPartitions) -> Result<(), BrokerError> {
+pub fn open_indexes(config: &BrokerConfig, local: &LocalPartitions) -> Result<(), BrokerError> {
     let indexes = Indexes::open(config).map_err(BrokerError::system("open the index"))?;
     if let Some(indexes) = indexes
         && local.indexes.set(indexes).is_err()
@@ -292,7 +300,7 @@ fn open_indexes(config: &BrokerConfig, local: &LocalPartitions) -> Result<(), Br
 }
 
 /// Time limit for requests of clients and operators.
-fn request_timeout(config: &BrokerConfig) -> Duration {
+pub fn request_timeout(config: &BrokerConfig) -> Duration {
     let clients = config.gateway.as_ref();
     clients.map_or(Duration::from_secs(15), |clients| clients.request_timeout)
 }
@@ -310,6 +318,8 @@ fn managed(
             .owned
             .meet_others(Arc::new(crate::store_peers::StorePeers(Arc::clone(router))));
     }
+    let in_place = in_place::start(config, router, identity);
+    let owned = store.as_ref().map(|store| Arc::clone(&store.owned));
     Arc::new(ManagedNode {
         partitions: Arc::clone(&router.local.partitions),
         router: Arc::clone(router),
@@ -323,7 +333,8 @@ fn managed(
         data: shared.data.path().to_owned(),
         started_at_ms: now_ms(),
         cluster: config.cluster.clone(),
-        in_place: in_place::start(config, router, identity),
+        site: PrimarySite::new(shared, owned, &in_place),
+        in_place,
         restorations: Restorations::new(config, request_timeout(config)),
         is_listening: AtomicBool::new(false),
     })
@@ -344,7 +355,7 @@ fn management_api(
 }
 
 /// Serves operators and clients; certificates can be renewed at any time.
-async fn serve(
+pub async fn serve(
     config: &BrokerConfig,
     (api, (calls, certificates)): (Api, (Arc<CallStats>, &Arc<Certificates>)),
     router: Arc<Router>,
@@ -382,6 +393,11 @@ async fn serve(
     let watched = Arc::clone(certificates).watch(stopped.clone());
     servers.push(tokio::spawn(watched));
     Ok((listening, apis))
+}
+
+fn open_fence(router: &Router, data: &DataDir) -> Result<Arc<FenceFile>, BrokerError> {
+    let opened = FenceFile::open(&router.local, data.path()).map(Arc::new);
+    opened.map_err(|error| BrokerError::DataDirectory(error.to_string()))
 }
 
 fn open_log(config: &BrokerConfig, data: &DataDir) -> Result<LogStore, BrokerError> {
@@ -485,8 +501,31 @@ fn start_disk_watch(
     Ok((stop, thread))
 }
 
-/// Checks the backup store, keeps its backups, and deletes unused chunks from it, until the broker
-/// stops.
+/// Watches for a standby that takes over, and maintains the backup store until one does.
+fn watch_site(
+    config: &BrokerConfig,
+    node: &Arc<ManagedNode>,
+    stopped: &watch::Receiver<bool>,
+) -> Vec<JoinHandle<()>> {
+    let (end, ended) = watch::channel(false);
+    let maintaining = node
+        .store
+        .clone()
+        .map(|store| maintain_store(store, config, node, &ended));
+    let (node, stopped) = (Arc::clone(node), shutdown::requested(stopped.clone()));
+    let watching = tokio::spawn(async move {
+        let superseded = node.site.superseded().map(|()| end.send_replace(true));
+        unless(stopped, join(node.site.run(), superseded).map(drop)).await;
+        end.send_replace(true);
+    });
+    maintaining
+        .into_iter()
+        .flatten()
+        .chain([watching])
+        .collect()
+}
+
+/// Checks the backup store, keeps its backups, and deletes unused chunks from it, until `stopped`.
 fn maintain_store(
     store: StoreOfBroker,
     config: &BrokerConfig,

@@ -14,7 +14,7 @@ use skep_partition::{
 };
 use skep_protocol::values::JobBatch;
 use skep_protocol::{
-    CheckpointId, Envelope, Epoch, FeatureLevel, PartitionId, RequestId, Response, Tenant,
+    CheckpointId, Envelope, Epoch, FeatureLevel, Fence, PartitionId, RequestId, Response, Tenant,
 };
 use skep_state::{FlushTicket, StateError};
 use skep_store::{Compact, WriteBack};
@@ -144,6 +144,10 @@ impl Effects for NodeEffects {
 
     fn feature_level_applied(&mut self, level: FeatureLevel) {
         self.router.view.feature_level_applied(level);
+    }
+
+    fn fence_applied(&mut self, fence: Fence) {
+        self.router.local.raise_fence(fence);
     }
 
     fn role_changed(&mut self, role: Role, epoch: Epoch) {

@@ -57,6 +57,10 @@ impl Peers for Brokers {
         self.0.nodes.has_refused(incarnation.0)
     }
 
+    fn is_fenced(&self) -> bool {
+        self.0.local.fence.get().is_on()
+    }
+
     fn send(&self, broker: u32, order: Order) -> BoxFuture<'_, Reply<Report>> {
         let admin = admin_of(&self.0, NodeId(broker), ORDER_TIMEOUT);
         Box::pin(async move { admin.call(RestoreStep { order }).await })

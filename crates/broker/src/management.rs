@@ -5,6 +5,7 @@ mod keeping;
 pub mod recovery;
 mod report;
 pub mod service;
+pub mod site;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -81,6 +82,8 @@ pub struct ManagedNode {
     pub cluster: ClusterConfig,
     /// Takes part when the cluster goes back to a backup while it runs.
     pub in_place: Arc<InPlace>,
+    /// Finds out whether a standby takes over.
+    pub site: site::PrimarySite,
     /// Restores individual instances.
     pub restorations: instances::Restorations,
     /// Whether the ports for clients are bound, which happens after the management port.
@@ -241,6 +244,7 @@ fn refused(partition: u32, error: &BrokerError) -> RequestError {
         BrokerError::ResourceExhausted { message } => {
             RequestError::Exhausted(format!("Partition {partition}: {message}"))
         }
+        BrokerError::NotActive { message } => RequestError::Unavailable(message.clone()),
         BrokerError::Timeout => RequestError::timed_out(&error.to_string()),
         _ => RequestError::Failed(error.to_string()),
     }
@@ -371,13 +375,23 @@ impl Node for ManagedNode {
         }
     }
 
+    fn is_active(&self) -> bool {
+        self.is_listening.load(Ordering::Acquire) && self.site.is_active()
+    }
+
     fn problems(&self) -> Vec<String> {
+        let refusal = self.router.local.fence.refusal();
         let store = self.store.as_ref();
         let store = store.and_then(|store| store.health.problem());
         let store = store.or_else(|| self.metrics.kept.obstacle());
         let store = store.or_else(|| self.metrics.kept.recovery()?.problem);
         store
             .into_iter()
+            .chain(
+                refusal
+                    .into_iter()
+                    .flat_map(|_| self.site.status().problems),
+            )
             .chain(self.router.view.problems())
             .collect()
     }

@@ -15,6 +15,7 @@ use skep_cluster::catch_up::fetch::Leader;
 use skep_cluster::catch_up::index::FromOthers;
 use skep_cluster::catch_up::log::RemoteLog;
 use skep_cluster::catch_up::stored::StoredReplica;
+use skep_cluster::fence::FenceFile;
 use skep_cluster::partition::Partition;
 use skep_cluster::peers::Members;
 use skep_cluster::router::Router;
@@ -65,6 +66,8 @@ pub struct Shared {
     pub backups: Option<BackupSettings>,
     /// Transfers of content between brokers.
     pub transfers: Arc<Transfers>,
+    /// The recorded fence.
+    pub fence: Arc<FenceFile>,
     /// The exporters.
     pub exporters: Arc<Exporters>,
 }

@@ -66,6 +66,7 @@ pub(crate) async fn if_responsive(
             return Err(BrokerError::Unavailable { message });
         }
     }
+    local.fence.check_lease()?;
     found.batch.jobs = std::mem::take(&mut unsent.jobs);
     Ok(found)
 }
@@ -105,7 +106,9 @@ pub async fn return_undelivered(brokers: Arc<dyn Brokers>, batch: JobBatch, sinc
             match brokers.execute(partition, &command).await {
                 Ok(_) => return,
                 Err(
-                    BrokerError::PartitionLeaderMismatch { .. } | BrokerError::Unavailable { .. },
+                    BrokerError::PartitionLeaderMismatch { .. }
+                    | BrokerError::Unavailable { .. }
+                    | BrokerError::NotActive { .. },
                 ) => sleep(ELECTION_PAUSE).await,
                 // It may have been executed, and a repetition could fail another worker's activation.
                 Err(error) => return not_returned(command.key, &error),

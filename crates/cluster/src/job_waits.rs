@@ -71,7 +71,9 @@ impl LocalPartitions {
     /// Whether a partition may activate jobs for waiters now.
     pub fn admits_waiters(&self, partition: PartitionId) -> bool {
         let target = self.partitions.get(partition);
-        target.is_some_and(|target| target.inbox.may_write()) && self.gate.accepts(partition)
+        target.is_some_and(|target| target.inbox.may_write())
+            && self.gate.accepts(partition)
+            && self.fence.refusal().is_none()
     }
 
     /// Counts a waiter as a command of the partition that has claimed it.
@@ -141,6 +143,12 @@ impl LocalPartitions {
                         job_type: &wanted.job_type,
                         request,
                     };
+                    // Checked after parking, so that no wait escapes the fence's eviction.
+                    if let Err(refusal) = self.fence.admit()
+                        && waiters.withdraw(&wanted.job_type, request)
+                    {
+                        return Err(refusal);
+                    }
                     let Some(answer) = parked.answer(&mut waiting, &mut withdrawal).await else {
                         break;
                     };

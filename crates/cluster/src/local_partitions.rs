@@ -21,11 +21,13 @@ use tracing::info;
 
 use crate::backups::steps;
 use crate::drain::gate::Gate;
+use crate::fence::{FENCED, SiteFence};
 use crate::identity_gate::IdentityGate;
 use crate::partition::{Partition, Partitions};
 use crate::remote_waits::RemoteWaits;
 use crate::requests::Requests;
 use crate::rights_cache::RightsCache;
+use crate::standby::Reads;
 
 /// Timeout for another replica to take over the leadership.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -48,6 +50,10 @@ pub struct LocalPartitions {
     pub job_waiters: Arc<JobWaiters>,
     /// Set before a broker accepts requests.
     pub identity_gate: OnceLock<IdentityGate>,
+    /// Whether another site may have taken over.
+    pub fence: SiteFence,
+    /// Set on a standby broker, whose replicas do not run.
+    pub(crate) standby: OnceLock<Arc<Reads>>,
     pub(crate) remote_waits: RemoteWaits,
     pub(crate) rights: RightsCache,
     pub(crate) waits_sent: Semaphore,
@@ -64,10 +70,12 @@ impl LocalPartitions {
             indexes: OnceLock::new(),
             journals: Journals::default(),
             job_waiters: Arc::default(),
+            standby: OnceLock::new(),
             remote_waits: RemoteWaits::default(),
             rights: RightsCache::default(),
             waits_sent: Semaphore::new(WAITS_SENT_MAX),
             identity_gate: OnceLock::new(),
+            fence: SiteFence::default(),
             gate: Gate::default(),
             leaves: AtomicBool::new(false),
         }
@@ -84,9 +92,13 @@ impl LocalPartitions {
         partition: PartitionId,
         command: Command,
     ) -> Result<ResponseResult, BrokerError> {
+        if let Some(standby) = self.standby.get() {
+            return Box::pin(standby.execute(&self.partitions.view, partition, command)).await;
+        }
         let Some(target) = self.partitions.get(partition) else {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         };
+        self.fence.admit()?;
         // The sender has learned of a higher level before this node. It retries, so that the
         // command follows the barrier in this partition's log.
         let level = self.partitions.view.feature_level();
@@ -114,13 +126,14 @@ impl LocalPartitions {
         self.acknowledge(partition, answer)
     }
 
-    /// Passes a partition's answer on, unless a drain has stopped its acknowledgements.
+    /// Passes a partition's answer on, unless a drain or the lease has stopped its acknowledgements.
     pub(crate) fn acknowledge(
         &self,
         partition: PartitionId,
         answer: Result<ResponseResult, Refusal>,
     ) -> Result<ResponseResult, BrokerError> {
         let result = answer.map_err(|refusal| refused(partition, &refusal))?;
+        self.fence.check_lease()?;
         let target = self.partitions.get(partition);
         match target.map(|target| target.counters.position.load(Ordering::Acquire)) {
             Some(position) if self.gate.acknowledge(partition, position) => Ok(result),
@@ -134,6 +147,9 @@ impl LocalPartitions {
         partition: PartitionId,
         command: Command,
     ) -> Result<Result<Preview, Rejection>, BrokerError> {
+        if let Some(standby) = self.standby.get() {
+            return Box::pin(standby.dry_run(partition, command)).await;
+        }
         let Some(target) = self.partitions.get(partition) else {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         };
@@ -176,7 +192,7 @@ impl LocalPartitions {
     }
 
     /// Stops answering the consensus requests of other nodes.
-    pub(crate) fn leave(&self) {
+    pub fn leave(&self) {
         self.leaves.store(true, Ordering::Relaxed);
     }
 
@@ -191,7 +207,10 @@ impl LocalPartitions {
             let reason = format!("this node has no replica of partition {partition}");
             QueryError::Unavailable(reason)
         })?;
-        indexes.answer(target.applied(), question).await
+        match self.standby.get() {
+            Some(standby) => Box::pin(standby.search(indexes, partition, question)).await,
+            None => indexes.answer(target.applied(), question).await,
+        }
     }
 
     async fn search_encoded(
@@ -334,6 +353,7 @@ pub(crate) fn of_failure(error: &BrokerError) -> NodeAnswer {
         BrokerError::PartitionLeaderMismatch { .. } => NodeRefusal::NotLeader,
         BrokerError::ResourceExhausted { .. } => NodeRefusal::Exhausted,
         BrokerError::ConnectionLost { .. } => NodeRefusal::Lost,
+        BrokerError::NotActive { .. } => NodeRefusal::NotActive,
         _ => NodeRefusal::Failed,
     };
     NodeAnswer::Refusal(refusal, error.to_string())
@@ -361,6 +381,9 @@ fn refused(partition: PartitionId, refusal: &Refusal) -> BrokerError {
             message: format!(
                 "partition {partition} lost its leader before the command was committed; it may or may not have been executed"
             ),
+        },
+        Refusal::Fenced => BrokerError::NotActive {
+            message: FENCED.to_owned(),
         },
         Refusal::Busy => BrokerError::ResourceExhausted {
             message: "Reached maximum capacity of requests handled".to_owned(),

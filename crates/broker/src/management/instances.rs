@@ -5,11 +5,16 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use serde_json::Value;
-use skep_admin::instances::Restoration;
-use skep_admin::{Reply, StartInstanceRestoration};
+use skep_admin::diverged::Divergence;
+use skep_admin::instances::{Requester, Restoration};
+use skep_admin::{ListDiverged, Reply, StartInstanceRestoration};
+use skep_blob::BlobRef;
+use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
 use skep_gateway::RestorationClient;
+use skep_protocol::node_message::SiteRole;
 use skep_query::Entity;
+use skep_recovery::diverged::Divergences;
 use skep_recovery::instances::{Cluster, Jobs, Limits, Refusal, Restorer, Submission, Submitted};
 use skep_recovery::past::PastError;
 
@@ -19,6 +24,7 @@ use crate::management::ManagedNode;
 pub struct Restorations {
     /// Its jobs.
     pub jobs: Jobs,
+    divergences: Divergences,
     config: Arc<BrokerConfig>,
     time_limit: Duration,
 }
@@ -28,32 +34,49 @@ impl Restorations {
     pub fn new(config: &BrokerConfig, time_limit: Duration) -> Restorations {
         Restorations {
             jobs: Jobs::new(time_limit),
+            divergences: Divergences::default(),
             config: Arc::new(config.clone()),
             time_limit,
+        }
+    }
+
+    /// Lists the work of a side timeline.
+    pub async fn diverged(
+        &self,
+        store: &BlobRef,
+        router: &Arc<Router>,
+        request: ListDiverged,
+    ) -> Reply<Divergence> {
+        let ListDiverged { query, requester } = request;
+        let restorer = self.restorer(store, router, requester.clone());
+        let is_current = router.view.topology().site() != SiteRole::Fenced;
+        self.divergences
+            .list(restorer, query, requester, is_current)
+            .await
+    }
+
+    fn restorer(
+        &self,
+        store: &BlobRef,
+        router: &Arc<Router>,
+        requester: Option<Requester>,
+    ) -> Restorer {
+        let client =
+            RestorationClient::new(router.clone(), router.clone(), self.time_limit, requester);
+        Restorer {
+            store: Arc::clone(store),
+            rights: client.rights(),
+            cluster: Arc::new(OwnCluster(client)),
+            config: Arc::clone(&self.config),
+            limits: Limits::BROKER,
         }
     }
 }
 
 /// Starts a job.
 pub async fn start(node: &ManagedNode, request: StartInstanceRestoration) -> Reply<Restoration> {
-    let Restorations {
-        jobs,
-        config,
-        time_limit,
-    } = &node.restorations;
-    let client = RestorationClient::new(
-        node.router.clone(),
-        node.router.clone(),
-        *time_limit,
-        request.requester.clone(),
-    );
-    let restorer = Restorer {
-        store: Arc::clone(node.store()?),
-        rights: client.rights(),
-        cluster: Arc::new(OwnCluster(client)),
-        config: Arc::clone(config),
-        limits: Limits::BROKER,
-    };
+    let (restorations, jobs) = (&node.restorations, &node.restorations.jobs);
+    let restorer = restorations.restorer(node.store()?, &node.router, request.requester.clone());
     let id = jobs.start(restorer, request.selection, request.requester.clone())?;
     jobs.get(&id, request.requester.as_ref()).await
 }

@@ -21,7 +21,7 @@ const ASSESSMENT_TIMEOUT: Duration = Duration::from_secs(120);
 impl Cluster for ManagedNode {
     fn is_keeper(&self) -> bool {
         let here = self.partitions.get(KEEPING);
-        here.is_some_and(|here| here.leads())
+        here.is_some_and(|here| here.leads()) && !self.router.local.fence.get().is_on()
     }
 
     fn latest(&self) -> BoxFuture<'_, Result<Latest, RequestError>> {

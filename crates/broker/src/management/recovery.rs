@@ -5,15 +5,14 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::join_all;
-use skep_admin::{
-    ArchiveProgress, AssessRecovery, BrokerReport, GetBroker, RecoveryStatus, Reply, RequestError,
-};
+use skep_admin::{ArchiveProgress, AssessRecovery, BrokerReport, GetBroker, RecoveryStatus, Reply};
+use skep_backup::RetryPolicy;
 use skep_backup::history::Search;
-use skep_backup::{RestoreError, RetryPolicy};
 use skep_backup_service::recoverability::{self, Present};
 use skep_cluster::drain::coordinator::{Scope, drain};
 use skep_partition::Bookkeeping;
 use skep_protocol::{FeatureLevel, NodeId, PartitionId};
+pub use skep_recovery::planning::refused;
 use skep_system::clock::now_ms;
 use tokio::time::timeout;
 use tracing::{error, info};
@@ -26,7 +25,7 @@ pub const KEEPING: PartitionId = PartitionId(1);
 /// How long the last assessment may delay a stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long another broker may take for its report.
-const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
+pub const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Another broker's report about itself.
 pub async fn report_of(node: &ManagedNode, broker: NodeId) -> Option<BrokerReport> {
@@ -125,6 +124,10 @@ pub async fn archive_the_rest(node: &ManagedNode) {
     if !node.keeper.continuous || node.store.is_none() {
         return;
     }
+    if node.site.demoted().now_or_never().is_some() {
+        // The log is closed, and the other brokers stop too, so none needs the leaderships.
+        return node.router.local.leave();
+    }
     let scope = match node.in_place.switched().now_or_never() {
         Some(()) => Scope::Cluster,
         None => Scope::Broker,
@@ -133,6 +136,7 @@ pub async fn archive_the_rest(node: &ManagedNode) {
     if drain(&node.router, &node.cluster.distribution, scope)
         .await
         .is_ok()
+        && node.site.superseded().now_or_never().is_none()
         && let Ok(status) = assess(node, STOP_TIMEOUT).await
     {
         // Other leaders may have stopped since the drain, which is no loss.
@@ -154,19 +158,4 @@ pub fn search(node: &ManagedNode) -> Search {
         now_ms: now_ms(),
         retry: RetryPolicy::never(),
     }
-}
-
-/// The planner's refusal as an error of the admin service.
-pub fn refused(error: RestoreError) -> RequestError {
-    let kind = match error {
-        RestoreError::NotFound { .. }
-        | RestoreError::NothingBefore { .. }
-        | RestoreError::NoTimeline { .. } => RequestError::NotFound,
-        RestoreError::Unreachable(_) => RequestError::Unavailable,
-        RestoreError::Unauthorized(_) | RestoreError::Store(_) | RestoreError::Internal(_) => {
-            RequestError::Failed
-        }
-        _ => RequestError::Conflict,
-    };
-    kind(error.to_string())
 }

@@ -57,7 +57,8 @@ async fn replica(node: &ManagedNode, partition: &Partition) -> ReplicaReport {
     let archive = node.router.local.journals.progress(partition.id);
     ReplicaReport {
         partition_id: partition.id.0,
-        refusal: refusal(partition, node.router.view.leader(partition.id)),
+        refusal: refusal(partition, node.router.view.leader(partition.id))
+            .or_else(|| node.router.local.fence.refusal().map(str::to_owned)),
         applied_position: applied.await,
         indexed_position: lag.map(|lag| lag.position.0),
         index_delay_ms: lag.map(|lag| lag.delay.as_millis() as u64),

@@ -4,18 +4,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
+use skep_admin::standby::{ChangeReport, StandbyStatus};
 use skep_admin::{
-    self as admin, ClockChange, ClusterBroker, ClusterPartition, ExportingChange, Reply,
-    RequestError, Service,
+    self as admin, ClockChange, ClusterBroker, ExportingChange, Reply, RequestError, Service,
 };
 use skep_backup::BackupId;
 use skep_backup::history::Planner;
 use skep_backup_service::operations;
 use skep_backup_service::scheduler::requests::report_schedule;
 use skep_cluster::router;
+use skep_cluster::topology::configured_brokers;
 use skep_config::BrokerConfig;
 use skep_exporter::Phase;
 use skep_gateway::{Purges, change_clock};
+use skep_management::Node as _;
 use skep_protocol::PartitionId;
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
 use skep_recovery::planning::preview;
@@ -83,6 +85,7 @@ impl Service for AdminService {
     }
 
     async fn delete_backup(&self, request: admin::DeleteBackup) -> Reply<()> {
+        self.node.site.check_unfenced()?;
         let deleted = self.node.delete_backup(BackupId(request.id)).await;
         self.node.metrics.kept.note_store_change();
         deleted
@@ -153,6 +156,7 @@ impl Service for AdminService {
     }
 
     async fn take_store_over(&self, _: admin::TakeStoreOver) -> Reply<()> {
+        self.node.site.check_unfenced()?;
         let store = self.node.store_of_broker()?;
         let taken = store.owned.take_over().await;
         self.node.metrics.kept.note_store_change();
@@ -174,6 +178,16 @@ impl Service for AdminService {
             .restorations
             .jobs
             .get(&request.id, request.requester.as_ref())
+            .await
+    }
+
+    async fn list_diverged(
+        &self,
+        request: admin::ListDiverged,
+    ) -> Reply<admin::diverged::Divergence> {
+        let node = &self.node;
+        node.restorations
+            .diverged(node.store()?, &node.router, request)
             .await
     }
 
@@ -223,6 +237,30 @@ impl Service for AdminService {
         step.await.map_err(failed)?
     }
 
+    async fn get_standby(&self, _: admin::GetStandby) -> Reply<StandbyStatus> {
+        let mut status = self.node.site.status();
+        status.active &= self.node.is_active();
+        Ok(status)
+    }
+
+    async fn promote(&self, _: admin::Promote) -> Reply<ChangeReport> {
+        self.node.site.stay_primary().await
+    }
+
+    async fn switchover(&self, _: admin::Switchover) -> Reply<ChangeReport> {
+        self.node.site.stay_primary().await
+    }
+
+    async fn rejoin(&self, request: admin::Rejoin) -> Reply<ChangeReport> {
+        self.node.site.rejoin(request.force).await
+    }
+
+    async fn standby_step(&self, _: admin::StandbyStep) -> Reply<admin::standby_steps::Report> {
+        Err(RequestError::Conflict(
+            "this broker is not a standby".to_owned(),
+        ))
+    }
+
     async fn get_broker(&self, _: admin::GetBroker) -> Reply<admin::BrokerReport> {
         Ok(report::report(&self.node).await)
     }
@@ -239,23 +277,10 @@ impl Service for AdminService {
     }
 
     async fn get_cluster(&self, _: admin::GetCluster) -> Reply<Vec<ClusterBroker>> {
-        let of = |node: u32| {
-            let kept = (1..=self.node.partitions.count()).filter_map(|id| {
-                let replicas = self.node.cluster.distribution.replicas(id);
-                let place = replicas.iter().position(|replica| *replica == node)?;
-                Some(ClusterPartition {
-                    id,
-                    state: "ACTIVE".to_owned(),
-                    priority: (replicas.len() - place) as u32,
-                })
-            });
-            ClusterBroker {
-                id: node,
-                state: "ACTIVE".to_owned(),
-                partitions: kept.collect(),
-            }
-        };
-        Ok((0..self.node.cluster.size).map(of).collect())
+        Ok(configured_brokers(
+            &self.node.cluster,
+            self.node.partitions.count(),
+        ))
     }
 
     async fn rebalance(&self, _: admin::Rebalance) -> Reply<()> {

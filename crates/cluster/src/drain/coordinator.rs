@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use prost::Message as _;
 use skep_config::Distribution;
-use skep_protocol::{CutId, FeatureLevel, NodeId};
+use skep_protocol::{CutId, FeatureLevel, Fence, NodeId};
 use thiserror::Error;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, info};
@@ -27,6 +27,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// Which brokers are known to stop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scope {
+    /// None: no partition is paused.
+    Nobody,
     /// This one; others may or may not.
     Broker,
     /// All of them, for an in-place restore.
@@ -45,6 +47,9 @@ pub enum DrainError {
     /// No leader has answered in time.
     #[error("partition {0} has no leader that answers")]
     NoLeader(u32),
+    /// The fence is not committed yet, or was lifted.
+    #[error("partition {0} is not fenced")]
+    Unfenced(u32),
     /// The leader reports a failure.
     #[error("partition {0} cannot be archived: {1}")]
     Failing(u32, String),
@@ -67,22 +72,7 @@ pub async fn drain(
     distribution: &Distribution,
     scope: Scope,
 ) -> Result<Option<CutId>, DrainError> {
-    let is_alone = router.nodes.brokers().is_empty();
-    let result = match is_alone || router.view.feature_level() >= FeatureLevel::TIMELINES {
-        true => {
-            let mut drain = Drain {
-                router,
-                distribution,
-                scope,
-                begun: Instant::now(),
-                is_closed: false,
-                request: Request::default(),
-                answers: BTreeMap::new(),
-            };
-            drain.run().await
-        }
-        false => Err(DrainError::FeatureLevel),
-    };
+    let result = async { Drain::new(router, distribution, scope)?.run().await }.await;
     match &result {
         Ok(_) => info!("all partitions have archived the final cut"),
         Err(reason) => error!(
@@ -91,6 +81,58 @@ pub async fn drain(
         ),
     }
     result
+}
+
+/// Archives the work acknowledged so far without stopping, and returns a cut after it that all
+/// partitions have archived. If `fence` is on, every partition has applied it before that cut.
+pub async fn flush(
+    router: &Router,
+    distribution: &Distribution,
+    fence: Fence,
+) -> Result<CutId, DrainError> {
+    let mut drain = Drain::new(router, distribution, Scope::Nobody)?;
+    drain.request.fence = Some(fence);
+    let needed = drain.archive().await?;
+    // The id of a cut is its time, and the needed one may be as old as the last work.
+    let archived = drain.leaders()?.iter().map(|one| one.archived_cut).min();
+    Ok(archived.map_or(needed, CutId))
+}
+
+/// The latest cut, if all partitions have archived it and have done no work since.
+pub async fn idle_cut(router: &Router, distribution: &Distribution) -> Option<CutId> {
+    let mut drain = Drain::new(router, distribution, Scope::Nobody).ok()?;
+    drain.request.fence = Some(Fence::default());
+    drain.send().await;
+    let leaders = drain.leaders().ok()?;
+    let cut = leaders.first()?.archived_cut;
+    let is_idle = |one: &Led| one.needed_cut == cut && one.archived_cut == cut;
+    leaders.iter().all(is_idle).then_some(CutId(cut))
+}
+
+/// Tells the other brokers this one's fence, and adopts theirs.
+pub(crate) async fn exchange_fence(router: &Router) {
+    if router.view.feature_level() >= FeatureLevel::TIMELINES {
+        let request = Request {
+            fence: Some(router.local.fence.get()),
+            ..Request::default()
+        };
+        ask_others(router, &request).await;
+    }
+}
+
+/// The answer of each connected broker, if it comes in time.
+async fn ask_others(router: &Router, request: &Request) -> Vec<(u32, Option<Answer>)> {
+    let ask = |node: NodeId| async move {
+        let asked = router
+            .nodes
+            .ask_to_drain(node, request.to_bytes(), ANSWER_TIMEOUT);
+        let answer = asked.await.and_then(|one| Answer::decode(one).ok());
+        if let Some(fence) = answer.as_ref().and_then(|answer| answer.fence) {
+            router.local.raise_fence(fence);
+        }
+        (node.0, answer)
+    };
+    join_all(router.nodes.brokers().into_iter().map(ask)).await
 }
 
 struct Drain<'a> {
@@ -105,7 +147,27 @@ struct Drain<'a> {
     answers: BTreeMap<u32, Option<Answer>>,
 }
 
-impl Drain<'_> {
+impl<'a> Drain<'a> {
+    fn new(
+        router: &'a Router,
+        distribution: &'a Distribution,
+        scope: Scope,
+    ) -> Result<Drain<'a>, DrainError> {
+        let is_alone = router.nodes.brokers().is_empty();
+        if !is_alone && router.view.feature_level() < FeatureLevel::TIMELINES {
+            return Err(DrainError::FeatureLevel);
+        }
+        Ok(Drain {
+            router,
+            distribution,
+            scope,
+            begun: Instant::now(),
+            is_closed: false,
+            request: Request::default(),
+            answers: BTreeMap::new(),
+        })
+    }
+
     async fn run(&mut self) -> Result<Option<CutId>, DrainError> {
         let local = &self.router.local;
         announce(self.router);
@@ -168,6 +230,11 @@ impl Drain<'_> {
             };
             let limit = match obstacle {
                 DrainError::NoQuorum(_) => Duration::ZERO,
+                DrainError::Unfenced(_)
+                    if Some(self.router.local.fence.get()) > self.request.fence =>
+                {
+                    Duration::ZERO
+                }
                 DrainError::Failing(..) => FAILING_TIMEOUT,
                 _ => DRAIN_TIMEOUT,
             };
@@ -201,7 +268,12 @@ impl Drain<'_> {
             // A deposed leader may not know it yet.
             let claims = all.filter(|one| one.partition == id);
             let latest = claims.max_by_key(|one| (one.position, one.needed_cut));
-            latest.cloned().ok_or(DrainError::NoLeader(id))
+            let led = latest.ok_or(DrainError::NoLeader(id))?;
+            let [wanted, applied] = [self.request.fence, led.fence].map(Option::unwrap_or_default);
+            match !wanted.is_on() || applied == wanted {
+                true => Ok(led.clone()),
+                false => Err(DrainError::Unfenced(id)),
+            }
         };
         self.partitions().map(leader).collect()
     }
@@ -210,9 +282,10 @@ impl Drain<'_> {
     /// brokers. Returns whether it has paused any.
     async fn poll(&mut self) -> bool {
         self.send().await;
-        let survives = |id: u32| {
-            self.scope == Scope::Broker
-                && self.has_quorum(id, |phase| phase == Some(Phase::Running))
+        let survives = |id: u32| match self.scope {
+            Scope::Nobody => true,
+            Scope::Broker => self.has_quorum(id, |phase| phase == Some(Phase::Running)),
+            Scope::Cluster => false,
         };
         let ending = self.partitions().filter(|id| !survives(*id));
         let new: Vec<u32> = ending
@@ -227,19 +300,13 @@ impl Drain<'_> {
     }
 
     async fn send(&mut self) {
-        let (router, bytes) = (self.router, self.request.to_bytes());
-        let ask = |node: NodeId| {
-            let asked = router
-                .nodes
-                .ask_to_drain(node, bytes.clone(), ANSWER_TIMEOUT);
-            async move { (node.0, asked.await.and_then(|one| Answer::decode(one).ok())) }
-        };
+        let router = self.router;
         let mut own = self.request.clone();
         if self.is_closed {
             own.pause = self.partitions().collect();
         }
         let own = participant::answer(&router.local, router.own, true, &own);
-        let others = join_all(router.nodes.brokers().into_iter().map(ask));
+        let others = ask_others(router, &self.request);
         let (own, others) = tokio::join!(timeout(ANSWER_TIMEOUT, own), others);
         self.answers = others.into_iter().collect();
         self.answers.insert(router.own.0, own.ok());

@@ -23,18 +23,26 @@ pub async fn answer(
     is_own: bool,
     request: &Request,
 ) -> Answer {
+    match request.fence {
+        Some(fence) => local.raise_fence(fence),
+        None => pause(local, from, is_own, request).await,
+    }
+    let led = local.partitions.iter().filter(|one| one.leads());
+    let led = join_all(led.map(|one| archive(local, one, CutId(request.cut)))).await;
+    Answer {
+        phase: local.gate.phase().into(),
+        fence: Some(local.fence.get()),
+        led: led.into_iter().flatten().collect(),
+    }
+}
+
+async fn pause(local: &LocalPartitions, from: NodeId, is_own: bool, request: &Request) {
     let unsealed = local.gate.apply(from, is_own, request);
     let deadline = Instant::now() + IN_FLIGHT_TIMEOUT;
     while unsealed.iter().any(|id| local.requests.waiting(*id) > 0) && Instant::now() < deadline {
         sleep(IN_FLIGHT_INTERVAL).await;
     }
     local.gate.seal(from);
-    let led = local.partitions.iter().filter(|one| one.leads());
-    let led = join_all(led.map(|one| archive(local, one, CutId(request.cut)))).await;
-    Answer {
-        phase: local.gate.phase().into(),
-        led: led.into_iter().flatten().collect(),
-    }
 }
 
 /// Starts to archive a cut, and reports the current state; `None` if the replica has failed.
@@ -49,16 +57,20 @@ async fn archive(local: &LocalPartitions, partition: &Partition, cut: CutId) -> 
             Some(bytes) => Cut::decode(&bytes).ok()?.id,
             None => CutId::NONE,
         };
-        Some((replica.bookkeeping.position, latest))
+        Some((replica.bookkeeping.position, latest, replica.fence))
     });
-    let (position, latest) = applied.await??;
+    let (position, latest, fence) = applied.await??;
     let progress = journals.progress(id);
     let archived = journals.archived_cut(id);
     Some(Led {
         partition: id.0,
         position,
+        fence: Some(fence),
         needed_cut: match &progress {
-            Some(progress) if progress.lag_ms == 0 && archived != CutId::NONE => archived.0,
+            // The lag ignores batches without records, which the cut after a fence has to cover.
+            Some(progress) if !fence.is_on() && progress.lag_ms == 0 && archived != CutId::NONE => {
+                archived.0
+            }
             _ => latest.0.saturating_add(1),
         },
         archived_cut: archived.0,

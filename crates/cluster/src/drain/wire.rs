@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use prost::Message;
+use skep_protocol::Fence;
 
 /// Version and kind of a request.
 const HEADER: [u8; 2] = [1, 74];
@@ -20,6 +21,9 @@ pub struct Request {
     /// After a complete drain: the position up to which each partition is archived.
     #[prost(btree_map = "uint32, int64", tag = "3")]
     pub archived: BTreeMap<u32, i64>,
+    /// The sender's fence. A request that has one is not part of a stop, and changes no pause.
+    #[prost(message, optional, tag = "4")]
+    pub fence: Option<Fence>,
 }
 
 impl Request {
@@ -57,6 +61,9 @@ pub struct Answer {
     /// The partitions that it leads.
     #[prost(message, repeated, tag = "2")]
     pub led: Vec<Led>,
+    /// The highest fence that it knows.
+    #[prost(message, optional, tag = "3")]
+    pub fence: Option<Fence>,
 }
 
 /// The state of a partition at its leader.
@@ -77,4 +84,7 @@ pub struct Led {
     /// Why archiving fails.
     #[prost(string, optional, tag = "5")]
     pub failure: Option<String>,
+    /// The applied fence.
+    #[prost(message, optional, tag = "6")]
+    pub fence: Option<Fence>,
 }

@@ -74,7 +74,7 @@ impl Counters {
             Err(Refusal::Busy) => (Some(&self.too_many), true),
             Err(Refusal::WriteRate) => (Some(&self.too_fast), true),
             Err(Refusal::DiskFull) => (None, true),
-            Err(Refusal::NotLeader | Refusal::LeaderLost) => (None, false),
+            Err(Refusal::NotLeader | Refusal::LeaderLost | Refusal::Fenced) => (None, false),
         };
         count(&self.received);
         if dropped {

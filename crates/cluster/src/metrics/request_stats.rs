@@ -35,6 +35,7 @@ fn failure(error: &BrokerError) -> Option<usize> {
         BrokerError::ProcessNotFound { .. } => 3,
         BrokerError::Internal { .. } => 4,
         BrokerError::Unavailable { .. }
+        | BrokerError::NotActive { .. }
         | BrokerError::ConnectionLost { .. }
         | BrokerError::FeatureLevel { .. } => 5,
     })

@@ -67,6 +67,11 @@ pub trait Peers: Send + Sync {
     /// Whether the latest handshake with some broker failed because it has this incarnation.
     fn has_refused(&self, incarnation: Incarnation) -> bool;
 
+    /// Whether another site has taken over, or is about to.
+    fn is_fenced(&self) -> bool {
+        false
+    }
+
     /// Sends an order, with a timeout. After a `Transport` error it may have been executed.
     fn send(&self, broker: u32, order: Order) -> BoxFuture<'_, Reply<Report>>;
 }

@@ -43,6 +43,7 @@ impl InPlace {
 
     /// Checks a restore on all brokers, and changes nothing.
     async fn plan(self: &Arc<Self>, target: RestoreTarget, restore_identity: bool) -> Reply<Plan> {
+        self.check_unfenced()?;
         let mut reports = self.reports(&Order::ReportKept).await?;
         if let Some(other) = reports.iter().find(|one| one.release != self.host.release) {
             return Err(RequestError::Conflict(format!(
@@ -266,6 +267,7 @@ impl InPlace {
             let id = led.id.clone();
             self.ask_all(brokers, &Order::KeepIdentity { id }).await?;
         }
+        self.check_unfenced()?;
         // The decision: if this broker dies before, nobody switches, and if it dies afterwards, all
         // do.
         self.commit(&led.id).await

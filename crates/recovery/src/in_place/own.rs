@@ -80,6 +80,15 @@ impl InPlace {
         })
     }
 
+    /// Restored data has no fence, so a restore would make this site a second primary.
+    pub(super) fn check_unfenced(&self) -> Reply<()> {
+        let text = "this site is fenced, because another site has taken over or is about to. Restore the active site instead";
+        match self.host.peers.is_fenced() {
+            true => Err(RequestError::Conflict(text.to_owned())),
+            false => Ok(()),
+        }
+    }
+
     /// Begins to take part in a restore, unless this broker takes part in another one.
     fn begin(self: &Arc<Self>, id: String, led_by: u32, stage: PartStage) -> Reply<Arc<Attempt>> {
         let mut part = self.part();
@@ -137,6 +146,7 @@ impl InPlace {
         wanted: &str,
         undone: Option<String>,
     ) -> Reply<()> {
+        self.check_unfenced()?;
         if undone.is_some() {
             self.await_connections().await?;
         }

@@ -1,0 +1,229 @@
+//! Finds the items of batch operations for the partitions that this node leads.
+//!
+//! A partition's state says which batch operations still need items. The partition's index is asked
+//! for them once, page by page in the order of their keys, and the partition gets each page as a
+//! command. A new leader goes on after the last key in the state.
+//!
+//! **Absent on purpose**: the execution, which is the engine's.
+
+mod items;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use skep_engine::tables::batch_operations::{Uncollected, uncollected};
+use skep_gateway::{BrokerError, QueryError};
+use skep_protocol::values::{
+    BatchOperationChunk, BatchOperationError, BatchOperationItem, BatchOperationPartitionLifecycle,
+};
+use skep_protocol::{
+    BatchOperationChunkIntent, BatchOperationPartitionLifecycleIntent, Command, Key, PartitionId,
+    ResponseResult,
+};
+use skep_query::{Answer, Question};
+use skep_system::shutdown::{requested, unless};
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tracing::{info, warn};
+
+use crate::local_partitions::LocalPartitions;
+use crate::partition::Partition;
+
+/// Batch operations looked at together; the others follow.
+const OPERATIONS_MAX: usize = 16;
+/// How long one attempt waits for an index that is behind.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
+/// Pause before another attempt, if the index or the partition cannot answer at present.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// Attempts at an answer of the index before the partition gives up: it may be built anew meanwhile,
+/// which takes minutes.
+const ATTEMPTS_MAX: u32 = 600;
+/// Type of the error if a partition's index does not answer, as the REST API names it.
+const QUERY_FAILED: &str = "QUERY_FAILED";
+
+/// A partition that needs the items of its batch operations.
+trait Collecting {
+    /// The batch operations without all of their items; none if this node does not lead.
+    async fn uncollected(&self) -> Vec<Uncollected>;
+    /// Asks the partition's index.
+    async fn search(&self, question: Question) -> Result<Answer, QueryError>;
+    /// Gives the partition a command.
+    async fn execute(&self, command: Command) -> Result<ResponseResult, BrokerError>;
+    /// Waits before another attempt.
+    async fn pause(&self);
+}
+
+/// The batch operation needs no more items from this node: it has them, has been cancelled, or
+/// another node leads the partition now.
+struct Over;
+
+/// Finds the items for all partitions of this node until it stops.
+pub fn start(local: &Arc<LocalPartitions>, stopped: &watch::Receiver<bool>) -> Vec<JoinHandle<()>> {
+    let of_partition = |partition: &Partition| {
+        let finds = find_items(Arc::clone(local), partition.id);
+        tokio::spawn(unless(requested(stopped.clone()), finds))
+    };
+    local.partitions.iter().map(of_partition).collect()
+}
+
+/// Finds the items of a partition's batch operations whenever this node leads it; never ends.
+async fn find_items(local: Arc<LocalPartitions>, partition: PartitionId) {
+    let Some(replica) = local.partitions.get(partition) else {
+        return;
+    };
+    let of_partition = OfPartition {
+        local: &local,
+        partition,
+    };
+    loop {
+        replica.batch_operations.notified().await;
+        collect_all(&of_partition).await;
+    }
+}
+
+async fn collect_all(partition: &impl Collecting) {
+    loop {
+        let waiting = partition.uncollected().await;
+        if waiting.is_empty() {
+            return;
+        }
+        for operation in waiting {
+            // Whatever the result is, the state knows what is left.
+            let Over = collect(partition, &operation).await;
+        }
+        partition.pause().await;
+    }
+}
+
+/// Finds the items of a batch operation that its partition does not have yet.
+async fn collect(partition: &impl Collecting, operation: &Uncollected) -> Over {
+    let mut search = match items::search(&operation.creation, operation.after) {
+        Ok(search) => search,
+        Err(reason) => return give_up(partition, operation.operation, reason).await,
+    };
+    let mut attempts = 0;
+    loop {
+        let question = Question::Search(search.clone());
+        let found = match partition.search(question).await {
+            Ok(Answer::Found(found)) => found,
+            Ok(_) => {
+                let reason = "the index has answered another question".to_owned();
+                return give_up(partition, operation.operation, reason).await;
+            }
+            Err(QueryError::Unavailable(_)) if attempts < ATTEMPTS_MAX => {
+                attempts += 1;
+                partition.pause().await;
+                continue;
+            }
+            Err(error) => {
+                return give_up(partition, operation.operation, error.to_string()).await;
+            }
+        };
+        let is_last = !found.is_cut && (found.items.len() as u64) < search.limit;
+        search.after = found.items.last().map(|last| last.place.clone());
+        let items = found.items.iter();
+        let items = items.filter_map(|item| items::read(&operation.creation, item));
+        if let Err(over) = give(partition, operation.operation, items.collect(), is_last).await {
+            return over;
+        }
+        if is_last {
+            return Over;
+        }
+    }
+}
+
+async fn give(
+    partition: &impl Collecting,
+    operation: Key,
+    items: Vec<BatchOperationItem>,
+    is_last: bool,
+) -> Result<(), Over> {
+    let chunk = BatchOperationChunk {
+        batch_operation_key: operation.0,
+        items,
+        is_last,
+        ..Default::default()
+    };
+    let command = Command::new(operation, BatchOperationChunkIntent::Create, chunk);
+    insist(partition, command).await
+}
+
+/// Tells the partition that its items cannot be found.
+async fn give_up(partition: &impl Collecting, operation: Key, reason: String) -> Over {
+    warn!(
+        batch_operation = operation.0,
+        reason, "a partition cannot find the items of a batch operation, and takes no part in it"
+    );
+    let error = BatchOperationError {
+        error_type: QUERY_FAILED.to_owned(),
+        message: reason,
+        ..Default::default()
+    };
+    let value = BatchOperationPartitionLifecycle {
+        batch_operation_key: operation.0,
+        errors: vec![error],
+        ..Default::default()
+    };
+    let intent = BatchOperationPartitionLifecycleIntent::FailPartition;
+    let _ = insist(partition, Command::new(operation, intent, value)).await;
+    Over
+}
+
+/// Gives the partition a command, again and again while it is too busy.
+async fn insist(partition: &impl Collecting, command: Command) -> Result<(), Over> {
+    loop {
+        match partition.execute(command.clone()).await {
+            Ok(Ok(_)) => return Ok(()),
+            Ok(Err(rejection)) => {
+                info!(batch_operation = command.key.0, %rejection, "a batch operation needs no more items");
+                return Err(Over);
+            }
+            Err(BrokerError::ResourceExhausted { .. } | BrokerError::NotActive { .. }) => {
+                partition.pause().await
+            }
+            Err(_) => return Err(Over),
+        }
+    }
+}
+
+struct OfPartition<'a> {
+    local: &'a LocalPartitions,
+    partition: PartitionId,
+}
+
+impl Collecting for OfPartition<'_> {
+    async fn uncollected(&self) -> Vec<Uncollected> {
+        let replica = self.local.partitions.get(self.partition);
+        let Some(replica) = replica.filter(|replica| replica.leads()) else {
+            return Vec::new();
+        };
+        let found = replica.inspect(|replica| uncollected(&replica.state, OPERATIONS_MAX));
+        // A replica that cannot read its state stops by itself.
+        found.await.and_then(Result::ok).unwrap_or_default()
+    }
+
+    async fn search(&self, question: Question) -> Result<Answer, QueryError> {
+        // Items that the index does not have yet would be left out in silence.
+        if let (Some(indexes), Some(replica)) = (
+            self.local.indexes.get(),
+            self.local.partitions.get(self.partition),
+        ) && !indexes
+            .catches_up(replica.applied(), CATCH_UP_TIMEOUT)
+            .await
+        {
+            return Err(QueryError::Unavailable("the index is behind".to_owned()));
+        }
+        self.local.search(self.partition, question).await
+    }
+
+    async fn execute(&self, command: Command) -> Result<ResponseResult, BrokerError> {
+        self.local.execute(self.partition, command).await
+    }
+
+    async fn pause(&self) {
+        tokio::time::sleep(RETRY_INTERVAL).await;
+    }
+}
+
+#[cfg(test)]
+mod tests;
