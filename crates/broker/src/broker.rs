@@ -21,7 +21,7 @@ use skep_cluster::fence::FenceFile;
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::partition::Partitions;
 use skep_cluster::router::Router;
-use skep_cluster::{batch_operations, global_listeners};
+use skep_cluster::{batch_operations, first_election, global_listeners};
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_consumers::index::Indexes;
@@ -261,7 +261,7 @@ pub async fn stop_servers(stop: &watch::Sender<bool>, servers: Vec<JoinHandle<()
     }
 }
 
-/// Starts what the leaders of partitions do beside processing, and the recovery of identity.
+/// Starts the first election, what leaders do beside processing, and the recovery of identity.
 fn lead_on(
     config: &BrokerConfig,
     router: &Arc<Router>,
@@ -269,6 +269,14 @@ fn lead_on(
     stopped: &watch::Receiver<bool>,
 ) -> Vec<JoinHandle<()>> {
     let mut work = batch_operations::start(&router.local, stopped);
+    let electing = first_election::repeat_when_connected(
+        Arc::clone(router),
+        config.cluster.distribution.clone(),
+    );
+    work.push(tokio::spawn(unless(
+        shutdown::requested(stopped.clone()),
+        electing,
+    )));
     let listeners = &config.global_listeners;
     work.push(global_listeners::start(listeners, router, stopped));
     work.push(tokio::spawn(unless(

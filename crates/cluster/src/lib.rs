@@ -3,9 +3,13 @@
 
 pub mod access_checks;
 pub mod backups;
+pub mod batch_operations;
 pub mod catch_up;
 pub mod drain;
 mod feature_level;
+pub mod fence;
+pub mod first_election;
+pub mod global_listeners;
 pub mod identity_gate;
 pub mod job_delivery;
 mod job_waits;
@@ -19,4 +23,6 @@ pub mod requests;
 mod rights_cache;
 pub mod roll_call;
 pub mod router;
+pub mod standby;
+mod standby_reads;
 pub mod topology;

@@ -109,6 +109,18 @@ impl RaftHandle {
         Box::pin(self.check_and_serve(from, request))
     }
 
+    /// Lets a candidate ask the others again without waiting for its timeout. The pre-vote keeps it
+    /// from deposing a leader.
+    pub fn repeat_candidacy(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            let is_candidate = self.metrics().role == MemberRole::Candidate;
+            if is_candidate && self.members.len() > 1 && !self.is_non_voting() {
+                // This fails if consensus has ended.
+                let _ = self.raft.trigger().elect(true).await;
+            }
+        })
+    }
+
     async fn check_and_serve(&self, from: u64, request: Bytes) -> Result<Bytes, RaftError> {
         if !self.members.contains(&from) || from == self.node_id {
             return Err(RaftError::Refused(format!(
