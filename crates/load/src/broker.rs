@@ -163,9 +163,12 @@ impl Place {
         spawned.map_err(|error| Failure::io(format!("start {}", self.program.display()), error))
     }
 
-    /// Starts the brokers, and returns the time until all are ready.
-    pub fn start(&self) -> Result<(Broker, Duration), Failure> {
-        let begun = Instant::now();
+    /// Starts the brokers, and waits only until their management API answers.
+    pub fn begin(&self) -> Result<Broker, Failure> {
+        self.start_until("/metrics")
+    }
+
+    fn start_until(&self, path: &str) -> Result<Broker, Failure> {
         let mut broker = Broker {
             children: Vec::new(),
         };
@@ -173,8 +176,15 @@ impl Place {
             broker.children.push(self.spawn(node)?);
         }
         for number in 0..self.nodes.len() {
-            self.await_ready(&mut broker, number)?;
+            self.await_answer(&mut broker, number, path)?;
         }
+        Ok(broker)
+    }
+
+    /// Starts the brokers, and returns the time until all are ready.
+    pub fn start(&self) -> Result<(Broker, Duration), Failure> {
+        let begun = Instant::now();
+        let broker = self.start_until("/ready")?;
         Ok((broker, begun.elapsed()))
     }
 
@@ -277,7 +287,18 @@ impl Place {
 
     /// Calls the management API of the first broker, and returns the body of its answer.
     pub fn manage(&self, method: &str, path: &str, body: &str) -> Result<String, Failure> {
-        let answer = self.nodes[0].call(method, path, body);
+        self.manage_at(0, method, path, body)
+    }
+
+    /// The same for any of the brokers.
+    pub fn manage_at(
+        &self,
+        number: usize,
+        method: &str,
+        path: &str,
+        body: &str,
+    ) -> Result<String, Failure> {
+        let answer = self.nodes[number].call(method, path, body);
         let answer = answer.map_err(|error| Failure::io(format!("{method} {path}"), error))?;
         match answer.split_once("\r\n\r\n") {
             Some((head, body)) if head.starts_with("HTTP/1.1 2") => Ok(body.to_owned()),

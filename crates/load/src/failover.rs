@@ -52,7 +52,7 @@ pub async fn measure(arguments: &FailoverArguments) -> Result<Report, Failure> {
 }
 
 /// Publishes a message with this key until the partition accepts it.
-async fn publish(clients: &Clients, key: &str) -> Result<(), Failure> {
+pub async fn publish(clients: &Clients, key: &str) -> Result<(), Failure> {
     let begun = Instant::now();
     let mut turn = 0;
     loop {
@@ -98,7 +98,7 @@ async fn topology(mut gateway: Gateway) -> Result<proto::TopologyResponse, Failu
 }
 
 /// A correlation key that belongs to the partition.
-fn of_partition(partition: i32, partitions: u32) -> String {
+pub fn of_partition(partition: i32, partitions: u32) -> String {
     let belongs = |key: &String| message_partition(key, partitions).0 as i32 == partition;
     let mut keys = (0..).map(|number| format!("key-{number}"));
     keys.find(belongs).unwrap_or_default()

@@ -31,6 +31,7 @@ mod rounds;
 mod s3;
 mod shapes;
 mod soak;
+mod standby;
 mod startup;
 mod stolen;
 mod table;
@@ -72,6 +73,7 @@ Examples:
   skep-load startup                            time from start to ready, memory of an idle broker
   skep-load throughput --brokers 3             the same with three replicas of every partition
   skep-load failover --brokers 3               a leader is killed: time until its partition accepts commands
+  skep-load standby --gigabytes 5              a standby's lag and CPU time, switchovers and promotions
 
 Every command starts its own brokers in a temporary directory below --directory. Let nothing else
 run meanwhile.
@@ -108,6 +110,9 @@ enum Command {
     BringUp(BringUpArguments),
     /// Time from the loss of a leader until its partition accepts commands again.
     Failover(FailoverArguments),
+    /// A standby with as many brokers as its primary: its lag and CPU time, the clients' pause in a
+    /// switchover, and the time from a promotion to the first command.
+    Standby(StandbyArguments),
 }
 
 /// Which broker, and where.
@@ -358,6 +363,30 @@ struct BringUpArguments {
     by_log: bool,
 }
 
+#[derive(Debug, Clone, Args)]
+struct StandbyArguments {
+    #[command(flatten)]
+    broker: BrokerArguments,
+    /// Size of the state that waits, in GB of variables that hardly compress
+    #[arg(long, default_value_t = 0.1)]
+    gigabytes: f64,
+    /// Variables of each instance that waits, in bytes
+    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(100..=1_000_000))]
+    document_bytes: u32,
+    /// Instances per second
+    #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    rate: u32,
+    /// Seconds in which lag and CPU time are measured
+    #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    seconds: u64,
+    /// Seconds of load before each measurement, after the standby has caught up
+    #[arg(long, value_name = "SECONDS", default_value_t = 9, value_parser = clap::value_parser!(u64).range(..=3600))]
+    warm_up: u64,
+    /// Number of switchovers, and of promotions
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    rounds: u32,
+}
+
 impl Command {
     fn broker(&self) -> BrokerArguments {
         match self {
@@ -370,6 +399,7 @@ impl Command {
             | Command::Shapes(ShapesArguments { broker, .. })
             | Command::BringUp(BringUpArguments { broker, .. })
             | Command::Failover(FailoverArguments { broker, .. })
+            | Command::Standby(StandbyArguments { broker, .. })
             | Command::Startup(broker) => broker.clone(),
             Command::Large(arguments) => arguments.broker(),
         }
@@ -413,6 +443,7 @@ fn run(command: Command) -> Result<String, Failure> {
             Command::Journal(arguments) => journal::measure(&arguments).await.map(report),
             Command::Shapes(arguments) => shapes::measure(&arguments).await.map(report),
             Command::Startup(arguments) => startup::measure(&arguments).await.map(report),
+            Command::Standby(arguments) => standby::measure(&arguments).await.map(report),
             Command::Large(arguments) => large::measure(&arguments).await.map(report),
             Command::BringUp(arguments) => bring_up::measure(&arguments).await.map(report),
             Command::Failover(arguments) => failover::measure(&arguments).await.map(report),
