@@ -149,6 +149,38 @@ fn tour_works_on_three_brokers_while_one_is_killed() {
 }
 
 #[test]
+fn standby_tour_continues_after_the_primary_is_destroyed() {
+    let (place, _) = clone_for_a_cluster();
+    let mut run = place.command("bash");
+    let output = run.args(["./run", "standby", "tour"]).output().unwrap();
+    let text = common::text_of(&output);
+    for site in ["east", "west"] {
+        let log = place
+            .directory
+            .path()
+            .join(format!("standby/tour/{site}.log"));
+        println!("{}", std::fs::read_to_string(log).unwrap_or_default());
+    }
+    assert!(output.status.success(), "{text}");
+    assert!(text.contains("the tour is complete"), "{text}");
+}
+
+#[test]
+fn run_standby_keeps_the_roles_across_a_restart() {
+    let (place, first) = clone_for_a_cluster();
+    let [east, west] = [5, 15].map(|port| format!("--management=127.0.0.1:{}", first + port));
+    for standby in [west, east] {
+        let mut run = place.command("bash");
+        let _script = Script(Some(Running::spawn_until(
+            run.args(["./run", "standby"]),
+            "broker west: process",
+        )));
+        let text = place.insist(&["standby", "switchover", "--yes", &standby]);
+        assert!(text.contains("is now the primary"), "{text}");
+    }
+}
+
+#[test]
 fn the_readmes_tour_works() {
     let readme = std::fs::read_to_string(repository().join("README.md")).unwrap();
     let blocks = blocks(&readme);
