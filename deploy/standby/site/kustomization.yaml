@@ -1,0 +1,14 @@
+# Either site of a primary and its standby, each in its own Kubernetes cluster:
+#   kubectl --context west apply --kustomize deploy/standby/site
+# Brokers with empty volumes start as a standby, so the first primary begins with ../first-start.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: skep
+resources:
+  - ../first-start
+patches:
+  - patch: |
+      apiVersion: v1
+      kind: ConfigMap
+      metadata: {name: skep}
+      data: {ZEEBE_BROKER_STANDBY_ENABLED: "true"}
