@@ -65,5 +65,6 @@ mod search;
 mod search_access;
 mod security;
 mod sign_in;
+mod standby;
 mod tour;
 mod workers;
