@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use skep_backup::RestoreError;
 use skep_backup::document::{self, Format};
 
-use crate::target::{Incarnation, read_optional, write_synced};
+use crate::marker::Incarnation;
+use crate::target::{read_optional, write_synced};
 
 const FILE: &str = "activation.json";
 const FORMAT: Format = Format {

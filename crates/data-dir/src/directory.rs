@@ -18,7 +18,8 @@
 //! exporting              PAUSED or SOFT_PAUSED while exporting is paused
 //! activation.json        the broker's token and key floor
 //! restore-marker.json    if it was restored, or belongs to a standby
-//! standby/, set-aside/   see `standby.rs`
+//! standby/               the stores of a standby
+//! set-aside/             data from before it became one
 //! in-place-restore.json  a restore of the running cluster that this broker takes part in
 //! kept-identity.json     the identity from before it, which replaces that of the restored data
 //! admin-request.json     put there by `skep identity recover-admin`

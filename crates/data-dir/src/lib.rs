@@ -7,6 +7,7 @@ mod error;
 mod fence;
 mod hold;
 mod identity;
+mod marker;
 mod owner;
 pub mod ownership;
 mod standby;
@@ -20,9 +21,8 @@ pub use error::{OpenError, OwnerError};
 pub use fence::FenceRecord;
 pub use hold::{BROKER_LOCK, Hold, is_at};
 pub use identity::{AdminRequest, AdminResponse, IdentityFile, KeptIdentity};
+pub use marker::{Adopted, Incarnation, RestoreMarker, RoleChange, StandbyRecord};
 pub use owner::Owner;
-pub use standby::{Adopted, FENCE_FILE, RoleChange, StandbyRecord};
+pub use standby::FENCE_FILE;
 pub use switch::{Kept, Places, Stage, Switch};
-pub use target::{
-    DataDirState, Incarnation, RestoreMarker, RestoreTarget, inspect_data_dir, is_to_be_filled,
-};
+pub use target::{DataDirState, RestoreTarget, inspect_data_dir, is_to_be_filled};

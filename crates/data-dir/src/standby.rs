@@ -19,16 +19,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use serde::{Deserialize, Serialize};
-use skep_backup::document::{self, Format};
-use skep_backup::history::Origin;
-use skep_backup::{BackupId, RestoreError, StoreOwner};
-use skep_system::clock::process_nonce;
+use skep_backup::{RestoreError, StoreOwner, document};
 
+use crate::marker::{RestoreMarker, RoleChange, STANDBY_FORMAT, StandbyRecord};
 use crate::partition_directory;
 use crate::switch::{CONTENT, INDEX, KEPT, NEXT, Places, STATE, move_synced, names};
 use crate::switch::{STORE_KEY, remove_dir_all};
-use crate::target::{MARKER, RestoreMarker, disk, remove_file, sync_dir, sync_tree, write_synced};
+use crate::target::{MARKER, disk, remove_file, sync_dir, sync_tree, write_synced};
 
 /// The file in which a primary remembers that it is fenced.
 pub const FENCE_FILE: &str = "fence.json";
@@ -37,84 +34,10 @@ const GENERATIONS: &str = "standby";
 const ASIDE: &str = "set-aside";
 const PARTITIONS: &str = "partitions";
 
-pub(crate) const FORMAT: Format = Format {
-    name: "skep-standby-data",
-    version: 1,
-};
-
-/// Marks a data directory as a standby's.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct StandbyRecord {
-    /// Names the broker among the members of a promotion.
-    pub token: String,
-    /// The node id, cluster size and replicas of each partition for which the token stands.
-    pub shape: String,
-    /// The folder with the current data.
-    pub generation: u64,
-    /// The backup from which the generation differs, and how.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub mismatch: Option<(BackupId, String)>,
-    /// The primary's access checks, for a start without the backup store.
-    pub protection: u8,
-    /// What the generation was before, if it was adopted from a primary.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub adopted: Option<Adopted>,
-    /// The change of role that the next start completes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub change: Option<RoleChange>,
-}
-
-/// The data of a former primary.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Adopted {
-    /// The branch point of the switchover that ended its log, and the revision of that fence.
-    pub handover: Option<(Origin, u64)>,
-    /// Its number of partitions.
-    pub partition_count: u32,
-    /// The marker that the record has replaced.
-    pub marker: Option<RestoreMarker>,
-}
-
-/// A change of role that is decided.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
-pub enum RoleChange {
-    /// A primary's stores become the current generation.
-    Adopt {
-        /// Names the folder of what is set aside.
-        id: String,
-        /// Whether all data is set aside instead.
-        keeps_previous: bool,
-    },
-    /// The directory becomes a restored one. If the marker has no partitions, the generation stays
-    /// where it is, and the broker gets its state from the other replicas.
-    Seal {
-        /// The marker that replaces the record.
-        marker: Box<RestoreMarker>,
-        /// The owner of the backup store.
-        owner: StoreOwner,
-    },
-}
-
 impl StandbyRecord {
-    /// A record with a new token.
-    pub fn new(shape: String, generation: u64) -> StandbyRecord {
-        StandbyRecord {
-            token: format!("{:016x}{:016x}", process_nonce(), process_nonce()),
-            shape,
-            generation,
-            mismatch: None,
-            protection: 0,
-            adopted: None,
-            change: None,
-        }
-    }
-
     /// Writes the record durably.
     pub fn write(&self, data: &Path) -> Result<(), RestoreError> {
-        write_synced(&data.join(MARKER), &document::encode(FORMAT, self))
+        write_synced(&data.join(MARKER), &document::encode(STANDBY_FORMAT, self))
     }
 }
 
@@ -210,7 +133,7 @@ impl Places {
                     ..record.clone()
                 };
                 let steps = self.adopt_steps(record, &self.aside(id), *keeps_previous)?;
-                (steps, document::encode(FORMAT, &done))
+                (steps, document::encode(STANDBY_FORMAT, &done))
             }
         };
         steps.push(Step::Write(self.data.join(MARKER), last));

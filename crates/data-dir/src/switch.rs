@@ -22,9 +22,9 @@ use skep_backup::document::Format;
 use skep_backup::{RestoreError, document};
 
 use crate::identity::{IdentityFile, KeptIdentity};
+use crate::marker::Incarnation;
 use crate::target::{
-    DataDirState, Incarnation, disk, inspect_data_dir, read_optional, remove_file, sync_dir,
-    write_synced,
+    DataDirState, disk, inspect_data_dir, read_optional, remove_file, sync_dir, write_synced,
 };
 
 pub(crate) const STATE: &str = "in-place-restore.json";
@@ -560,6 +560,8 @@ mod tests {
         let layout = include_str!("directory.rs");
         let stays = [
             "activation.json",
+            "standby",
+            "set-aside",
             "admin-request.json",
             "admin-response.json",
             "broker.lock",

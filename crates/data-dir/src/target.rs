@@ -35,14 +35,12 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use skep_backup::document::{DocumentError, Format};
-use skep_backup::{BackupId, PartitionId, RestoreError, RestorePoint, document};
-use skep_protocol::CutId;
+use skep_backup::{BackupId, RestoreError, RestorePoint, document};
 
 use crate::hold::{Hold, is_at};
-use crate::standby::{self, StandbyRecord};
+use crate::marker::{MARKER_FORMAT, RestoreMarker, STANDBY_FORMAT, StandbyRecord};
 
 pub(crate) const MARKER: &str = "restore-marker.json";
 pub(crate) const IN_PROGRESS: &str = "restore-in-progress.json";
@@ -51,143 +49,21 @@ pub(crate) const IGNORED: &str = "lost+found";
 /// How long to wait until a process that is ending releases the directory.
 const HOLD_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Version 2 says that messages are not spread over all partitions.
-const MARKER_FORMAT: Format = Format {
-    name: "skep-restore-marker",
-    version: 2,
-};
 const IN_PROGRESS_FORMAT: Format = Format {
     name: "skep-restore-in-progress",
     version: 1,
 };
-
-/// Identifies a cluster since its last restore; part of every handshake.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Incarnation(pub [u8; 16]);
-
-impl Incarnation {
-    /// The same on every node that restores this backup with this nonce.
-    pub fn derive(backup: BackupId, cluster_manifest_checksum: &str, nonce: &str) -> Self {
-        let number = backup.0.to_le_bytes();
-        let parts = [cluster_manifest_checksum, nonce];
-        Self::hash(b"skep incarnation 1", &number, parts)
-    }
-
-    /// The same on every node that restores this moment of this timeline with this nonce. The backup
-    /// counts, too, since the restored partitions have its checkpoint: if one had a later one than
-    /// others, these would take that checkpoint for a new backup.
-    pub fn of_moment(point: RestorePoint, timeline: &str, nonce: &str) -> Self {
-        let mut number = [0; 16];
-        number[..8].copy_from_slice(&point.backup.0.to_le_bytes());
-        number[8..].copy_from_slice(&point.cut.0.to_le_bytes());
-        Self::hash(b"skep moment 1", &number, [timeline, nonce])
-    }
-
-    /// That of a cluster with this many partitions, which are more than those that were restored.
-    /// The same state may be restored into clusters of several sizes, and none may go on with the
-    /// journal of another.
-    #[must_use]
-    pub fn with_partitions(self, partition_count: u32) -> Self {
-        let number = [&self.0[..], &partition_count.to_le_bytes()].concat();
-        Self::hash(b"skep partitions 1", &number, ["", ""])
-    }
-
-    fn hash(kind: &[u8], number: &[u8], parts: [&str; 2]) -> Self {
-        let mut hasher = blake3::Hasher::new();
-        hasher.update(kind);
-        hasher.update(number);
-        for part in parts {
-            hasher
-                .update(&(part.len() as u64).to_le_bytes())
-                .update(part.as_bytes());
-        }
-        let mut incarnation = [0; 16];
-        hasher.finalize_xof().fill(&mut incarnation);
-        Self(incarnation)
-    }
-}
-
-/// The marker of a successful restore.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RestoreMarker {
-    /// The restored backup; for a moment, the one that its journal continues.
-    pub backup_id: BackupId,
-    /// The cut of the restored moment; 0 for the backup itself.
-    #[serde(default, skip_serializing_if = "is_zero")]
-    pub cut: i64,
-    /// The timeline that the moment lies on, if the backup store has a journal of it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub timeline: Option<String>,
-    /// The cluster that the backup was taken from.
-    pub cluster_id: String,
-    /// The new incarnation.
-    pub incarnation: Incarnation,
-    /// The operator's nonce, which distinguishes this restore from others of the same backup.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub nonce: String,
-    /// Number of partitions of the cluster.
-    pub partition_count: u32,
-    /// Number of partitions that messages are spread over, if the cluster has more.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub message_partitions: Option<u32>,
-    /// Partitions restored into this directory.
-    pub partitions: Vec<PartitionId>,
-    /// Time of the restore, in milliseconds since 1970.
-    pub restored_at_ms: u64,
-    /// When a broker first started here.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub started_at_ms: Option<u64>,
-    /// The highest key counter that the store knew of, for a start that cannot reach it.
-    #[serde(default, skip_serializing_if = "is_zero")]
-    pub key_ceiling: u64,
-    /// The number of the store's next timeline, for the same case.
-    #[serde(default, skip_serializing_if = "is_zero")]
-    pub next_timeline: u32,
-}
-
-impl RestoreMarker {
-    /// What was restored.
-    pub fn point(&self) -> RestorePoint {
-        RestorePoint {
-            backup: self.backup_id,
-            cut: CutId(self.cut),
-        }
-    }
-
-    /// Notes that a broker starts for the first time in the directory that has this marker.
-    pub fn note_start(&mut self, directory: &Path, now_ms: u64) -> Result<(), RestoreError> {
-        self.started_at_ms = Some(now_ms);
-        write_synced(&directory.join(MARKER), &self.encode())
-    }
-
-    /// Readers of version 1 would look for messages elsewhere, so they get that only if they can.
-    pub(crate) fn encode(&self) -> Bytes {
-        document::encode(MARKER_FORMAT.or_1(self.message_partitions.is_none()), self)
-    }
-}
-
-fn is_zero<T: Default + PartialEq>(number: &T) -> bool {
-    *number == T::default()
-}
 
 #[derive(Debug, Serialize, Deserialize)]
 struct InProgress {
     backup_id: BackupId,
 }
 
-impl Serialize for Incarnation {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        skep_backup::chunk::hex_bytes::serialize(&self.0, serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for Incarnation {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let bytes = skep_backup::chunk::hex_bytes::deserialize(deserializer)?;
-        let bytes = bytes
-            .try_into()
-            .map_err(|_| serde::de::Error::custom("expected 32 hexadecimal digits"))?;
-        Ok(Self(bytes))
+impl RestoreMarker {
+    /// Notes that a broker starts for the first time in the directory that has this marker.
+    pub fn note_start(&mut self, directory: &Path, now_ms: u64) -> Result<(), RestoreError> {
+        self.started_at_ms = Some(now_ms);
+        write_synced(&directory.join(MARKER), &self.encode())
     }
 }
 
@@ -223,7 +99,7 @@ pub fn inspect_data_dir(path: &Path) -> Result<DataDirState, RestoreError> {
     };
     let entries = entries.map_err(disk("read data directory", path))?;
     if let Some(bytes) = read_optional(&path.join(MARKER))? {
-        let decoded = match document::decode(standby::FORMAT, &bytes) {
+        let decoded = match document::decode(STANDBY_FORMAT, &bytes) {
             Err(DocumentError::Damaged(_)) => {
                 document::decode(MARKER_FORMAT, &bytes).map(DataDirState::Restored)
             }

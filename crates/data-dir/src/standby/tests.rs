@@ -4,10 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use skep_backup::PartitionId;
+use skep_backup::{BackupId, PartitionId, StoreOwner};
 
 use super::*;
-use crate::{DataDir, DataDirState, Incarnation, inspect_data_dir};
+use crate::{Adopted, DataDir, DataDirState, Incarnation, inspect_data_dir};
 
 /// What a change of role leaves in place.
 const UNTOUCHED: &str = "activation.json exporting documents/1";

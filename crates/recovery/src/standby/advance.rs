@@ -18,8 +18,8 @@ use skep_state::{Layer, Overlay, StateError, View};
 
 use crate::restore::added::completion;
 use crate::restore::journal::{note_reached, source};
-use crate::standby::StandbyData;
 use crate::standby::commit::{Head, Stage};
+use crate::standby::data::StandbyData;
 use crate::standby::generation::{Frozen, Generation, Partition, Writer, apply};
 use crate::standby::limits::STEP_BYTES_MAX;
 

@@ -13,7 +13,7 @@ use skep_backup::document::{self, Format};
 use skep_backup::journal::Cursor;
 use skep_backup::{ChunkHash, RestoreError};
 
-use crate::standby::disk;
+use crate::standby::errors::disk;
 use crate::standby::index::IndexMark;
 
 const FILE: &str = "commit";

@@ -22,9 +22,9 @@ use skep_store::{Compact, WriteBack};
 use tracing::warn;
 
 use crate::standby::commit::{Commit, Head, Part};
+use crate::standby::errors::{disk, failed};
 use crate::standby::index::{FollowedIndex, IndexMark};
 use crate::standby::limits::{DISK_CHECK_INTERVAL, WRITE_BACK_TIMEOUT};
-use crate::standby::{disk, failed};
 
 /// A partition's state at a checkpoint.
 #[derive(Clone)]

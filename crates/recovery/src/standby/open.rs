@@ -21,9 +21,10 @@ use skep_store::{PartitionStore, StoreError};
 use tracing::warn;
 
 use crate::standby::commit::{Commit, Head, Stage};
+use crate::standby::data::StandbyData;
+use crate::standby::errors::failed;
 use crate::standby::generation::{Generation, Partition, State, apply};
 use crate::standby::index::FollowedIndex;
-use crate::standby::{StandbyData, failed};
 
 impl StandbyData {
     pub(super) fn open_generation(

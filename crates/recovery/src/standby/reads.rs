@@ -15,9 +15,9 @@ use skep_state::{StateError, Transaction};
 use skep_system::clock::process_nonce;
 
 use crate::standby::commit::Head;
+use crate::standby::data::{StandbyData, lock};
 use crate::standby::generation::Partition;
 use crate::standby::limits::STACK_BYTES;
-use crate::standby::{StandbyData, lock};
 
 type Evaluated<T> = Result<Result<T, Rejection>, StateError>;
 

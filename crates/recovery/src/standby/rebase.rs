@@ -18,10 +18,11 @@ use crate::in_place::Read;
 use crate::restore::journal::Bundles;
 use crate::restore::{Filling, kept_manifests, message_partitions};
 use crate::standby::commit::{Head, Stage};
+use crate::standby::data::{StandbyData, lock};
+use crate::standby::errors::disk;
 use crate::standby::generation::{Generation, State};
 use crate::standby::index::FollowedIndex;
 use crate::standby::limits::DISK_CHECK_INTERVAL;
-use crate::standby::{StandbyData, disk, lock};
 
 type Indexes = BTreeMap<u32, FollowedIndex>;
 

@@ -14,7 +14,7 @@ use tracing::{info, warn};
 
 use crate::in_place::places;
 use crate::standby::commit::{Commit, Part};
-use crate::standby::disk;
+use crate::standby::errors::disk;
 use crate::standby::index::IndexFolders;
 use crate::standby::limits::LOCK_TIMEOUT;
 

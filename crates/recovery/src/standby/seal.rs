@@ -22,9 +22,9 @@ use crate::restore::journal::{note_cut, put, source};
 use crate::restore::message_partitions;
 use crate::restore::sink::bookkeeping;
 use crate::standby::commit::{Head, Stage};
+use crate::standby::data::{StandbyData, lock};
 use crate::standby::generation::{Partition, apply};
 use crate::standby::open::clear_checkpoints;
-use crate::standby::{StandbyData, lock};
 
 impl StandbyData {
     pub(super) async fn seal_at(

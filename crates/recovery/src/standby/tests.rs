@@ -5,24 +5,29 @@
 mod archive;
 
 use std::fs;
+use std::sync::Arc;
 use std::time::Duration;
 
 use prost::Message as _;
-use skep_backup::history::Origin;
-use skep_backup::{RetryPolicy, find_restorable};
+use skep_backup::history::{Origin, Timeline};
+use skep_backup::journal::Cursor;
+use skep_backup::{BackupId, Cancel, RestoreError, RetryPolicy, find_restorable};
 use skep_blob::testkit::{Fault, FaultyBlobStore, Plan};
-use skep_blob::{BlobErrorKind, MemoryBlobStore};
-use skep_config::Source;
-use skep_data_dir::partition_directory;
+use skep_blob::{BlobErrorKind, BlobRef, MemoryBlobStore};
+use skep_config::{BrokerConfig, Source};
+use skep_data_dir::{DataDirState, inspect_data_dir, partition_directory};
+use skep_engine::TimeZone;
 use skep_partition::Bookkeeping;
 use skep_protocol::{FENCE_KEY, Fence};
-use skep_standby::follow::{Follower, Settings};
+use skep_standby::follow::{Data, Follower, Settings, Verdict};
 use skep_state::{KeyRange, Layer, Read, Store as _, Visit};
-use skep_store::PartitionStore;
+use skep_store::{PartitionStore, StoreOptions};
 use skep_system::clock::SystemClock;
 
 use super::commit::Commit;
+use super::data::lock;
 use super::*;
+use crate::in_place::places;
 use crate::restore::journal::{put, write};
 use crate::restore::tests::{Pairs, at};
 use crate::restore::{RestoreRequest, Restored, WantedPoint, restore};
