@@ -135,6 +135,7 @@ impl Failure {
             Failure::Broker(error) => match error {
                 BrokerError::PartitionLeaderMismatch { .. }
                 | BrokerError::Unavailable { .. }
+                | BrokerError::NotActive { .. }
                 | BrokerError::FeatureLevel { .. }
                 | BrokerError::ConnectionLost { .. } => Code::Unavailable,
                 BrokerError::ResourceExhausted { .. } => Code::ResourceExhausted,

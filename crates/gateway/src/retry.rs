@@ -52,7 +52,12 @@ async fn send_until_answered(
     obstacle: &mut Option<BrokerError>,
 ) -> Result<ResponseResult, Failure> {
     loop {
-        match brokers.topology().leader(partition) {
+        let topology = brokers.topology();
+        if topology.is_standby_read(command) {
+            return Ok(brokers.execute(partition, command).await?);
+        }
+        topology.require_primary()?;
+        match topology.leader(partition) {
             None => return Err(Failure::UnknownPartition(i64::from(partition.0))),
             Some(Leader::Inactive) => return Err(Failure::InactivePartition(partition)),
             Some(Leader::Unknown) => {
@@ -149,6 +154,7 @@ async fn in_turn(
     if topology.partition_count() == 0 {
         return Err(Failure::NoTopology);
     }
+    topology.require_primary()?;
     let mut causes = Vec::new();
     for partition in routing::candidates(&topology, start) {
         match timeout_at(deadline, brokers.execute(partition, command)).await {

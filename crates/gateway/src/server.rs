@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use http::HeaderMap;
 use skep_tls::{Accepted, Listener};
+use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tonic::Status;
@@ -80,17 +81,33 @@ struct Services {
 impl Services {
     async fn serve(self: Arc<Services>, stream: Accepted, client: Client) {
         let mut stopped = self.gateway.stop.subscribe();
-        let stop = async move { drop(stopped.wait_for(|stopped| *stopped).await) };
-        if let Err(error) = serve_connection(stream, |call| self.start(call, &client), stop).await {
+        let close = Notify::new();
+        let stop = async {
+            tokio::select! {
+                biased;
+                _ = stopped.wait_for(|stopped| *stopped) => {}
+                () = close.notified() => {}
+            }
+        };
+        if let Err(error) =
+            serve_connection(stream, |call| self.start(call, &client, &close), stop).await
+        {
             debug!(%error, "a connection ended");
         }
     }
 
-    fn start<'a>(&'a self, mut call: Call<'a>, client: &Client) -> Running<'a> {
+    fn start<'a>(&'a self, mut call: Call<'a>, client: &Client, close: &Notify) -> Running<'a> {
         let too_much = too_much_metadata(call.headers());
         match call.route().0 {
             rpc::SERVICE => {
                 call.count_in(&self.gateway.config.calls);
+                if let Err(error) = self.gateway.brokers.topology().require_primary()
+                    && call.route().1 != "Topology"
+                {
+                    // A TCP proxy chooses the site only for a new connection.
+                    close.notify_one();
+                    return call.refuse(Failure::from(error).into());
+                }
                 match too_much {
                     Some(status) => call.refuse(status),
                     None => self.admit(call, client),

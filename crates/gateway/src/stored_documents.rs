@@ -124,6 +124,10 @@ impl Documents {
         let grace = FEATURE_LEVEL_GRACE.min(*timeout / 2);
         let begun = Instant::now();
         while brokers.feature_level() < FeatureLevel::TIMELINES {
+            brokers
+                .topology()
+                .require_primary()
+                .map_err(crate::failure::Failure::from)?;
             if brokers.topology().has_leader(DEPLOYMENT_PARTITION) {
                 self.lower_level_since.get_or_init(Instant::now);
             }

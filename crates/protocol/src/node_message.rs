@@ -9,6 +9,7 @@ use prost::Message as _;
 
 pub use self::checked::CheckedRequest;
 pub use self::job_wait::{JobWait, JobsFound};
+pub use self::status::SiteRole;
 use crate::command::{generation, put_generation};
 use crate::preview::Preview;
 use crate::wire::{Reader, put_bytes, put_i64, put_text, put_varint};
@@ -61,6 +62,8 @@ pub struct NodeStatus {
     pub message_partitions: u32,
     /// Its feature levels; `None` if its release reports none.
     pub features: Option<FeatureStatus>,
+    /// The role of its site. It is sent only together with `features`.
+    pub site: SiteRole,
 }
 
 /// Durable progress of an exporter on a partition.
@@ -219,6 +222,8 @@ pub enum NodeRefusal {
     Question = 5,
     /// The rights of a [`CheckedRequest`] are not cached. Nothing was executed.
     UnknownRights = 6,
+    /// The site is a standby, is fenced, or has no lease. Nothing was executed.
+    NotActive = 7,
 }
 
 /// A running or failed backup.
@@ -605,6 +610,7 @@ impl NodeRefusal {
             4 => NodeRefusal::NoIndex,
             5 => NodeRefusal::Question,
             6 => NodeRefusal::UnknownRights,
+            7 => NodeRefusal::NotActive,
             code => return Err(unknown("refusal", code)),
         })
     }

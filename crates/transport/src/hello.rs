@@ -11,6 +11,9 @@ const VERSION: u16 = 1;
 /// Standalone gateways draw random node ids from here on; brokers have lower ones.
 pub const GATEWAY_MIN: NodeId = NodeId(1 << 31);
 
+/// The incarnation of all standby brokers, whose data changes with the primary's.
+pub const STANDBY_INCARNATION: [u8; 16] = *b"skep-standby-001";
+
 /// Size of the cluster, which must be configured alike on all brokers. A gateway sends zeros, and
 /// learns it from the brokers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -63,6 +66,10 @@ pub(crate) enum Mismatch {
         theirs: String,
         ours: String,
     },
+    #[error(
+        "only one of node {0} and this one is a standby. That is expected while the site changes its role; if it lasts, check that both reach the backup store and have the same zeebe.broker.standby.enabled"
+    )]
+    Role(NodeId),
     #[error(
         "node {node} is configured for {theirs:?}, this one for {ours:?}; clusterSize, partitionsCount and replicationFactor must be the same on every node"
     )]
@@ -133,6 +140,9 @@ impl Identity {
             return Err(Mismatch::NoSuchNode { node, size });
         }
         if peer.incarnation != self.incarnation {
+            if [peer.incarnation, self.incarnation].contains(&STANDBY_INCARNATION) {
+                return Err(Mismatch::Role(node));
+            }
             let [theirs, ours] = [peer, self].map(|one| incarnation_name(one.incarnation));
             return Err(Mismatch::Incarnation { node, theirs, ours });
         }

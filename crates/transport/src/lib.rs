@@ -37,6 +37,6 @@ mod writer;
 
 pub use error::{RequestError, SendError};
 pub use frame::Channel;
-pub use hello::{GATEWAY_MIN, Identity, Shape};
+pub use hello::{GATEWAY_MIN, Identity, STANDBY_INCARNATION, Shape};
 pub use node::{Handler, Transport};
 pub use security::Security;

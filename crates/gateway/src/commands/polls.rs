@@ -49,6 +49,7 @@ pub fn activate<J: ClientJob>(
     request_timeout: i64,
     client_timeout: Option<Duration>,
 ) -> Result<Deliveries<J>, Failure> {
+    gateway.brokers.topology().require_primary()?;
     check_name("job type", &wanted.job_type)?;
     let worker = gateway.scopes.admit(caller, &filter)?;
     let outdated = caller.principal().map(|_| {
@@ -224,6 +225,9 @@ impl<J: ClientJob> Poll<J> {
     /// Asks every partition with a leader once, in turn, until there are as many jobs as wanted.
     async fn pass(&self, start: u32) -> Result<Found, Broken> {
         let topology = self.gateway.brokers.topology();
+        topology
+            .require_primary()
+            .map_err(|error| Broken::Failed(error.into()))?;
         self.ask_in_turn(routing::led(&topology, start).collect(), 0)
             .await
     }

@@ -237,8 +237,16 @@ impl Pusher {
         let mut stopped = self.gateway.stop.subscribe();
         while let Some(room) = self.gateway.streams.room(&self.registration) {
             let now = Instant::now();
-            self.ask_those_that_wait(room.saturating_sub(self.waits.reserved()), now);
-            self.wait_at_brokers(room, now);
+            if let Err(error) = self.gateway.brokers.topology().require_primary() {
+                // Jobs that are activated already cannot be returned, so they are delivered first.
+                if self.asked.is_empty() && self.waits.reserved() == 0 {
+                    return Err(Failure::from(error).into());
+                }
+                self.waits.withdraw_except(&[]);
+            } else {
+                self.ask_those_that_wait(room.saturating_sub(self.waits.reserved()), now);
+                self.wait_at_brokers(room, now);
+            }
             let again = self.next_pause_end(now);
             tokio::select! {
                 received = news.recv() => {

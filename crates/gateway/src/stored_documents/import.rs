@@ -45,7 +45,9 @@ pub async fn import_documents(config: GatewayConfig, brokers: Arc<dyn Brokers>) 
             let directory = directory.clone();
             tokio::task::spawn_blocking(move || directory.delete_expired());
         }
-        if replicated.brokers.feature_level() < FeatureLevel::TIMELINES {
+        if replicated.brokers.feature_level() < FeatureLevel::TIMELINES
+            || replicated.brokers.topology().require_primary().is_err()
+        {
             sleep(DOCUMENT_RETRY_PAUSE).await;
             continue;
         }

@@ -14,6 +14,7 @@ mod directory;
 mod dry_runs;
 mod fuzz;
 mod grpc;
+mod inactive_site;
 mod job_waits;
 mod listeners;
 mod live;

@@ -6,6 +6,18 @@ use super::{
 use crate::wire::{Reader, put_i64, put_text, put_varint};
 use crate::{DecodeError, Epoch, Index, Position, Sequence};
 
+/// Whether a cluster takes commands, ordered from most to least active.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum SiteRole {
+    /// It takes commands.
+    #[default]
+    Primary = 0,
+    /// It was the primary, and another site may be active now.
+    Fenced = 1,
+    /// It follows the log archive of another site.
+    Standby = 2,
+}
+
 impl NodeStatus {
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
         put_text(out, &self.host);
@@ -21,7 +33,7 @@ impl NodeStatus {
         for address in &self.addresses {
             put_text(out, address);
         }
-        features::encode(self.features, self.exporters.len(), out);
+        features::encode(self.features, self.site, self.exporters.len(), out);
         for exporter in &self.exporters {
             put_varint(out, u64::from(exporter.partition.0));
             put_text(out, &exporter.exporter);
@@ -48,7 +60,7 @@ impl NodeStatus {
         let addresses = (0..reader.varint("addresses")?)
             .map(|_| text(reader, "address"))
             .collect::<Result<_, _>>()?;
-        let (features, exporters) = features::decode(reader)?;
+        let (features, site, exporters) = features::decode(reader)?;
         let exporters = (0..exporters)
             .map(|_| ExporterStatus::decode(reader))
             .collect::<Result<_, _>>()?;
@@ -68,6 +80,7 @@ impl NodeStatus {
             exporters,
             message_partitions,
             features,
+            site,
         })
     }
 }

@@ -67,6 +67,7 @@ fn messages() -> Vec<NodeMessage> {
             }],
             message_partitions: 0,
             features: None,
+            site: SiteRole::Primary,
         }),
         NodeMessage::JobsAvailable {
             partition: PartitionId(3),
