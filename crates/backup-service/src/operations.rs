@@ -14,6 +14,6 @@ mod take;
 pub use checkpoints::Checkpoints;
 pub use node::{BackupNode, CheckpointAnswer, KnownBackup, LatestCheckpoint};
 pub use reset::reset;
-pub use responses::{get_backup, latest_checkpoints, list_backups};
+pub use responses::{backup, get_backup, latest_checkpoints, list_backups};
 pub use status::all as all_backups;
 pub use take::{HOW_TO_LOWER_IDS, TakeError, take, take_next};

@@ -25,11 +25,11 @@ use crate::error::SetupError;
 
 pub use activation::{StartingData, activate, timeline_name};
 pub use check::check_store;
-pub use claim::Peers;
+pub use claim::{Peers, line};
 pub use encryption::watch_encryption;
 pub use key::read_key;
-pub use open::{Purpose, open_blob_store, open_keys, open_store};
-pub use owner::OwnedStore;
+pub use open::{Purpose, open_blob_store, open_for_standby, open_keys, open_store};
+pub use owner::{OwnedStore, place};
 
 /// How long a broker without data waits for the store to report a wrong configuration.
 const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(2);

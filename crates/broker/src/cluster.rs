@@ -107,7 +107,7 @@ pub fn join(
     port: InternalPort<'_>,
     (incarnation, misplaced): ([u8; 16], watch::Sender<Option<String>>),
     router: &Router,
-    exporters: &Arc<Exporters>,
+    exporters: Option<&Arc<Exporters>>,
     (management, certificates): (&Arc<Api>, &Certificates),
     stopped: watch::Receiver<bool>,
 ) -> Result<JoinHandle<()>, BrokerError> {
@@ -130,22 +130,14 @@ pub fn join(
         shape: shape(config),
         address,
     };
-    let checks = config.checks;
-    let checks = AccessChecks::new(router.own, checks.authorizations, checks.tenants)
-        .with_authentication(
-            config
-                .gateway
-                .as_ref()
-                .map(|it| it.authentication.is_some()),
-        );
     let handler = NodeHandler {
         nodes: Arc::downgrade(&router.nodes),
         view: Arc::clone(&router.view),
         local: Arc::clone(&router.local),
-        exporters: Some(Arc::clone(exporters)),
+        exporters: exporters.cloned(),
         management: Arc::downgrade(management),
         own: identity.clone(),
-        checks: Arc::new(checks),
+        checks: Arc::new(AccessChecks::of_broker(config)),
         misplaced,
     };
     let contacts = &internal.contacts;
@@ -156,6 +148,6 @@ pub fn join(
         .map_err(BrokerError::system("join the cluster"))?;
     router.nodes.join(transport);
     let (nodes, view) = (Arc::clone(&router.nodes), Arc::clone(&router.view));
-    let consumers = (Arc::clone(exporters), Arc::clone(&router.local));
+    let consumers = (exporters.cloned(), Arc::clone(&router.local));
     Ok(tokio::spawn(tell_status(nodes, view, consumers, stopped)))
 }

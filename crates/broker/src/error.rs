@@ -22,6 +22,9 @@ pub enum BrokerError {
     /// The backup settings cannot be used.
     #[error(transparent)]
     Backups(#[from] skep_backup_service::SetupError),
+    /// A standby cannot run.
+    #[error(transparent)]
+    Standby(#[from] skep_cluster::standby::StandbyError),
     /// An exporter cannot start.
     #[error(transparent)]
     Exporter(#[from] skep_consumers::StartError),

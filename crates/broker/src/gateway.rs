@@ -16,6 +16,7 @@ use skep_config::GatewayConfig;
 use skep_management::{Api, Loggers};
 use skep_protocol::NodeId;
 use skep_system::clock::process_nonce;
+use skep_system::shutdown::{requested, unless};
 use skep_transport::{GATEWAY_MIN, Identity, Shape, Transport};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -46,7 +47,7 @@ impl Gateway {
         let mut servers = Vec::new();
         let time_limit = config.clients.request_timeout;
         let certificates = Arc::new(Certificates::default());
-        let metrics = GatewayMetrics::new(&certificates);
+        let metrics = GatewayMetrics::new(&certificates, None);
         let calls = Arc::clone(&metrics.calls);
         let checks = config.clients.security.checks;
         let checks = AccessChecks::new(router.own, checks.authorizations, checks.tenants);
@@ -56,7 +57,10 @@ impl Gateway {
             checks: Arc::clone(&checks),
             router: Arc::clone(&router),
             metrics,
+            is_confirmed: false.into(),
         });
+        let watching = Arc::clone(&admin).watch_site();
+        servers.push(tokio::spawn(unless(requested(stopped.clone()), watching)));
         let link = crate::operations::link(&router, None, time_limit);
         let exposure = exposure(&config.management);
         let api = Api::of_gateway(admin, link, loggers, &exposure, time_limit);

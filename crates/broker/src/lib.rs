@@ -13,7 +13,6 @@
 //! - A failing backup store never delays processing: uploads run in the background, within a
 //!   deadline.
 
-mod batch_operations;
 mod broker;
 mod certificates;
 mod cluster;
@@ -21,7 +20,6 @@ mod disk;
 mod effects;
 mod error;
 mod gateway;
-mod global_listeners;
 mod in_place;
 mod management;
 mod metrics;
@@ -30,6 +28,7 @@ mod operations;
 mod rehearsal;
 mod replicas;
 mod servers;
+mod standby;
 mod storage;
 mod store_peers;
 pub mod time_zone;
@@ -40,4 +39,6 @@ pub use gateway::Gateway;
 pub use in_place::startup::settle as settle_data;
 pub use open_files::raise_open_file_limit;
 pub use rehearsal::{RehearsalError, Rehearsed, rehearse};
+pub use skep_cluster::standby::{StandbyError, check_primary};
 pub use skep_system::VERSION;
+pub use standby::StandbyBroker;

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use skep_config::BrokerConfig;
 use skep_protocol::NodeId;
 use skep_transport::GATEWAY_MIN;
 use tracing::{error, warn};
@@ -41,6 +42,22 @@ fn missing(required: u8, actual: u8) -> Option<String> {
     (!missing.is_empty()).then(|| missing.join(" and "))
 }
 
+/// The checks of a broker, as a primary records them in the backup store.
+pub fn protection(config: &BrokerConfig) -> u8 {
+    AccessChecks::of_broker(config).own & !IS_OPEN
+}
+
+/// The settings that a standby broker lacks of the primary's [`protection`].
+pub(crate) fn missing_protection(primary: u8, config: &BrokerConfig) -> Option<String> {
+    let own = AccessChecks::of_broker(config).own;
+    let is_exposed = primary & AUTHENTICATES != 0 && own & IS_OPEN != 0;
+    let method = is_exposed.then(|| "camunda.security.authentication.method".to_owned());
+    method
+        .into_iter()
+        .chain(missing(primary, own))
+        .reduce(|a, b| format!("{a} and {b}"))
+}
+
 fn refusal(settings: &str) -> String {
     format!(
         "the broker refuses the gateway, which checks less or runs an earlier release: start the gateway with the broker's release and {settings}"
@@ -60,6 +77,17 @@ impl AccessChecks {
             own: u8::from(authorizations) | (u8::from(tenants) << 1),
             peers: Mutex::default(),
         }
+    }
+
+    /// For a broker.
+    pub fn of_broker(config: &BrokerConfig) -> AccessChecks {
+        let (checks, clients) = (config.checks, config.gateway.as_ref());
+        AccessChecks::new(
+            NodeId(config.node_id),
+            checks.authorizations,
+            checks.tenants,
+        )
+        .with_authentication(clients.map(|it| it.authentication.is_some()))
     }
 
     /// Adds whether the node's clients need credentials; `None` if it serves none.

@@ -27,7 +27,7 @@ use crate::partition::{Partition, Partitions};
 use crate::remote_waits::RemoteWaits;
 use crate::requests::Requests;
 use crate::rights_cache::RightsCache;
-use crate::standby::Reads;
+use crate::standby_reads::Reads;
 
 /// Timeout for another replica to take over the leadership.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(3);

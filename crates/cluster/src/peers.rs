@@ -361,7 +361,7 @@ fn peer_error(error: RequestError) -> PeerError {
 pub async fn tell_status(
     nodes: Arc<Peers>,
     view: Arc<ClusterView>,
-    (exporters, local): (Arc<Exporters>, Arc<LocalPartitions>),
+    (exporters, local): (Option<Arc<Exporters>>, Arc<LocalPartitions>),
     mut stopped: watch::Receiver<bool>,
 ) {
     loop {
@@ -371,7 +371,10 @@ pub async fn tell_status(
         nodes.meet();
         nodes.note_led(&view).await;
         if let Some(mut status) = view.own_status() {
-            status.exporters = exporters.durable(|partition| view.leads(partition));
+            let exporters = exporters.iter();
+            status.exporters = exporters
+                .flat_map(|it| it.durable(|id| view.leads(id)))
+                .collect();
             let archives = local.journals.durable(|partition| view.leads(partition));
             status.exporters.extend(archives);
             nodes.tell_all(&NodeMessage::Status(status));

@@ -12,7 +12,9 @@ use skep_gateway::{
 };
 use skep_partition::Event;
 use skep_protocol::access::Rights;
-use skep_protocol::node_message::{self, JobWait, JobsFound, NodeAnswer, NodeRefusal, NodeRequest};
+use skep_protocol::node_message::{
+    self, JobWait, JobsFound, NodeAnswer, NodeRefusal, NodeRequest, SiteRole,
+};
 use skep_protocol::preview::Preview;
 use skep_protocol::{
     Command, Envelope, FeatureLevel, JobBatchIntent, Key, NodeId, PartitionId, Rejection,
@@ -104,7 +106,49 @@ impl Router {
         command: &Command,
     ) -> Result<ResponseResult, BrokerError> {
         feature_gate::check_command(self.view.feature_level(), command)?;
-        let Some(node) = self.elsewhere(partition)? else {
+        let topology = self.view.topology();
+        // Only a read may be repeated at another broker, which might just have been promoted.
+        if topology.site() == SiteRole::Standby && !topology.is_standby_read(command) {
+            topology.require_primary()?;
+        }
+        self.route(topology.site(), partition, |node| {
+            self.execute_on(node, partition, command)
+        })
+        .await
+    }
+
+    /// Asks the leader of a partition. A standby has none and changes nothing, so there it asks one
+    /// replica after another. `ask` gets `None` for this node.
+    async fn route<T, F: Future<Output = Result<T, BrokerError>>>(
+        &self,
+        site: SiteRole,
+        partition: PartitionId,
+        ask: impl Fn(Option<NodeId>) -> F,
+    ) -> Result<T, BrokerError> {
+        if site != SiteRole::Standby {
+            return ask(self.elsewhere(partition)?).await;
+        }
+        let message =
+            format!("This cluster is a standby, and no broker with partition {partition} answers");
+        let mut obstacle = BrokerError::NotActive { message };
+        for node in self.nodes_with(partition) {
+            let asking = ask((node != self.own).then_some(node));
+            match Box::pin(tokio::time::timeout(ASK_TIMEOUT, asking)).await {
+                Ok(Ok(answer)) => return Ok(answer),
+                Ok(Err(error)) => obstacle = error,
+                Err(_) => {}
+            }
+        }
+        Err(obstacle)
+    }
+
+    async fn execute_on(
+        &self,
+        node: Option<NodeId>,
+        partition: PartitionId,
+        command: &Command,
+    ) -> Result<ResponseResult, BrokerError> {
+        let Some(node) = node else {
             return self.local.execute(partition, command.clone()).await;
         };
         let request = node_message::encode_execute(partition, command);
@@ -124,7 +168,19 @@ impl Router {
         command: &Command,
     ) -> Result<Result<Preview, Rejection>, BrokerError> {
         feature_gate::check_dry_run(self.view.feature_level(), command)?;
-        let Some(node) = self.elsewhere(partition)? else {
+        self.route(self.view.topology().site(), partition, |node| {
+            self.dry_run_on(node, partition, command)
+        })
+        .await
+    }
+
+    async fn dry_run_on(
+        &self,
+        node: Option<NodeId>,
+        partition: PartitionId,
+        command: &Command,
+    ) -> Result<Result<Preview, Rejection>, BrokerError> {
+        let Some(node) = node else {
             return self.local.dry_run(partition, command.clone()).await;
         };
         let request = node_message::encode_dry_run(partition, command);
@@ -268,6 +324,7 @@ fn refused(partition: PartitionId, refusal: NodeRefusal, message: String) -> Bro
     match refusal {
         NodeRefusal::NotLeader => BrokerError::PartitionLeaderMismatch { partition },
         NodeRefusal::Exhausted => BrokerError::ResourceExhausted { message },
+        NodeRefusal::NotActive => BrokerError::NotActive { message },
         NodeRefusal::Lost => BrokerError::ConnectionLost { message },
         NodeRefusal::Failed
         | NodeRefusal::NoIndex

@@ -8,8 +8,10 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
+use skep_admin::{ClusterBroker, ClusterPartition};
+use skep_config::ClusterConfig;
 use skep_gateway::{BrokerInfo, Health, JobsAvailable, Leader, PartitionInfo, Role, Topology};
-use skep_protocol::node_message::{NodeStatus, ReplicaRole, ReplicaStatus};
+use skep_protocol::node_message::{NodeStatus, ReplicaRole, ReplicaStatus, SiteRole};
 use skep_protocol::{Epoch, FeatureLevel, FeatureStatus, NodeId, PartitionId};
 use skep_transport::{GATEWAY_MIN, Shape};
 use tokio::sync::{Notify, broadcast};
@@ -54,6 +56,8 @@ struct Known {
     own: Option<NodeStatus>,
     peers: BTreeMap<NodeId, Peer>,
     features: Reports,
+    /// A gateway keeps the last one while it has no broker.
+    site: SiteRole,
 }
 
 /// Another connected node.
@@ -88,6 +92,7 @@ impl ClusterView {
             addresses: Vec::new(),
             exporters: Vec::new(),
             message_partitions: message_partitions.unwrap_or(0),
+            site: SiteRole::Primary,
             features: Some(FeatureStatus {
                 supported: FeatureLevel::LATEST,
                 allowed: FeatureLevel::UNRECORDED,
@@ -111,6 +116,7 @@ impl ClusterView {
                 own: status,
                 peers: BTreeMap::new(),
                 features: Reports::default(),
+                site: SiteRole::Primary,
             }),
             feature_level: AtomicU32::default(),
             target_feature_level: AtomicU32::default(),
@@ -135,6 +141,7 @@ impl ClusterView {
         let mut known = self.known();
         change(&mut known);
         self.update_feature_levels(&mut known);
+        known.site = known.reported_site().unwrap_or(known.site);
         let new = Arc::new(known.topology(self.own));
         let mut topology = self
             .topology
@@ -217,12 +224,12 @@ impl ClusterView {
     }
 
     /// This node has not received announcements for the existing jobs of a partition with a new or
-    /// newly discovered leader on another node.
+    /// newly discovered leader on another node. Waiting workers also have to notice a new role.
     fn announce_new_leaders(&self, old: &Topology, new: &Topology) {
         for partition in (1..=new.partition_count()).map(PartitionId) {
             let leader = new.leader(partition);
             let elsewhere = matches!(leader, Some(Leader::Known(node)) if node != self.own);
-            if elsewhere && old.leader(partition) != leader {
+            if elsewhere && old.leader(partition) != leader || old.site() != new.site() {
                 self.announce(JobsAvailable {
                     partition,
                     job_type: None,
@@ -251,6 +258,28 @@ impl ClusterView {
                 .filter(|replica| replica.partition == status.partition)
                 .for_each(|replica| *replica = status);
         });
+    }
+
+    /// Sets the role of this broker's site.
+    pub fn set_site(&self, site: SiteRole) {
+        if self.topology().site() != site {
+            self.change(|known| known.own.iter_mut().for_each(|own| own.site = site));
+        }
+    }
+
+    /// Sets what a standby learns from the state that it has loaded.
+    pub(crate) fn set_followed(&self, level: FeatureLevel, message_partitions: u32) {
+        let told = self.known().own.as_ref().map(|own| own.message_partitions);
+        if level <= self.feature_level() && told == Some(message_partitions) {
+            return;
+        }
+        self.change(|known| {
+            known
+                .own
+                .iter_mut()
+                .for_each(|own| own.message_partitions = message_partitions);
+        });
+        self.feature_level_applied(level);
     }
 
     /// Called when a node has connected.
@@ -398,6 +427,18 @@ impl ClusterView {
 }
 
 impl Known {
+    /// A broker goes by its own role. A gateway goes by the most active broker, since the others
+    /// refuse commands themselves.
+    fn reported_site(&self) -> Option<SiteRole> {
+        let peers = self.peers.values().filter_map(|peer| peer.status.as_ref());
+        Some(
+            self.own
+                .as_ref()
+                .or(peers.min_by_key(|peer| peer.site))?
+                .site,
+        )
+    }
+
     fn own_features(&mut self) -> Option<&mut FeatureStatus> {
         self.own.as_mut()?.features.as_mut()
     }
@@ -423,7 +464,29 @@ impl Known {
             self.shape.replication_factor,
         )
         .with_message_partitions(told.max().unwrap_or(0))
+        .with_site(self.site)
     }
+}
+
+/// The configured distribution of partitions to brokers.
+pub fn configured_brokers(cluster: &ClusterConfig, partitions: u32) -> Vec<ClusterBroker> {
+    let of = |node: u32| {
+        let kept = (1..=partitions).filter_map(|id| {
+            let replicas = cluster.distribution.replicas(id);
+            let place = replicas.iter().position(|replica| *replica == node)?;
+            Some(ClusterPartition {
+                id,
+                state: "ACTIVE".to_owned(),
+                priority: (replicas.len() - place) as u32,
+            })
+        });
+        ClusterBroker {
+            id: node,
+            state: "ACTIVE".to_owned(),
+            partitions: kept.collect(),
+        }
+    };
+    (0..cluster.size).map(of).collect()
 }
 
 /// The leader of each partition.
@@ -454,7 +517,9 @@ fn broker(
         let (role, health) = match replica.role {
             ReplicaRole::Inactive => (Role::Inactive, Health::Dead),
             _ if leader == Some(&node) => (Role::Leader, Health::Healthy),
-            _ if leader.is_some() => (Role::Follower, Health::Healthy),
+            _ if leader.is_some() || status.site == SiteRole::Standby => {
+                (Role::Follower, Health::Healthy)
+            }
             _ => (Role::Follower, Health::Unhealthy),
         };
         PartitionInfo {

@@ -6,7 +6,8 @@ const STORE: &str = "DATA_BACKUP_STORE=FILESYSTEM DATA_BACKUP_FILESYSTEM_BASEPAT
 
 fn read(variables: &str) -> Result<BrokerConfig, ConfigError> {
     let variables = variables.split(' ').filter_map(|one| one.split_once('='));
-    let variables = variables.map(|(name, value)| (format!("ZEEBE_BROKER_{name}"), value.to_owned()));
+    let variables =
+        variables.map(|(name, value)| (format!("ZEEBE_BROKER_{name}"), value.to_owned()));
     // The distributed file has all defaults.
     let file = "zeebe.broker.data.backup.continuous: false";
     BrokerConfig::from_source(&Source::new("application.yaml", file, variables)?)
@@ -26,13 +27,19 @@ fn standby_implies_the_continuous_backup_and_heartbeats() {
 fn standby_settings_that_cannot_take_effect_are_refused() {
     for (store, variables, expected) in [
         ("", "STANDBY_ENABLED=true", "needs the backup store"),
-        (STORE, "STANDBY_ENABLED=true DATA_BACKUP_CONTINUOUS=false", "true or unset"),
+        (
+            STORE,
+            "STANDBY_ENABLED=true DATA_BACKUP_CONTINUOUS=false",
+            "true or unset",
+        ),
         (STORE, "STANDBY_LEASE=10s", "lease needs the continuous"),
         (STORE, "STANDBY_DELAY=1h", "delay needs the continuous"),
         (STORE, "STANDBY_ENABLED=true STANDBY_LEASE=30", "2s to 1h"),
         (STORE, "STANDBY_ENABLED=true STANDBY_DELAY=60", "1s to 365d"),
     ] {
-        let error = read(&format!("{store} {variables}")).unwrap_err().to_string();
+        let error = read(&format!("{store} {variables}"))
+            .unwrap_err()
+            .to_string();
         assert!(error.contains(expected), "{variables}: {error}");
     }
 }

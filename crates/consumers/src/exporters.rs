@@ -110,6 +110,12 @@ impl Exporters {
         })
     }
 
+    /// Checks that the configured exporters could start.
+    pub fn check(config: &BrokerConfig) -> Result<(), StartError> {
+        let configured = config.exporters.iter().map(configure);
+        configured.collect::<Result<Vec<_>, _>>().map(drop)
+    }
+
     /// Subscribes every exporter to a partition's committed log.
     pub fn subscribe(&self, partition: PartitionId, subscribers: &mut Subscribers) -> Subscribed {
         let each = self.configured.iter().map(|_| {

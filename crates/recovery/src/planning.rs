@@ -2,11 +2,26 @@
 
 use std::time::{Duration, SystemTime};
 
-use skep_admin::{Point, RestorePreview, Selection};
+use skep_admin::{Point, RequestError, RestorePreview, Selection};
 use skep_backup::history::{Plan, Planner, Search, Target, Wanted};
 use skep_backup::testkit::Bug;
 use skep_backup::{BackupId, RestoreError};
 use skep_blob::{BlobStore, hidden_backups, refuse_if_sealed};
+
+/// The planner's refusal as an error of the admin service.
+pub fn refused(error: RestoreError) -> RequestError {
+    let kind = match error {
+        RestoreError::NotFound { .. }
+        | RestoreError::NothingBefore { .. }
+        | RestoreError::NoTimeline { .. } => RequestError::NotFound,
+        RestoreError::Unreachable(_) => RequestError::Unavailable,
+        RestoreError::Unauthorized(_) | RestoreError::Store(_) | RestoreError::Internal(_) => {
+            RequestError::Failed
+        }
+        _ => RequestError::Conflict,
+    };
+    kind(error.to_string())
+}
 
 /// The state to restore.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

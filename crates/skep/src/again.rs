@@ -26,7 +26,7 @@ pub fn start_again() -> Result<Infallible, Failure> {
     let name = name.unwrap_or_else(|| Path::new("skep").into());
     let error = Command::new(program).arg0(name).args(arguments).exec();
     let text = format!(
-        "the broker has to start again, since the cluster has gone back to a backup, and cannot do so itself: {error}. Start it"
+        "the broker has to start again, after a restore or a change of role, and cannot do so itself: {error}. Start it"
     );
     Err(Failure::new(Code::Start, text))
 }

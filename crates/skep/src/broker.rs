@@ -4,10 +4,13 @@ use std::env;
 use std::io::{self, Write as _};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
+use std::sync::Arc;
 
-use skep_broker::{Broker, Listening, settle_data};
+use skep_broker::{Broker, BrokerError, Listening, StandbyBroker, check_primary, settle_data};
 use skep_config::{BrokerConfig, GatewayListenConfig};
 use skep_data_dir::{DataDirState, inspect_data_dir};
+use skep_management::Loggers;
+use skep_recovery::standby::{Role, settle as settle_role};
 use tracing::{info, warn};
 
 use crate::again::start_again;
@@ -107,6 +110,9 @@ pub async fn run_configured(
         warn!("{warning}");
     }
     let config = configuration.read;
+    if settle_role(&config, config.standby.enabled)? == Role::Standby {
+        return run_standby(&config, first, (format, levels)).await;
+    }
     // After a restore of the running cluster, the broker starts again with the same arguments.
     let has_gone_back = settle_data(&config).await?;
     let is_due = |first: &First| !first.only_if_empty || !has_content(&config.data.directory);
@@ -114,6 +120,7 @@ pub async fn run_configured(
         restore::restore_configured(&config, first.choice, timeline_of_environment()?, "", false)
             .await?;
     }
+    check_primary(&config).await.map_err(BrokerError::from)?;
     let mut interrupts = Interrupts::listen()?;
     if config.controls_clock {
         // Closing the terminal must not leave a temporary directory behind.
@@ -135,7 +142,7 @@ pub async fn run_configured(
         () = run => unreachable!("a broker runs until it is told to stop"),
         signal = interrupts.next() => signal,
         () = broker.switched() => {
-            info!("the cluster goes back: stopping, to start again with the other content");
+            info!("the cluster goes back: stopping, to start again with other content or as a standby");
             tokio::select! {
                 () = broker.stop() => return start_again().map(|never| match never {}),
                 _ = interrupts.next() => {}
@@ -158,6 +165,50 @@ pub async fn run_configured(
     }
 }
 
+/// Runs a standby broker until a signal, or until it starts again as a primary.
+async fn run_standby(
+    config: &BrokerConfig,
+    first: Option<First>,
+    (format, levels): (LogFormat, Arc<dyn Loggers>),
+) -> Result<(), Failure> {
+    if first.is_some() && !has_content(&config.data.directory) {
+        let text = "zeebe.broker.standby.enabled contradicts a restore at the start, which would make this broker a primary. Remove one of them";
+        return Err(Failure::new(Code::Usage, text));
+    }
+    let mut interrupts = Interrupts::listen()?;
+    let broker = tokio::select! {
+        broker = StandbyBroker::start(config, levels) => broker?,
+        _ = interrupts.next() => return Ok(()),
+    };
+    let management = broker.listening().management;
+    info!(role = "standby", %management, partitions = config.partitions_count, "the broker is running");
+    if format == LogFormat::Text {
+        let _ = writeln!(
+            io::stdout(),
+            "\nSkep {} is running as a standby of {}. Ctrl-C stops it.\n{}\n  {} standby status --management http://{}\n",
+            skep_broker::VERSION,
+            backups(config),
+            open_to_others(config, broker.listening()),
+            program(),
+            reachable(management),
+        );
+    }
+    let is_promoted = tokio::select! {
+        followed = broker.follow() => followed.map(|()| true),
+        _ = interrupts.next() => Ok(false),
+    };
+    tokio::select! {
+        () = broker.stop() => {}
+        // The next start continues from the last durable state.
+        _ = interrupts.next() => return Ok(()),
+    }
+    if is_promoted? {
+        info!("starting again as a primary");
+        start_again()?;
+    }
+    Ok(())
+}
+
 /// Whether a broker can go on in a data directory. What an interrupted restore has left does not
 /// count, and the restore that begins anew refuses a directory with other files.
 fn has_content(directory: &Path) -> bool {
@@ -167,7 +218,7 @@ fn has_content(directory: &Path) -> bool {
             .iter()
             .any(|name| directory.join(name).exists()),
         // What is wrong is said when the broker opens it.
-        Ok(DataDirState::Restored(_)) | Err(_) => true,
+        Ok(DataDirState::Restored(_) | DataDirState::Standby(_)) | Err(_) => true,
     }
 }
 

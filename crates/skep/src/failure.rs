@@ -122,6 +122,9 @@ impl From<skep_broker::BrokerError> for Failure {
             skep_broker::BrokerError::Backups(skep_backup_service::SetupError::Setting {
                 ..
             }) => Code::Usage,
+            skep_broker::BrokerError::Standby(skep_broker::StandbyError::Restore(error)) => {
+                return error.into();
+            }
             _ => Code::Start,
         };
         Failure::new(code, error.to_string())

@@ -55,7 +55,8 @@ pub async fn latest_checkpoints(node: &dyn BackupNode) -> Reply<LatestCheckpoint
     })
 }
 
-fn backup(status: BackupStatus) -> Backup {
+/// Converts the status of a backup.
+pub fn backup(status: BackupStatus) -> Backup {
     Backup {
         backup_id: status.backup_id.0,
         state: state(status.state),

@@ -12,6 +12,7 @@ use skep_cluster::metrics::request_stats::RequestStats;
 use skep_gateway::{CallStats, Role, Topology};
 
 use crate::certificates::Certificates;
+use crate::metrics::labels::register;
 use crate::metrics::requests::RequestMetrics;
 use crate::metrics::{certificates, exposition};
 
@@ -29,6 +30,7 @@ const LEADER: i64 = 3;
 #[derive(Clone)]
 pub struct TopologyMetrics {
     roles: Family<Replica, Gauge>,
+    site: Gauge,
 }
 
 impl TopologyMetrics {
@@ -40,11 +42,14 @@ impl TopologyMetrics {
             "Roles of the replicas, as this gateway knows them: 0 follower, 3 leader",
             roles.clone(),
         );
-        TopologyMetrics { roles }
+        let help = "Role of the site: 0 primary, 1 fenced, 2 standby";
+        let site = register(registry, "skep_standby_role", help);
+        TopologyMetrics { roles, site }
     }
 
     /// Updates the metrics. Replicas that are no longer known, or have stopped, are removed.
     pub fn set(&self, topology: &Topology) {
+        self.site.set(topology.site() as i64);
         self.roles.clear();
         for broker in topology.brokers() {
             for replica in &broker.partitions {
@@ -187,9 +192,15 @@ pub struct GatewayMetrics {
 }
 
 impl GatewayMetrics {
-    /// Registers all metrics, without any values yet.
-    pub fn new(certificates: &Arc<Certificates>) -> GatewayMetrics {
+    /// Registers all metrics, without any values yet. A standby broker adds its own.
+    pub fn new(
+        certificates: &Arc<Certificates>,
+        more: Option<Box<dyn Collector>>,
+    ) -> GatewayMetrics {
         let mut registry = Registry::default();
+        if let Some(more) = more {
+            registry.register_collector(more);
+        }
         let topology = TopologyMetrics::register(&mut registry);
         let requests = RequestMetrics::register(&mut registry);
         certificates::register(&mut registry, certificates);

@@ -166,7 +166,7 @@ fn instance_takes_two_commits_on_one_broker_and_on_three() {
 }
 
 /// A standalone gateway and its REST port.
-fn gateway_of(cluster: &Cluster) -> (Place, u16) {
+pub fn gateway_of(cluster: &Cluster) -> (Place, u16) {
     let mut front = Place::without_store(1);
     let rest = front.serve_rest();
     let port = front

@@ -138,8 +138,9 @@ fn probes_and_metrics_are_served() {
             let begins = ["skep_", "zeebe_", "atomix_", "grpc_"];
             for name in words.filter(|word| begins.iter().any(|begin| word.starts_with(begin))) {
                 // The metrics of exporters only exist with exporters, those of followers with
-                // several replicas, and those of failures after one.
+                // several replicas, a standby's on a standby, and those of failures after one.
                 let elsewhere = name.starts_with("zeebe_exporter_")
+                    || name.starts_with("skep_standby_")
                     || name == "atomix_non_replicated_entries"
                     || name == "zeebe_gateway_failed_requests_total";
                 // The name of a gauge is not changed, whatever it ends with.

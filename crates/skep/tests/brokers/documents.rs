@@ -9,7 +9,7 @@ use crate::common::orders::incompressible;
 use crate::common::{Place, repository, request};
 
 /// Uploads a document, and calls `halfway` when half of it is sent.
-fn upload(port: u16, id: &str, content: &str, halfway: impl FnOnce()) {
+pub fn upload(port: u16, id: &str, content: &str, halfway: impl FnOnce()) {
     let body =
         format!("--b\r\nContent-Disposition: form-data; name=file\r\n\r\n{content}\r\n--b--");
     let request = format!(

@@ -71,7 +71,7 @@ fn labels(sample: &str) -> BTreeSet<&str> {
 }
 
 /// Everything that a broker shows stands in the manual with its type and labels.
-fn assert_described(metrics: &str) {
+pub fn assert_described(metrics: &str) {
     let manual = skep_reference::read("metrics.md");
     let described = described(&manual);
     let mut family = ("", "");

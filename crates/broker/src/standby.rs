@@ -1,0 +1,176 @@
+//! Starts and stops a standby broker.
+
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use skep_admin::standby_steps::{Report, Step};
+use skep_admin::{Admin, Reply, Request, RequestError, Response, StandbyStep};
+use skep_cluster::router::Router;
+use skep_cluster::standby::{Standby, StandbyError};
+use skep_config::BrokerConfig;
+use skep_consumers::exporters::Exporters;
+use skep_management::{Api, Health, Loggers, Node};
+use skep_protocol::NodeId;
+use skep_standby::sites::Peers;
+use skep_transport::STANDBY_INCARNATION;
+use tokio::sync::watch;
+use tracing::{error, info};
+
+use crate::broker::{Apis, keeper_settings, open_indexes, request_timeout, serve, stop_servers};
+use crate::certificates::Certificates;
+use crate::management::instances::Restorations;
+use crate::metrics::gateway::GatewayMetrics;
+use crate::operations::admin_of;
+use crate::servers::exposure;
+use crate::{BrokerError, Listening, cluster};
+
+/// How long open requests may delay a stop. They only read, and clients wait for a promotion.
+const STOP_GRACE: Duration = Duration::from_millis(300);
+
+/// A standby broker that serves its ports.
+pub struct StandbyBroker {
+    listening: Listening,
+    standby: Arc<Standby>,
+    apis: Apis,
+    /// Dropping it ends the status messages to other nodes.
+    _stop: watch::Sender<bool>,
+    /// Also answers requests of other nodes.
+    _management: Arc<Api>,
+}
+
+impl StandbyBroker {
+    /// Starts on the current tokio runtime. It also checks the settings that only a primary uses,
+    /// so that they cannot fail a promotion.
+    pub async fn start(
+        config: &BrokerConfig,
+        loggers: Arc<dyn Loggers>,
+    ) -> Result<StandbyBroker, BrokerError> {
+        let keeper = keeper_settings(config)?;
+        let (router, _) = cluster::make_router(config, None);
+        let time_limit = request_timeout(config);
+        let peers = Arc::new(StandbyPeers {
+            router: Arc::clone(&router),
+            own: OnceLock::new(),
+            time_limit,
+        });
+        let standby = Standby::open(config, &keeper, &router, peers.clone()).await?;
+        peers.own.get_or_init(|| Arc::downgrade(&standby));
+        Exporters::check(config)?;
+        open_indexes(config, &router.local)?;
+        let certificates = Arc::new(Certificates::default());
+        let node = Arc::new(StandbyNode {
+            metrics: GatewayMetrics::new(&certificates, Some(Box::new(Arc::clone(&standby)))),
+            restorations: Restorations::new(config, time_limit),
+            standby: Arc::clone(&standby),
+            router: Arc::clone(&router),
+        });
+        let counted = (Arc::clone(&node.metrics.calls), &certificates);
+        let exposure = exposure(&config.management);
+        let api = Arc::new(Api::of_broker(
+            node.clone(),
+            node,
+            loggers,
+            &exposure,
+            time_limit,
+        ));
+        let (stop, stopped) = watch::channel(false);
+        if let Some(port) = cluster::listen_to_nodes(config).await? {
+            let place = (STANDBY_INCARNATION, watch::Sender::new(None));
+            let served = (&api, &*certificates);
+            cluster::join(config, port, place, &router, None, served, stopped)?;
+        }
+        let (listening, apis) = serve(config, (Api::clone(&api), counted), router).await?;
+        Ok(StandbyBroker {
+            listening,
+            standby,
+            apis,
+            _stop: stop,
+            _management: api,
+        })
+    }
+
+    /// The addresses that it listens on.
+    pub fn listening(&self) -> Listening {
+        self.listening
+    }
+
+    /// Follows the archive until the broker has to stop, and start again as a primary.
+    pub async fn follow(&self) -> Result<(), BrokerError> {
+        Ok(self.standby.run().await.map_err(StandbyError::from)?)
+    }
+
+    /// Disconnects the clients, and makes the state durable.
+    pub async fn stop(self) {
+        let stopped = stop_servers(&self.apis.stop, self.apis.servers);
+        let _ = tokio::time::timeout(STOP_GRACE, stopped).await;
+        if let Err(error) = tokio::task::spawn_blocking(move || self.standby.close()).await {
+            error!(%error, "the broker did not stop cleanly");
+        }
+        info!("the broker has stopped");
+    }
+}
+
+struct StandbyPeers {
+    router: Arc<Router>,
+    /// It owns these peers, hence the weak reference.
+    own: OnceLock<Weak<Standby>>,
+    time_limit: Duration,
+}
+
+impl Peers for StandbyPeers {
+    fn step(&self, broker: u32, step: Step) -> BoxFuture<'_, Reply<Report>> {
+        Box::pin(async move {
+            let stopping = || RequestError::Unavailable("The broker is stopping".to_owned());
+            let admin: Arc<dyn Admin> = match NodeId(broker) {
+                other if other != self.router.own => admin_of(&self.router, other, self.time_limit),
+                _ => self
+                    .own
+                    .get()
+                    .and_then(Weak::upgrade)
+                    .ok_or_else(stopping)?,
+            };
+            admin.call(StandbyStep { step }).await
+        })
+    }
+}
+
+struct StandbyNode {
+    standby: Arc<Standby>,
+    router: Arc<Router>,
+    metrics: GatewayMetrics,
+    restorations: Restorations,
+}
+
+impl Admin for StandbyNode {
+    fn execute(&self, request: Request) -> BoxFuture<'_, Reply<Response>> {
+        let Request::ListDiverged(request) = request else {
+            return self.standby.execute(request);
+        };
+        Box::pin(async move {
+            let listed = self
+                .restorations
+                .diverged(self.standby.store()?, &self.router, request);
+            listed.await.map(Response::ListDiverged)
+        })
+    }
+}
+
+impl Node for StandbyNode {
+    fn health(&self) -> Health {
+        self.standby.health()
+    }
+
+    fn is_active(&self) -> bool {
+        false
+    }
+
+    fn problems(&self) -> Vec<String> {
+        self.standby.problems()
+    }
+
+    fn metrics(&self) -> String {
+        self.metrics
+            .render(&self.router.view.topology(), &self.router.stats)
+    }
+}

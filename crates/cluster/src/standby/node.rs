@@ -1,0 +1,118 @@
+//! The parts of a standby broker, its main loop and its health.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use skep_backup::RestoreError;
+use skep_backup::history::Timeline;
+use skep_blob::BlobRef;
+use skep_config::BrokerConfig;
+use skep_management::Health;
+use skep_recovery::standby::StandbyData;
+use skep_standby::follow::{Data as _, Follower};
+use skep_standby::sites::Site;
+use tokio::time::timeout;
+use tracing::{error, info};
+
+use super::checks::check_owner;
+use crate::router::Router;
+use crate::standby_reads::Reads;
+
+/// How often the peers' roles and the primary's access checks are examined without other news.
+const LOOK_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The parts of a standby broker.
+pub struct Standby {
+    pub(super) config: Arc<BrokerConfig>,
+    pub(super) router: Arc<Router>,
+    /// Read-only.
+    pub(super) store: BlobRef,
+    pub(super) data: Arc<StandbyData>,
+    pub(super) follower: Follower,
+    pub(super) site: Arc<Site>,
+    pub(super) reads: Arc<Reads>,
+    pub(super) started_at_ms: u64,
+}
+
+impl Standby {
+    /// Follows the archive until the broker has to restart as a primary.
+    pub async fn run(&self) -> Result<(), RestoreError> {
+        let following = async {
+            self.follower.run().await;
+            std::future::pending().await
+        };
+        let timeline = tokio::select! {
+            () = self.site.run() => return Ok(()),
+            never = following => never,
+            timeline = self.watch() => timeline,
+        };
+        info!(
+            timeline = timeline.number,
+            "this site is active without this broker, which joins it as an empty replica"
+        );
+        self.data.join_empty(&timeline).await
+    }
+
+    /// Publishes what the follower has loaded, until this broker has missed a promotion.
+    async fn watch(&self) -> Timeline {
+        let (mut news, mut logged) = (self.follower.subscribe(), None);
+        loop {
+            self.reads.publish(&self.router.view);
+            let exposure = self.reads.exposure();
+            if let Some(problem) = exposure.as_ref().filter(|_| exposure != logged) {
+                error!("{problem}");
+            }
+            logged = exposure;
+            if let Some(timeline) = self.missed_timeline() {
+                return timeline;
+            }
+            let _ = timeout(LOOK_INTERVAL, news.changed()).await;
+        }
+    }
+
+    /// The timeline that a peer runs as the active site, unless this broker is a member of it. One
+    /// without an incarnation never counts: any broker that starts empty would match it.
+    fn missed_timeline(&self) -> Option<Timeline> {
+        let recorded = self.follower.recorded()?;
+        let timeline = recorded
+            .history
+            .first_of(&recorded.history.current()?.log)?;
+        let incarnation = u128::from_str_radix(timeline.incarnation.as_ref()?, 16).ok()?;
+        let is_running =
+            incarnation != 0 && self.router.nodes.has_refused(incarnation.to_be_bytes());
+        (is_running && !timeline.members.contains(&self.data.token())).then(|| timeline.clone())
+    }
+
+    /// Makes the state durable, after [`Standby::run`] has ended. Blocks.
+    pub fn close(&self) {
+        self.site.stop();
+        self.data.close();
+    }
+
+    /// It has started at once, so that no startup probe interrupts a long first load.
+    pub fn health(&self) -> Health {
+        Health {
+            started: true,
+            ready: self.data.cursor().is_some() && self.reads.exposure().is_none(),
+            alive: true,
+        }
+    }
+
+    /// What an operator should know.
+    pub fn problems(&self) -> Vec<String> {
+        let status = self.follower.status();
+        let mut problems = Vec::from_iter(status.problem);
+        let mismatch = status.verifications.mismatch;
+        problems
+            .extend(mismatch.map(|(id, how)| format!("The state differs from backup {id}: {how}")));
+        // The store may have been empty or unreachable at the start.
+        if let Some(owner) = self.follower.recorded().and_then(|it| it.owner.clone())
+            && let Err(error) = check_owner(&owner, &*self.store, &self.config)
+        {
+            problems.push(error.to_string());
+        }
+        problems.extend(self.reads.exposure());
+        problems.extend(self.router.view.problems());
+        problems
+    }
+}
