@@ -265,8 +265,13 @@ impl OwnedStore {
 
     /// The key of the cluster's log. A broker without one asks the history and the other brokers.
     pub async fn log(&self, history: &History) -> Option<String> {
-        if let Some(key) = self.key() {
-            return Some(key);
+        if let Some(own) = self.kept() {
+            if own.revision == StoreOwner::UNRECORDED && history.first_of(&own.key).is_none() {
+                // The check records the promotion, which stops the old primary. The store's other
+                // users report a failure.
+                let _ = self.checked_within(FENCE_INTERVAL).await;
+            }
+            return Some(own.key);
         }
         let answers = match self.others.get() {
             Some(peers) => peers.store_keys().await,

@@ -29,7 +29,7 @@ use crate::sites::watch::lease_ms;
 /// The settings of a standby broker.
 #[derive(Clone, Debug)]
 pub struct SiteOptions {
-    /// The name of its cluster, which may differ from the primary's.
+    /// The name of its cluster.
     pub cluster: String,
     /// Its host and data directory.
     pub place: String,

@@ -9,10 +9,13 @@ use crate::common::orders::{create, deploy, each_once};
 
 #[test]
 fn loser_of_two_promotions_follows_the_winner() {
-    let old = primary(1, 2);
+    let mut old = primary(1, 2);
     let mut sites = [standby_of(&old, 1, 2), standby_of(&old, 1, 2)];
-    sites[0].set("ZEEBE_BROKER_CLUSTER_CLUSTERNAME", "west");
-    sites[1].set("ZEEBE_BROKER_CLUSTER_CLUSTERNAME", "north");
+    for site in sites.iter_mut().chain([&mut old]) {
+        let key = "Dw8PDw8PDw8PDw8PDw8PDw8PDw8PDw8PDw8PDw8PDw8=";
+        site.set("ZEEBE_BROKER_DATA_BACKUP_ENCRYPTION_KEY", key);
+        site.set("ZEEBE_BROKER_DATA_BACKUP_APPENDONLY", "true");
+    }
     let running = old.start();
     deploy(&old.places[0]);
     let before = create(&old.places[0], 5);
