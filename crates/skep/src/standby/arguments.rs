@@ -82,7 +82,7 @@ pub enum StandbyCommand {
         #[command(flatten)]
         consent: ConsentArguments,
     },
-    /// On the new primary, list the old primary's work that a promotion has left out.
+    /// List the old primary's work that a promotion has left out.
     Diverged {
         /// The old primary's timeline [default: the one that the last promotion replaced]
         #[arg(long, value_name = "N")]

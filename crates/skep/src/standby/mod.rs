@@ -147,7 +147,7 @@ impl Site {
         heading: &str,
         confirmation: &Confirmation,
     ) -> Result<(), Failure> {
-        self.status().await?;
+        wait::require_no_change(&self.status().await?)?;
         let plan: ChangeReport = self
             .call(&format!("{path}?dryRun=true"), Some(&body))
             .await?;

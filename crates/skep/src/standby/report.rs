@@ -65,7 +65,7 @@ pub fn completed(status: &StandbyStatus) -> String {
     problems
         + match status.role {
             SiteRole::Standby => {
-                "This site is a standby. On the primary, 'skep standby diverged' lists the work that was left out.\n"
+                "This site is a standby. 'skep standby diverged' lists work that a promotion has left out.\n"
             }
             _ => "This site is now the primary and accepts commands.\n",
         }

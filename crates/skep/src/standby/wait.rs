@@ -36,6 +36,20 @@ impl Goal<'_> {
     }
 }
 
+/// A refusal would tell a script that the site keeps its role, which a running change may disprove.
+pub fn require_no_change(status: &StandbyStatus) -> Result<(), Failure> {
+    match &status.change {
+        Some(change) if status.role == SiteRole::Standby && change.failure_reason.is_none() => {
+            let text = format!(
+                "a role change is already in progress ({}). 'skep standby status' shows its outcome",
+                line(&change.step)
+            );
+            Err(Failure::new(Code::TimedOut, text))
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Polls the status until the goal is reached. `Code::TimedOut` means that the outcome is unknown.
 pub async fn until(
     goal: &Goal<'_>,
@@ -144,6 +158,13 @@ mod tests {
         };
         let result = until(&Goal::new(SiteRole::Primary, &report), status).await;
         result.map_err(|failure| failure.code())
+    }
+
+    #[test]
+    fn repeating_a_running_change_is_not_a_refusal() {
+        let check = |failure| require_no_change(&standby("own", failure)?).map_err(|it| it.code());
+        assert_eq!(check(None), Err(Code::TimedOut));
+        assert_eq!(check(Some("lost")), Ok(()));
     }
 
     #[tokio::test(start_paused = true)]
