@@ -63,6 +63,7 @@ impl InstancesToRestore {
 /// Brings the instances back, or says what would come back.
 pub async fn run(
     arguments: &InstancesToRestore,
+    timeline: Option<u32>,
     config: Option<&Path>,
     dry_run: bool,
 ) -> Result<(), Failure> {
@@ -79,6 +80,7 @@ pub async fn run(
         .filter
         .tenant_id
         .clone_from(&arguments.rest.tenant);
+    selection.timeline = timeline;
     selection.again = arguments.again;
     let (mut report, prepared) =
         prepare(store, Api::connect(&arguments.rest).await?, selection).await?;

@@ -111,6 +111,7 @@ impl Shape for Selection {
             ("processInstanceKeys", &list(&Key::schema(schemas))),
             ("filter", &filter),
             ("at", text),
+            ("timeline", &u32::schema(schemas)),
             ("again", &bool::schema(schemas)),
             ("limit", &u32::schema(schemas)),
             ("previewId", text),

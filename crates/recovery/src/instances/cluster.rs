@@ -61,7 +61,7 @@ async fn each_row(
     cluster: &dyn Cluster,
     entity: Entity,
     filter: &Value,
-    visit: &mut dyn FnMut(&Value) -> bool,
+    visit: &mut impl FnMut(&Value) -> bool,
 ) -> Result<(), PastError> {
     let mut query = json!({"filter": filter, "page": {"limit": PAGE}});
     loop {
@@ -81,7 +81,7 @@ pub(super) async fn rows_with(
     entity: Entity,
     field: &str,
     values: &[String],
-    visit: &mut dyn FnMut(&Value),
+    visit: &mut impl FnMut(&Value),
 ) -> Result<(), PastError> {
     for values in values.chunks(PAGE) {
         let mut visit = |row: &Value| {
@@ -121,6 +121,24 @@ pub(super) fn current_in(row: &Value) -> (Key, Current) {
         end_date: row["endDate"].as_str().map(str::to_owned),
     };
     (key_in(row, "processInstanceKey"), current)
+}
+
+/// The rows of the process instances with these keys.
+pub(crate) async fn current_of(
+    cluster: &dyn Cluster,
+    keys: &[String],
+) -> Result<BTreeMap<Key, Current>, PastError> {
+    let mut found = BTreeMap::new();
+    let mut add = |row: &Value| found.extend([current_in(row)]);
+    rows_with(
+        cluster,
+        Entity::ProcessInstance,
+        "processInstanceKey",
+        keys,
+        &mut add,
+    )
+    .await?;
+    Ok(found)
 }
 
 /// The root instances that match a filter now. More than `limit` are an error.

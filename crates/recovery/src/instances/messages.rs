@@ -118,8 +118,10 @@ pub(super) fn restore_at(
     states: Vec<PastState>,
     keys: &BTreeSet<Key>,
 ) -> Result<(), PastError> {
-    let (indexed, others): (BTreeSet<Key>, _) =
-        keys.iter().partition(|key| run.current.contains_key(key));
+    // The index has the correlations of the current timeline only.
+    let (indexed, others): (BTreeSet<Key>, _) = keys
+        .iter()
+        .partition(|key| run.reader.timeline.is_none() && run.current.contains_key(key));
     let mut receipts = from_index(run, &indexed)?;
     receipts.append(&mut from_archive(run, point, &others)?);
     for state in states {
@@ -204,9 +206,16 @@ fn from_archive(
         let mut active = keys.clone();
         active.retain(|key| key.partition() == i64::from(manifest.identity.partition.0));
         let mut archive = reader.archive(point, manifest);
-        while !active.is_empty()
-            && let NextBatches::Batches(entries) = reader.runtime.block_on(archive.advance())?
-        {
+        while !active.is_empty() {
+            let entries = match reader.runtime.block_on(archive.advance())? {
+                NextBatches::Batches(entries) => entries,
+                // They were running when the timeline was left.
+                NextBatches::End if reader.timeline.is_some() && point.moment.is_some() => {
+                    active.clear();
+                    break;
+                }
+                NextBatches::End | NextBatches::Gap(_) => break,
+            };
             for entry in entries {
                 run.checkpoint()?;
                 for record in &decode(&entry)?.records {

@@ -28,6 +28,7 @@ use skep_protocol::access::Rights;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
+pub(crate) use self::cluster::current_of;
 pub use self::cluster::{Cluster, Refusal, Submission, Submitted, condition_of_json};
 pub use self::jobs::Jobs;
 pub use self::limits::Limits;
@@ -62,21 +63,34 @@ impl Restorer {
     /// Reads the selected instances and, except in [`Mode::Find`], checks them with dry runs.
     pub async fn plan(&self, selection: Selection) -> Result<Plan, PastError> {
         validate(&selection)?;
+        self.read(selection.timeline, move |restorer, reader| {
+            select::plan(restorer, reader, &selection)
+        })
+        .await
+    }
+
+    /// Reads the store on a thread of its own.
+    pub(crate) async fn read<T: Send + 'static>(
+        &self,
+        timeline: Option<u32>,
+        read: impl FnOnce(&Restorer, &Reader) -> Result<T, PastError> + Send + 'static,
+    ) -> Result<T, PastError> {
         let (restorer, runtime) = (self.clone(), Handle::current());
         let cancel = CancelOnDrop(Cancel::new());
         let partitions = self.config.partitions_count;
-        let reader = Reader::new(
+        let mut reader = Reader::new(
             Arc::clone(&self.store),
             partitions,
             runtime,
             cancel.0.clone(),
         );
+        reader.timeline = timeline;
         let (sender, result) = oneshot::channel();
         let thread = std::thread::Builder::new().name("past-instances".to_owned());
         let failed =
             |error: String| RestoreError::Internal(format!("reading the backup failed: {error}"));
         thread
-            .spawn(move || drop(sender.send(select::plan(&restorer, &reader, &selection))))
+            .spawn(move || drop(sender.send(read(&restorer, &reader))))
             .map_err(|error| failed(error.to_string()))?;
         result.await.map_err(|error| failed(error.to_string()))?
     }

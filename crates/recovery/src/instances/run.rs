@@ -11,11 +11,11 @@ use skep_engine::past::{self, PastInstance, Underway};
 use skep_protocol::access::{Permission, ResourceType};
 use skep_protocol::{Key, Tenant, values};
 use skep_query::json::JsonTest;
-use skep_query::{Entity, Pattern, Test};
+use skep_query::{Pattern, Test};
 use skep_state::{Read, StateError};
 
 use super::Restorer;
-use super::cluster::{current_in, rows_with};
+use super::cluster::current_of;
 use super::limits::{ELEMENTS_MAX, WARNINGS_MAX};
 use crate::past::{PastError, Reader};
 
@@ -66,15 +66,11 @@ impl Run<'_> {
     pub fn look_up(&mut self, keys: &BTreeSet<Key>) {
         let unknown = keys.iter().filter(|key| !self.current.contains_key(key));
         let keys: Vec<String> = unknown.map(Key::to_string).collect();
-        let mut add = |row: &Value| self.current.extend([current_in(row)]);
-        let rows = rows_with(
-            &*self.restorer.cluster,
-            Entity::ProcessInstance,
-            "processInstanceKey",
-            &keys,
-            &mut add,
-        );
-        self.has_index = self.has_index && self.reader.runtime.block_on(rows).is_ok();
+        let rows = current_of(&*self.restorer.cluster, &keys);
+        match self.has_index.then(|| self.reader.runtime.block_on(rows)) {
+            Some(Ok(rows)) => self.current.extend(rows),
+            _ => self.has_index = false,
+        }
     }
 
     pub fn is_running(&self, key: Key) -> bool {

@@ -22,11 +22,19 @@ pub(super) enum At {
 
 pub(super) fn parse_at(selection: &Selection) -> Result<At, PastError> {
     let Some(text) = selection.at.as_deref() else {
-        return Ok(At::BeforeEnd);
+        // What was running when a timeline was left has no end on it.
+        return Ok(selection
+            .timeline
+            .map_or(At::BeforeEnd, |_| At::Point(WantedPoint::Newest)));
     };
     Ok(match (text, text.parse(), cluster::millis(text)) {
         ("latest", ..) => At::Point(WantedPoint::LatestBackup),
         ("now", ..) => At::Point(WantedPoint::Newest),
+        (_, Ok(_), _) if selection.timeline.is_some() => {
+            return Err(PastError::Invalid(
+                "a backup id cannot be combined with a timeline; leave one of them out".to_owned(),
+            ));
+        }
         (_, Ok(id), _) => At::Point(WantedPoint::Backup(BackupId(id))),
         (.., Some(time)) => At::Point(WantedPoint::At(
             UNIX_EPOCH + Duration::from_millis(time.max(0).unsigned_abs()),

@@ -11,7 +11,7 @@ use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use skep_backup::history::{Search, Wanted, find_moment};
+use skep_backup::history::{Planner, Search, Target, Wanted};
 use skep_backup::journal::{JournalCursor, Moment};
 use skep_backup::{
     Cancel, PartitionManifest, RestorableBackup, RestoreError, RetryPolicy, find_restorable,
@@ -92,7 +92,9 @@ impl Point {
 pub(crate) struct Reader {
     pub store: BlobRef,
     pub runtime: Handle,
-    cancel: Cancel,
+    pub cancel: Cancel,
+    /// The timeline of its restore points, instead of the one that was current at their time.
+    pub timeline: Option<u32>,
     partition_count: Cell<u32>,
     turn_began: Cell<Instant>,
 }
@@ -103,6 +105,7 @@ impl Reader {
             store,
             runtime,
             cancel,
+            timeline: None,
             partition_count: Cell::new(partition_count),
             turn_began: Cell::new(Instant::now()),
         }
@@ -137,7 +140,11 @@ impl Reader {
             now_ms: now_ms(),
             retry,
         };
-        let moment = find_moment(store, wanted, &search).await?;
+        let target = Target {
+            wanted,
+            timeline: self.timeline,
+        };
+        let moment = Planner::open(store, search).await?.find(target).await?;
         Ok(Point {
             base: moment.base.clone(),
             moment: (moment.cut.is_some() && !is_backup).then_some(moment),

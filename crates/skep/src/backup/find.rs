@@ -38,6 +38,7 @@ pub async fn find(source: &BackupSource, arguments: FindArguments) -> Result<(),
     };
     let mut selection = arguments.past.selection(Mode::Find, &arguments.keys);
     selection.filter.tenant_id = arguments.tenant;
+    selection.timeline = arguments.timeline;
     // One more than is shown tells whether there are more.
     selection.limit = Some(arguments.limit + 1);
     let (mut report, _) = prepare(store, Api::unscoped(&rest).await?, selection).await?;

@@ -67,6 +67,9 @@ pub enum RestoreCommand {
     /// Restore ended process instances into the running cluster.
     #[command(mut_arg("instances", positional_keys))]
     Instances {
+        /// Read this timeline, by default at its end; 'skep backup timeline' lists them
+        #[arg(long, value_name = "N")]
+        timeline: Option<u32>,
         /// Print what would be done, without reading the content or changing anything
         #[arg(long)]
         dry_run: bool,
@@ -194,11 +197,13 @@ impl RestoreArguments {
         let (dry_run, restore_identity) = (offline.dry_run, self.restore_identity);
         if single.are_wanted()? {
             let is_whole = self.cluster || self.undo.is_some() || self.discard_previous.is_some();
-            if is_whole || offline.point.timeline.is_some() {
-                let text = "--instances cannot be combined with --cluster, --undo, --discard-previous or --timeline";
+            if is_whole {
+                let text =
+                    "--instances cannot be combined with --cluster, --undo or --discard-previous";
                 return Err(Failure::new(Code::Usage, text));
             }
             return Ok(RestoreCommand::Instances {
+                timeline: offline.point.timeline,
                 dry_run,
                 config: offline.config,
                 single,
@@ -257,6 +262,7 @@ mod tests {
             ("", "offline", "--to now --timeline 2 --nonce x --dry-run"),
             ("--cluster", "cluster", "--backupId=7 --yes --tls-ca a"),
             ("--cluster", "cluster", "--restore-identity"),
+            ("--instances 7", "instances 7", "--timeline 2"),
             (
                 "--undo",
                 "undo",

@@ -82,6 +82,9 @@ pub struct FindArguments {
     pub keys: Vec<i64>,
     #[command(flatten)]
     pub past: PastArguments,
+    /// Read this timeline, by default at its end; 'skep backup timeline' lists them
+    #[arg(long, value_name = "N")]
+    pub timeline: Option<u32>,
     /// Only in this tenant
     #[arg(long, value_name = "ID", value_parser = crate::cli::tenant)]
     pub tenant: Option<String>,

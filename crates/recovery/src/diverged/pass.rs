@@ -1,0 +1,274 @@
+//! One pass over the archive of a side timeline, from its branch point to its last entry.
+//!
+//! **Invariant**: record positions decide what lies after the branch point and what is missing, not
+//! clocks. They continue from a timeline into its children.
+
+use std::time::{Duration, UNIX_EPOCH};
+
+use skep_admin::diverged::Divergence;
+use skep_backup::history::{Cause, History, Origin, Planner, Search, Target, Timeline, Wanted};
+use skep_backup::journal::{JournalCursor, Moment, NextBatches, read_journal};
+use skep_backup::{PartitionId, RestoreError, RetryPolicy, SinkError};
+use skep_protocol::{Batch, CUT_KEY, Cut, CutId, LogEntry, WriteOp};
+use skep_system::clock::now_ms;
+
+use super::work::{Place, Work};
+use crate::past::{PastError, Reader, decode};
+
+/// Adds the side timeline's records to `work`, and describes the timeline.
+pub(super) fn read(
+    reader: &Reader,
+    wanted: Option<u32>,
+    work: &mut Work,
+) -> Result<Divergence, PastError> {
+    let search = Search::any(now_ms(), RetryPolicy::default());
+    let mut planner = reader
+        .runtime
+        .block_on(Planner::open(&*reader.store, search))?;
+    let history = planner.recorded().history.clone();
+    let Some(side) = side_timeline(&history, wanted)? else {
+        return Ok(Divergence {
+            is_complete: true,
+            ..Divergence::default()
+        });
+    };
+    let number = side.number;
+    let origin = branch_point(&history, side).ok_or_else(|| {
+        PastError::Invalid(format!("timeline {number} does not branch off the current one. 'skep backup timeline' lists the timelines"))
+    })?;
+    let branch = reader.runtime.block_on(planner.branch_moment(origin))?.ok_or_else(|| {
+        PastError::Invalid(format!("the store no longer has the branch point of timeline {number}: retention has removed it, or objects are missing"))
+    })?;
+    let moments = reader
+        .runtime
+        .block_on(moments(&mut planner, side, &branch))?;
+    let tip = moments.last().unwrap_or(&branch);
+    let mut notes = Vec::new();
+    match side.closed {
+        None => notes.push(format!("The cluster of timeline {number} has not closed its log, so it may have acknowledged more. A former primary archives the rest when it starts again")),
+        Some(cut) if tip.time_ms < cut.unsigned_abs() => notes.push(format!("The store does not have the end of timeline {number}")),
+        Some(_) => {}
+    }
+    for partition in (1..=tip.base.cluster.partition_count).map(PartitionId) {
+        let mut pass = Pass {
+            reader,
+            partition,
+            position: position_at(reader, &branch, partition)?,
+            read: -1,
+            tip,
+            cut: CutId::NONE,
+            missing: 0,
+        };
+        let mut gap = None;
+        for moment in &moments {
+            gap = pass.follow(moment, work)?.or(gap);
+        }
+        if pass.missing > 0 || gap.is_some() {
+            let detail = gap.unwrap_or_else(|| format!("{} records are missing", pass.missing));
+            notes.push(format!("The log archive of partition {partition} has a gap, whose work is not listed: {detail}"));
+        }
+    }
+    let is_complete = notes.is_empty();
+    if wanted.is_none() {
+        let others: Vec<_> = left_by_promotions(&history)
+            .filter(|one| one.log != side.log)
+            .map(|one| one.number.to_string())
+            .collect();
+        notes.extend((!others.is_empty()).then(|| {
+            format!(
+                "Promotions have left other timelines, which --timeline lists: {}",
+                others.join(", ")
+            )
+        }));
+    }
+    Ok(Divergence {
+        timeline: Some(number),
+        from_ms: branch.time_ms,
+        to_ms: tip.time_ms,
+        is_complete,
+        notes,
+        ..Divergence::default()
+    })
+}
+
+/// For each promotion, the last first: the timeline that it branched off, and those up to its own.
+fn left_by_promotions(history: &History) -> impl Iterator<Item = &Timeline> {
+    let promotions = history
+        .all()
+        .iter()
+        .rev()
+        .filter(|one| one.cause == Cause::Promotion);
+    let left = promotions.flat_map(|one| one.parent.unwrap_or(one.number)..one.number);
+    left.filter_map(|number| history.get(number))
+}
+
+fn side_timeline(
+    history: &History,
+    wanted: Option<u32>,
+) -> Result<Option<&Timeline>, RestoreError> {
+    let count = history.all().len();
+    let side = match wanted {
+        Some(number) => Some(
+            history
+                .get(number)
+                .ok_or(RestoreError::NoTimeline { number, count })?,
+        ),
+        None => left_by_promotions(history).next(),
+    };
+    Ok(side.and_then(|side| history.last_of(&side.log)))
+}
+
+/// The last restore point that a timeline shares with the current one.
+pub(super) fn branch_point<'a>(history: &'a History, side: &'a Timeline) -> Option<&'a Origin> {
+    let current = history.current()?;
+    let is_shared = |one: &&Timeline| history.ancestry(current).any(|other| other.log == one.log);
+    let shared = &history.ancestry(side).find(is_shared)?.log;
+    let origins = history
+        .ancestry(side)
+        .chain(history.ancestry(current))
+        .filter_map(|one| one.origin.as_ref());
+    let exits = origins.filter(|origin| origin.from.as_ref() == Some(shared));
+    exits.reduce(|one, other| {
+        let is_earlier = match one.cut > 0 && other.cut > 0 {
+            true => one.cut < other.cut,
+            false => (one.backup_id, one.cut) < (other.backup_id, other.cut),
+        };
+        if is_earlier { one } else { other }
+    })
+}
+
+/// A restore point for each base backup of the side timeline back to the branch point, oldest first.
+/// The later ones lead across gaps.
+async fn moments(
+    planner: &mut Planner<'_>,
+    side: &Timeline,
+    branch: &Moment,
+) -> Result<Vec<Moment>, RestoreError> {
+    let is_of_side = |moment: &Moment| moment.timeline.as_ref() == Some(&side.log);
+    let (mut moments, mut wanted) = (Vec::<Moment>::new(), Wanted::Newest);
+    loop {
+        let moment = match planner
+            .find(Target {
+                wanted,
+                timeline: Some(side.number),
+            })
+            .await
+        {
+            Err(RestoreError::NothingBefore { .. } | RestoreError::Ambiguous { .. })
+                if !moments.is_empty() =>
+            {
+                break;
+            }
+            found => found?,
+        };
+        let base_ms = moment.base.time_ms();
+        if !is_of_side(&moment)
+            || moments
+                .last()
+                .is_some_and(|later| later.base.time_ms() <= base_ms)
+        {
+            break;
+        }
+        moments.push(moment);
+        if base_ms <= branch.base.time_ms() {
+            break;
+        }
+        wanted = Wanted::Before(UNIX_EPOCH + Duration::from_millis(base_ms - 1));
+    }
+    moments.reverse();
+    Ok(moments)
+}
+
+/// The position of a partition's last record at a restore point.
+fn position_at(
+    reader: &Reader,
+    moment: &Moment,
+    partition: PartitionId,
+) -> Result<i64, RestoreError> {
+    if moment.base.partition(partition).is_none() {
+        return Ok(0);
+    }
+    let (cancel, retry) = (&reader.cancel, RetryPolicy::default());
+    let mut skip = |_| match cancel.is_cancelled() {
+        true => Err(SinkError {
+            detail: "cancelled".to_owned(),
+        }),
+        false => Ok(()),
+    };
+    let read = read_journal(&reader.store, moment, partition, &retry, &mut skip);
+    Ok(reader.runtime.block_on(read)?.position.0)
+}
+
+/// The pass over one partition.
+struct Pass<'a> {
+    reader: &'a Reader,
+    partition: PartitionId,
+    /// Of the last record that is shared or was added.
+    position: i64,
+    /// The position before the last batch that was read.
+    read: i64,
+    /// The last restore point.
+    tip: &'a Moment,
+    /// The last cut that was passed.
+    cut: CutId,
+    /// Records that the archive lacks.
+    missing: i64,
+}
+
+impl Pass<'_> {
+    /// Reads from the base of a restore point to the end of the archive, or to a gap, which it
+    /// describes. Does nothing if an earlier call has passed that base.
+    fn follow(&mut self, moment: &Moment, work: &mut Work) -> Result<Option<String>, PastError> {
+        let (reader, Some(manifest)) = (self.reader, moment.base.partition(self.partition)) else {
+            return Ok(None);
+        };
+        let checkpoint = manifest.identity.checkpoint_position as i64;
+        if checkpoint < self.read {
+            return Ok(None);
+        }
+        self.missing += (checkpoint - self.position).max(0);
+        self.position = self.position.max(checkpoint);
+        let mut archive = JournalCursor::new(
+            &*reader.store,
+            manifest,
+            Some(moment),
+            RetryPolicy::default(),
+        );
+        loop {
+            let entries = match reader.runtime.block_on(archive.advance())? {
+                NextBatches::Batches(entries) => entries,
+                NextBatches::End => return Ok(None),
+                NextBatches::Gap(detail) => return Ok(Some(detail)),
+            };
+            for entry in entries {
+                reader.pace()?;
+                let header = LogEntry::decode_header(&entry).ok().flatten();
+                self.read = header.map_or(self.position, |header| header.first_position.0 - 1);
+                if self.read >= self.position {
+                    self.add(&decode(&entry)?, work);
+                }
+            }
+        }
+    }
+
+    fn add(&mut self, batch: &Batch, work: &mut Work) {
+        for (key, op) in &batch.writes {
+            if let (true, WriteOp::Put(value) | WriteOp::Insert(value)) = (key[..] == CUT_KEY, op) {
+                self.cut = Cut::decode(value).map_or(self.cut, |cut| cut.id);
+            }
+        }
+        let first = batch.header.first_position.0;
+        let base = self.tip.base.partition(self.partition);
+        let is_in_base = base.is_some_and(|base| first <= base.identity.checkpoint_position as i64);
+        let place = Place {
+            partition: self.partition.0,
+            time_ms: batch.header.time.max(0).unsigned_abs(),
+            is_restorable: is_in_base || self.tip.cut.is_some_and(|last| self.cut < last),
+        };
+        batch
+            .records
+            .iter()
+            .for_each(|record| work.add(record, place));
+        self.position = first + batch.records.len() as i64 - 1;
+    }
+}
