@@ -96,7 +96,10 @@ impl Place {
         place.set("CAMUNDA_REST_ENABLED", "false");
         // Settings for the client commands.
         place.set("ZEEBE_ADDRESS", &format!("127.0.0.1:{gateway}"));
-        place.set("SKEP_MANAGEMENT", &format!("http://127.0.0.1:{management}"));
+        let own = format!("http://127.0.0.1:{management}");
+        place.set("SKEP_MANAGEMENT", &own);
+        // Without `serve_rest`, a command must fail instead of reaching a broker at the default port.
+        place.set("CAMUNDA_REST_ADDRESS", &own);
         place
     }
 
