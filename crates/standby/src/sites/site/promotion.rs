@@ -5,7 +5,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use skep_admin::standby::{ChangeReport, Fencing, PromoteTo};
 use skep_admin::standby_steps::{Point, Step};
 use skep_admin::{Promote, Reply, RequestError};
-use skep_backup::history::{Cause, History, Wanted};
+use skep_backup::history::{Cause, History, Recorded, Wanted};
 use skep_backup::testkit::Bug;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -87,15 +87,21 @@ impl Site {
             .await
             .map_err(refused)?;
         response.send_modify(|report| report.brokers = quorum.brokers());
+        self.record(recorded, &planned.point, quorum.tokens(), response)
+            .await
+    }
 
+    /// Commits the promotion, unless a timeline has begun since the history was read.
+    async fn record(
+        &self,
+        recorded: Recorded,
+        point: &Point,
+        members: Vec<String>,
+        response: &Response,
+    ) -> Reply<()> {
         self.progress("recording the promotion");
-        let (timeline, owner) = self.timeline(
-            Cause::Promotion,
-            random_id(),
-            &planned.point,
-            quorum.tokens(),
-        );
-        let known = history.all().len();
+        let (timeline, owner) = self.timeline(Cause::Promotion, random_id(), point, members);
+        let known = recorded.history.all().len();
         let is_first =
             |now: &mut History| now.all().len() == known || Bug::LostPromotionRepeated.is_planted();
         let deadline = Instant::now() + STORE_TIMEOUT;
