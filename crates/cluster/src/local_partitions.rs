@@ -21,7 +21,7 @@ use tracing::info;
 
 use crate::backups::steps;
 use crate::drain::gate::Gate;
-use crate::fence::{FENCED, SiteFence};
+use crate::fence::state::{FENCED, SiteFence};
 use crate::identity_gate::IdentityGate;
 use crate::partition::{Partition, Partitions};
 use crate::remote_waits::RemoteWaits;

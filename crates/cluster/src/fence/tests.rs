@@ -4,6 +4,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use futures::FutureExt as _;
+use skep_gateway::BrokerError;
 use skep_partition::{FlowControl, Receiver, inbox};
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::{Job, JobBatch};
