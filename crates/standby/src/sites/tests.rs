@@ -7,7 +7,8 @@ mod world;
 use std::time::Duration;
 
 use skep_admin::Promote;
-use skep_admin::standby::{ChangeOutcome, Fencing};
+use skep_admin::standby::{ChangeOutcome, Fencing, PromoteTo};
+use skep_admin::standby_steps::Step;
 use skep_backup::RetryPolicy;
 use skep_backup::history::{Cause, Head};
 use skep_backup::testkit::{Bug, simulate};
@@ -255,6 +256,24 @@ async fn refusals_name_their_reason_and_change_nothing() {
     let failure = standby.broker(0).change().unwrap().failure_reason;
     assert!(failure.unwrap().contains("objects are missing"));
     assert_eq!(world.recorded().await.head().revision, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn time_before_any_brokers_state_is_refused() {
+    let mut world = World::new().await;
+    let standby = world.standby("west", 2);
+    standby
+        .broker(1)
+        .answer(Step::Reach(world::point(2000)))
+        .await
+        .unwrap();
+    let to = Some(PromoteTo::At(1999));
+    let error = standby
+        .promote(Promote { to, ..PROMOTE })
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(error.contains("up to 1970-01-01T00:00:02Z"), "{error}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -6,6 +6,7 @@ use skep_admin::standby::{ChangeReport, Fencing, PromoteTo};
 use skep_admin::standby_steps::{Point, Step};
 use skep_admin::{Promote, Reply, RequestError};
 use skep_backup::history::{Cause, History, Recorded, Wanted};
+use skep_backup::journal::shown;
 use skep_backup::testkit::Bug;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -154,23 +155,23 @@ impl Site {
 
     /// Plans the restore point, which must not discard what a broker has already applied.
     async fn choose(&self, wanted: Wanted, quorum: &Quorum<'_>) -> Reply<Planned> {
-        let planned = bounded(self.local.plan(wanted)).await.map_err(refused)?;
-        let point = &planned.point;
-        let is_past = |at: &Point| at.log == point.log && at.time_ms > point.time_ms;
-        let is_passed = quorum.points().any(is_past);
-        match wanted {
-            Wanted::Before(time)
-                if is_passed || UNIX_EPOCH + Duration::from_millis(point.time_ms) > time =>
-            {
-                Err(refused(
-                    "it has already applied work after that time. Give a later time, or use 'skep restore'",
-                ))
-            }
-            Wanted::Newest if is_passed => Err(refused(
-                "a broker has later work than the backup store shows. Try again, or keep that work with --without-store --force",
-            )),
-            _ => Ok(planned),
+        let applied_ms = quorum.points().map(|at| at.time_ms).max().unwrap_or(0);
+        if matches!(wanted, Wanted::Before(time) if time < UNIX_EPOCH + Duration::from_millis(applied_ms))
+        {
+            return Err(refused(format!(
+                "it has already applied the work up to {}. Give that time or a later one, or use 'skep restore'",
+                shown(applied_ms)
+            )));
         }
+        let planned = bounded(self.local.plan(wanted)).await.map_err(refused)?;
+        let is_past =
+            |at: &Point| at.log == planned.point.log && at.time_ms > planned.point.time_ms;
+        if quorum.points().any(is_past) {
+            return Err(refused(
+                "a broker has later work than the backup store shows. Try again, or keep that work with --without-store --force",
+            ));
+        }
+        Ok(planned)
     }
 
     /// A delayed standby gives up its earlier state only for a point that can be read.

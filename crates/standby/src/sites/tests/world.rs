@@ -107,7 +107,7 @@ impl Primary for Shared {
 
 struct Counter(Arc<Shared>, Mutex<i64>);
 
-fn point(cut: i64) -> Point {
+pub fn point(cut: i64) -> Point {
     Point {
         log: LOG.to_owned(),
         backup_id: 1,
