@@ -43,6 +43,7 @@ mod inventory;
 pub mod journal;
 mod limits;
 mod maintenance;
+mod origin;
 mod point;
 mod restore;
 mod restore_error;

@@ -3,12 +3,12 @@
 use serde::{Deserialize, Serialize};
 use skep_blob::BlobRef;
 
-use crate::history::Origin;
 use crate::ids::{BackupId, PartitionId};
 use crate::journal::moment::Stretch;
 use crate::journal::place::LogPlace;
 use crate::journal::read::{Emit, Reached, read_stretch};
 use crate::journal::recent::RecentSegments;
+use crate::origin::Origin;
 use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;
 

@@ -65,10 +65,8 @@ impl Engine {
             return backlogs(txn).map(Ok);
         }
         let is_signal = matches!(command.value, RecordValue::Signal(_));
-        if !is_signal
-            && !is_repair(&command)
-            && command.intent != DecisionEvaluationIntent::Evaluate.into()
-        {
+        let is_decision = command.intent == DecisionEvaluationIntent::Evaluate.into();
+        if !is_signal && !is_decision && !is_repair(&command) {
             return Ok(Err(unsupported(command.intent)));
         }
         let brought_back = definitions_in(&command);
@@ -85,12 +83,10 @@ impl Engine {
             *context,
         );
         match access::check_query(&mut p, &command)? {
+            Ok(()) if is_signal => return Ok(Ok(Preview::default())),
             Ok(()) => {}
             Err(Refusal::Unknown) => return unknown::dry_run(&p, command),
             Err(Refusal::Forbidden(rejection)) => return Ok(Err(rejection)),
-        }
-        if is_signal {
-            return Ok(Ok(Preview::default()));
         }
         if command.intent == ProcessInstanceIntent::ActivateElement.into() {
             return joins::waiting(&mut p, command.key).map(Ok);

@@ -66,11 +66,8 @@ impl Planner<'_> {
             Heading::Towards(waypoint) => waypoint,
         };
         let log = waypoint.log();
-        let entered = self
-            .recorded()
-            .history
-            .first_of(log)
-            .filter(|_| log != cursor.log);
+        let history = &self.recorded().history;
+        let entered = history.first_of(log).filter(|_| log != cursor.log);
         if cursor.cut == 0
             && !cursor.is_located()
             && cursor.log == goal.log()
@@ -80,14 +77,12 @@ impl Planner<'_> {
         }
         // Release 6db3a4c5 gave repetitions of a restore the same log.
         if entered.map_or(cursor.marks.is_empty(), |first| first.legacy) {
-            return Ok(Next::Gap(
-                "the state's position in it is unknown".to_owned(),
-            ));
+            let reason = "the state's position in it is unknown";
+            return Ok(Next::Gap(reason.to_owned()));
         }
         let origin = entered.and_then(|first| first.origin.as_ref());
-        let found = origin
-            .map_or(0, |origin| origin.partition_count)
-            .max(cursor.partition_count);
+        let found = origin.map_or(0, |origin| origin.partition_count);
+        let found = found.max(cursor.partition_count);
         let expected = self.search.partition_count;
         if found > expected {
             return Err(RestoreError::PartitionCount { expected, found });
@@ -123,19 +118,24 @@ impl Planner<'_> {
             }
             Err(Halt::Beyond) if matches!(until, Until::Cut(_)) => Next::Diverged,
             Err(Halt::Beyond) => Next::Arrived,
-            Err(Halt::End) if self.facts.has_base_ahead(cursor, goal) => {
-                Next::Gap("it ends before the newest backup".to_owned())
-            }
-            Err(Halt::End) if waypoint != *goal => {
-                Next::Gap("it ends before the next timeline begins".to_owned())
-            }
-            Err(Halt::End) => Next::End,
+            Err(Halt::End) => self.at_end(cursor, &waypoint, goal),
             Err(Halt::Gap(reason)) => Next::Gap(reason),
             Err(Halt::Unreadable(path, reason)) => {
                 Next::Gap(format!("{path} cannot be read: {reason}"))
             }
             Err(Halt::Failed(error)) => return Err(error.into()),
         })
+    }
+
+    /// The end of an archive is a gap if the store shows that its log continued.
+    fn at_end(&self, cursor: &Cursor, waypoint: &Goal, goal: &Goal) -> Next {
+        if self.facts.has_base_ahead(cursor, goal) {
+            Next::Gap("it ends before the newest backup".to_owned())
+        } else if waypoint != goal {
+            Next::Gap("it ends before the next timeline begins".to_owned())
+        } else {
+            Next::End
+        }
     }
 
     /// Plans a restore to a goal, or as close to it as the store allows. If the goal is older than
