@@ -1,26 +1,24 @@
 //! Turns a standby's data into the restored data with which a timeline begins.
 //!
 //! **Invariant**: the result depends only on the timeline, and not on the backup that this broker
-//! has loaded: it is what a restore of the timeline's origin gives.
+//! has loaded: it has the data of a restore of the timeline's origin. Sealing reads nothing from the
+//! store: the role change is committed by then, and the origin's backup may have been deleted.
 
 use serde::Deserialize as _;
 use skep_backup::history::{Origin, Timeline};
 use skep_backup::journal::Cursor;
-use skep_backup::{
-    PartitionId, PartitionManifest, RestoreError, RetryPolicy, StoreOwner, read_backup,
-};
+use skep_backup::{PartitionId, RestoreError, RetryPolicy, StoreOwner, read_backup};
 use skep_data_dir::{Incarnation, RestoreMarker, RoleChange, StandbyRecord};
 use skep_engine::tables::checkpoint::Checkpoint;
 use skep_engine::tables::keys;
 use skep_partition::Bookkeeping;
-use skep_protocol::{CheckpointId, CutId, FEATURE_LEVEL_KEY, FeatureLevel, Position};
+use skep_protocol::{CheckpointId, CutId, FEATURE_LEVEL_KEY, Position};
 use skep_state::{Layer, Op, StateError};
 use skep_system::clock::now_ms;
 
 use crate::restore::added::completion;
-use crate::restore::journal::{note_cut, put, source};
+use crate::restore::journal::{note_cut, put};
 use crate::restore::message_partitions;
-use crate::restore::sink::bookkeeping;
 use crate::standby::commit::{Head, Stage};
 use crate::standby::data::{StandbyData, lock};
 use crate::standby::generation::{Partition, apply};
@@ -36,26 +34,14 @@ impl StandbyData {
             return Ok(());
         }
         let origin = self.origin_of(timeline)?.clone();
-        let base = match timeline.number {
-            // Promoted without the store.
-            0 => Vec::new(),
-            _ => {
-                read_backup(&*self.store, origin.backup_id, &RetryPolicy::never())
-                    .await?
-                    .1
-            }
-        };
         let timeline = timeline.clone();
         self.blocking(move |data| {
-            let (head, counter) = data.seal_state(&origin, &base)?;
-            let cluster_id = base
-                .first()
-                .map_or(head.cluster_id, |one| one.identity.cluster_id.clone());
+            let (head, counter) = data.seal_state(&origin)?;
             let marker = RestoreMarker {
                 partitions: data.partitions().into_iter().map(PartitionId).collect(),
                 // The store may not have the primary's latest floor.
                 key_ceiling: key_ceiling.max(counter),
-                ..data.marker(&timeline, cluster_id, head.message_partitions)?
+                ..data.marker(&timeline, head.cluster_id, head.message_partitions)?
             };
             data.record_seal(&timeline, marker)
         })
@@ -146,11 +132,7 @@ impl StandbyData {
     }
 
     /// Writes the last pairs to the stores. Returns the head, and the highest key counter.
-    fn seal_state(
-        &self,
-        origin: &Origin,
-        base: &[PartitionManifest],
-    ) -> Result<(Head, u64), RestoreError> {
+    fn seal_state(&self, origin: &Origin) -> Result<(Head, u64), RestoreError> {
         let generation = self.current();
         let (mut writer, head) = generation.writer()?;
         if !head.cursor.is_at(origin) {
@@ -165,7 +147,7 @@ impl StandbyData {
         for (&id, partition) in &generation.state().partitions {
             let fault = generation.fault(id);
             counter = counter.max(keys::given(&partition.overlay).map_err(&fault)?);
-            all.push(last_writes((id, partition), &head.cursor, origin, base).map_err(fault)?);
+            all.push(last_writes((id, partition), &head.cursor, origin).map_err(fault)?);
         }
         let mut state = generation.state_mut();
         state.head = None;
@@ -187,43 +169,24 @@ impl StandbyData {
     }
 }
 
-/// Rewrites everything that depends on the base backup. Without its manifests, all brokers write the
-/// same neutral values.
+/// Replaces everything that depends on the loaded backup with neutral values.
 fn last_writes(
     (id, partition): (u32, &Partition),
     cursor: &Cursor,
     origin: &Origin,
-    base: &[PartitionManifest],
 ) -> Result<(Layer, Bookkeeping), StateError> {
     let (mut writes, mut applied) = (
         clear_checkpoints(&partition.overlay)?,
         partition.applied.clone(),
     );
     writes.write(&FEATURE_LEVEL_KEY[..], Op::Delete);
-    let from = source(PartitionId(id), base.len() as u32);
-    if let Some(manifest) = base.iter().find(|one| one.identity.partition == from) {
-        let (restored, checkpoint) = bookkeeping(manifest);
-        put(&mut writes, checkpoint.to_pair());
-        let place = manifest
-            .log
-            .as_ref()
-            .filter(|log| log.timeline == cursor.log);
-        if place.is_some_and(|log| cursor.next_index(from) == Some(log.index + 1)) {
-            applied = restored;
-        } else if applied.state_version > restored.state_version {
-            let level = FeatureLevel(applied.state_version).encode();
-            writes.write(&FEATURE_LEVEL_KEY[..], Op::Put(level));
-        }
-    } else {
-        let id = CheckpointId(origin.backup_id.0.cast_signed());
-        let checkpoint = Checkpoint {
-            id,
-            position: Position::NONE,
-            generation: 0,
-        };
-        put(&mut writes, checkpoint.to_pair());
-        applied.sequence = 0;
-    }
+    let checkpoint = Checkpoint {
+        id: CheckpointId(origin.backup_id.0.cast_signed()),
+        position: Position::NONE,
+        generation: 0,
+    };
+    put(&mut writes, checkpoint.to_pair());
+    applied.sequence = 0;
     put(&mut writes, applied.to_pair());
     if origin.cut != 0 {
         note_cut(&mut writes, CutId(origin.cut));

@@ -17,8 +17,9 @@ use skep_blob::{BlobErrorKind, BlobRef, MemoryBlobStore};
 use skep_config::{BrokerConfig, Source};
 use skep_data_dir::{DataDirState, inspect_data_dir, partition_directory};
 use skep_engine::TimeZone;
+use skep_engine::tables::checkpoint::Checkpoint;
 use skep_partition::Bookkeeping;
-use skep_protocol::{FENCE_KEY, Fence};
+use skep_protocol::{CheckpointId, FEATURE_LEVEL_KEY, FENCE_KEY, Fence, Position};
 use skep_standby::follow::{Data, Follower, Settings, Verdict};
 use skep_state::{KeyRange, Layer, Read, Store as _, Visit};
 use skep_store::{PartitionStore, StoreOptions};
@@ -116,9 +117,35 @@ impl Site {
         let config = self.config("restored", origin.partition_count);
         let restored = self.restore(&config, origin).await.unwrap();
         assert_eq!(restored.point.backup, origin.backup_id);
-        assert_eq!(sealed, stored(&config), "{origin:?}");
+        assert_eq!(
+            without_base(sealed),
+            without_base(stored(&config)),
+            "{origin:?}"
+        );
         fs::remove_dir_all(config.data.directory).unwrap();
     }
+}
+
+/// Omits what a restore takes from its base backup, and a seal does not.
+fn without_base(mut all: Vec<Pairs>) -> Vec<Pairs> {
+    let (progress, _) = Bookkeeping::default().to_pair();
+    let checkpoint = Checkpoint {
+        id: CheckpointId::NONE,
+        position: Position::NONE,
+        generation: 0,
+    };
+    for pairs in &mut all {
+        let applied = Bookkeeping::decode(&pairs[&progress][..]).unwrap();
+        pairs.extend([Bookkeeping {
+            sequence: 0,
+            ..applied
+        }
+        .to_pair()]);
+        pairs.remove(&FEATURE_LEVEL_KEY[..]);
+        // Its id is the first field, and takes two bytes here.
+        pairs.get_mut(&checkpoint.to_pair().0).unwrap().truncate(2);
+    }
+    all
 }
 
 async fn go(data: &Arc<StandbyData>, origin: &Origin) -> Result<bool, RestoreError> {
@@ -221,11 +248,12 @@ async fn brokers_seal_alike_without_the_store() {
     assert_ne!(served(&early).1, served(&late).1);
     site.faults
         .set_plan(Plan::From(0, Fault::Refuse(BlobErrorKind::Unreachable)));
-    let timeline = Timeline {
+    let timeline = promotion(&origin);
+    let unrecorded = Timeline {
         number: 0,
-        ..promotion(&origin)
+        ..timeline.clone()
     };
-    assert_eq!(seal(early, &timeline).await, seal(late, &timeline).await);
+    assert_eq!(seal(early, &timeline).await, seal(late, &unrecorded).await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
