@@ -519,6 +519,7 @@ fn watch_site(
     let maintaining = node
         .store
         .clone()
+        .filter(|_| node.site.superseded().now_or_never().is_none())
         .map(|store| maintain_store(store, config, node, &ended));
     let (node, stopped) = (Arc::clone(node), shutdown::requested(stopped.clone()));
     let watching = tokio::spawn(async move {
