@@ -4,7 +4,7 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use clap::{Args, Parser, Subcommand};
-use skep_sim::histories::{BUGS, History};
+use skep_sim::histories::{BUGS, History, STANDBY_BUGS};
 use skep_sim::{Plant, Report, Settings, describe, fresh_seed, run};
 
 /// Number of seeds after which a long run prints its progress.
@@ -74,8 +74,12 @@ struct Histories {
     #[arg(long, default_value_t = 30)]
     steps: u32,
 
+    /// Add standby sites, switchovers and promotions
+    #[arg(long)]
+    standby: bool,
+
     /// Switch on a planted bug
-    #[arg(long, value_parser = BUGS.map(|(_, name, _)| name))]
+    #[arg(long, value_parser = Vec::from_iter(BUGS.iter().chain(&STANDBY_BUGS).map(|bug| bug.1)))]
     plant: Option<String>,
 
     /// Continue after a violation
@@ -92,6 +96,7 @@ impl Histories {
         let (first, steps) = (self.seed.unwrap_or_else(fresh_seed), self.steps);
         let planted = BUGS
             .iter()
+            .chain(&STANDBY_BUGS)
             .find(|(_, name, _)| Some(*name) == self.plant.as_deref());
         let (begin, mut violations) = (Instant::now(), 0);
         println!("seeds from {first} on");
@@ -99,6 +104,7 @@ impl Histories {
             let history = History {
                 seed: first.wrapping_add(count - 1),
                 steps,
+                standby: self.standby,
                 bug: planted.map(|(bug, ..)| *bug),
             };
             let outcome = history.run();

@@ -5,16 +5,19 @@ use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 
 use futures::future::{BoxFuture, join_all};
+use skep_backup::StoreOwner;
 use skep_backup_service::scheduler::figures::Shown;
 use skep_backup_service::scheduler::keeping::Keeper;
 use skep_backup_service::store::{OwnedStore, Peers, StartingData};
 use skep_blob::BlobRef;
 use skep_data_dir::{DataDirState, RestoreMarker};
+use skep_protocol::Fence;
 use tokio::sync::Mutex;
 
 use super::failed;
 use super::ledger::Branch;
 use super::node::{CLUSTER_NAME, Node, Replicated};
+use super::sites::Watches;
 use super::stores::WallClock;
 use crate::violation::Check;
 
@@ -34,6 +37,7 @@ pub struct Local {
 pub struct Data {
     pub branch: Branch,
     pub replicated: Arc<Mutex<Replicated>>,
+    pub fence: Arc<std::sync::Mutex<Fence>>,
     pub locals: Vec<Local>,
 }
 
@@ -54,6 +58,7 @@ impl Data {
         Data {
             branch,
             replicated: Arc::new(Mutex::new(replicated)),
+            fence: Arc::default(),
             locals,
         }
     }
@@ -72,6 +77,8 @@ pub struct Running {
     pub leader: Arc<Node>,
     pub keeper: Keeper<Node>,
     pub shown: Arc<Shown>,
+    /// Only in a history with standbys.
+    pub watches: Option<Watches>,
 }
 
 pub struct Cluster {
@@ -119,6 +126,15 @@ impl Cluster {
         self.directory.join(broker.to_string())
     }
 
+    /// Stores the key of the log on all disks, as the sealing of a standby does.
+    pub fn give_key(&self, owner: &StoreOwner) -> Check {
+        for directory in (0..self.size()).map(|broker| self.directory_of(broker)) {
+            fs::create_dir_all(&directory).map_err(failed)?;
+            fs::write(directory.join(KEY_FILE), owner.encode()).map_err(failed)?;
+        }
+        Ok(())
+    }
+
     /// Empties one broker's disk. Its partitions will catch up from the others.
     pub fn replace_disk(&mut self, broker: usize) {
         let _ = fs::remove_dir_all(self.directory_of(broker));
@@ -128,6 +144,7 @@ impl Cluster {
 
     /// Exchanges the data, as an in-place restore or an undo does.
     pub fn switch(&mut self, data: Data) {
+        self.running = None;
         for broker in 0..self.size() {
             let file = self.directory_of(broker).join(KEY_FILE);
             // Data that has never reached the store has no key.

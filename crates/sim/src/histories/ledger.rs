@@ -75,6 +75,21 @@ impl Ledger {
         other == 0 || self.orders(state).any(|(number, _)| number == other)
     }
 
+    /// The time of a state's last order.
+    pub fn time_of(&self, state: State) -> u64 {
+        self.orders(state)
+            .next()
+            .map_or(0, |(_, order)| order.time_ms)
+    }
+
+    /// Whether a state belongs to a branch, and has all its work from before a time.
+    pub fn is_complete(&self, state: State, branch: Branch, time_ms: u64) -> bool {
+        let mut later = self
+            .orders(self.tip(branch))
+            .take_while(|(number, _)| *number != state);
+        self.contains(self.tip(branch), state) && later.all(|(_, order)| order.time_ms >= time_ms)
+    }
+
     /// The state that has exactly these orders, by key.
     pub fn identify(&self, found: &BTreeMap<u64, State>) -> Check<State> {
         let state = found.values().copied().max().unwrap_or(0);

@@ -17,12 +17,16 @@ mod operations;
 mod partition;
 mod promises;
 mod restores;
+mod sites;
 mod stores;
+mod sweep;
 mod world;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+pub use sites::{Counted, Fate, Fault, Request};
 pub use skep_backup::testkit::Bug;
+pub use sweep::Sweep;
 
 use crate::panics;
 use crate::violation::{Check, Violation};
@@ -44,6 +48,28 @@ pub const BUGS: [(Bug, &str, &str); 12] = [
     (Bug::ArchiveListed, "archive-listed", "requests"),
 ];
 
+/// The same for histories with standbys.
+pub const STANDBY_BUGS: [(Bug, &str, &str); 6] = [
+    (Bug::DelayOvershot, "delay-overshot", "delay"),
+    (Bug::EmptyStartFollowed, "empty-start-followed", "kept data"),
+    (Bug::OvershootKept, "overshoot-kept", "follows"),
+    (
+        Bug::DrainedBeforeFence,
+        "drained-before-fence",
+        "switchover",
+    ),
+    (
+        Bug::UnansweredCommitLifts,
+        "unanswered-commit-lifts",
+        "one active",
+    ),
+    (
+        Bug::LostPromotionRepeated,
+        "lost-promotion-repeated",
+        "one winner",
+    ),
+];
+
 /// What determines a history.
 #[derive(Clone, Copy, Debug)]
 pub struct History {
@@ -51,6 +77,8 @@ pub struct History {
     pub seed: u64,
     /// Number of operations.
     pub steps: u32,
+    /// Whether the cluster has standby sites.
+    pub standby: bool,
     /// A planted bug.
     pub bug: Option<Bug>,
 }
@@ -64,48 +92,77 @@ pub struct Outcome {
     pub violation: Option<Violation>,
 }
 
+fn simulate(seed: u64, bug: Option<Bug>, play: impl AsyncFnOnce(&mut World) -> Check) -> Outcome {
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    let runtime = runtime.enable_time().start_paused(true).build();
+    let runtime = runtime.expect("a runtime without I/O can be built");
+    let mut world = runtime.block_on(async { World::new(seed) });
+    let panics_before = panics::count();
+    let result = skep_backup::testkit::simulate(bug, || {
+        let _kept = panics::Kept::begin();
+        catch_unwind(AssertUnwindSafe(|| {
+            tokio::task::LocalSet::new().block_on(&runtime, Box::pin(play(&mut world)))
+        }))
+    });
+    Outcome {
+        trace: world.trace,
+        violation: match result {
+            // The runtime catches the panics of background tasks.
+            Ok(result) if panics::count() == panics_before => result.err(),
+            _ => Some(Violation::new("panic", panics::last())),
+        },
+    }
+}
+
 impl History {
     /// Runs it.
     pub fn run(self) -> Outcome {
-        let mut runtime = tokio::runtime::Builder::new_current_thread();
-        let runtime = runtime.enable_time().start_paused(true).build();
-        let runtime = runtime.expect("a runtime without I/O can be built");
-        let mut world = runtime.block_on(async { World::new(self.seed) });
-        let result = skep_backup::testkit::simulate(self.bug, || {
-            let _kept = panics::Kept::begin();
-            catch_unwind(AssertUnwindSafe(|| {
-                runtime.block_on(Box::pin(self.play(&mut world)))
-            }))
-        });
-        Outcome {
-            trace: world.trace,
-            violation: result
-                .unwrap_or_else(|_| Err(Violation::new("panic", panics::last())))
-                .err(),
-        }
+        simulate(self.seed, self.bug, async |world| self.play(world).await)
     }
 
     async fn play(self, world: &mut World) -> Check {
+        if self.standby {
+            let sizes = *world.random.pick(&[&[1][..], &[3], &[1, 1], &[1, 3]]);
+            let lease = world.random.chance(500).then_some(sites::LEASE);
+            world.add_standbys(sizes, lease);
+        }
         world.start().await?;
+        world.start_standbys().await;
         world.maintain().await?;
         for step in 1..=self.steps {
-            let operation = world.choose();
+            let operation = match self.standby {
+                true => world.choose_with_standbys(),
+                false => world.choose(),
+            };
             world.step(step, operation).await?;
+        }
+        if self.standby {
+            let last = operations::Operation::Site(sites::SiteOperation::CatchUp);
+            world.step(self.steps + 1, last).await?;
         }
         world.check_promises().await
     }
 
     /// The trace, the violation, and the command that repeats them.
     pub fn describe(self, outcome: &Outcome) -> String {
-        let History { seed, steps, bug } = self;
-        let bug = BUGS.iter().find(|one| Some(one.0) == bug);
+        let History {
+            seed,
+            steps,
+            standby,
+            bug,
+        } = self;
+        let bug = BUGS
+            .iter()
+            .chain(&STANDBY_BUGS)
+            .find(|one| Some(one.0) == bug);
         format!(
-            "{}\nseed {seed}: {}\nreplay: cargo run --release -p skep-sim -- histories --seed {seed} --steps {steps}{}\n",
+            "{}\nseed {seed}: {}\nreplay: cargo run --release -p skep-sim -- histories --seed {seed} --steps {steps}{}{}\n",
             outcome.trace.join("\n"),
             outcome
                 .violation
                 .as_ref()
                 .map_or("no violation".to_owned(), ToString::to_string),
+            if standby { " --standby" } else { "" },
             bug.map_or(String::new(), |(_, name, _)| format!(" --plant {name}"))
         )
     }

@@ -138,8 +138,31 @@ impl Node {
         }
     }
 
+    /// Makes a cut after all work, and returns it if it could be archived.
+    pub async fn flush(&self) -> Option<CutId> {
+        self.data.lock().await.is_cut_due = true;
+        self.archive(usize::MAX).await;
+        self.archived_cut().await
+    }
+
+    /// The last cut, if it is archived and no work follows it.
+    pub async fn archived_cut(&self) -> Option<CutId> {
+        let data = self.data.lock().await;
+        let is_archived = data
+            .partitions
+            .iter()
+            .zip(&data.archivers)
+            .all(|(log, archiver)| {
+                archiver
+                    .writer
+                    .as_ref()
+                    .is_some_and(|(_, writer)| writer.next_index() == log.end.next)
+            });
+        (is_archived && !data.is_cut_due).then(|| data.partitions[0].end.cut)
+    }
+
     async fn log_key(&self) -> Result<String, BackupError> {
-        self.owned.checked().await?;
+        self.owned.checked_for_archive().await?;
         Ok(self.owned.key().expect("a broker that may write has a key"))
     }
 

@@ -17,6 +17,7 @@ use super::cluster::Cluster;
 use super::damage::Object;
 use super::partition::Partition;
 use super::restores::{NEWEST, Restorer, Silent, at, summary};
+use super::sites::SiteOperation;
 use super::stores::{View, master_key};
 use super::world::{HOUR_MS, World, empty_data, random_rules};
 use super::{ensure, failed, node};
@@ -69,6 +70,7 @@ pub enum Operation {
     Skew {
         ms: i64,
     },
+    Site(SiteOperation),
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -79,6 +81,17 @@ pub struct Restore {
     partitions: usize,
     /// A broker that starts empty instead.
     omitted: Option<usize>,
+}
+
+impl Restore {
+    /// The same from this store, without added partitions.
+    pub const fn in_same_shape(self, from: View) -> Restore {
+        Restore {
+            from,
+            partitions: 1,
+            ..self
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -250,10 +263,13 @@ impl World {
         self.trace
             .push(format!("{number:2}. at {}: {operation:?}", self.now_ms()));
         Box::pin(self.apply(operation)).await?;
+        if self.sites.exist {
+            self.check_standbys().await?;
+        }
         Box::pin(self.check()).await
     }
 
-    async fn apply(&mut self, operation: Operation) -> Check {
+    pub async fn apply(&mut self, operation: Operation) -> Check {
         match operation {
             Operation::Work { orders, archived } => {
                 self.work(orders).await?;
@@ -302,6 +318,7 @@ impl World {
                 self.connect().await?;
             }
             Operation::Damage { object, deletes } => self.damage(object, deletes).await?,
+            Operation::Site(operation) => Box::pin(self.apply_to_sites(operation)).await?,
             Operation::Skew { ms } => {
                 self.faults.skew = true;
                 self.clock.skew_ms.store(ms, Ordering::Relaxed);
@@ -310,7 +327,7 @@ impl World {
         Ok(())
     }
 
-    async fn partition_count(&self) -> usize {
+    pub async fn partition_count(&self) -> usize {
         self.cluster.data.replicated.lock().await.partitions.len()
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use bytes::Bytes;
-use skep_backup::journal::{CommittedLog, LogHash, LogPlace};
+use skep_backup::journal::{CommittedLog, FIRST_OF_RESTORED, LogHash, LogPlace, Reached};
 use skep_backup::{Content, ContentError, Visit};
 use skep_protocol::{
     Batch, BatchHeader, CUT_KEY, CheckpointId, Cut, CutId, Epoch, EpochEntry, Index, Key, LogEntry,
@@ -21,6 +21,15 @@ const COUNTER_BITS: u32 = 51;
 pub struct Orders(pub BTreeMap<u64, State>);
 
 impl Orders {
+    /// Applies an archived batch.
+    pub fn apply(&mut self, entry: &Bytes) {
+        for (key, write) in LogEntry::writes(entry).expect("the archive has valid batches") {
+            if let WriteOp::Put(value) = write {
+                self.put(&key, &value);
+            }
+        }
+    }
+
     /// Applies a write; that of a cut is ignored.
     pub fn put(&mut self, key: &[u8], value: &[u8]) {
         if let (Ok(key), Ok(value)) = (key.try_into(), value.try_into()) {
@@ -62,6 +71,19 @@ impl Partition {
             end: begin,
             entries: Vec::new(),
         }
+    }
+
+    pub fn restored(orders: Orders, reached: &Reached, cut: CutId) -> Partition {
+        let begin = LogPlace {
+            next: FIRST_OF_RESTORED,
+            epoch: reached.epoch,
+            sequence: reached.sequence,
+            position: reached.position,
+            time: reached.time,
+            cut,
+            hash: LogHash::NONE,
+        };
+        Partition::new(orders, begin)
     }
 
     pub fn empty() -> Partition {

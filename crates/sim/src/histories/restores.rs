@@ -6,14 +6,14 @@ use bytes::Bytes;
 use skep_admin::{Point, Selection};
 use skep_backup::chunk::PairRun;
 use skep_backup::history::{Plan, Planner, key_ceiling};
-use skep_backup::journal::{FIRST_OF_RESTORED, LogHash, LogPlace, Moment, read_journal};
+use skep_backup::journal::{Moment, read_journal};
 use skep_backup::{
     PartitionId, Progress, RestoreError, RestoreOptions, RestorePoint, RestoreSink, RetryPolicy,
     SinkError, restore_partition,
 };
 use skep_blob::BlobRef;
 use skep_data_dir::{Incarnation, RestoreMarker};
-use skep_protocol::{CutId, LogEntry, WriteOp};
+use skep_protocol::CutId;
 use skep_recovery::planning;
 
 use super::cluster::Data;
@@ -85,7 +85,7 @@ impl RestoreSink for Sink {
     }
 }
 
-async fn read(store: &BlobRef, moment: &Moment) -> Result<Vec<Partition>, RestoreError> {
+pub async fn read(store: &BlobRef, moment: &Moment) -> Result<Vec<Partition>, RestoreError> {
     let (mut partitions, options) = (Vec::new(), RestoreOptions::default());
     for manifest in &moment.base.partitions {
         let (sender, finished) = channel();
@@ -101,11 +101,7 @@ async fn read(store: &BlobRef, moment: &Moment) -> Result<Vec<Partition>, Restor
             .try_recv()
             .expect("a successful restore finishes its sink");
         let mut apply = |entry: Bytes| {
-            for (key, write) in LogEntry::writes(&entry).expect("the archive has valid batches") {
-                if let WriteOp::Put(value) = write {
-                    orders.put(&key, &value);
-                }
-            }
+            orders.apply(&entry);
             Ok(())
         };
         let reached = read_journal(
@@ -116,16 +112,8 @@ async fn read(store: &BlobRef, moment: &Moment) -> Result<Vec<Partition>, Restor
             &mut apply,
         )
         .await?;
-        let begin = LogPlace {
-            next: FIRST_OF_RESTORED,
-            epoch: reached.epoch,
-            sequence: reached.sequence,
-            position: reached.position,
-            time: reached.time,
-            cut: moment.cut.unwrap_or(CutId::NONE),
-            hash: LogHash::NONE,
-        };
-        partitions.push(Partition::new(orders, begin));
+        let cut = moment.cut.unwrap_or(CutId::NONE);
+        partitions.push(Partition::restored(orders, &reached, cut));
     }
     Ok(partitions)
 }

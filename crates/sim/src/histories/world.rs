@@ -20,6 +20,7 @@ use super::ledger::{Branch, Ledger, State};
 use super::node::{Node, Replicated};
 use super::partition::Partition;
 use super::promises::{Backup, Promise};
+use super::sites::{Process, Role, Sites, Watches};
 use super::stores::{Stores, View, WallClock};
 use super::{ensure, failed};
 use crate::random::Random;
@@ -62,6 +63,7 @@ pub struct World {
     pub stores: Stores,
     pub config: Config,
     pub cluster: Cluster,
+    pub sites: Sites,
     pub ledger: Ledger,
     /// By view, the branch that began each timeline.
     pub timelines: [Vec<Branch>; 4],
@@ -113,6 +115,7 @@ impl World {
             stores: Stores::new(),
             config,
             cluster: Cluster::new(directory.path().join("production"), data),
+            sites: Sites::new(seed),
             ledger,
             timelines: Default::default(),
             backups: Vec::new(),
@@ -138,7 +141,10 @@ impl World {
     }
 
     pub async fn pass(&mut self, ms: u64) {
-        tokio::time::advance(Duration::from_millis(ms)).await;
+        match self.sites.exist {
+            true => self.sites.pass(ms).await,
+            false => tokio::time::advance(Duration::from_millis(ms)).await,
+        }
         self.stores.follow(&self.clock);
     }
 
@@ -177,7 +183,18 @@ impl World {
 
     /// Starts the brokers, after killing those that run.
     pub async fn start(&mut self) -> Check {
+        self.cluster.running = None;
         self.pass(100).await;
+        self.launch().await?;
+        Box::pin(self.connect()).await?;
+        if self.random.chance(800) {
+            self.archive().await;
+        }
+        Ok(())
+    }
+
+    /// Starts the brokers without waiting for their claim to the store.
+    pub async fn launch(&mut self) -> Check {
         let Config {
             view,
             continuous,
@@ -185,7 +202,14 @@ impl World {
             index,
             rules,
         } = self.config;
-        let store = self.stores.for_broker(view, self.faults.mixed);
+        let bucket = self.stores.for_broker(view, self.faults.mixed);
+        let process = self
+            .sites
+            .exist
+            .then(|| Process::new(&self.sites.network, &self.cluster.directory, Role::Primary));
+        let store = process.as_ref().map_or(bucket.clone(), |process| {
+            process.connect_directly(bucket.clone())
+        });
         let (brokers, floors) = Box::pin(self.cluster.activate(&store, &self.clock)).await?;
         let at = self.random.below(brokers.len() as u64) as usize;
         let leader = Arc::new(Node {
@@ -215,16 +239,17 @@ impl World {
             Arc::new(settings),
             shown.clone(),
         );
-        self.cluster.running = Some(Running {
+        let mut running = Running {
             brokers,
             leader,
             keeper,
             shown,
-        });
-        Box::pin(self.connect()).await?;
-        if self.random.chance(800) {
-            self.archive().await;
-        }
+            watches: None,
+        };
+        let (fence, lease) = (&self.cluster.data.fence, self.sites.lease);
+        running.watches =
+            process.map(|process| Watches::start(process, bucket, &running, fence, lease));
+        self.cluster.running = Some(running);
         Ok(())
     }
 
