@@ -116,7 +116,7 @@ fn each_planted_bug_is_found_by_its_invariant() {
 
 #[test]
 fn each_planted_bug_of_a_standby_is_found_by_its_invariant() {
-    // Random histories take many seeds to place a fault at the commit.
+    // Random histories may take many seeds to place a fault at the commit.
     let sweep = Sweep {
         request: Request::Switchover,
         brokers: 1,

@@ -29,6 +29,8 @@ impl Sweep {
             counted,
         } = self;
         let sites = 1 + usize::from(matches!(request, Request::PromoteTwice(_)));
+        // A lease would hide a fence that a switchover lifts too early.
+        let lease = (request != Request::Switchover).then_some(LEASE);
         let mut after = 0;
         loop {
             let strike = Some(Strike {
@@ -51,7 +53,7 @@ impl Sweep {
                     world.config.scheduled,
                 ) = (View::Plain, false, false);
                 world.cluster.data = empty_data(&mut world.ledger, 2, brokers);
-                world.add_standbys(&vec![brokers; sites], Some(LEASE));
+                world.add_standbys(&vec![brokers; sites], lease);
                 world
                     .step(1, Operation::Site(SiteOperation::Change(change)))
                     .await?;
