@@ -165,6 +165,8 @@ operations! {
         force: bool,
         /// Whether the backup store is lost too.
         without_store: bool,
+        /// Whether users and rights are those of the restore point, instead of the newest.
+        restore_identity: bool,
     }) -> standby::ChangeReport;
     /// Exchanges the roles of this standby and its primary, without losing work.
     Write switchover(Switchover {

@@ -36,6 +36,8 @@ pub enum Step {
         log: String,
         /// The tokens of the brokers that take part.
         members: Vec<String>,
+        /// Whether the newest identity replaces that of the point.
+        keeps_identity: bool,
     },
 }
 
@@ -49,6 +51,8 @@ pub struct Report {
     pub point: Option<Point>,
     /// A failed verification that has not been repaired.
     pub mismatch: Option<String>,
+    /// Whether its state cannot be sealed without the store.
+    pub needs_store: bool,
     /// Why it makes no progress.
     pub problem: Option<String>,
 }

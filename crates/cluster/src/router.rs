@@ -131,7 +131,10 @@ impl Router {
         let message =
             format!("This cluster is a standby, and no broker with partition {partition} answers");
         let mut obstacle = BrokerError::NotActive { message };
-        for node in self.nodes_with(partition) {
+        let mut nodes = self.nodes_with(partition);
+        // Only this broker knows an administrator who was appointed on its machine.
+        nodes.sort_by_key(|node| *node != self.own);
+        for node in nodes {
             let asking = ask((node != self.own).then_some(node));
             match Box::pin(tokio::time::timeout(ASK_TIMEOUT, asking)).await {
                 Ok(Ok(answer)) => return Ok(answer),

@@ -98,6 +98,14 @@ impl Reads {
         command: Command,
     ) -> Result<Result<Preview, Rejection>, BrokerError> {
         self.evaluate(partition, move |data| {
+            // A query with an entry asks for the initial setup, which the state refuses.
+            match command.identity_query() {
+                Some(query) if data.follows_identity() && query.entries.is_empty() => {
+                    return Some(data.fetch_identity(&query)?.map(Ok));
+                }
+                Some(_) => {}
+                None => return data.dry_run(partition.0, command),
+            }
             // Restored data has revoked users until the identity that the restore kept has arrived.
             let is_current = || {
                 let cursor = data.cursor()?;
@@ -106,9 +114,6 @@ impl Reads {
                     .is_none_or(|id| data.has_identity_of(&id))
                     .then_some(())
             };
-            if command.identity_query().is_none() {
-                return data.dry_run(partition.0, command);
-            }
             is_current()?;
             let answer = data.dry_run(partition.0, command);
             is_current().and(answer)

@@ -39,6 +39,7 @@ pub struct PromoteBody {
     to: Option<String>,
     force: bool,
     without_store: bool,
+    restore_identity: bool,
 }
 
 impl Change for PromoteBody {
@@ -61,6 +62,7 @@ impl Change for PromoteBody {
             to: to.transpose()?,
             force: self.force,
             without_store: self.without_store,
+            restore_identity: self.restore_identity,
         })
     }
 }
@@ -190,6 +192,7 @@ mod tests {
             to: Some(PromoteTo::At(1_000)),
             force: true,
             without_store: true,
+            restore_identity: false,
         };
         assert_eq!(
             parse::<PromoteBody>(Some("dryRun=true"), body),

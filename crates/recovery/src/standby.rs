@@ -13,6 +13,7 @@ mod commit;
 mod data;
 mod errors;
 mod generation;
+mod identity;
 pub mod index;
 mod limits;
 mod open;

@@ -291,7 +291,7 @@ impl Claim<'_> {
             kept_identity: self
                 .kept_identity
                 .clone()
-                .filter(|_| matches!(cause, Cause::Restore | Cause::Undo)),
+                .filter(|_| matches!(cause, Cause::Restore | Cause::Undo | Cause::Promotion)),
             legacy: is_first && !self.is_first_run,
             ..Timeline::new(cause, log, self.now_ms)
         };

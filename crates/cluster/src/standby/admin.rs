@@ -2,11 +2,11 @@
 
 use futures::future::BoxFuture;
 use skep_admin::standby::{
-    ChangeOutcome, ChangeReport, Following, SiteRole, StandbyStatus, Verification,
+    ChangeOutcome, ChangeReport, Following, PromoteTo, SiteRole, StandbyStatus, Verification,
 };
 use skep_admin::{
-    Admin, BrokerReport, Overview, PartitionReport, ReplicaReport, Reply, Request, RequestError,
-    Response,
+    Admin, BrokerReport, Overview, PartitionReport, Promote, ReplicaReport, Reply, Request,
+    RequestError, Response,
 };
 use skep_backup::history::{Planner, Search};
 use skep_backup::{BackupError, BackupId, BackupStatus, RetryPolicy, read_status};
@@ -23,6 +23,11 @@ use crate::topology::configured_brokers;
 const REFUSAL: &str =
     "This cluster is a standby, and only its primary offers this operation. Ask the active site";
 
+const KEPT: &str = "The newest archived users and rights are kept; --restore-identity takes those of the restore point instead";
+const RESTORED: &str =
+    "Users, passwords and rights also return to their state at the restore point";
+const UNARCHIVED: &str = "Revocations and password changes that have not reached this standby through the archive are missing: repeat the recent ones after the promotion";
+
 impl Admin for Standby {
     fn execute(&self, request: Request) -> BoxFuture<'_, Reply<Response>> {
         Box::pin(self.answer(request))
@@ -36,7 +41,7 @@ impl Standby {
             Request::GetStandby(_) => Response::GetStandby(self.status()),
             Request::Promote(request) => {
                 self.require_protection()?;
-                Response::Promote(site.promote(request).await?)
+                Response::Promote(self.promote(request).await?)
             }
             Request::Switchover(request) => {
                 self.require_protection()?;
@@ -63,6 +68,41 @@ impl Standby {
             Request::ListPrevious(_) => Response::ListPrevious(Vec::new()),
             request => self.answer_from_store(request).await?,
         })
+    }
+
+    /// Adds what becomes of users and rights to a promotion.
+    async fn promote(&self, request: Promote) -> Reply<ChangeReport> {
+        let is_protected = self.data.follows_identity();
+        let keeps = is_protected && !request.restore_identity;
+        let unknown = match (keeps, request.without_store) {
+            (false, _) => None,
+            (true, false) => self.data.refresh_identity().await.err(),
+            (true, true) => (!self.data.knows_identity())
+                .then(|| "the newest users and rights are not known".to_owned()),
+        };
+        if let Some(reason) = unknown {
+            // A lost store or quorum is the more useful reason.
+            self.site
+                .promote(Promote {
+                    dry_run: true,
+                    ..request
+                })
+                .await?;
+            return Err(RequestError::Conflict(format!(
+                "This site stays a standby: {reason}. Try again, or accept those of the restore point with --restore-identity"
+            )));
+        }
+        let goes_back = !keeps && (is_protected || matches!(request.to, Some(PromoteTo::At(_))));
+        let mut report = self.site.promote(request).await?;
+        let notes = [
+            (keeps, KEPT),
+            (goes_back, RESTORED),
+            (is_protected, UNARCHIVED),
+        ];
+        let notes = notes.into_iter().filter(|(applies, _)| *applies);
+        report.notes.extend(notes.map(|(_, note)| note.to_owned()));
+        report.notes.extend(self.data.identity_problem());
+        Ok(report)
     }
 
     async fn answer_from_store(&self, request: Request) -> Reply<Response> {

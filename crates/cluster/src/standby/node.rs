@@ -8,6 +8,7 @@ use skep_backup::history::Timeline;
 use skep_blob::BlobRef;
 use skep_config::BrokerConfig;
 use skep_management::Health;
+use skep_recovery::identity::Keeper;
 use skep_recovery::standby::StandbyData;
 use skep_standby::follow::{Data as _, Follower};
 use skep_standby::sites::Site;
@@ -20,6 +21,8 @@ use crate::standby_reads::Reads;
 
 /// How often the peers' roles and the primary's access checks are examined without other news.
 const LOOK_INTERVAL: Duration = Duration::from_millis(200);
+
+const BESIDE_PRIMARY: &str = "This broker is a standby, but another broker of its cluster runs as a primary. If this one belongs to the primary and has lost its disk: stop it, empty its data directory, and start it once with zeebe.broker.standby.enabled=false. It then copies its data from the other replicas";
 
 /// The parts of a standby broker.
 pub struct Standby {
@@ -37,8 +40,13 @@ pub struct Standby {
 impl Standby {
     /// Follows the archive until the broker has to restart as a primary.
     pub async fn run(&self) -> Result<(), RestoreError> {
+        let keeper = Arc::new(Keeper::open(
+            &self.config,
+            Box::new(Arc::clone(&self.data)),
+        )?);
         let following = async {
-            self.follower.run().await;
+            let identity = self.data.follow_identity(&self.follower);
+            tokio::join!(self.follower.run(), identity, keeper.run());
             std::future::pending().await
         };
         let timeline = tokio::select! {
@@ -58,11 +66,11 @@ impl Standby {
         let (mut news, mut logged) = (self.follower.subscribe(), None);
         loop {
             self.reads.publish(&self.router.view);
-            let exposure = self.reads.exposure();
-            if let Some(problem) = exposure.as_ref().filter(|_| exposure != logged) {
+            let problem = self.reads.exposure().or_else(|| self.beside_primary());
+            if let Some(problem) = problem.as_ref().filter(|_| problem != logged) {
                 error!("{problem}");
             }
-            logged = exposure;
+            logged = problem;
             if let Some(timeline) = self.missed_timeline() {
                 return timeline;
             }
@@ -83,6 +91,13 @@ impl Standby {
         (is_running && !timeline.members.contains(&self.data.token())).then(|| timeline.clone())
     }
 
+    /// What to do about a peer that may run a timeline without an incarnation.
+    fn beside_primary(&self) -> Option<String> {
+        let history = &self.follower.recorded()?.history;
+        let is_original = history.first_of(&history.current()?.log)?.origin.is_none();
+        (is_original && self.router.nodes.has_refused([0; 16])).then(|| BESIDE_PRIMARY.to_owned())
+    }
+
     /// Makes the state durable, after [`Standby::run`] has ended. Blocks.
     pub fn close(&self) {
         self.site.stop();
@@ -93,7 +108,9 @@ impl Standby {
     pub fn health(&self) -> Health {
         Health {
             started: true,
-            ready: self.data.cursor().is_some() && self.reads.exposure().is_none(),
+            ready: self.data.cursor().is_some()
+                && self.data.knows_identity()
+                && self.reads.exposure().is_none(),
             alive: true,
         }
     }
@@ -111,7 +128,11 @@ impl Standby {
         {
             problems.push(error.to_string());
         }
+        problems.extend(self.data.identity_problem());
         problems.extend(self.reads.exposure());
+        problems.extend(self.beside_primary());
+        let recorded = self.follower.recorded();
+        problems.extend(recorded.and_then(|it| self.site.lease_problem(&it.history)));
         problems.extend(self.router.view.problems());
         problems
     }

@@ -63,7 +63,7 @@ pub fn load(state: &dyn Read) -> Result<Directory, StateError> {
 }
 
 /// Answers a query with the changes since its version or, if those are not kept, with a page.
-pub(crate) fn fetch(state: &dyn Read, query: &Identity) -> Result<Identity, StateError> {
+pub fn fetch(state: &dyn Read, query: &Identity) -> Result<Identity, StateError> {
     let mut answer = Identity {
         head: head(state)?,
         ..Identity::default()

@@ -18,8 +18,10 @@ use tracing::warn;
 
 use crate::in_place::places;
 use crate::restore::{blocking, is_kept};
+use crate::standby::commit::Stage;
 use crate::standby::errors::disk;
 use crate::standby::generation::{Generation, State};
+use crate::standby::identity::Newest;
 use crate::standby::index::IndexFolders;
 use crate::standby::role;
 
@@ -37,6 +39,7 @@ pub struct StandbyData {
     /// Held by a change of the state, also after its caller has gone.
     pub(super) turn: Arc<tokio::sync::Mutex<()>>,
     pub(super) closed: Cancel,
+    pub(super) identity: Newest,
     _held: Hold,
 }
 
@@ -71,10 +74,12 @@ impl StandbyData {
             current: Arc::new(unloaded).into(),
             turn: Arc::default(),
             closed: Cancel::new(),
+            identity: Newest::default(),
             _held: held,
         });
         if let Some(found) = found {
             *lock(&data.current) = Arc::new(data.open_generation(&found)?);
+            data.open_identity()?;
             if found.shape != new.shape {
                 // A promotion may have counted the old token for other replicas.
                 data.record(|_| StandbyRecord {
@@ -251,6 +256,16 @@ impl Data for StandbyData {
             let found = self.inspect(id, |_, one| identity::restore_id(&one.overlay));
             matches!(found, Some(Ok(found)) if found == restore_id)
         })
+    }
+
+    fn lacks_newest_identity(&self) -> bool {
+        self.has_other_identity()
+    }
+
+    fn is_adopted(&self) -> bool {
+        self.current()
+            .head()
+            .is_some_and(|head| head.stage == Stage::Adopted)
     }
 
     fn index_failure(&self) -> Option<String> {

@@ -6,7 +6,8 @@ use skep_backup::RestoreError;
 use skep_backup::history::Origin;
 use skep_config::BrokerConfig;
 use skep_data_dir::{
-    Adopted, DataDirState, Hold, RestoreMarker, RoleChange, StandbyRecord, inspect_data_dir,
+    Adopted, DataDirState, Hold, IdentityFile, RestoreMarker, RoleChange, StandbyRecord,
+    inspect_data_dir,
 };
 use skep_partition::Bookkeeping;
 use skep_system::clock::now_ms;
@@ -15,6 +16,7 @@ use tracing::{info, warn};
 use crate::in_place::places;
 use crate::standby::commit::{Commit, Part};
 use crate::standby::errors::disk;
+use crate::standby::identity::Followed;
 use crate::standby::index::IndexFolders;
 use crate::standby::limits::LOCK_TIMEOUT;
 
@@ -62,6 +64,7 @@ pub fn settle(config: &BrokerConfig, enabled: bool) -> Result<Role, RestoreError
         if let Some(RoleChange::Seal { marker, .. }) = &record.change {
             seal_indexes(config, record.generation, marker)?;
         }
+        Followed::remove(&places.data)?;
         places.change_role(&record)?;
         info!("the data directory has changed its role");
         let kept = match &record.change {

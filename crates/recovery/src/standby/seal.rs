@@ -1,14 +1,16 @@
 //! Turns a standby's data into the restored data with which a timeline begins.
 //!
 //! **Invariant**: the result depends only on the timeline, and not on the backup that this broker
-//! has loaded: it has the data of a restore of the timeline's origin. Sealing reads nothing from the
+//! has loaded: it has the data of a restore of the timeline's origin. Sealing reads no state from the
 //! store: the role change is committed by then, and the origin's backup may have been deleted.
 
 use serde::Deserialize as _;
 use skep_backup::history::{Origin, Timeline};
 use skep_backup::journal::Cursor;
 use skep_backup::{PartitionId, RestoreError, RetryPolicy, StoreOwner, read_backup};
-use skep_data_dir::{Incarnation, RestoreMarker, RoleChange, StandbyRecord};
+use skep_data_dir::{
+    IdentityFile, Incarnation, KeptIdentity, RestoreMarker, RoleChange, StandbyRecord,
+};
 use skep_engine::tables::checkpoint::Checkpoint;
 use skep_engine::tables::keys;
 use skep_partition::Bookkeeping;
@@ -34,6 +36,7 @@ impl StandbyData {
             return Ok(());
         }
         let origin = self.origin_of(timeline)?.clone();
+        self.keep_identity(timeline).await?;
         let timeline = timeline.clone();
         self.blocking(move |data| {
             let (head, counter) = data.seal_state(&origin)?;
@@ -60,8 +63,12 @@ impl StandbyData {
             (Err(error), None) => return Err(error.into()),
         };
         let (marker, timeline) = (self.marker(timeline, cluster_id, spread)?, timeline.clone());
-        self.blocking(move |data| data.record_seal(&timeline, marker))
-            .await
+        self.blocking(move |data| {
+            // An interrupted seal may have left it.
+            KeptIdentity::remove(&data.places.data)?;
+            data.record_seal(&timeline, marker)
+        })
+        .await
     }
 
     fn origin_of<'a>(&self, timeline: &'a Timeline) -> Result<&'a Origin, RestoreError> {

@@ -61,6 +61,9 @@ pub enum StandbyCommand {
         /// The backup store is lost too: promote with the local data, and fence no primary
         #[arg(long)]
         without_store: bool,
+        /// Take the users and rights of the restore point, instead of the newest ones
+        #[arg(long)]
+        restore_identity: bool,
         #[command(flatten)]
         confirmation: Confirmation,
     },

@@ -45,9 +45,10 @@ pub async fn run(arguments: StandbyArguments) -> Result<(), Failure> {
             to,
             force,
             without_store,
+            restore_identity,
             confirmation,
         } => {
-            let body = json!({"to": to, "force": force, "withoutStore": without_store});
+            let body = json!({"to": to, "force": force, "withoutStore": without_store, "restoreIdentity": restore_identity});
             let plan = "This standby will be promoted to primary.";
             site.activate("/promote", body, plan, &confirmation).await
         }

@@ -55,6 +55,16 @@ pub trait Data: Send + Sync + 'static {
     /// Whether all partitions have the identity that this in-place restore has kept.
     fn has_identity_of(&self, restore_id: &str) -> bool;
 
+    /// Whether the archive has a newer identity than the state, which a promotion would keep.
+    fn lacks_newest_identity(&self) -> bool {
+        false
+    }
+
+    /// Whether the state is still as a former primary has left it, so that sealing needs a rebase.
+    fn is_adopted(&self) -> bool {
+        false
+    }
+
     /// Durably turns the state into the restored data with which a timeline begins. The cursor is
     /// at its origin.
     fn seal<'a>(

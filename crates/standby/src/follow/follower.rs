@@ -129,6 +129,16 @@ impl Follower {
         Some(Arc::clone(&self.control().view.as_ref()?.recorded))
     }
 
+    /// See [`Data::lacks_newest_identity`].
+    pub fn lacks_newest_identity(&self) -> bool {
+        self.0.data.lacks_newest_identity()
+    }
+
+    /// See [`Data::is_adopted`].
+    pub fn is_adopted(&self) -> bool {
+        self.0.data.is_adopted()
+    }
+
     /// Makes it poll now.
     pub fn wake(&self) {
         self.0.woken.notify_one();

@@ -13,6 +13,8 @@ use crate::sites::limits::HOLD;
 pub struct Planned {
     /// The restore point.
     pub point: Point,
+    /// Number of partitions of its log.
+    pub partition_count: u32,
     /// Up to when the store has work, in epoch milliseconds.
     pub newest_ms: u64,
     /// What it leaves out.
@@ -29,6 +31,11 @@ pub trait Local: Send + Sync + 'static {
     fn hold(&self) -> BoxFuture<'_, ()>;
     /// Ends the pause, and has it read the store at once.
     fn release(&self);
+
+    /// Whether the archive has a newer identity than the state.
+    fn lacks_newest_identity(&self) -> bool {
+        false
+    }
     /// Finds a restore point, regardless of a delay.
     fn plan(&self, wanted: Wanted) -> BoxFuture<'_, Result<Planned, RestoreError>>;
     /// Reads the way to a restore point without applying it.
@@ -61,6 +68,7 @@ impl Local for Follower {
             token: String::new(),
             point: status.cursor.map(|at| point(at.origin(0), at.time_ms)),
             mismatch: mismatch.or(status.awaits_identity.then(|| identity.to_owned())),
+            needs_store: self.is_adopted(),
             problem: status.problem,
         }
     }
@@ -75,6 +83,10 @@ impl Local for Follower {
         })
     }
 
+    fn lacks_newest_identity(&self) -> bool {
+        Follower::lacks_newest_identity(self)
+    }
+
     fn release(&self) {
         Follower::release(self);
         self.wake();
@@ -85,6 +97,7 @@ impl Local for Follower {
             let found = Follower::plan(self, wanted).await?;
             Ok(Planned {
                 point: point(found.origin, found.time_ms),
+                partition_count: found.partition_count,
                 newest_ms: found.newest_ms,
                 notes: found.notes,
             })

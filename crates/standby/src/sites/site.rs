@@ -10,7 +10,7 @@ use std::time::Duration;
 use skep_admin::standby::{ChangeOutcome, ChangeReport, RoleChange};
 use skep_admin::standby_steps::{Point, Report, Step};
 use skep_admin::{Promote, Reply, RequestError, Switchover};
-use skep_backup::history::{Cause, Head, History, Origin, Timeline};
+use skep_backup::history::{Cause, Head, History, Origin, Timeline, Wanted};
 use skep_backup::{BackupId, StoreOwner};
 use skep_blob::BlobRef;
 use skep_system::clock::Clock;
@@ -19,11 +19,12 @@ use tokio::task::AbortHandle;
 use tokio::time::{Instant, timeout};
 use tracing::{info, warn};
 
+use crate::follow::problems::of_error;
 use crate::sites::cluster::Peers;
 use crate::sites::limits::{ANSWER_WAIT, POLL, POLL_TIMEOUT, STEP_TIMEOUT, STEP_WAIT};
-use crate::sites::local::Local;
+use crate::sites::local::{Local, Planned};
 use crate::sites::quorum::{Quorum, is_at};
-use crate::sites::revisions::{Revisions, random_id};
+use crate::sites::revisions::{Revisions, bounded, random_id};
 use crate::sites::watch::lease_ms;
 
 /// The settings of a standby broker.
@@ -219,6 +220,36 @@ impl Site {
         Quorum::gather(&*self.peers, &self.options.replicas, step).await
     }
 
+    async fn plan(&self, wanted: Wanted) -> Result<Planned, String> {
+        bounded(async {
+            self.local
+                .plan(wanted)
+                .await
+                .map_err(|error| of_error(&error))
+        })
+        .await
+    }
+
+    /// Says so if this site has a lease that its primary does not observe.
+    pub fn lease_problem(&self, history: &History) -> Option<String> {
+        (self.options.lease.is_some() && history.current()?.lease_ms == 0).then(|| {
+            "The lease is not in effect: zeebe.broker.standby.lease is set here, but not on the primary, so both sites may accept commands after a promotion".to_owned()
+        })
+    }
+
+    /// What is lost when this site's settings replace the primary's.
+    fn consequences(&self, history: &History, planned: &Planned) -> Vec<String> {
+        let (old, new) = (planned.partition_count, self.options.replicas.len());
+        let mut notes = Vec::new();
+        if new > old as usize {
+            notes.push(format!("The number of partitions grows from {old} to {new}, which cannot be reversed. The old primary and other standbys can neither follow nor take over until they have partitionsCount={new}"));
+        }
+        if self.options.lease.is_none() && history.current().is_some_and(|one| one.lease_ms > 0) {
+            notes.push("Unlike the old primary, this site will run without a lease: zeebe.broker.standby.lease is not set here".to_owned());
+        }
+        notes
+    }
+
     fn origin(&self, point: &Point) -> Origin {
         Origin {
             backup_id: BackupId(point.backup_id),
@@ -265,9 +296,11 @@ impl Site {
                 point,
                 log,
                 members,
+                keeps_identity,
             } => {
-                let (timeline, _) =
+                let (mut timeline, _) =
                     self.timeline(Cause::Promotion, log.clone(), point, members.clone());
+                timeline.kept_identity = keeps_identity.then(|| log.clone());
                 let is_able =
                     is_at(&self.local.report(), point) && members.contains(&self.options.token);
                 if !is_able || self.state().joining.get_or_insert(timeline).log != *log {

@@ -249,6 +249,7 @@ impl World {
                         to: Some(to),
                         force: false,
                         without_store: false,
+                        restore_identity: false,
                     })
                     .await
                 }

@@ -6,11 +6,12 @@
 mod data;
 mod diverged;
 mod operators;
-mod serving;
 mod searches;
+mod serving;
 
 mod fence;
 mod following;
+mod identity;
 mod runbook;
 mod sites;
 mod switchovers;
@@ -26,7 +27,10 @@ const STORE: &str = "ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH";
 
 /// A primary with the continuous backup, in which every broker has every partition.
 pub fn primary(brokers: u32, partitions: u32) -> Cluster {
-    let mut site = Cluster::new(brokers, partitions, brokers);
+    continuous(Cluster::new(brokers, partitions, brokers))
+}
+
+fn continuous(mut site: Cluster) -> Cluster {
     site.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
     site.set("ZEEBE_BROKER_DATA_BACKUP_CHECKPOINTINTERVAL", "200ms");
     site.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL", "500ms");

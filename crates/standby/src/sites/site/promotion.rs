@@ -15,7 +15,7 @@ use crate::sites::heartbeat::Heartbeat;
 use crate::sites::limits::{ALIVE_MS, HOLD, POLL_TIMEOUT, PROMOTION_QUIET_MS, STORE_TIMEOUT};
 use crate::sites::local::Planned;
 use crate::sites::quorum::{Quorum, is_at};
-use crate::sites::revisions::{Commit, bounded, random_id};
+use crate::sites::revisions::{Commit, random_id};
 
 impl Site {
     pub(super) fn wanted(&self, request: &Promote) -> Reply<Wanted> {
@@ -88,20 +88,22 @@ impl Site {
             .await
             .map_err(refused)?;
         response.send_modify(|report| report.brokers = quorum.brokers());
-        self.record(recorded, &planned.point, quorum.tokens(), response)
+        self.record(request, recorded, &planned.point, quorum.tokens(), response)
             .await
     }
 
     /// Commits the promotion, unless a timeline has begun since the history was read.
     async fn record(
         &self,
+        request: &Promote,
         recorded: Recorded,
         point: &Point,
         members: Vec<String>,
         response: &Response,
     ) -> Reply<()> {
         self.progress("recording the promotion");
-        let (timeline, owner) = self.timeline(Cause::Promotion, random_id(), point, members);
+        let (mut timeline, owner) = self.timeline(Cause::Promotion, random_id(), point, members);
+        timeline.kept_identity = self.keeps_identity(request).then(|| timeline.log.clone());
         let known = recorded.history.all().len();
         let is_first =
             |now: &mut History| now.all().len() == known || Bug::LostPromotionRepeated.is_planted();
@@ -134,6 +136,11 @@ impl Site {
         }
     }
 
+    /// For a state at the restore point.
+    fn keeps_identity(&self, request: &Promote) -> bool {
+        !request.restore_identity && self.local.lacks_newest_identity()
+    }
+
     /// What could leave two promoted sites.
     fn risks(&self, history: &History, is_atomic: bool) -> Vec<String> {
         let now_ms = self.revisions.clock.now_ms();
@@ -163,7 +170,7 @@ impl Site {
                 shown(applied_ms)
             )));
         }
-        let planned = bounded(self.local.plan(wanted)).await.map_err(refused)?;
+        let planned = self.plan(wanted).await.map_err(refused)?;
         let is_past =
             |at: &Point| at.log == planned.point.log && at.time_ms > planned.point.time_ms;
         if quorum.points().any(is_past) {
@@ -213,11 +220,8 @@ impl Site {
             _ => Fencing::None,
         };
         let mut notes = planned.notes.clone();
-        if wanted != Wanted::Newest {
-            notes.push(
-                "Users, passwords and rights also return to their state at that time".to_owned(),
-            );
-        }
+        notes.extend(self.lease_problem(history));
+        notes.extend(self.consequences(history, planned));
         let unrelated = current.filter(|one| history.ancestry(one).all(|one| one.log != point.log));
         notes.extend(unrelated.map(|one| {
             format!("The cluster of timeline {} has other data. It is fenced too, and becomes a standby of this site", one.number)
@@ -240,6 +244,8 @@ impl Site {
         mut quorum: Quorum<'_>,
         response: &Response,
     ) -> Reply<()> {
+        let reason = "has applied nothing since it was a primary, so it needs the backup store";
+        quorum.exclude(|one| one.needs_store.then(|| reason.to_owned()));
         quorum.check(request.force).map_err(refused)?;
         let shared = quorum
             .points()
@@ -276,6 +282,7 @@ impl Site {
                     point,
                     log,
                     members,
+                    keeps_identity: self.keeps_identity(request),
                 })
                 .await;
         }

@@ -24,6 +24,7 @@ pub const PROMOTE: Promote = Promote {
     to: None,
     force: false,
     without_store: false,
+    restore_identity: false,
 };
 
 pub async fn pass(seconds: u64) {
@@ -44,6 +45,7 @@ pub struct Facts {
     pub has_overlapped: bool,
     pub head: Head,
     pub mismatch: Option<String>,
+    pub needs_store: bool,
     pub is_unreadable: bool,
 }
 
@@ -118,7 +120,9 @@ pub fn point(cut: i64) -> Point {
 
 impl Local for Counter {
     fn report(&self) -> Report {
+        let needs_store = self.0.facts().needs_store;
         Report {
+            needs_store,
             point: Some(point(*self.1.lock().unwrap())),
             mismatch: self.0.facts().mismatch.clone(),
             ..Report::default()
@@ -134,6 +138,7 @@ impl Local for Counter {
     fn plan(&self, _: Wanted) -> BoxFuture<'_, Result<Planned, RestoreError>> {
         let point = point(self.0.facts().archived);
         ready(Ok(Planned {
+            partition_count: 1,
             newest_ms: point.time_ms,
             point,
             notes: Vec::new(),
