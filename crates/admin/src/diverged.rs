@@ -29,7 +29,7 @@ pub struct Divergence {
     pub timeline: Option<u32>,
     /// The last point that it shares with the current timeline, in epoch milliseconds.
     pub from_ms: u64,
-    /// Its last restore point.
+    /// The end of its archived work.
     pub to_ms: u64,
     /// Whether the former primary has archived all that it acknowledged, and all of it was read.
     pub is_complete: bool,
@@ -81,6 +81,8 @@ pub struct Instance {
     pub current: Option<Current>,
     /// Whether it is a running root instance that only the side timeline has.
     pub is_restorable: bool,
+    /// The instance of the current timeline as which it has been restored.
+    pub restored_as: Option<InstanceKey>,
 }
 
 /// A deployment, a message, an identity change or the like.

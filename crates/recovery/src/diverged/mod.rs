@@ -15,7 +15,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use skep_admin::diverged::{Divergence, Query};
-use skep_admin::instances::Requester;
+use skep_admin::instances::{Mode, Outcome, Requester, Selection};
 use skep_admin::{Reply, RequestError};
 use skep_backup::RestoreError;
 use skep_protocol::Key;
@@ -63,12 +63,19 @@ impl Job {
                 let mut work = Work::new(restorer.rights.clone(), after, INSTANCES_MAX);
                 Ok((pass::read(reader, timeline, &mut work)?, work))
             });
-            let result = pass.await.map_err(|error| match error {
+            let mut result = pass.await.map_err(|error| match error {
                 PastError::Invalid(_) | PastError::Restore(RestoreError::NoTimeline { .. }) => {
                     RequestError::Invalid(error.to_string())
                 }
                 _ => RequestError::Failed(error.to_string()),
             });
+            if let Ok((head, work)) = &mut result
+                && let Err(error) = add_restored(&restorer, head.timeline, work).await
+            {
+                head.notes.push(format!(
+                    "Instances that are already restored may not be marked: {error}"
+                ));
+            }
             let finished = Arc::new(Finished {
                 result,
                 at: Instant::now(),
@@ -203,6 +210,41 @@ fn page(head: &Divergence, work: &Work, after: i64, limit: usize, is_operator: b
         page.changes_omitted = work.changes_omitted;
     }
     page
+}
+
+/// Marks the instances that have been restored. Only their partitions know that, and a preview asks them.
+async fn add_restored(
+    restorer: &Restorer,
+    timeline: Option<u32>,
+    work: &mut Work,
+) -> Result<(), PastError> {
+    let restorable = work.instances.values().filter(|one| one.is_restorable);
+    let keys = Vec::from_iter(restorable.map(|one| one.process_instance_key));
+    let most = restorer.limits.instances;
+    if keys.len() > most {
+        return Err(PastError::Invalid(format!(
+            "more than {most} would have to be checked"
+        )));
+    }
+    if keys.is_empty() {
+        return Ok(());
+    }
+    let selection = Selection {
+        mode: Mode::Preview,
+        process_instance_keys: keys,
+        timeline,
+        ..Selection::default()
+    };
+    for report in restorer.plan(selection).await?.report().instances {
+        if report.outcome == Outcome::AlreadyRestored
+            && let Some(one) = work
+                .instances
+                .get_mut(&report.former_process_instance_key.0)
+        {
+            (one.restored_as, one.is_restorable) = (report.process_instance_key, false);
+        }
+    }
+    Ok(())
 }
 
 /// Adds the rows of the search index; `false` if there are none of the current timeline.

@@ -9,7 +9,7 @@ use skep_admin::diverged::Divergence;
 use skep_backup::history::{Cause, History, Origin, Planner, Search, Target, Timeline, Wanted};
 use skep_backup::journal::{JournalCursor, Moment, NextBatches, read_journal};
 use skep_backup::{PartitionId, RestoreError, RetryPolicy, SinkError};
-use skep_protocol::{Batch, CUT_KEY, Cut, CutId, LogEntry, WriteOp};
+use skep_protocol::{Batch, LogEntry};
 use skep_system::clock::now_ms;
 
 use super::work::{Place, Work};
@@ -43,7 +43,7 @@ pub(super) fn read(
         .runtime
         .block_on(moments(&mut planner, side, &branch))?;
     let tip = moments.last().unwrap_or(&branch);
-    let mut notes = Vec::new();
+    let (mut notes, mut to_ms) = (Vec::new(), tip.time_ms);
     match side.closed {
         None => notes.push(format!("The cluster of timeline {number} has not closed its log, so it may have acknowledged more. A former primary archives the rest when it starts again")),
         Some(cut) if tip.time_ms < cut.unsigned_abs() => notes.push(format!("The store does not have the end of timeline {number}")),
@@ -55,17 +55,22 @@ pub(super) fn read(
             partition,
             position: position_at(reader, &branch, partition)?,
             read: -1,
-            tip,
-            cut: CutId::NONE,
+            time_ms: 0,
             missing: 0,
         };
         let mut gap = None;
         for moment in &moments {
             gap = pass.follow(moment, work)?.or(gap);
         }
+        to_ms = to_ms.max(pass.time_ms);
         if pass.missing > 0 || gap.is_some() {
             let detail = gap.unwrap_or_else(|| format!("{} records are missing", pass.missing));
             notes.push(format!("The log archive of partition {partition} has a gap, whose work is not listed: {detail}"));
+        }
+    }
+    for other in left_by_last_promotion(&history) {
+        if wanted.is_none() && other.log != side.log {
+            notes.push(format!("The same promotion has also left out timeline {0}. List its work with --timeline {0}", other.number));
         }
     }
     let is_complete = notes.is_empty();
@@ -84,7 +89,7 @@ pub(super) fn read(
     Ok(Divergence {
         timeline: Some(number),
         from_ms: branch.time_ms,
-        to_ms: tip.time_ms,
+        to_ms,
         is_complete,
         notes,
         ..Divergence::default()
@@ -102,6 +107,23 @@ fn left_by_promotions(history: &History) -> impl Iterator<Item = &Timeline> {
     left.filter_map(|number| history.get(number))
 }
 
+/// The timelines that may have work which the last promotion has left out.
+pub(super) fn left_by_last_promotion(history: &History) -> impl Iterator<Item = &Timeline> {
+    let last = history
+        .all()
+        .iter()
+        .rfind(|one| one.cause == Cause::Promotion);
+    let origin = last.and_then(|one| one.origin.as_ref());
+    let is_included = move |one: &Timeline| {
+        origin.zip(one.closed).is_some_and(|(origin, end)| {
+            origin.from.as_ref() == Some(&one.log) && end <= origin.cut
+        })
+    };
+    let left = last.map_or(0..0, |one| one.parent.unwrap_or(one.number)..one.number);
+    left.filter_map(|number| history.get(number))
+        .filter(move |one| !is_included(one))
+}
+
 fn side_timeline(
     history: &History,
     wanted: Option<u32>,
@@ -113,7 +135,9 @@ fn side_timeline(
                 .get(number)
                 .ok_or(RestoreError::NoTimeline { number, count })?,
         ),
-        None => left_by_promotions(history).next(),
+        None => left_by_last_promotion(history)
+            .next()
+            .or(left_by_promotions(history).next()),
     };
     Ok(side.and_then(|side| history.last_of(&side.log)))
 }
@@ -207,10 +231,8 @@ struct Pass<'a> {
     position: i64,
     /// The position before the last batch that was read.
     read: i64,
-    /// The last restore point.
-    tip: &'a Moment,
-    /// The last cut that was passed.
-    cut: CutId,
+    /// Of the last record that was added.
+    time_ms: u64,
     /// Records that the archive lacks.
     missing: i64,
 }
@@ -252,23 +274,15 @@ impl Pass<'_> {
     }
 
     fn add(&mut self, batch: &Batch, work: &mut Work) {
-        for (key, op) in &batch.writes {
-            if let (true, WriteOp::Put(value) | WriteOp::Insert(value)) = (key[..] == CUT_KEY, op) {
-                self.cut = Cut::decode(value).map_or(self.cut, |cut| cut.id);
-            }
-        }
         let first = batch.header.first_position.0;
-        let base = self.tip.base.partition(self.partition);
-        let is_in_base = base.is_some_and(|base| first <= base.identity.checkpoint_position as i64);
         let place = Place {
             partition: self.partition.0,
             time_ms: batch.header.time.max(0).unsigned_abs(),
-            is_restorable: is_in_base || self.tip.cut.is_some_and(|last| self.cut < last),
         };
-        batch
-            .records
-            .iter()
-            .for_each(|record| work.add(record, place));
+        for record in &batch.records {
+            work.add(record, place);
+            self.time_ms = place.time_ms;
+        }
         self.position = first + batch.records.len() as i64 - 1;
     }
 }

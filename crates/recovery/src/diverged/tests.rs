@@ -16,7 +16,6 @@ use super::*;
 const PLACE: Place = Place {
     partition: 1,
     time_ms: 5,
-    is_restorable: true,
 };
 
 fn event(key: i64, intent: impl Into<Intent>, value: impl Into<RecordValue>) -> Record {
@@ -168,16 +167,10 @@ fn only_new_running_roots_are_suggested_for_a_restore() {
         PLACE,
     );
     work.add(&completed_job(5, "order"), PLACE);
-    work.add(
-        &completed_job(4, "order"),
-        Place {
-            is_restorable: false,
-            ..PLACE
-        },
-    );
+    work.add(&completed_job(4, "order"), PLACE);
     assert_eq!(
         first_page(&work, true).restore_command().unwrap(),
-        "skep restore instances --timeline 1 1"
+        "skep restore instances --timeline 1 1 4"
     );
 }
 
@@ -211,4 +204,32 @@ fn branch_point_is_the_last_shared_restore_point() {
         Vec::from_iter(cuts),
         [Some(20), None, Some(10), Some(20), Some(40), None]
     );
+}
+
+#[test]
+fn promotion_from_before_a_switchover_leaves_out_its_timeline() {
+    for (promoted_at, expected) in [(10, &[2][..]), (5, &[1, 2])] {
+        let mut history = History::default();
+        history.push(Timeline {
+            closed: Some(10),
+            ..Timeline::new(Cause::EmptyStart, "a", 0)
+        });
+        for (cause, log, cut) in [
+            (Cause::Switchover, "b", 10),
+            (Cause::Promotion, "c", promoted_at),
+        ] {
+            let origin = Some(Origin {
+                backup_id: BackupId(1),
+                cut,
+                from: Some("a".to_owned()),
+                partition_count: 1,
+            });
+            history.push(Timeline {
+                origin,
+                ..Timeline::new(cause, log, 50)
+            });
+        }
+        let left = pass::left_by_last_promotion(&history).map(|one| one.number);
+        assert_eq!(Vec::from_iter(left), expected);
+    }
 }

@@ -21,8 +21,6 @@ use super::limits::{CHANGES_MAX, ELEMENTS_MAX, NAME_BYTES_MAX};
 pub(super) struct Place {
     pub partition: u32,
     pub time_ms: u64,
-    /// Whether the timeline's last restore point includes it.
-    pub is_restorable: bool,
 }
 
 /// What the records so far have done.
@@ -101,8 +99,7 @@ impl Work {
         match (record.key.0 == key, intent) {
             (true, Element::ElementActivating) => {
                 instance.is_created = true;
-                instance.is_restorable =
-                    place.is_restorable && value.parent_process_instance_key <= 0;
+                instance.is_restorable = value.parent_process_instance_key <= 0;
             }
             (
                 true,
@@ -160,6 +157,7 @@ impl Work {
             last_ms: 0,
             current: None,
             is_restorable: false,
+            restored_as: None,
         });
         if self.instances.len() > self.capacity {
             self.instances.pop_last();
@@ -167,8 +165,6 @@ impl Work {
         }
         let instance = self.instances.get_mut(&key)?;
         instance.last_ms = place.time_ms;
-        // A restore would repeat the work after the restore point.
-        instance.is_restorable &= place.is_restorable;
         Some(instance)
     }
 

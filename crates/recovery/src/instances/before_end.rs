@@ -78,6 +78,7 @@ fn read_from(
         let backup = Point {
             base: point.base.clone(),
             moment: None,
+            is_open_ended: false,
         };
         at_point::read(run, &backup, Some(&unarchived), usize::MAX)?;
         for key in unarchived {

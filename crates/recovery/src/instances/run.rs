@@ -52,6 +52,8 @@ pub(super) struct Run<'a> {
     /// The rows of the search index.
     pub current: BTreeMap<Key, Current>,
     pub has_index: bool,
+    /// The time of the last record that was read beyond an open-ended point.
+    pub end_ms: u64,
     pub found: BTreeMap<Key, Candidate>,
     /// Selected keys that no state has had so far.
     pub missing: BTreeSet<Key>,

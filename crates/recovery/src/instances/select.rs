@@ -60,6 +60,7 @@ pub(super) fn plan(
         filter: selection.filter.clone(),
         current: BTreeMap::new(),
         has_index: true,
+        end_ms: 0,
         found: BTreeMap::new(),
         missing: BTreeSet::new(),
         definitions: BTreeMap::new(),
@@ -108,7 +109,7 @@ pub(super) fn plan(
         candidates: run.found.into_values().take(limit).collect(),
         definitions: run.definitions,
         not_found: run.missing.iter().map(|key| InstanceKey(key.0)).collect(),
-        point: at_point::describe(&point),
+        point: at_point::describe(&point, run.end_ms),
         message_partitions: point.message_partitions(),
         has_index: run.has_index,
     };

@@ -68,6 +68,9 @@ pub(crate) struct Point {
     pub base: RestorableBackup,
     /// `None` for the backup itself.
     pub moment: Option<Moment>,
+    /// Whether it is the last one of a side timeline. Each partition is then read to the end of its
+    /// own archive, which is far ahead if another partition was down.
+    pub is_open_ended: bool,
 }
 
 impl Point {
@@ -129,7 +132,11 @@ impl Reader {
         let wanted = match wanted {
             WantedPoint::Backup(id) => {
                 let base = find_restorable(store, id, count, version, now_ms(), &retry).await?;
-                return Ok(Point { base, moment: None });
+                return Ok(Point {
+                    base,
+                    moment: None,
+                    is_open_ended: false,
+                });
             }
             WantedPoint::At(time) => Wanted::Before(time),
             WantedPoint::Newest | WantedPoint::LatestBackup => Wanted::Newest,
@@ -144,8 +151,18 @@ impl Reader {
             wanted,
             timeline: self.timeline,
         };
-        let moment = Planner::open(store, search).await?.find(target).await?;
+        let mut planner = Planner::open(store, search).await?;
+        let moment = planner.find(target).await?;
+        let history = &planner.recorded().history;
+        // After an undo, the rest of the log belongs to a later timeline.
+        let last = moment
+            .timeline
+            .as_ref()
+            .and_then(|log| history.last_of(log));
+        let is_side = last != history.current()
+            && last.is_some_and(|last| Some(last.number) == self.timeline);
         Ok(Point {
+            is_open_ended: is_side && wanted == Wanted::Newest && !is_backup,
             base: moment.base.clone(),
             moment: (moment.cut.is_some() && !is_backup).then_some(moment),
         })

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
-use skep_backup::journal::{Moment, read_journal};
+use skep_backup::journal::{Moment, NextBatches, read_journal};
 use skep_backup::{Look, PartitionManifest, RestoreError, RetryPolicy, SinkError, SortedPairs};
 use skep_engine::past::Changes;
 use skep_governor::Kind;
@@ -13,7 +13,7 @@ use skep_protocol::{Batch, PartitionId};
 use skep_state::{KeyRange, Read, StateError, Visit, Visitor};
 use tokio::runtime::Handle;
 
-use super::{Reader, decode};
+use super::{PastError, Point, Reader, decode};
 
 /// The state of a partition.
 pub(crate) struct PastState {
@@ -93,6 +93,45 @@ impl PastState {
         let retry = RetryPolicy::default();
         let read = read_journal(&reader.store, moment, partition, &retry, &mut apply);
         reader.runtime.block_on(read).map(drop)
+    }
+
+    /// Applies the whole log archive. Returns the time of its last record, and the gap that ends it.
+    pub fn replay_all(
+        &mut self,
+        reader: &Reader,
+        point: &Point,
+    ) -> Result<(u64, Option<String>), PastError> {
+        let manifest = self.manifest().clone();
+        let (partition, mut time_ms) = (manifest.identity.partition, 0);
+        let mut archive = reader.archive(point, &manifest);
+        let gap = loop {
+            let entries = match reader.runtime.block_on(archive.advance())? {
+                NextBatches::Batches(entries) => entries,
+                NextBatches::End => return Ok((time_ms, None)),
+                NextBatches::Gap(gap) => break gap,
+            };
+            for entry in entries {
+                reader.pace()?;
+                let batch = decode(&entry)?;
+                self.apply(&batch)
+                    .map_err(|detail| RestoreError::Sink { partition, detail })?;
+                if !batch.records.is_empty() {
+                    time_ms = batch.header.time.max(0).unsigned_abs();
+                }
+            }
+        };
+        // Damage before the restore point is an error.
+        if let Some(moment) = &point.moment {
+            let (retry, mut skip) = (RetryPolicy::default(), |_| Ok(()));
+            reader.runtime.block_on(read_journal(
+                &reader.store,
+                moment,
+                partition,
+                &retry,
+                &mut skip,
+            ))?;
+        }
+        Ok((time_ms, Some(gap)))
     }
 
     /// Applies a batch. Fails with a message if the memory limit is exceeded.

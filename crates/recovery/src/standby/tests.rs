@@ -422,6 +422,7 @@ async fn adopted_data_has_a_cursor_only_behind_the_handover_fence() {
         let data = site.open(&config);
         assert_eq!(data.cursor().is_some(), fence == Fence::at(5));
         assert_eq!(data.position(1).is_some(), fence == Fence::at(5));
+        assert_eq!(data.is_adopted(), fence == Fence::at(5));
         assert!(!tokens.contains(&data.token()));
         tokens.push(data.token());
         data.seal(&promotion(&branch), 0).await.unwrap_err();

@@ -113,10 +113,11 @@ fn instances(instances: &[Instance]) -> String {
             one.process_instance_key.into(),
             one.process_definition_id.clone(),
             one.state.clone(),
-            one.current
-                .as_ref()
-                .map_or(absent, |it| &it.state)
-                .to_owned(),
+            match (&one.current, one.restored_as) {
+                (_, Some(key)) => format!("restored as {}", key.0),
+                (Some(current), None) => current.state.clone(),
+                (None, None) => absent.to_owned(),
+            },
             shown(Some(one.completed_elements.join(", ")).filter(|it| !it.is_empty())),
             events.join(", "),
         ]);

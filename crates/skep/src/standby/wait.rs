@@ -80,7 +80,7 @@ pub async fn until(
                     return Err(Failure::new(Code::Refused, text));
                 }
                 _ => (
-                    with_problems("the broker does not have the new role", &status),
+                    with_problems("the broker has not changed its role yet", &status),
                     UNKNOWN_TIMEOUT + lease(&status),
                 ),
             },

@@ -27,3 +27,10 @@ pub(super) const MANIFEST_TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60);
 
 /// How long sealing waits for the key floors before it uses the last known ones.
 pub(super) const KEY_CEILING_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long a standby must be without progress before it looks for a stalled partition, which reads
+/// a segment of each. Longer than the default heartbeat interval, so that an idle primary costs nothing.
+pub(super) const STALL_INTERVAL: Duration = Duration::from_secs(15);
+
+/// The same for the age of a planned restore point. It keeps those reads out of a switchover's pause.
+pub(super) const STALL_AGE_MS: u64 = 6_000;

@@ -10,7 +10,7 @@ mod follower;
 mod limits;
 mod point;
 mod poll;
-mod problems;
+pub(crate) mod problems;
 mod status;
 mod verify;
 

@@ -11,7 +11,8 @@ use skep_backup::{PartitionId, RestoreError, RetryPolicy, verify_state};
 use tokio::time::timeout;
 
 use super::follower::{Caller, Change, Follower};
-use super::limits::{KEY_CEILING_TIMEOUT, REFRESH_INTERVAL};
+use super::limits::{KEY_CEILING_TIMEOUT, REFRESH_INTERVAL, STALL_AGE_MS};
+use super::problems;
 use super::status::Phase;
 
 /// A restore point to which a standby can be promoted.
@@ -23,6 +24,8 @@ pub struct Point {
     pub timeline: u32,
     /// Its time, in epoch milliseconds.
     pub time_ms: u64,
+    /// Number of partitions of its log.
+    pub partition_count: u32,
     /// The latest cut that any partition of its log has archived.
     pub newest_ms: u64,
     /// Whether this broker has to load a backup to get there.
@@ -47,6 +50,10 @@ impl Follower {
     pub async fn plan(&self, wanted: Wanted) -> Result<Point, RestoreError> {
         let (view, cursor) = (self.view(Duration::ZERO).await?, self.0.data.cursor());
         let mut planner = self.planner(&view, cursor.as_ref())?;
+        // The primary may use the other history, and would never see a promotion in this one.
+        if let Some(hidden) = view.hidden {
+            return Err(RestoreError::Hidden(hidden));
+        }
         let time_ms = match wanted {
             Wanted::Newest => u64::MAX,
             Wanted::Before(time) => {
@@ -72,7 +79,7 @@ impl Follower {
         }
         let history = &view.recorded.history;
         let timeline = history.of(&end.log, end.time_ms);
-        let mut notes = Vec::from_iter(view.hidden.clone().into_iter().chain(course.obstacle));
+        let mut notes = Vec::from_iter(course.obstacle);
         if let Some(current) = history
             .current()
             .filter(|current| Some(*current) != timeline)
@@ -93,10 +100,16 @@ impl Follower {
         {
             notes.push("The primary was restored in place. Just after a restore, earlier passwords and revoked rights may still be valid".to_owned());
         }
+        if self.0.clock.now_ms().saturating_sub(end.time_ms) > STALL_AGE_MS
+            && let Some(stalled) = planner.stalled(&end).await?
+        {
+            notes.push(problems::stalled(&stalled));
+        }
         Ok(Point {
             origin: planner.origin(&end).await?,
             timeline: timeline.map_or(0, |one| one.number),
             time_ms: end.time_ms,
+            partition_count: end.partition_count,
             newest_ms: planner.newest_after(&end).await?,
             needs_rebase: course.rebase.is_some(),
             notes,

@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout};
 use super::follower::{Caller, Change, Follower, View};
 use super::limits::{
     GAP_TIMEOUT, POLL_INTERVAL, REBASE_PAUSE_MAX, REFRESH_INTERVAL, REPAIR_PAUSE_MAX,
-    SLOW_POLL_INTERVAL,
+    SLOW_POLL_INTERVAL, STALL_INTERVAL,
 };
 use super::problems;
 use super::status::Phase;
@@ -60,6 +60,8 @@ struct Poller<'a> {
     failure: Option<String>,
     repairs: Backoff,
     heartbeats: Backoff,
+    /// The last progress or search for a stalled partition, and what that has found.
+    stall: (Instant, Option<String>),
 }
 
 impl Follower {
@@ -86,6 +88,7 @@ impl Follower {
             failure: None,
             repairs: Backoff::default(),
             heartbeats: Backoff::default(),
+            stall: (Instant::now(), None),
         };
         let mut status = self.subscribe();
         tokio::select! {
@@ -117,6 +120,7 @@ impl Poller<'_> {
             let (problem, pause) = match Box::pin(self.poll()).await {
                 Ok(Polled::Changed) => {
                     (self.changed_at, self.gap_since) = (Instant::now(), None);
+                    self.stall = (Instant::now(), None);
                     (None, Duration::ZERO)
                 }
                 Ok(Polled::Unchanged) => (None, POLL_INTERVAL),
@@ -220,6 +224,13 @@ impl Poller<'_> {
             let applied = heartbeat.filter(|one| one.log == cursor.log && one.cut <= cursor.cut);
             complete_ms = applied.map(|one| one.time_ms);
         }
+        if complete_ms > self.follower.status().complete_ms || timeline.log != cursor.log {
+            self.stall = (Instant::now(), None);
+        } else if self.stall.0.elapsed() > STALL_INTERVAL {
+            let planner = self.follower.planner(view, Some(cursor))?;
+            let stalled = planner.stalled(cursor).await?;
+            self.stall = (Instant::now(), stalled.as_ref().map(problems::stalled));
+        }
         shared.status.send_modify(|status| {
             if status.cursor.as_ref() == Some(cursor) {
                 status.complete_ms = status.complete_ms.max(complete_ms);
@@ -228,7 +239,12 @@ impl Poller<'_> {
         let unrelated = problems::unrelated(&view.recorded.history, timeline);
         let lacks_archive =
             cursor.cut == 0 && matches!(next, Next::End) && self.changed_at.elapsed() > GAP_TIMEOUT;
-        let problem = view.hidden.clone().or(unrelated);
+        let problem = view
+            .hidden
+            .as_deref()
+            .map(problems::hidden)
+            .or(unrelated)
+            .or(self.stall.1.clone());
         let problem = problem.or_else(|| lacks_archive.then(|| problems::no_archive(cursor.base)));
         Ok(problem.map_or(Polled::Unchanged, Polled::Problem))
     }

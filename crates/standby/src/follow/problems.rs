@@ -1,7 +1,8 @@
 //! What a follower tells the operator when it cannot advance.
 
 use skep_backup::history::{History, Timeline};
-use skep_backup::{BackupId, RestoreError};
+use skep_backup::journal::shown;
+use skep_backup::{BackupId, PartitionId, RestoreError};
 
 pub(super) const DIVERGED: &str = "the primary has continued from another restore point, whose backup or log archive is not in the store yet; the standby keeps its data until it is";
 
@@ -25,6 +26,25 @@ pub(super) fn gap(reason: &str) -> String {
     )
 }
 
+pub(super) fn stalled((partitions, later_ms): &(Vec<PartitionId>, u64)) -> String {
+    let names = Vec::from_iter(partitions.iter().map(|id| format!("partition {id}")));
+    format!(
+        "The log archive of the primary's {} has stalled, so the other partitions' work until {} cannot be applied. A promotion leaves it out; 'skep standby diverged' then lists the instances to restore",
+        names.join(", "),
+        shown(*later_ms)
+    )
+}
+
+/// Replaces the advice to restore a backup by its id.
+pub(super) fn hidden(detail: &str) -> String {
+    let facts = detail
+        .rsplit_once(", or name ")
+        .map_or(detail, |(facts, _)| facts);
+    format!(
+        "{facts}. Restart the standby with the primary's encryption settings. If the key is lost, stop the primary and promote with --without-store --force"
+    )
+}
+
 /// Names a current timeline that has no data in common with the followed one.
 pub(super) fn unrelated(history: &History, followed: &Timeline) -> Option<String> {
     let current = history.current()?;
@@ -37,7 +57,7 @@ pub(super) fn unrelated(history: &History, followed: &Timeline) -> Option<String
 }
 
 /// The advice of some errors suits only somebody who chooses a backup.
-pub(super) fn of_error(error: &RestoreError) -> String {
+pub(crate) fn of_error(error: &RestoreError) -> String {
     const UPGRADE: &str = "upgrade the standby, which keeps its data meanwhile";
     match error {
         RestoreError::ChunkDamaged { path, kind, .. } => {
@@ -62,6 +82,12 @@ pub(super) fn of_error(error: &RestoreError) -> String {
                 "{path} has format version {found}, this broker reads up to {supported}; {UPGRADE}"
             )
         }
+        RestoreError::PartitionCount { expected, found } => {
+            format!(
+                "the primary has {found} partitions, but this standby has {expected}. Set partitionsCount to {found} or more"
+            )
+        }
+        RestoreError::Hidden(detail) => hidden(detail),
         error => error.to_string(),
     }
 }

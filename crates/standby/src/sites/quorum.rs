@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
+use skep_admin::RequestError;
 use skep_admin::standby_steps::{Point, Report, Step};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -65,10 +66,12 @@ impl<'a> Quorum<'a> {
             self.reports.remove(&id);
             match answer {
                 Ok(Ok(report)) => drop(self.reports.insert(id, report)),
+                Ok(Err(RequestError::Lost(_))) | Err(_) => {
+                    drop(self.absent.insert(id, "does not respond".to_owned()))
+                }
                 Ok(Err(error)) => {
                     drop(self.absent.insert(id, format!("is not available: {error}")))
                 }
-                Err(_) => drop(self.absent.insert(id, "does not respond".to_owned())),
             }
         }
     }

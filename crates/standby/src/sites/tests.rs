@@ -436,3 +436,23 @@ async fn objects_of_version_1_are_read() {
     );
     assert_eq!(history.successor_of(LOG).unwrap().log, id);
 }
+
+#[test]
+fn data_that_needs_the_store_is_not_promoted_without_it_or_later() {
+    run(None, async {
+        let mut world = World::new().await;
+        let standby = world.standby("west", 2);
+        world.facts().needs_store = true;
+        let request = Promote {
+            without_store: true,
+            ..FORCED
+        };
+        let error = standby.broker(0).promote(request).await.unwrap_err();
+        assert!(
+            error.message().contains("needs the backup store"),
+            "{error}"
+        );
+        pass(10).await;
+        assert!(world.facts().sealed.is_empty());
+    });
+}

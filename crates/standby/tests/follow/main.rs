@@ -97,6 +97,29 @@ fn waits_for_a_late_segment_of_one_partition() {
 }
 
 #[test]
+fn names_a_partition_whose_archive_has_stalled() {
+    for partition in [1, 2] {
+        simulate(async {
+            let mut primary = Primary::start().await;
+            primary.work(2..=3).await;
+            let (follower, _disk) = primary.followed(0).await;
+            primary.has_records = true;
+            primary.work(4..=5).await;
+            let mut late = primary.withhold("5000.log").await;
+            primary.deliver(vec![late.remove(2 - partition)]).await;
+            pass(20).await;
+            reports(
+                &follower,
+                &format!("primary's partition {partition} has stalled"),
+            );
+            primary.deliver(late).await;
+            pass(40).await;
+            assert_eq!(follower.status().problem, None);
+        });
+    }
+}
+
+#[test]
 fn crosses_damage_once_a_later_backup_is_readable() {
     simulate(async {
         let mut primary = Primary::start().await;

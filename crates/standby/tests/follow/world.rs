@@ -14,8 +14,8 @@ use skep_backup::*;
 use skep_blob::testkit::RecordingBlobStore;
 use skep_blob::{BlobRef, BlobStore, MemoryBlobStore};
 use skep_protocol::{
-    Batch, BatchHeader, CUT_KEY, CheckpointId, Cut, CutId, Epoch, Index, LogEntry, Position,
-    Sequence, WriteOp,
+    Batch, BatchHeader, CUT_KEY, CheckpointId, Cut, CutId, Epoch, Index, JobIntent, Key, LogEntry,
+    OperationReference, Position, Record, RecordType, Sequence, Tenant, WriteOp, values,
 };
 use skep_standby::follow::{Data, Follower, Settings, Verdict};
 use skep_system::clock::Clock;
@@ -70,6 +70,8 @@ pub struct Primary {
     pub store: BlobRef,
     pub now: Arc<Now>,
     pub log: String,
+    /// Whether batches get a record. Backups assume that none has.
+    pub has_records: bool,
     places: Vec<LogPlace>,
     batches: Vec<i64>,
     base: BackupId,
@@ -86,6 +88,20 @@ const BEGIN: LogPlace = LogPlace {
     hash: LogHash::NONE,
 };
 
+fn record() -> Record {
+    Record {
+        record_type: RecordType::Event,
+        intent: JobIntent::Created.into(),
+        key: Key(1),
+        source_position: Position(0),
+        operation_reference: OperationReference::NONE,
+        actor: None,
+        tenant: Tenant::from_stored(""),
+        rejection: None,
+        value: values::Job::default().into(),
+    }
+}
+
 impl Primary {
     /// Two partitions, with a batch in second 1 and backup 1 after it.
     pub async fn start() -> Primary {
@@ -95,6 +111,7 @@ impl Primary {
             memory,
             now: Arc::default(),
             log: "a".to_owned(),
+            has_records: false,
             places: vec![BEGIN; 2],
             batches: Vec::new(),
             base: BackupId(1),
@@ -170,7 +187,7 @@ impl Primary {
                     epoch: Epoch(1),
                     sequence: Sequence(draft.end().sequence.0 + 1),
                     time,
-                    first_position: Position(1),
+                    first_position: Position(draft.end().position.0 + 1),
                     checkpoint: CheckpointId::NONE,
                 };
                 let cut = Cut {
@@ -182,7 +199,7 @@ impl Primary {
                     .add(
                         &LogEntry::Batch(Batch {
                             header,
-                            records: Vec::new(),
+                            records: Vec::from_iter(self.has_records.then(record)),
                             writes,
                         })
                         .encode(),

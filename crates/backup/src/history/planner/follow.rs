@@ -1,6 +1,7 @@
 //! The planner's answers for a standby, which starts from a cursor instead of a backup.
 
 use futures::{StreamExt, TryStreamExt, stream};
+use skep_protocol::Index;
 
 use super::Planner;
 use crate::format::manifest::PartitionManifest;
@@ -12,7 +13,7 @@ use crate::journal::listing::list_before;
 use crate::journal::moment::Moment;
 use crate::journal::step::Mark;
 use crate::journal::survey::Until;
-use crate::journal::{Cursor, JournalName, RecentSegments, Step};
+use crate::journal::{Cursor, JournalName, RecentSegments, Step, find_end};
 use crate::limits::MANIFEST_READS;
 use crate::restore_error::RestoreError;
 
@@ -239,11 +240,7 @@ impl Planner<'_> {
     /// The time of the latest cut that any partition has archived after a cursor, even behind a gap.
     pub async fn newest_after(&self, cursor: &Cursor) -> Result<u64, RestoreError> {
         let mut lists = Vec::new();
-        for (partition, mark) in (1..).zip(&cursor.marks) {
-            let journal = JournalName {
-                life: mark.segment.map_or(0, |(life, _)| life),
-                ..JournalName::first(&cursor.log, PartitionId(partition))
-            };
+        for (journal, mark) in journals(cursor) {
             let (range, retry) = ((mark.index, u64::MAX), &self.search.retry);
             lists.push(async move { list_before(self.store, &journal, range, retry).await });
         }
@@ -255,6 +252,41 @@ impl Planner<'_> {
         Ok(names.fold(cursor.time_ms, |newest, name| {
             newest.max(name.cut.0.unsigned_abs())
         }))
+    }
+
+    /// The partitions whose archives have no cut after a cursor although others have later records,
+    /// and the time of those.
+    pub async fn stalled(
+        &self,
+        cursor: &Cursor,
+    ) -> Result<Option<(Vec<PartitionId>, u64)>, RestoreError> {
+        let mut reads = Vec::new();
+        for (journal, mark) in journals(cursor) {
+            let (near, retry) = (Index(mark.index), &self.search.retry);
+            reads.push(async move {
+                find_end(self.store, &journal, near, retry)
+                    .await
+                    .map(|end| end.map(|end| end.place()))
+            });
+        }
+        let ends: Vec<_> = stream::iter(reads)
+            .buffered(MANIFEST_READS)
+            .try_collect()
+            .await?;
+        let reached = if cursor.cut == 0 {
+            cursor.time_ms.cast_signed()
+        } else {
+            cursor.cut
+        };
+        let (mut stalled, mut later_ms) = (Vec::new(), None);
+        for ((id, mark), end) in (1..).zip(&cursor.marks).zip(ends) {
+            if end.is_none_or(|end| end.cut.0 <= reached) {
+                stalled.push(PartitionId(id));
+            } else if let Some(end) = end.filter(|end| end.position.0 > mark.position) {
+                later_ms = later_ms.max(Some(end.time.max(0).unsigned_abs()));
+            }
+        }
+        Ok(Some(stalled).filter(|all| !all.is_empty()).zip(later_ms))
     }
 
     /// The branch point of a timeline that begins at a cursor.
@@ -285,6 +317,17 @@ impl Planner<'_> {
             retry: &self.search.retry,
         }
     }
+}
+
+/// The archive of each partition, with a cursor's place in it.
+fn journals(cursor: &Cursor) -> impl Iterator<Item = (JournalName, &Mark)> {
+    (1..).zip(&cursor.marks).map(|(partition, mark)| {
+        let journal = JournalName {
+            life: mark.segment.map_or(0, |(life, _)| life),
+            ..JournalName::first(&cursor.log, PartitionId(partition))
+        };
+        (journal, mark)
+    })
 }
 
 fn checkpoint_mark(manifest: &PartitionManifest) -> Option<Mark> {

@@ -59,6 +59,55 @@ fn broker_that_missed_the_promotion_joins_as_an_empty_replica() {
 }
 
 #[test]
+fn broker_of_the_first_primary_is_told_how_to_rejoin_after_losing_its_disk() {
+    let mut a = primary(3, 1);
+    let mut brokers = a.start();
+    deploy(&a.places[0]);
+    let created = create(&a.places[0], 2);
+    a.places[0].insist(&["backup", "take", "--wait"]);
+    for enabled in ["true", "false"] {
+        brokers.remove(2).kill();
+        a.places[2].lose_data();
+        a.set("ZEEBE_BROKER_STANDBY_ENABLED", enabled);
+        brokers.push(launch(&a.places[2]));
+        await_standby(&a.places[2], |status| match enabled {
+            "true" => status["problems"].to_string().contains("enabled=false"),
+            _ => status["active"] == true,
+        });
+    }
+    await_active(&a);
+    brokers.remove(0).stop();
+    assert_eq!(each_once(&created, &a.places[2]), 2);
+}
+
+#[test]
+fn settings_that_differ_from_the_primary_are_reported() {
+    let mut a = primary(1, 1);
+    let mut b = standby_of(&a, 1, 2);
+    b.set("ZEEBE_BROKER_STANDBY_LEASE", "30s");
+    let (mut old, _new) = (a.start(), start_standby(&b));
+    for (command, note) in [
+        ("standby status", "lease is not in effect"),
+        ("standby promote --dry-run", "lease is not in effect"),
+        ("standby switchover --dry-run", "grows from 1 to 2"),
+    ] {
+        let text = b.places[0].skep(&Vec::from_iter(command.split(' ')));
+        assert!(text.contains(note), "{text}");
+    }
+    switch_to(&b);
+    await_standby(&a.places[0], |status| {
+        status["problems"]
+            .to_string()
+            .contains("the primary has 2 partitions")
+    });
+    old.remove(0).stop();
+    a.set("ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT", "2");
+    let _old = start_standby(&a);
+    let plan = a.places[0].skep(&["standby", "switchover", "--dry-run"]);
+    assert!(plan.contains("without a lease"), "{plan}");
+}
+
+#[test]
 #[ignore = "needs an earlier build's program: tools/previous-build"]
 fn previous_release_and_restores_refuse_standby_data() {
     let a = primary(1, 1);

@@ -5,7 +5,10 @@ use std::path::Path;
 
 use skep_admin::diverged::{Divergence, Instance};
 
-use super::{await_active, await_caught_up, launch, primary, standby_of, start_standby};
+use super::{
+    await_active, await_caught_up, await_standby, launch, primary, standby_of, start_standby,
+};
+use crate::common::cluster::Cluster;
 use crate::common::orders::{create, deploy, fill, incompressible, pay, unpaid};
 use crate::common::restorable::{Aside, backup_files, files_below};
 use crate::common::{Place, repository};
@@ -127,6 +130,11 @@ fn restore_as_suggested(second: &Place, shared: i64) {
     // Repeating it restores nothing twice.
     second.skep(&command);
     second.skep(&command);
+    let text = second.skep(&["standby", "diverged"]);
+    assert!(
+        text.matches("restored as ").count() == 2 && !text.contains("To restore"),
+        "{text}"
+    );
     // An instance of both timelines can be replaced by its copy that is paid.
     let key = shared.to_string();
     let replace = ["restore", "instances", "--timeline", "1", &key, "--yes"];
@@ -174,4 +182,35 @@ fn side_timeline_is_listed_in_pages_across_its_backups() {
     }
     let (code, text) = place.fails(&["backup", "find", "--timeline", "1", "--at", "7"]);
     assert!(code == 2 && text.contains("cannot be combined"), "{text}");
+}
+
+#[test]
+fn work_archived_while_a_partition_was_down_is_restored_without_the_old_site() {
+    let a = super::continuous(Cluster::new(2, 2, 1));
+    let mut b = standby_of(&a, 1, 2);
+    b.places[0].serve_rest();
+    let mut old = a.start();
+    deploy(&a.places[0]);
+    create(&a.places[0], 2);
+    let _new = start_standby(&b);
+    old.remove(0).kill();
+    let (lost, second) = (create(&a.places[1], 3), &b.places[0]);
+    let stalled = "partition 1 has stalled";
+    await_standby(second, |status| {
+        status["problems"].to_string().contains(stalled)
+    });
+    old.remove(0).kill();
+    let plan = second.skep(&["standby", "promote", "--dry-run"]);
+    assert!(
+        plan.contains(stalled) && plan.contains("has later work"),
+        "{plan}"
+    );
+    second.skep(&["standby", "promote", "--yes"]);
+    await_active(&b);
+    let all = page(second, "");
+    assert!(all.instances.iter().all(|one| one.last_ms <= all.to_ms));
+    assert_eq!(keys(&all.instances), lost.keys.into_iter().collect());
+    let command = all.restore_command().unwrap();
+    second.skep(&Vec::from_iter(command.split(' ').skip(1).chain(["--yes"])));
+    assert_eq!(unpaid(second).len(), 2 + 3);
 }

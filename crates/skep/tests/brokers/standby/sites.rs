@@ -67,3 +67,27 @@ fn promotion_without_the_store_is_recorded_when_it_returns() {
     switch_to(&old);
     assert_eq!(each_once(&before.and(after), &old.places[0]), 10);
 }
+
+#[test]
+fn standby_without_the_primarys_new_key_keeps_its_role() {
+    const KEY: &str = "ZEEBE_BROKER_DATA_BACKUP_ENCRYPTION_KEY";
+    let mut old = primary(1, 1);
+    let mut new = standby_of(&old, 1, 1);
+    let mut running = old.start();
+    deploy(&old.places[0]);
+    let mut standby = start_standby(&new);
+    running.remove(0).stop();
+    old.set(KEY, "Dw8PDw8PDw8PDw8PDw8PDw8PDw8PDw8PDw8PDw8PDw8=");
+    let _running = old.start();
+    let created = create(&old.places[0], 2);
+    old.places[0].insist(&["backup", "take", "--wait"]);
+    for command in ["standby promote --yes --force", "standby switchover --yes"] {
+        let (code, text) = new.places[0].fails(&Vec::from_iter(command.split(' ')));
+        assert!(code == 6 && text.contains("encryption settings"), "{text}");
+    }
+    standby.remove(0).stop();
+    new.set(KEY, old.places[0].variable(KEY));
+    let _standby = launch(&new.places[0]);
+    switch_to(&new);
+    assert_eq!(each_once(&created, &new.places[0]), 2);
+}

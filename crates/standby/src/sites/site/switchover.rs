@@ -21,7 +21,7 @@ use crate::sites::messages::{
     Confirmation, Drained, Offer, Ready, Refusal, Request, Withdrawal, peek, receive, send,
 };
 use crate::sites::quorum::Quorum;
-use crate::sites::revisions::{active, bounded, random_id};
+use crate::sites::revisions::{active, random_id};
 
 impl Site {
     pub(super) async fn run_switchover(
@@ -54,9 +54,7 @@ impl Site {
                 "a switchover needs a backup store that supports conditional writes",
             ));
         }
-        let planned = bounded(self.local.plan(Wanted::Newest))
-            .await
-            .map_err(refused)?;
+        let planned = self.plan(Wanted::Newest).await.map_err(refused)?;
         let history = &head.history;
         let followed = history.current().filter(|one| {
             history
@@ -68,7 +66,7 @@ impl Site {
         response.send_replace(ChangeReport {
             timeline: Some(current.number + 1),
             brokers: quorum.brokers(),
-            notes: quorum.notes(),
+            notes: [quorum.notes(), self.consequences(history, &planned)].concat(),
             ..ChangeReport::default()
         });
         if request.dry_run {
@@ -163,7 +161,7 @@ impl Exchange<'_> {
         loop {
             let started = Instant::now();
             quorum.ask(Step::Hold).await;
-            let planned = bounded(site.local.plan(Wanted::Newest)).await?;
+            let planned = site.plan(Wanted::Newest).await?;
             // A new backup would have to be loaded, but the archive passes it soon.
             if planned.point.cut != 0 {
                 quorum.reach(&planned.point, false).await?;
@@ -180,7 +178,7 @@ impl Exchange<'_> {
             .cut;
         site.progress("applying the primary's last work");
         let point = loop {
-            let point = bounded(site.local.plan(Wanted::Newest)).await?.point;
+            let point = site.plan(Wanted::Newest).await?.point;
             if point.log == self.log && point.cut >= cut {
                 break point;
             }
