@@ -146,7 +146,7 @@ pub enum RestoreError {
     },
     /// A standby's data does not come from this store.
     #[error(
-        "the history in {location} has no log {log}, which the standby's data comes from; nothing was changed. Configure the primary's backup store, or empty the data directory to follow this one"
+        "the history in {location} has no log {log}, which the standby's data comes from; nothing was changed. Configure the primary's backup store, or a new data directory to follow this one. Keep the present directory, which may have the only copy"
     )]
     OtherStore {
         /// The store.
@@ -190,7 +190,7 @@ pub enum RestoreError {
     },
     /// The data directory belongs to a standby broker.
     #[error(
-        "data directory {} has the data of a standby; nothing was changed. To continue with it, start the broker and run 'skep standby promote'. Otherwise stop the broker and empty the directory", .path.display()
+        "data directory {} has the data of a standby; nothing was changed. To continue with it, start the broker and run 'skep standby promote'. Otherwise stop the broker and move the directory's content aside", .path.display()
     )]
     StandbyData {
         /// The directory.
@@ -323,7 +323,9 @@ impl RestoreError {
             Self::DirectoryNotEmpty { .. } | Self::StandbyData { .. } => 40,
             Self::NotADirectory { .. } => 41,
             Self::RestoredFromAnother { .. } | Self::RestoredOtherwise { .. } => 42,
-            Self::MarkerDamaged { .. } | Self::OwnerDamaged { .. } | Self::FenceDamaged { .. } => 43,
+            Self::MarkerDamaged { .. } | Self::OwnerDamaged { .. } | Self::FenceDamaged { .. } => {
+                43
+            }
             Self::Disk { .. } => 44,
             Self::Sink { .. } => 45,
             Self::AtWork { .. } => 46,

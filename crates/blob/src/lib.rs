@@ -82,8 +82,8 @@ pub use profile::ProfileError;
 pub use read_only::ReadOnlyStore;
 pub use s3::{Credentials, S3Config, S3ConfigError, S3Encryption};
 pub use sealed::{
-    InvalidKey, KeyId, MasterKey, SealedStore, add_key, has_derived_data_key, key_ids, remove_key,
-    rotate_data_key,
+    InvalidKey, KeyId, MasterKey, SEALED, SealedStore, add_key, has_derived_data_key, key_ids,
+    remove_key, rotate_data_key,
 };
 pub use unusable::UnusableStore;
 

@@ -43,7 +43,7 @@ pub use rotation::{add_key, has_derived_data_key, key_ids, remove_key, rotate_da
 pub(crate) const SETTING: &str = "zeebe.broker.data.backup.encryption";
 
 /// Directory of everything that is encrypted.
-pub(crate) const SEALED: &str = "sealed";
+pub const SEALED: &str = "sealed";
 
 /// A longer object is none of ours: it limits the memory that a forged one can take.
 const OBJECT_BYTES_MAX: u64 = 512 * 1024 * 1024;
@@ -91,7 +91,8 @@ impl SealedStore {
         Ok(derived)
     }
 
-    pub(crate) fn underlying(&self) -> &dyn BlobStore {
+    /// The store below the encryption.
+    pub fn underlying(&self) -> &dyn BlobStore {
         &*self.store
     }
 

@@ -12,7 +12,9 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use skep_backup::history::{Cause, History, Origin, Planner, Recorded, Search, Timeline};
+use skep_backup::history::{
+    Cause, History, Origin, Planner, Recorded, Search, Timeline, other_part,
+};
 use skep_backup::testkit::Bug;
 use skep_backup::{BackupError, BackupState, RetryPolicy, StoreOwner, read_backup};
 use skep_blob::BlobStore;
@@ -51,6 +53,8 @@ pub(super) enum ClaimError {
         "a standby has replaced this cluster, which can only return as a standby: see 'skep standby status'"
     )]
     Superseded(Settled),
+    #[error("{}", other_part::ADVICE)]
+    SupersededInOtherPart,
     #[error("the cluster has not begun its timeline yet: that needs a quorum of its brokers")]
     Undecided,
     #[error(transparent)]
@@ -88,8 +92,9 @@ impl Claim<'_> {
         for _ in 0..ATTEMPTS {
             let recorded = Recorded::read(self.store, self.now_ms, &RetryPolicy::never()).await?;
             self.check_successor(&recorded, &[])?;
-            if self.records_promotion(&recorded) {
-                match self.begin(&recorded, Cause::Promotion, Vec::new()).await? {
+            self.check_other_part().await?;
+            if let Some(cause) = self.right_to_begin(&recorded).await? {
+                match self.begin(&recorded, cause, Vec::new()).await? {
                     None => continue,
                     begun => return Ok(begun),
                 }
@@ -140,6 +145,7 @@ impl Claim<'_> {
                 self.key = known_log(&recorded, &peers.store_keys().await).cloned();
             }
             self.check_successor(&recorded, &[])?;
+            self.check_other_part().await?;
             if let Some(owner) = recorded
                 .owner
                 .as_ref()
@@ -164,6 +170,28 @@ impl Claim<'_> {
             }
             _ => Ok(()),
         }
+    }
+
+    /// The same for one that was recorded with other encryption settings.
+    async fn check_other_part(&self) -> Result<(), ClaimError> {
+        match &self.key {
+            Some(log) if other_part::supersedes(self.store, log).await? => {
+                Err(ClaimError::SupersededInOtherPart)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// How this cluster replaces the owner, if it was promoted and this history does not say so.
+    async fn right_to_begin(&self, recorded: &Recorded) -> Result<Option<Cause>, BackupError> {
+        if self.records_promotion(recorded) {
+            return Ok(Some(Cause::Promotion));
+        }
+        let Some((owner, log)) = recorded.owner.as_ref().zip(self.key.as_ref()) else {
+            return Ok(None);
+        };
+        let replaces = other_part::replaces(self.store, &owner.key, log).await?;
+        Ok(replaces.then_some(Cause::TakeOver))
     }
 
     /// Whether this cluster was promoted without the store, from a log of this store. Like every

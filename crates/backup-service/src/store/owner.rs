@@ -452,7 +452,9 @@ impl OwnedStore {
             ClaimError::Foreign(owner) => self.refusal(&owner),
             ClaimError::Store(BackupError::Store(error)) => error,
             ClaimError::Store(error) => self.error(error.to_string()),
-            ClaimError::Superseded(_) => self.error(error.to_string()),
+            ClaimError::Superseded(_) | ClaimError::SupersededInOtherPart => {
+                self.error(error.to_string())
+            }
             ClaimError::Undecided => BlobError::new(
                 BlobErrorKind::Unreachable,
                 &self.store.location(),

@@ -11,6 +11,7 @@ mod bases;
 mod fencing;
 mod key_floors;
 pub mod legacy;
+pub mod other_part;
 mod overview;
 mod plan;
 mod planner;

@@ -6,7 +6,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use skep_backup::history::{Head, read_owner};
+use skep_backup::history::{Head, other_part, read_owner};
 use skep_backup::{RestoreError, RetryPolicy, StoreOwner};
 use skep_backup_service::SetupError;
 use skep_backup_service::store::{line, open_blob_store};
@@ -52,7 +52,7 @@ pub enum StandbyError {
     #[error("{0}")]
     Unprotected(String),
     /// The data would run as a second primary.
-    #[error("zeebe.broker.standby.enabled is set, but data directory {} has the data of a primary that the backup store does not confirm; nothing was changed. Use an empty directory for a standby, or remove the setting to run this data as a separate cluster", .0.display())]
+    #[error("zeebe.broker.standby.enabled is set, but data directory {} has the data of a primary that the backup store does not confirm; nothing was changed. Keep the directory, which may have the only copy of its work, and check the settings of the store and its encryption. To run this data as a separate cluster, remove the setting; for a standby, configure another data directory", .0.display())]
     ForeignData(PathBuf),
 }
 
@@ -143,6 +143,15 @@ pub async fn check_primary(config: &BrokerConfig) -> Result<(), StandbyError> {
             (None, _) => true,
             (Some(_), None) => false,
             (Some(owner), Some(own)) if owner.key == own.key => true,
+            (Some(owner), Some(own))
+                if other_part::replaces(&*store, &owner.key, &own.key)
+                    .await
+                    .ok()? =>
+            {
+                true
+            }
+            // It starts fenced.
+            (Some(_), Some(own)) if other_part::supersedes(&*store, &own.key).await.ok()? => true,
             (Some(_), Some(own)) => Head::read(&*store, &retry)
                 .await
                 .ok()?

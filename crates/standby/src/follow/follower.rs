@@ -6,7 +6,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use skep_backup::history::{Planner, Rebase, Recorded, Search, key_ceiling};
+use skep_backup::history::{Planner, Rebase, Recorded, Search, key_ceiling, other_part};
 use skep_backup::journal::{Cursor, RecentSegments, Step};
 use skep_backup::{Cancel, RestoreError, RetryPolicy};
 use skep_blob::{BlobRef, hidden_backups, refuse_if_sealed};
@@ -37,6 +37,8 @@ pub(super) struct View {
     pub(super) recorded: Arc<Recorded>,
     /// Which newer backups the encryption settings hide.
     pub(super) hidden: Option<String>,
+    /// Whether the state's log ended before the primary changed its encryption settings.
+    is_continued: bool,
     pub(super) key_ceiling: u64,
     /// When the reading began.
     pub(super) read_at: Instant,
@@ -193,7 +195,19 @@ impl Follower {
             // Without the key, a store with encrypted backups seems empty.
             refuse_if_sealed(store).await?;
         }
+        let mut is_continued = false;
+        if let Some(cursor) = self
+            .0
+            .data
+            .cursor()
+            .filter(|at| recorded.history.first_of(&at.log).is_none())
+            && let Some(current) = recorded.history.current()
+            && let Some(root) = recorded.history.ancestry(current).last()
+        {
+            is_continued = other_part::replaces(store, &cursor.log, &root.log).await?;
+        }
         let view = View {
+            is_continued,
             hidden: hidden_backups(store).await?,
             key_ceiling: key_ceiling(store, &recorded.backups, retry).await?,
             recorded: Arc::new(recorded),
@@ -223,7 +237,7 @@ impl Follower {
             (Some(hidden), _) if cursor.is_none() || foreign.is_some() => {
                 return Err(RestoreError::Hidden(hidden.clone()));
             }
-            (_, Some(cursor)) => {
+            (_, Some(cursor)) if !view.is_continued => {
                 let (location, log) = (self.0.store.location(), cursor.log.clone());
                 return Err(RestoreError::OtherStore { location, log });
             }

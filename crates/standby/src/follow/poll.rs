@@ -239,11 +239,17 @@ impl Poller<'_> {
         let unrelated = problems::unrelated(&view.recorded.history, timeline);
         let lacks_archive =
             cursor.cut == 0 && matches!(next, Next::End) && self.changed_at.elapsed() > GAP_TIMEOUT;
+        let age = Duration::from_millis(shared.clock.now_ms().saturating_sub(timeline.began_ms));
+        let is_overdue = timeline.fences()
+            && timeline.log != cursor.log
+            && matches!(next, Next::End)
+            && age > STALL_INTERVAL + view.recorded.history.lease_to_await(timeline);
         let problem = view
             .hidden
             .as_deref()
             .map(problems::hidden)
             .or(unrelated)
+            .or_else(|| is_overdue.then(|| problems::not_begun(timeline)))
             .or(self.stall.1.clone());
         let problem = problem.or_else(|| lacks_archive.then(|| problems::no_archive(cursor.base)));
         Ok(problem.map_or(Polled::Unchanged, Polled::Problem))

@@ -35,6 +35,14 @@ pub(super) fn stalled((partitions, later_ms): &(Vec<PartitionId>, u64)) -> Strin
     )
 }
 
+pub(super) fn not_begun(timeline: &Timeline) -> String {
+    format!(
+        "The site that took over at {} (timeline {}) has archived nothing, so possibly no site is active. Start its brokers and check their backup store; if it is lost, run 'skep standby promote' here",
+        shown(timeline.began_ms),
+        timeline.number
+    )
+}
+
 /// Replaces the advice to restore a backup by its id.
 pub(super) fn hidden(detail: &str) -> String {
     let facts = detail
@@ -50,7 +58,7 @@ pub(super) fn unrelated(history: &History, followed: &Timeline) -> Option<String
     let current = history.current()?;
     (history.ancestry(current).last() != history.ancestry(followed).last()).then(|| {
         format!(
-            "timeline {} began with other data, or with none, so the standby keeps that of timeline {}. Promote the standby or restore the primary; to follow the new cluster instead, empty the standby's data directories",
+            "timeline {} began with other data, or with none, so the standby keeps that of timeline {}. Promote the standby or restore the primary; to follow the new cluster instead, give the standby new data directories, and keep these, which may have the only copy",
             current.number, followed.number
         )
     })

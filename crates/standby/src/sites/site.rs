@@ -10,7 +10,7 @@ use std::time::Duration;
 use skep_admin::standby::{ChangeOutcome, ChangeReport, RoleChange};
 use skep_admin::standby_steps::{Point, Report, Step};
 use skep_admin::{Promote, Reply, RequestError, Switchover};
-use skep_backup::history::{Cause, Head, History, Origin, Timeline, Wanted};
+use skep_backup::history::{Cause, Head, History, Origin, Timeline, Wanted, other_part};
 use skep_backup::{BackupId, StoreOwner};
 use skep_blob::BlobRef;
 use skep_system::clock::Clock;
@@ -374,6 +374,14 @@ impl Site {
                 continue;
             };
             if first_seen.0 != timeline.log {
+                // A primary without the key renews its lease until it sees the marker.
+                if !history.lease_to_await(&timeline).is_zero()
+                    && let Err(error) =
+                        bounded(other_part::mark(&*self.revisions.store, history)).await
+                {
+                    self.progress(&format!("retrying to fence the old primary: {error}"));
+                    continue;
+                }
                 first_seen = (timeline.log.clone(), Instant::now());
             }
             if first_seen.1.elapsed() < history.lease_to_await(&timeline) {

@@ -4,21 +4,23 @@
 
 mod world;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use skep_admin::Promote;
 use skep_admin::standby::{ChangeOutcome, Fencing, PromoteTo};
 use skep_admin::standby_steps::Step;
 use skep_backup::RetryPolicy;
-use skep_backup::history::{Cause, Head};
+use skep_backup::history::{Cause, Head, other_part};
 use skep_backup::testkit::{Bug, simulate};
 use skep_blob::testkit::{Fault, Op, Plan};
-use skep_blob::{BlobErrorKind, BlobStore, MemoryBlobStore};
+use skep_blob::{BlobErrorKind, BlobStore, MasterKey, MemoryBlobStore, SealedStore};
 use skep_protocol::Fence;
+use skep_system::clock::SystemClock;
 use tokio::time::{sleep, timeout};
 
 use super::messages::{Confirmation, Drained, Offer, Ready, Request, peek};
-use super::{Heartbeat, SUPERSEDED, WatchOptions};
+use super::{Heartbeat, SUPERSEDED, Watch, WatchOptions};
 use world::{LOG, PROMOTE, World, pass};
 
 const DOWN: Fault = Fault::Refuse(BlobErrorKind::Unreachable);
@@ -40,6 +42,23 @@ fn run<T>(bug: Option<Bug>, scenario: impl Future<Output = T>) -> T {
     let mut builder = tokio::runtime::Builder::new_current_thread();
     let runtime = builder.enable_time().start_paused(true).build().unwrap();
     simulate(bug, || runtime.block_on(scenario))
+}
+
+#[test]
+fn running_primary_with_a_key_obeys_an_unencrypted_promotion() {
+    run(None, async {
+        let mut world = World::new().await;
+        let key = MasterKey::parse(&"b".repeat(64)).unwrap();
+        let store = Arc::new(SealedStore::new(world.bucket.clone(), key));
+        let watch = Watch::new(store, world.shared.clone(), Arc::new(SystemClock), PLAIN);
+        world.watches.spawn(Arc::clone(&watch).run());
+        sleep(Duration::from_secs(2)).await;
+        assert!(watch.status().active);
+        world.begin(Cause::Promotion, "west").await;
+        sleep(Duration::from_secs(2)).await;
+        assert!(!watch.status().active);
+        assert_eq!(watch.status().problems, [other_part::ADVICE]);
+    });
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -292,6 +311,28 @@ async fn only_a_lease_stops_a_primary_that_is_cut_off() {
         );
         assert_eq!(world.facts().sealed.len(), 2);
         assert_eq!(world.facts().has_overlapped, options.lease.is_none());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn heartbeat_of_its_predecessor_does_not_show_that_a_site_runs() {
+    let mut world = World::new().await;
+    world.begin(Cause::Switchover, "west").await;
+    let standby = world.standby("east", 2);
+    for (log, is_alive) in [(LOG, false), ("west", true)] {
+        let heartbeat = Heartbeat {
+            log: log.to_owned(),
+            cut: 1,
+            time_ms: u64::MAX,
+        };
+        heartbeat.write(&*world.bucket).await.unwrap();
+        let plan = standby
+            .promote(Promote {
+                dry_run: true,
+                ..PROMOTE
+            })
+            .await;
+        assert_eq!(plan.unwrap().primary_seems_alive, is_alive);
     }
 }
 

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use skep_admin::standby::{ChangeOutcome, ChangeReport, SiteRole, StandbyStatus};
 use skep_admin::{Reply, RequestError};
-use skep_backup::RetryPolicy;
-use skep_backup::history::{Cause, Head, History, Planner, Search, Timeline};
-use skep_blob::BlobRef;
+use skep_backup::history::{Cause, Head, History, Planner, Search, Timeline, other_part};
+use skep_backup::{BackupError, RetryPolicy};
+use skep_blob::{BlobRef, refuse_if_sealed};
 use skep_protocol::Fence;
 use skep_system::clock::Clock;
 use tokio::time::{Instant, sleep, timeout};
@@ -50,6 +50,14 @@ struct State {
     answered: String,
     /// A fence of another process, and when it was first seen.
     foreign: Option<(u64, Instant)>,
+    /// The unencrypted history, for a broker with a key.
+    plain: Option<Head>,
+    /// Whether the store may have encrypted objects.
+    has_encrypted: bool,
+    /// Whether only a history that this broker cannot write supersedes its log.
+    is_superseded_elsewhere: bool,
+    /// The number of timelines whose superseded logs are marked.
+    marked: usize,
     is_demoted: bool,
     read_failure: Option<String>,
     duty_failure: Option<String>,
@@ -117,7 +125,8 @@ impl Watch {
 
     fn view(&self) -> Option<(Arc<Head>, String)> {
         let state = self.state();
-        Some((Arc::clone(&state.head), state.log.clone()?))
+        let log = state.log.clone().filter(|_| !state.is_superseded_elsewhere);
+        Some((Arc::clone(&state.head), log?))
     }
 
     /// Runs until it is dropped.
@@ -151,14 +160,14 @@ impl Watch {
                 Ok(head) => self.state().head = Arc::new(head),
                 Err(error) => {
                     self.state().read_failure = Some(error);
-                    return;
+                    return self.look_without_key().await;
                 }
             }
             *listed = Some(started);
         }
-        self.state().read_failure = None;
         let head = Arc::clone(&self.state().head);
         let Some(log) = self.primary.log(&head.history).await else {
+            self.state().read_failure = None;
             return;
         };
         self.state().log = Some(log.clone());
@@ -167,12 +176,70 @@ impl Watch {
             self.primary.raise(fence);
         }
         let own = head.history.last_of(&log);
-        match head.history.successor_of(&log) {
+        let successor = head.history.successor_of(&log);
+        let elsewhere = match successor {
+            None => bounded(self.look_at_other_part(&log, is_fresh)).await,
+            Some(_) => Ok(false),
+        };
+        self.state().read_failure = elsewhere.clone().err();
+        match elsewhere {
+            Ok(false) => self.state().is_superseded_elsewhere = false,
+            Ok(true) => return self.obey_other_part(),
+            Err(_) => return,
+        }
+        match successor {
             None => self.renew(own, started),
             Some(successor) if own.is_some_and(|own| own.retired) => {
                 self.demote(own, successor, false)
             }
             Some(_) => {}
+        }
+    }
+
+    /// Whether a site with other encryption settings has taken over.
+    async fn look_at_other_part(&self, log: &str, is_fresh: bool) -> Result<bool, BackupError> {
+        let store = &*self.revisions.store;
+        if !is_fresh {
+            let has_encrypted = store.sealed().is_some() || refuse_if_sealed(store).await.is_err();
+            self.state().has_encrypted = has_encrypted;
+        }
+        let has_lease = self.state().lease.is_some();
+        if !has_lease && !self.state().has_encrypted {
+            return Ok(false);
+        }
+        let mut known = self.state().plain.take().filter(|_| is_fresh);
+        let polled = timeout(POLL_TIMEOUT, other_part::poll(store, log, &mut known)).await;
+        let result = match polled {
+            Ok(result) => result,
+            Err(_) => other_part::poll(store, log, &mut known).await,
+        };
+        self.state().plain = known;
+        result
+    }
+
+    /// The history may be unreadable because this broker's key is wrong or was removed.
+    async fn look_without_key(&self) {
+        let (store, head) = (&*self.revisions.store, Arc::clone(&self.state().head));
+        let looking = async {
+            let log = self.primary.log(&head.history).await?;
+            let is_news = head.history.successor_of(&log).is_none();
+            Some(
+                is_news
+                    && (other_part::is_marked(store, &log).await.ok()?
+                        || other_part::supersedes(store, &log).await.ok()?),
+            )
+        };
+        if store.sealed().is_some()
+            && timeout(POLL_TIMEOUT, Box::pin(looking)).await == Ok(Some(true))
+        {
+            self.obey_other_part();
+        }
+    }
+
+    fn obey_other_part(&self) {
+        self.primary.raise(SUPERSEDED);
+        if !std::mem::replace(&mut self.state().is_superseded_elsewhere, true) {
+            warn!("{}", other_part::ADVICE);
         }
     }
 
@@ -238,6 +305,13 @@ impl Watch {
         })?;
         if self.primary.coordinates() && !self.primary.fence().is_on() {
             self.answer(&log).await;
+        }
+        if self.state().marked != history.all().len() {
+            let marked = bounded(other_part::mark(&*self.revisions.store, history)).await;
+            marked.map_err(|error| {
+                format!("A former primary without the encryption key would not be fenced: {error}")
+            })?;
+            self.state().marked = history.all().len();
         }
         Ok(())
     }
@@ -374,7 +448,9 @@ impl Watch {
         let (history, log) = (&state.head.history, state.log.as_deref());
         let own = log.and_then(|log| history.last_of(log));
         let mut problems = Vec::from_iter(state.duty_failure.clone());
-        if let Some(error) = &state.read_failure {
+        if state.is_superseded_elsewhere {
+            problems.push(other_part::ADVICE.to_owned());
+        } else if let Some(error) = &state.read_failure {
             problems.push(format!(
                 "The history cannot be read, so this broker would not see a promotion: {error}"
             ));
@@ -401,6 +477,9 @@ impl Watch {
     /// With `force`, makes this superseded broker a standby now, and keeps its data aside.
     /// Otherwise it only says what prevents the automatic change.
     pub fn rejoin(&self, force: bool) -> Reply<ChangeReport> {
+        if self.state().is_superseded_elsewhere {
+            return Err(RequestError::Conflict(other_part::ADVICE.to_owned()));
+        }
         let (head, log) = self.view().unwrap_or_default();
         let Some(successor) = head.history.successor_of(&log) else {
             return Err(RequestError::Conflict(match &self.state().read_failure {

@@ -200,6 +200,26 @@ fn fifty_switchovers_need_no_backup_and_no_rebase() {
 }
 
 #[test]
+fn reports_a_new_primary_that_has_not_begun() {
+    simulate(async {
+        let mut primary = Primary::start().await;
+        primary.work(2..=3).await;
+        let (follower, _) = primary.followed(0).await;
+        primary.close(3).await;
+        primary.now.set(4);
+        primary.begin(primary.child(Cause::Switchover, 3, 4)).await;
+        pass(2).await;
+        assert_eq!(follower.status().problem, None);
+        primary.now.set(30);
+        pass(2).await;
+        reports(&follower, "possibly no site is active");
+        primary.work(31..=32).await;
+        pass(2).await;
+        assert_eq!(follower.status().problem, None);
+    });
+}
+
+#[test]
 fn a_former_primary_continues_from_the_branch_point() {
     simulate(async {
         let mut primary = Primary::start().await;

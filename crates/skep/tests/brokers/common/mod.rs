@@ -117,6 +117,10 @@ impl Place {
         self.variables.push((name.to_owned(), value.to_owned()));
     }
 
+    pub fn unset(&mut self, name: &str) {
+        self.variables.retain(|(found, _)| found != name);
+    }
+
     /// The value of an environment variable that was set.
     pub fn variable(&self, name: &str) -> &str {
         let set = self.variables.iter().rev().find(|(found, _)| found == name);

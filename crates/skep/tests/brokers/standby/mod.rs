@@ -12,6 +12,7 @@ mod serving;
 mod fence;
 mod following;
 mod identity;
+mod keys;
 mod runbook;
 mod sites;
 mod switchovers;

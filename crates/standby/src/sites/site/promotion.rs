@@ -222,6 +222,15 @@ impl Site {
         let mut notes = planned.notes.clone();
         notes.extend(self.lease_problem(history));
         notes.extend(self.consequences(history, planned));
+        // The last signs of life are then those of its predecessor.
+        let silent = current.filter(|one| {
+            let has_beaten = heartbeat.as_ref().is_some_and(|beat| beat.log == one.log);
+            one.cause == Cause::Switchover
+                && wanted == Wanted::Newest
+                && one.log != point.log
+                && !has_beaten
+        });
+        notes.extend(silent.map(|one| format!("The site of timeline {} has archived nothing since the switchover: it is down, still starting, or cut off from the store", one.number)));
         let unrelated = current.filter(|one| history.ancestry(one).all(|one| one.log != point.log));
         notes.extend(unrelated.map(|one| {
             format!("The cluster of timeline {} has other data. It is fenced too, and becomes a standby of this site", one.number)
@@ -230,7 +239,8 @@ impl Site {
             timeline: Some(history.all().len() as u32 + 1),
             data_until_ms: Some(point.time_ms.max(idle.map_or(0, |beat| beat.time_ms))),
             left_out_until_ms: Some(planned.newest_ms).filter(|newest| *newest > point.time_ms),
-            primary_seems_alive: self.revisions.clock.now_ms().saturating_sub(last_ms) < ALIVE_MS,
+            primary_seems_alive: silent.is_none()
+                && self.revisions.clock.now_ms().saturating_sub(last_ms) < ALIVE_MS,
             fencing: Some(fencing),
             notes,
             ..ChangeReport::default()
