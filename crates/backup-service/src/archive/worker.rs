@@ -136,6 +136,7 @@ impl Worker {
         let (mut session, mut saved) = (None, None);
         loop {
             let (told, bytes) = (self.control.told(), self.control.bytes());
+            let begun = std::time::Instant::now();
             let failure = match told.leads {
                 true => self.try_archive(&mut session, told).err(),
                 false => None,
@@ -157,8 +158,13 @@ impl Worker {
             }
             pause = PAUSE_MIN;
             self.shown.whole_bytes.store(bytes, Ordering::Relaxed);
+            // The upload counts towards the interval; otherwise it would add to the lag twice.
+            let spent = begun.elapsed().min(self.continuous.interval / 2);
             let (interval, enough) = match told.leads {
-                true => (self.continuous.interval, bytes + self.continuous.bytes),
+                true => (
+                    self.continuous.interval - spent,
+                    bytes + self.continuous.bytes,
+                ),
                 false => (FOLLOW_INTERVAL, u64::MAX),
             };
             runtime.block_on(self.control.rest(interval, told, enough));
