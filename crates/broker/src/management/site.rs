@@ -39,7 +39,7 @@ const NO_ARCHIVE: &str = "This cluster has no continuous backup, which links a p
 /// This broker's part in deciding which site is active.
 pub struct PrimarySite {
     member: Arc<Member>,
-    /// `None` without the continuous backup.
+    /// `None` without a backup store.
     watch: Option<Arc<Watch>>,
     has_forwarded_rejoin: AtomicBool,
 }
@@ -66,7 +66,7 @@ impl PrimarySite {
             config: Arc::clone(config),
             router: Arc::clone(&shared.router),
             exporters: Arc::clone(&shared.exporters),
-            owned: owned.filter(|_| config.backup.continuous.is_some()),
+            owned,
             in_place: Arc::clone(in_place),
             file: Arc::clone(&shared.fence),
             is_demoted: watch::Sender::new(false),
@@ -75,6 +75,7 @@ impl PrimarySite {
             lease: config.standby.lease,
             heartbeat_interval: config.standby.heartbeat_interval,
             protection: protection(config),
+            lacks_archive: config.backup.continuous.is_none(),
         };
         let store = member.owned.as_ref().map(|owned| owned.unguarded());
         let watch =
@@ -86,9 +87,17 @@ impl PrimarySite {
         }
     }
 
+    /// The watch of a broker that can change its role.
+    fn linked(&self) -> Option<&Watch> {
+        self.member
+            .config
+            .backup
+            .continuous
+            .and(self.watch.as_deref())
+    }
+
     fn watch(&self) -> Reply<&Watch> {
-        self.watch
-            .as_deref()
+        self.linked()
             .ok_or_else(|| RequestError::Conflict(NO_ARCHIVE.to_owned()))
     }
 
@@ -143,21 +152,17 @@ impl PrimarySite {
         let router = &self.member.router;
         router.local.fence.refusal().is_none()
             && router.view.topology().is_active()
-            && self
-                .watch
-                .as_ref()
-                .is_none_or(|watch| watch.status().active)
+            && self.linked().is_none_or(|watch| watch.status().active)
     }
 
     /// The role of this broker.
     pub fn status(&self) -> StandbyStatus {
         let router = &self.member.router;
         let mut status = self
-            .watch
-            .as_ref()
+            .linked()
             .map(|watch| watch.status())
             .unwrap_or_default();
-        if self.watch.is_none() && self.member.fence().is_on() {
+        if self.linked().is_none() && self.member.fence().is_on() {
             status.role = SiteRole::Fenced;
             status
                 .problems

@@ -78,7 +78,7 @@ impl Standby {
         }
     }
 
-    /// The timeline that a peer runs as the active site, unless this broker is a member of it. One
+    /// The timeline that a peer runs as the active site, unless this broker will seal for it. One
     /// without an incarnation never counts: any broker that starts empty would match it.
     fn missed_timeline(&self) -> Option<Timeline> {
         let recorded = self.follower.recorded()?;
@@ -88,7 +88,7 @@ impl Standby {
         let incarnation = u128::from_str_radix(timeline.incarnation.as_ref()?, 16).ok()?;
         let is_running =
             incarnation != 0 && self.router.nodes.has_refused(incarnation.to_be_bytes());
-        (is_running && !timeline.members.contains(&self.data.token())).then(|| timeline.clone())
+        (is_running && !self.follower.takes_part(timeline)).then(|| timeline.clone())
     }
 
     /// What to do about a peer that may run a timeline without an incarnation.

@@ -45,7 +45,7 @@ pub(super) fn read(
     let tip = moments.last().unwrap_or(&branch);
     let (mut notes, mut to_ms) = (Vec::new(), tip.time_ms);
     match side.closed {
-        None => notes.push(format!("The cluster of timeline {number} has not closed its log, so it may have acknowledged more. A former primary archives the rest when it starts again")),
+        None => notes.push(format!("The cluster of timeline {number} has not closed its log, so it may have acknowledged more. A former primary archives the rest when it starts again, unless it has lost its data or rejoined with --force")),
         Some(cut) if tip.time_ms < cut.unsigned_abs() => notes.push(format!("The store does not have the end of timeline {number}")),
         Some(_) => {}
     }

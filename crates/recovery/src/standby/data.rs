@@ -200,6 +200,10 @@ impl StandbyData {
 }
 
 impl Data for StandbyData {
+    fn has_partition(&self, id: u32) -> bool {
+        self.partitions().contains(&id)
+    }
+
     fn cursor(&self) -> Option<Cursor> {
         self.current().head().map(|head| head.cursor)
     }

@@ -206,7 +206,9 @@ impl StandbyData {
         let Goal::Before(newest, _) = planner.goal(self.cursor().as_ref(), u64::MAX)? else {
             return None;
         };
-        if !newest.members.contains(&self.token()) {
+        let has_run = planner.has_backup_of(&newest.log)
+            || self.cursor().is_some_and(|at| at.log == newest.log);
+        if has_run || !newest.members.contains(&self.token()) {
             return Some(newest);
         }
         let root = history.ancestry(&newest).last();

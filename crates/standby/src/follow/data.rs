@@ -23,6 +23,11 @@ pub trait Data: Send + Sync + 'static {
     /// may be an earlier one.
     fn cursor(&self) -> Option<Cursor>;
 
+    /// Whether the broker is a replica of this partition.
+    fn has_partition(&self, _id: u32) -> bool {
+        true
+    }
+
     /// Applies a step that begins at the cursor, and keeps a frozen view at each checkpoint.
     fn advance<'a>(&'a self, step: &'a Step) -> BoxFuture<'a, Result<(), RestoreError>>;
 

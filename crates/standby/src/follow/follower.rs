@@ -3,6 +3,7 @@
 //! **Invariant**: planning holds no lock, so a store that hangs does not block a promotion. A change
 //! is applied only if the cursor is still the one that it was planned for.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -47,6 +48,8 @@ pub(super) struct View {
 #[derive(Default)]
 pub(super) struct Control {
     pub(super) view: Option<View>,
+    /// [`Follower::has_run`] for the logs of which this broker is a member.
+    pub(super) has_run: BTreeMap<String, bool>,
     held_until: Option<Instant>,
     /// Stops the rebase that the follower has begun by itself.
     rebase: Cancel,
@@ -194,6 +197,9 @@ impl Follower {
         if recorded.backups.is_empty() {
             // Without the key, a store with encrypted backups seems empty.
             refuse_if_sealed(store).await?;
+        }
+        if let Some(own) = self.membership(&recorded.history) {
+            self.witness(own);
         }
         let mut is_continued = false;
         if let Some(cursor) = self

@@ -34,3 +34,7 @@ pub(super) const STALL_INTERVAL: Duration = Duration::from_secs(15);
 
 /// The same for the age of a planned restore point. It keeps those reads out of a switchover's pause.
 pub(super) const STALL_AGE_MS: u64 = 6_000;
+
+/// A member that has read the previous timeline this recently is only slower than its peers. After
+/// a longer time, its machine may have been resumed from a snapshot.
+pub(super) const WITNESS_MS: u64 = 15_000;

@@ -8,6 +8,7 @@
 mod data;
 mod follower;
 mod limits;
+mod member;
 mod point;
 mod poll;
 pub(crate) mod problems;

@@ -102,7 +102,7 @@ impl Follower {
     fn goal(&self, planner: &Planner<'_>, cursor: Option<&Cursor>) -> Option<Goal> {
         let (history, settings) = (&planner.recorded().history, &self.0.settings);
         let first = history.first_of(&history.current()?.log)?;
-        if first.members.contains(&settings.token) {
+        if self.takes_part(first) {
             return first.origin.clone().map(Goal::At);
         }
         let time_ms = match u64::try_from(settings.delay.as_millis()).unwrap_or(u64::MAX) {
@@ -111,6 +111,20 @@ impl Follower {
         };
         planner.goal(cursor, time_ms)
     }
+}
+
+/// Reports an archive that contradicts the state, unless a later timeline has settled which counts.
+async fn fork(
+    planner: &Planner<'_>,
+    cursor: &Cursor,
+    goal: &Goal,
+) -> Result<Option<String>, RestoreError> {
+    let own = planner.recorded().history.of(&cursor.log, cursor.time_ms);
+    if !matches!(goal, Goal::Before(timeline, _) if own == Some(timeline)) {
+        return Ok(None);
+    }
+    let forked = planner.forked(cursor).await?;
+    Ok(forked.map(|id| problems::forked(id, cursor.time_ms)))
 }
 
 impl Poller<'_> {
@@ -143,6 +157,9 @@ impl Poller<'_> {
         follower.publish();
         let cursor = shared.data.cursor();
         let planner = follower.planner(&view, cursor.as_ref())?;
+        if let Some(own) = follower.membership(&view.recorded.history) {
+            follower.has_run(own).await?;
+        }
         if is_held {
             return Ok(Polled::Unchanged);
         }
@@ -189,7 +206,10 @@ impl Poller<'_> {
         follower.set_phase(Phase::CatchingUp);
         match self.gap_since.get_or_insert_with(Instant::now).elapsed() < GAP_TIMEOUT {
             true => Ok(Polled::Unchanged),
-            false => self.rebase(Reason::Gap, at, problems::gap(&gap)).await,
+            false => match fork(&planner, cursor, &goal).await? {
+                Some(problem) => Ok(Polled::Problem(problem)),
+                None => self.rebase(Reason::Gap, at, problems::gap(&gap)).await,
+            },
         }
     }
 
@@ -229,7 +249,11 @@ impl Poller<'_> {
         } else if self.stall.0.elapsed() > STALL_INTERVAL {
             let planner = self.follower.planner(view, Some(cursor))?;
             let stalled = planner.stalled(cursor).await?;
-            self.stall = (Instant::now(), stalled.as_ref().map(problems::stalled));
+            let forked = fork(&planner, cursor, goal).await?;
+            self.stall = (
+                Instant::now(),
+                forked.or(stalled.as_ref().map(problems::stalled)),
+            );
         }
         shared.status.send_modify(|status| {
             if status.cursor.as_ref() == Some(cursor) {
@@ -244,11 +268,13 @@ impl Poller<'_> {
             && timeline.log != cursor.log
             && matches!(next, Next::End)
             && age > STALL_INTERVAL + view.recorded.history.lease_to_await(timeline);
+        let own = self.follower.membership(&view.recorded.history);
         let problem = view
             .hidden
             .as_deref()
             .map(problems::hidden)
             .or(unrelated)
+            .or(own.map(problems::has_run))
             .or_else(|| is_overdue.then(|| problems::not_begun(timeline)))
             .or(self.stall.1.clone());
         let problem = problem.or_else(|| lacks_archive.then(|| problems::no_archive(cursor.base)));

@@ -43,6 +43,20 @@ pub(super) fn not_begun(timeline: &Timeline) -> String {
     )
 }
 
+pub(crate) fn has_run(timeline: &Timeline) -> String {
+    format!(
+        "This site has already run timeline {} as the primary, but this broker's data directory is from before that, so it follows the archive. Start the site's other brokers; if none has newer data, no site is active: run 'skep standby promote'",
+        timeline.number
+    )
+}
+
+pub(super) fn forked(partition: PartitionId, time_ms: u64) -> String {
+    format!(
+        "The log archive of partition {partition} contradicts the standby's state: the primary has lost archived work, as after a rollback of its disk, and has continued without it. The standby keeps its data. To use that, run 'skep standby promote --to={}'; to follow the primary instead, give the standby new data directories",
+        shown(time_ms)
+    )
+}
+
 /// Replaces the advice to restore a backup by its id.
 pub(super) fn hidden(detail: &str) -> String {
     let facts = detail

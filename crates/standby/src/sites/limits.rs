@@ -6,6 +6,9 @@ use std::time::Duration;
 pub(super) const POLL: Duration = Duration::from_secs(1);
 /// The same for both sites during a switchover, while clients wait.
 pub(super) const FAST_POLL: Duration = Duration::from_millis(50);
+/// The same without the continuous backup, where a standby is unlikely: as often as the store's
+/// owner is checked.
+pub(super) const SLOW_POLL: Duration = Duration::from_secs(60);
 /// A lease is renewed at least this often within its duration, so one failed request is harmless.
 pub(super) const RENEWALS_PER_LEASE: u32 = 4;
 /// How often the history is listed. In a replicated bucket, revisions may be skipped or replaced.

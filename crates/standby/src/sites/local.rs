@@ -36,6 +36,10 @@ pub trait Local: Send + Sync + 'static {
     fn lacks_newest_identity(&self) -> bool {
         false
     }
+    /// Whether the log of a timeline has already run, so that sealing would begin it again.
+    fn has_run<'a>(&'a self, _timeline: &'a Timeline) -> BoxFuture<'a, Result<bool, RestoreError>> {
+        Box::pin(async { Ok(false) })
+    }
     /// Finds a restore point, regardless of a delay.
     fn plan(&self, wanted: Wanted) -> BoxFuture<'_, Result<Planned, RestoreError>>;
     /// Reads the way to a restore point without applying it.
@@ -85,6 +89,10 @@ impl Local for Follower {
 
     fn lacks_newest_identity(&self) -> bool {
         Follower::lacks_newest_identity(self)
+    }
+
+    fn has_run<'a>(&'a self, timeline: &'a Timeline) -> BoxFuture<'a, Result<bool, RestoreError>> {
+        Box::pin(Follower::has_run(self, timeline))
     }
 
     fn release(&self) {

@@ -360,7 +360,13 @@ impl Site {
                 .head()
                 .filter(|head| head.revision >= own_read.revision);
             let history = &followed.as_ref().unwrap_or(&own_read).history;
-            let recorded = joined(history, std::slice::from_ref(&self.options.token));
+            let mut recorded = joined(history, std::slice::from_ref(&self.options.token));
+            // The follower reports a failure.
+            if let Some(own) = recorded
+                && bounded(self.local.has_run(own)).await != Ok(false)
+            {
+                recorded = None;
+            }
             let joining = {
                 let mut state = self.state();
                 state.joining.take_if(|one| one.number > 0);
@@ -381,6 +387,11 @@ impl Site {
                 {
                     self.progress(&format!("retrying to fence the old primary: {error}"));
                     continue;
+                }
+                if timeline.cause == Cause::Promotion && timeline.number > 0 {
+                    // Without a lease, a failure only delays the marker until this site runs.
+                    let marking = bounded(other_part::mark(&*self.revisions.store, history));
+                    let _ = timeout(POLL_TIMEOUT, marking).await;
                 }
                 first_seen = (timeline.log.clone(), Instant::now());
             }

@@ -28,6 +28,7 @@ const PLAIN: WatchOptions = WatchOptions {
     lease: None,
     heartbeat_interval: None,
     protection: 0,
+    lacks_archive: false,
 };
 const LEASED: WatchOptions = WatchOptions {
     lease: Some(Duration::from_secs(5)),
@@ -376,7 +377,7 @@ async fn promotion_fences_whatever_follows_but_a_restore_does_not() {
             .to_string()
             .contains("cannot be restored")
     );
-    watch.rejoin(true).unwrap();
+    assert!(watch.rejoin(true).unwrap().notes[0].contains("set-aside/"));
     assert_eq!(world.facts().demoted, Some(true));
 }
 

@@ -22,7 +22,7 @@ use crate::sites::handover::{hand_over, open_handover};
 use crate::sites::heartbeat::Heartbeat;
 use crate::sites::limits::{
     CLOSE_PAUSE, HEARTBEAT_REFUSED_PAUSE, POLL, POLL_TIMEOUT, RELIST_INTERVAL, RENEWALS_PER_LEASE,
-    STORE_TIMEOUT, SWITCHOVER_TIMEOUT_MAX,
+    SLOW_POLL, STORE_TIMEOUT, SWITCHOVER_TIMEOUT_MAX,
 };
 use crate::sites::messages::{Refusal, Request, peek};
 use crate::sites::revisions::{Revisions, active, bounded};
@@ -36,6 +36,8 @@ pub struct WatchOptions {
     pub heartbeat_interval: Option<Duration>,
     /// Its access checks, for [`Timeline::protection`].
     pub protection: u8,
+    /// Without the continuous backup, it is fenced like any other, but cannot change its role.
+    pub lacks_archive: bool,
 }
 
 #[derive(Debug, Default)]
@@ -134,7 +136,9 @@ impl Watch {
         let looking = async {
             loop {
                 let lease = self.state().lease.unwrap_or(Duration::MAX);
-                tokio::join!(biased; sleep(POLL.min(lease / RENEWALS_PER_LEASE)), self.look());
+                let is_slow = self.options.lacks_archive && !self.primary.fence().is_on();
+                let pause = if is_slow { SLOW_POLL } else { POLL };
+                tokio::join!(biased; sleep(pause.min(lease / RENEWALS_PER_LEASE)), self.look());
             }
         };
         let working = async {
@@ -189,7 +193,9 @@ impl Watch {
         }
         match successor {
             None => self.renew(own, started),
-            Some(successor) if own.is_some_and(|own| own.retired) => {
+            Some(successor)
+                if !self.options.lacks_archive && own.is_some_and(|own| own.retired) =>
+            {
                 self.demote(own, successor, false)
             }
             Some(_) => {}
@@ -285,6 +291,9 @@ impl Watch {
         };
         let history = &head.history;
         if history.successor_of(&log).is_some() {
+            if self.options.lacks_archive {
+                return Ok(());
+            }
             return self.retire(&log, history.last_of(&log)).await.map_err(|reason| {
                 format!("This cluster cannot become a standby yet: {reason}. To continue regardless, run 'skep standby rejoin --force'")
             });
@@ -294,7 +303,9 @@ impl Watch {
             return aborted
                 .map_err(|error| format!("An unfinished switchover cannot be aborted: {error}"));
         }
-        if !owns(history, &log) {
+        // A lease from the time of the continuous backup binds it until it is withdrawn.
+        let has_duties = !self.options.lacks_archive || self.state().lease.is_some();
+        if !owns(history, &log) || !has_duties {
             return Ok(());
         }
         let announced = self.announce(&log, history.current()).await;
@@ -303,7 +314,10 @@ impl Watch {
                 "The lease and the access checks cannot be recorded in the backup store: {error}"
             )
         })?;
-        if self.primary.coordinates() && !self.primary.fence().is_on() {
+        if !self.options.lacks_archive
+            && self.primary.coordinates()
+            && !self.primary.fence().is_on()
+        {
             self.answer(&log).await;
         }
         if self.state().marked != history.all().len() {
@@ -460,13 +474,16 @@ impl Watch {
         if fence == SUPERSEDED && problems.is_empty() {
             problems.push("Another site has taken over. This cluster becomes a standby when the leader of partition 1 has found its last work archived and exported".to_owned());
         }
+        let is_owner = log.map_or(history.current().is_none(), |log| owns(history, log));
+        if !is_owner && !fence.is_on() {
+            problems.push("This cluster does not own its backup store, but is not fenced: commands that it accepts reach no backup and no standby. If another site is the primary, stop this one, and start it with new data directories and zeebe.broker.standby.enabled=true".to_owned());
+        }
         StandbyStatus {
             role: match fence.is_on() {
                 true => SiteRole::Fenced,
                 false => SiteRole::Primary,
             },
-            active: !fence.is_on()
-                && log.map_or(history.current().is_none(), |log| owns(history, log)),
+            active: !fence.is_on() && is_owner,
             timeline: own.map(|own| own.number),
             lease_ms: state.lease.map(|lease| lease_ms(Some(lease))),
             problems,
@@ -494,6 +511,7 @@ impl Watch {
         }
         Ok(ChangeReport {
             outcome: ChangeOutcome::Started,
+            notes: Vec::from_iter(force.then(|| "Unarchived work will not be archived or listed. The old data stays in set-aside/ in each data directory, until you delete it".to_owned())),
             ..ChangeReport::default()
         })
     }

@@ -289,6 +289,22 @@ impl Planner<'_> {
         Ok(Some(stalled).filter(|all| !all.is_empty()).zip(later_ms))
     }
 
+    /// Whether a log has a completed backup.
+    pub fn has_backup_of(&self, log: &str) -> bool {
+        let mut bases = self.recorded().bases.all.iter();
+        bases.any(|base| base.log.as_deref() == Some(log))
+    }
+
+    /// A partition that has begun another log beside the one that a cursor is in.
+    pub async fn forked(&self, cursor: &Cursor) -> Result<Option<PartitionId>, RestoreError> {
+        for (journal, mark) in journals(cursor).collect::<Vec<_>>() {
+            if mark.segment.is_some() && journal.next().exists(self.store).await? {
+                return Ok(Some(journal.partition));
+            }
+        }
+        Ok(None)
+    }
+
     /// The branch point of a timeline that begins at a cursor.
     pub async fn origin(&mut self, cursor: &Cursor) -> Result<Origin, RestoreError> {
         Ok(Origin {

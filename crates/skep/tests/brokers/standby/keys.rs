@@ -31,6 +31,8 @@ fn fail_over_during_a_change(was_encrypted: bool) {
     start_standby(&third).remove(0).stop();
     drop(running);
     new.places[0].skep(&["standby", "promote", "--yes"]);
+    let markers = Path::new(old.places[0].variable(STORE)).join("sealed/standby/superseded");
+    assert_eq!(markers.exists(), was_encrypted);
     let created = create(&new.places[0], 2);
 
     encrypt(&mut old, !was_encrypted);

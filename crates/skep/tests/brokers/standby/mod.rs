@@ -13,6 +13,7 @@ mod fence;
 mod following;
 mod identity;
 mod keys;
+mod returns;
 mod runbook;
 mod sites;
 mod switchovers;

@@ -15,7 +15,7 @@ use crate::sites::heartbeat::Heartbeat;
 use crate::sites::limits::{ALIVE_MS, HOLD, POLL_TIMEOUT, PROMOTION_QUIET_MS, STORE_TIMEOUT};
 use crate::sites::local::Planned;
 use crate::sites::quorum::{Quorum, is_at};
-use crate::sites::revisions::{Commit, random_id};
+use crate::sites::revisions::{Commit, bounded, random_id};
 
 impl Site {
     pub(super) fn wanted(&self, request: &Promote) -> Reply<Wanted> {
@@ -59,7 +59,9 @@ impl Site {
             ))
         })?;
         let history = &recorded.history;
-        if let Some(own) = joined(history, &quorum.tokens()) {
+        if let Some(own) = joined(history, &quorum.tokens())
+            && !bounded(self.local.has_run(own)).await.map_err(refused)?
+        {
             response.send_modify(|report| {
                 report.timeline = Some(own.number);
                 report.notes = vec!["This site is already becoming the primary".to_owned()];

@@ -13,6 +13,7 @@ use skep_backup::history::{Cause, Head, Wanted};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::{Response, Site, joined, refused};
+use crate::follow::problems;
 use crate::sites::limits::{
     CAUGHT_UP, FAST_POLL, POLL, POLL_TIMEOUT, RELIST_INTERVAL, SWITCHOVER_TIMEOUT,
     SWITCHOVER_TIMEOUT_MAX,
@@ -21,7 +22,7 @@ use crate::sites::messages::{
     Confirmation, Drained, Offer, Ready, Refusal, Request, Withdrawal, peek, receive, send,
 };
 use crate::sites::quorum::Quorum;
-use crate::sites::revisions::{active, random_id};
+use crate::sites::revisions::{active, bounded, random_id};
 
 impl Site {
     pub(super) async fn run_switchover(
@@ -45,8 +46,11 @@ impl Site {
         }
         let (quorum, recorded, is_atomic) = tokio::join!(biased; self.gather(Step::Report), self.revisions.read(), self.revisions.is_atomic());
         let head = recorded.map_err(refused)?.head();
-        if joined(&head.history, &quorum.tokens()).is_some() {
-            return Ok(());
+        if let Some(own) = joined(&head.history, &quorum.tokens()) {
+            return match bounded(self.local.has_run(own)).await.map_err(refused)? {
+                true => Err(RequestError::Conflict(problems::has_run(own))),
+                false => Ok(()),
+            };
         }
         quorum.check(false).map_err(refused)?;
         if !is_atomic.map_err(refused)? {

@@ -1,0 +1,124 @@
+//! Brokers that return with an older disk or with other settings.
+
+use super::*;
+use crate::common::orders::{create, deploy, each_once};
+
+/// Copies the data directory of a stopped broker. The result puts the copy back.
+fn snapshot(place: &Place) -> impl FnOnce() {
+    let (data, copy) = (place.data(), place.directory.path().join("snapshot"));
+    let copied = std::process::Command::new("cp")
+        .arg("-a")
+        .args([&data, &copy])
+        .status();
+    assert!(copied.unwrap().success());
+    move || {
+        std::fs::remove_dir_all(&data).unwrap();
+        std::fs::rename(copy, data).unwrap();
+    }
+}
+
+#[track_caller]
+fn await_problem(place: &Place, text: &str) {
+    await_standby(place, |status| {
+        status["problems"].to_string().contains(text)
+    });
+}
+
+#[test]
+fn member_with_a_rolled_back_disk_does_not_begin_its_log_again() {
+    let a = primary(1, 2);
+    let b = standby_of(&a, 1, 2);
+    let (place, _old) = (&b.places[0], a.start());
+    deploy(&a.places[0]);
+    start_standby(&b).remove(0).stop();
+    let roll_back = snapshot(place);
+    let new = launch(place);
+    switch_to(&b);
+    let created = create(place, 5);
+    await_caught_up(&a);
+    new.kill();
+    roll_back();
+    let _new = launch(place);
+    await_problem(place, "already run timeline 2");
+    assert!(!is_active(place));
+    place.skep(&["standby", "promote", "--yes"]);
+    await_caught_up(&a);
+    assert_eq!(each_once(&created, place), 5);
+}
+
+#[test]
+fn member_with_a_rolled_back_disk_joins_its_peers() {
+    let a = primary(1, 1);
+    let b = standby_of(&a, 3, 1);
+    let (place, _old) = (&b.places[2], a.start());
+    deploy(&a.places[0]);
+    let mut new = start_standby(&b);
+    new.remove(2).stop();
+    let roll_back = snapshot(place);
+    let last = launch(place);
+    switch_to(&b);
+    let created = create(place, 2);
+    await_caught_up(&a);
+    last.kill();
+    roll_back();
+    let _last = Running::spawn_until(place.command(SKEP).arg("broker"), "as an empty replica");
+    await_active(&b);
+    assert_eq!(each_once(&created, place), 2);
+}
+
+#[test]
+fn standby_keeps_the_work_that_its_primary_has_lost() {
+    // A single broker would detect the rollback, and begin a timeline.
+    let a = primary(2, 1);
+    let b = standby_of(&a, 1, 1);
+    let (place, mut old) = (&a.places[0], a.start());
+    deploy(place);
+    let _new = start_standby(&b);
+    old.drain(..).for_each(|broker| broker.kill());
+    let snapshots = Vec::from_iter(a.places.iter().map(snapshot));
+    old = a.start();
+    let created = create(place, 3);
+    await_caught_up(&b);
+    old.drain(..).for_each(|broker| broker.kill());
+    snapshots.into_iter().for_each(|roll_back| roll_back());
+    let _old = a.start();
+    create(place, 8);
+    place.insist(&["backup", "take", "--wait"]);
+    await_problem(&b.places[0], "contradicts");
+    let status = b.places[0].try_get("/actuator/standby").unwrap().1;
+    let to = status
+        .split([' ', '\''])
+        .find(|word| word.starts_with("--to="));
+    b.places[0].skep(&["standby", "promote", "--yes", to.unwrap()]);
+    assert_eq!(each_once(&created, &b.places[0]), 3);
+}
+
+#[test]
+fn old_primary_is_fenced_without_the_continuous_backup() {
+    let mut a = primary(1, 1);
+    let b = standby_of(&a, 1, 1);
+    let mut old = a.start();
+    deploy(&a.places[0]);
+    let _new = start_standby(&b);
+    old.remove(0).kill();
+    b.places[0].skep(&["standby", "promote", "--yes"]);
+    a.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "false");
+    a.set("ZEEBE_BROKER_STANDBY_HEARTBEATINTERVAL", "0s");
+    let old = launch(&a.places[0]);
+    await_problem(&a.places[0], "fenced");
+    assert!(!is_active(&a.places[0]));
+    let (_, error) = a.places[0].fails(&["start", "order"]);
+    assert!(error.contains("fenced"), "{error}");
+    old.stop();
+    a.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
+    let old = launch(&a.places[0]);
+    await_standby(&a.places[0], |_| true);
+    a.places[0].skep(&["standby", "rejoin", "--force", "--yes"]);
+    await_caught_up(&a);
+    old.stop();
+
+    // Without its data, it is a separate cluster.
+    a.places[0].lose_data();
+    let _old = launch(&a.places[0]);
+    await_problem(&a.places[0], "does not own its backup store");
+}
