@@ -56,6 +56,7 @@ pub fn row(rows: &mut Rows, entity: Entity, key: i64) -> Result<Json, IndexError
     for (index, field) in entity.schema().fields.iter().enumerate() {
         let column = Column(index as u8);
         let value = match field.kind {
+            _ if entity.stamp() == Some(column) => None,
             Kind::Choice(names) => row
                 .number(column)
                 .map(|number| json!(names.get(number as usize))),

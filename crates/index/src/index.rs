@@ -1,12 +1,13 @@
 //! Answers questions about a partition.
 
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use skep_governor::Hurry;
 use skep_protocol::Position;
 use skep_query::{Answer, Question};
 
+use crate::export::Changes;
 use crate::limits::SEARCHES;
 use crate::storage::Shared;
 use crate::{IndexError, search};
@@ -57,6 +58,16 @@ impl Index {
             self.shared.progress.set_damaged();
         }
         answer
+    }
+
+    /// All rows at the end of a batch, for an exporter; `None` if no batch ends in time.
+    pub fn changes(&self, timeout: Duration) -> Result<Option<Changes>, IndexError> {
+        self.shared.changes(timeout)
+    }
+
+    /// Notes that an exporter has found a damaged file: the index has to begin anew.
+    pub fn set_damaged(&self) {
+        self.shared.progress.set_damaged();
     }
 
     /// Position up to which all records are in the index.

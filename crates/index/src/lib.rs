@@ -5,6 +5,7 @@ pub mod agreement;
 mod bytes;
 mod dead;
 mod error;
+pub mod export;
 mod flush;
 mod fold;
 pub mod given;

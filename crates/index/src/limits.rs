@@ -73,3 +73,9 @@ pub const SHOWN_REQUEST_BYTES: usize = 16 << 10;
 
 /// Records before the end of a batch item that are searched for the audit entry of its command.
 pub const ITEM_RECORDS: usize = 10_000;
+
+/// Rows in one transaction of an exporter: more than a second of a busy partition.
+pub const EXPORTED_ROWS: usize = if cfg!(test) { 5 } else { 20_000 };
+
+/// Bytes after which such a transaction takes no further row: it bounds the exporter's memory.
+pub const EXPORTED_BYTES: usize = if cfg!(test) { 2_000 } else { 8 << 20 };

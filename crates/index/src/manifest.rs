@@ -8,6 +8,7 @@ use skep_query::Entity;
 use crate::IndexError;
 use crate::bytes::{Broken, Bytes, put_length, put_text, unpack};
 use crate::dead::{Dead, Mask};
+use crate::export::Coverage;
 use crate::memory::NULL;
 use crate::part::BLOCK_ROWS;
 
@@ -16,6 +17,10 @@ const VERSION: u32 = 1;
 /// Magic, version and length before the packed bytes, and the checksum behind them.
 const FRAME_BYTES: usize = 24;
 const MASK_BYTES: usize = BLOCK_ROWS / 8;
+/// The coverage stands among the entities' greatest keys. Releases that do not stamp rows ignore
+/// these names and leave them out when they write, which is when they become wrong.
+const COMPLETE_AFTER: &str = "#complete-after";
+const ESTIMATE: &str = "#estimate";
 
 /// A part in a manifest.
 #[derive(Debug, Clone, Default)]
@@ -39,6 +44,8 @@ pub struct Manifest {
     pub position: i64,
     /// The greatest key of each entity that is or was in a part.
     pub highest: Vec<i64>,
+    /// Which changes the index has.
+    pub coverage: Coverage,
     /// The parts.
     pub parts: Vec<ListedPart>,
 }
@@ -56,6 +63,7 @@ impl Default for Manifest {
             next_part: 0,
             position: 0,
             highest: vec![NULL; Entity::ALL.len()],
+            coverage: Coverage::default(),
             parts: Vec::new(),
         }
     }
@@ -68,7 +76,15 @@ impl Manifest {
             body.extend_from_slice(&number.to_le_bytes());
         }
         body.extend_from_slice(&self.position.to_le_bytes());
-        put_length(&mut body, Entity::ALL.len());
+        let coverage = [
+            (COMPLETE_AFTER, self.coverage.complete_after),
+            (ESTIMATE, self.coverage.estimate),
+        ];
+        put_length(&mut body, coverage.len() + Entity::ALL.len());
+        for (name, value) in coverage {
+            put_text(&mut body, name);
+            body.extend_from_slice(&value.unwrap_or(NULL).to_le_bytes());
+        }
         for entity in Entity::ALL {
             put_text(&mut body, entity.schema().name);
             body.extend_from_slice(&self.highest[*entity as usize].to_le_bytes());
@@ -120,15 +136,21 @@ impl Manifest {
         let length = usize::try_from(content.u64()?).map_err(|_| "it is too long")?;
         let body = unpack(content.0, length)?;
         let mut body = Bytes(&body);
-        let manifest = Manifest {
+        let mut coverage = Coverage::default();
+        let mut manifest = Manifest {
             generation: body.u64()?,
             index: body.u64()?,
             next_part: body.u64()?,
             position: body.i64()?,
-            highest: highest(&mut body)?,
+            highest: highest(&mut body, &mut coverage)?,
+            coverage,
             parts: body.list(12, part)?,
         };
         body.end()?;
+        manifest
+            .coverage
+            .complete_after
+            .get_or_insert(manifest.position);
         Ok(manifest)
     }
 
@@ -147,12 +169,16 @@ impl Manifest {
     }
 }
 
-fn highest(body: &mut Bytes<'_>) -> Result<Vec<i64>, Broken> {
+fn highest(body: &mut Bytes<'_>, coverage: &mut Coverage) -> Result<Vec<i64>, Broken> {
     let mut highest = vec![NULL; Entity::ALL.len()];
     let in_file = body.list(12, |body| Ok((body.text()?, body.i64()?)))?;
     for (name, key) in in_file {
         if let Some(entity) = Entity::of_name(name) {
             highest[entity as usize] = key;
+        } else if name == COMPLETE_AFTER && key != NULL {
+            coverage.complete_after = Some(key);
+        } else if name == ESTIMATE && key != NULL {
+            coverage.estimate = Some(key);
         }
     }
     Ok(highest)

@@ -8,7 +8,8 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use skep_query::{Column, Condition, Entity, Relation, Test, Value};
+use skep_protocol::Position;
+use skep_query::{Column, Condition, Entity, Field, Relation, Test, Value};
 
 use crate::dead::Mask;
 use crate::limits::{EXPIRED, UPKEEP_TIMEOUT};
@@ -24,7 +25,8 @@ const ROOT: &str = "rootProcessInstanceKey";
 
 /// What does not go with its process instance, with the column that says since when it has ended.
 /// Of decisions, only those outside of a process are meant.
-const WITH_DATE: [(Entity, &str); 4] = [
+const WITH_DATE: [(Entity, &str); 5] = [
+    (Entity::Tombstone, "timestamp"),
     (Entity::AuditLog, "timestamp"),
     (Entity::BatchOperation, "endDate"),
     (Entity::BatchOperationItem, "processedDate"),
@@ -61,10 +63,14 @@ pub fn expire(shared: &Shared, now: i64) -> Result<bool, IndexError> {
         (state.rows.snapshot(), state.opened)
     };
     let retention = &shared.settings.retention;
-    let mut expired = ended_instances(retention, now);
+    let (age_hold, size_hold) = shared.settings.hold.get();
+    let mut expired = unless_held(ended_instances(retention, now), age_hold);
     let surplus = end_of_surplus(&snapshot, retention.bytes)?;
     if let Some(end) = surplus {
-        expired = Condition::Any(vec![expired, before("endDate", end)]);
+        expired = Condition::Any(vec![
+            expired,
+            unless_held(before("endDate", end), size_hold),
+        ]);
     }
     let mut instances = Vec::new();
     each(
@@ -81,7 +87,10 @@ pub fn expire(shared: &Shared, now: i64) -> Result<bool, IndexError> {
     instances.sort_unstable();
     let mut dying = dying_with(&snapshot.parts, &instances, || shared.check_open())?;
     for (entity, date) in WITH_DATE {
-        let mut ended = before(date, since(now, retention.age).max(surplus.unwrap_or(NULL)));
+        let ended = |end, hold| unless_held(before(date, end), entity.stamp().and(hold));
+        let by_size = surplus.map(|end| ended(end, size_hold));
+        let by_age = ended(since(now, retention.age), age_hold);
+        let mut ended = Condition::Any(by_size.into_iter().chain([by_age]).collect());
         if entity == Entity::DecisionInstance {
             ended = ended.and(!Condition::Field(INSTANCE.to_owned(), Test::Exists));
         }
@@ -95,12 +104,43 @@ pub fn expire(shared: &Shared, now: i64) -> Result<bool, IndexError> {
             Ok(true)
         })?;
     }
+    let last_change = last_change(&snapshot, &dying)?;
     let mut state = shared.lock();
     if state.opened != opened || dying.is_empty() {
         return Ok(false);
     }
+    state.coverage.complete_after = state.coverage.complete_after.max(last_change);
     state.rows.mark_dead(dying);
     Ok(instances.len() >= EXPIRED)
+}
+
+/// Leaves out rows that have changed after a position. The end of a root instance is the last change
+/// of all that expires with it.
+fn unless_held(expired: Condition, hold: Option<Position>) -> Condition {
+    let stamp = Field::STAMP.name;
+    match hold {
+        None => expired,
+        Some(Position::NONE) => !Condition::everything(),
+        Some(hold) => expired.and(Condition::Any(vec![before(stamp, hold.0), !exists(stamp)])),
+    }
+}
+
+/// The greatest position of these rows.
+fn last_change(snapshot: &Snapshot, dying: &[Dying]) -> Result<Option<i64>, IndexError> {
+    let mut last = NULL;
+    for block in dying {
+        let live = snapshot
+            .parts
+            .iter()
+            .find(|live| live.part.number == block.part);
+        if let (Some(live), Some(stamp)) = (live, block.entity.stamp()) {
+            let source = Source::Block(live, block.entity, block.block);
+            let (stamps, mut rows) = (source.values(stamp)?, source.live());
+            rows.remove(&block.rows.map(|word| !word));
+            last = rows.rows().map(|row| stamps.get(row)).fold(last, i64::max);
+        }
+    }
+    Ok((last != NULL).then_some(last))
 }
 
 /// The moment that was this time ago.

@@ -24,6 +24,10 @@ pub struct Rows {
     is_changed: bool,
     /// Process instances whose rows are to be deleted, all at once since that takes time.
     forgotten: Vec<i64>,
+    /// The position that changed rows get.
+    position: Option<i64>,
+    /// By entity, whether its rows have a position.
+    is_stamped: Vec<bool>,
 }
 
 /// A row that can be changed.
@@ -32,6 +36,8 @@ pub struct Row<'a> {
     cells: &'a mut [i64],
     texts: &'a mut TextWriter,
     last: &'a mut [i64],
+    /// What a change writes into the last cell. Reading does not, as it differs between replicas.
+    stamp: Option<i64>,
 }
 
 impl Default for Rows {
@@ -52,6 +58,11 @@ impl Rows {
             highest,
             is_changed: false,
             forgotten: Vec::new(),
+            position: None,
+            is_stamped: Entity::ALL
+                .iter()
+                .map(|one| one.stamp().is_some())
+                .collect(),
         }
     }
 
@@ -114,11 +125,24 @@ impl Rows {
         *self = Rows::new(parts, std::mem::take(&mut self.highest));
     }
 
+    /// Sets the position of the following changes. It never decreases.
+    pub(crate) const fn set_position(&mut self, position: i64) {
+        self.position = Some(position);
+    }
+
+    /// Prepares a table for a change, and returns the position that its row gets.
+    fn stamp(&mut self, table: usize) -> Option<i64> {
+        self.tables[table].position = self.position.unwrap_or(i64::MAX);
+        self.position.filter(|_| self.is_stamped[table])
+    }
+
     /// Adds a row. Its key was never used.
     pub fn insert(&mut self, entity: Entity, key: i64) -> Row<'_> {
         let index = entity as usize;
         self.is_changed = true;
+        let stamp = self.stamp(index);
         Row {
+            stamp,
             cells: self.tables[index].insert(key),
             texts: &mut self.texts,
             last: &mut self.last[index],
@@ -128,6 +152,7 @@ impl Rows {
     /// The row with this key, if there is one. It is copied into memory if it is in a part.
     pub fn get(&mut self, entity: Entity, key: i64) -> Result<Option<Row<'_>>, IndexError> {
         let index = entity as usize;
+        let stamp = self.stamp(index);
         let place = match self.tables[index].find(key) {
             Some(place) => place,
             None if !self.copy(entity, key)? => return Ok(None),
@@ -135,6 +160,7 @@ impl Rows {
         };
         self.is_changed = true;
         Ok(Some(Row {
+            stamp,
             cells: self.tables[index].at(place),
             texts: &mut self.texts,
             last: &mut self.last[index],
@@ -267,7 +293,7 @@ impl Row<'_> {
     /// Sets a number: a key, an instant, a flag as 0 or 1, or the index of an enumerated name.
     pub fn set(&mut self, column: impl Into<Column>, number: i64) -> &mut Self {
         self.cells[column.into().index()] = number;
-        self
+        self.changed()
     }
 
     /// Sets a text, a list of texts or any JSON.
@@ -278,18 +304,25 @@ impl Row<'_> {
             self.last[column] = self.texts.add(text);
         }
         self.cells[column] = self.last[column];
-        self
+        self.changed()
     }
 
     /// Sets a text that hardly any other row has, without looking for a copy of it.
     pub(crate) fn set_unique_text(&mut self, column: impl Into<Column>, text: &str) -> &mut Self {
         self.cells[column.into().index()] = i64::from(self.texts.push(text));
-        self
+        self.changed()
     }
 
     /// Takes the value away.
     pub fn clear(&mut self, column: impl Into<Column>) -> &mut Self {
         self.cells[column.into().index()] = NULL;
+        self.changed()
+    }
+
+    const fn changed(&mut self) -> &mut Self {
+        if let (Some(stamp), Some(cell)) = (self.stamp, self.cells.last_mut()) {
+            *cell = stamp;
+        }
         self
     }
 

@@ -1,11 +1,13 @@
 //! What can be set.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use skep_config::{BrokerConfig, IndexConfig};
 use skep_system::disk;
 use tracing::warn;
 
+use crate::export::Hold;
 use crate::limits;
 
 /// Size of all indexes of a broker, unless it is configured.
@@ -28,6 +30,8 @@ pub struct Settings {
     pub retention: Retention,
     /// Patterns of the names of variables whose values the index must not have.
     pub hidden_variables: Vec<String>,
+    /// What exporters keep from expiring.
+    pub hold: Arc<Hold>,
 }
 
 impl Settings {
@@ -60,6 +64,7 @@ impl Settings {
                 rules: config.rules.iter().map(rule).collect(),
             },
             hidden_variables: config.hidden_variables.clone(),
+            hold: Arc::default(),
             memory_bytes: share(limits::MEMORY_BYTES),
             cache_bytes: share(limits::CACHE_BYTES),
         }
@@ -73,6 +78,7 @@ impl Default for Settings {
             cache_bytes: limits::CACHE_BYTES,
             retention: Retention::default(),
             hidden_variables: Vec::new(),
+            hold: Arc::default(),
         }
     }
 }

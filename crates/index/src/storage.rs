@@ -8,14 +8,15 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use skep_exporter::Mark;
 use skep_governor::{Awaited, work_for};
 use skep_protocol::Position;
 use skep_query::Entity;
 
+use crate::export::{Changes, Coverage};
 use crate::flush::write_part;
 use crate::limits::FLUSH_PATIENCE;
 use crate::manifest::{self, ListedPart, Manifest};
@@ -45,6 +46,7 @@ pub struct Shared {
     /// How much time a flush may take.
     pub flush_awaited: Arc<Awaited>,
     state: Mutex<State>,
+    batch_ended: Condvar,
 }
 
 /// What changes.
@@ -60,6 +62,25 @@ pub struct State {
     pub merges: u64,
     /// Counts how often the index was opened: a merge that began before is void.
     pub opened: u64,
+    /// Which changes the rows have.
+    pub coverage: Coverage,
+    /// The end of the last batch, unless the rows have a part of the next one.
+    boundary: Option<Position>,
+    /// Number of exporters that wait for the end of a batch.
+    waiting: usize,
+    /// The rows at such an end. A busy writer is in the next batch before they wake up.
+    offered: Option<Changes>,
+}
+
+impl State {
+    fn changes(&mut self) -> Result<Option<Changes>, IndexError> {
+        self.rows.forget()?;
+        Ok(self.boundary.map(|position| Changes {
+            snapshot: self.rows.snapshot(),
+            position,
+            coverage: self.coverage,
+        }))
+    }
 }
 
 impl Shared {
@@ -74,6 +95,20 @@ impl Shared {
         let mut state = self.lock();
         state.rows.forget()?;
         Ok(state.rows.snapshot())
+    }
+
+    /// All rows at the end of a batch; `None` if none ends in time.
+    pub fn changes(&self, timeout: Duration) -> Result<Option<Changes>, IndexError> {
+        let mut state = self.lock();
+        state.waiting += 1;
+        let in_batch = |state: &mut State| state.boundary.is_none() && state.offered.is_none();
+        let waited = self
+            .batch_ended
+            .wait_timeout_while(state, timeout, in_batch);
+        let mut state = waited.unwrap_or_else(PoisonError::into_inner).0;
+        state.waiting -= 1;
+        let offered = state.offered.take();
+        Ok(state.changes()?.or(offered))
     }
 
     /// Where the part with this number is.
@@ -119,6 +154,7 @@ impl Storage {
                 bell: Bell::default(),
                 flush_awaited: Arc::default(),
                 state: Mutex::default(),
+                batch_ended: Condvar::new(),
             }),
             generation: 0,
             index: 0,
@@ -173,6 +209,9 @@ impl Storage {
         {
             let mut state = self.shared.lock();
             state.rows = rows;
+            state.coverage = manifest.coverage;
+            state.boundary = mark.map(|_| Position(manifest.position));
+            state.offered = None;
             // Numbers are not used again while the program runs: the cache still has blocks.
             state.next_part = state.next_part.max(manifest.next_part);
             state.opened += 1;
@@ -202,6 +241,35 @@ impl Storage {
     /// Notes that all records up to this position are in the rows.
     pub fn reached(&mut self, position: Position) {
         self.shared.progress.set(position);
+        let mut state = self.shared.lock();
+        state.coverage.complete_after.get_or_insert(position.0);
+        state.boundary = Some(position);
+        if state.waiting > 0 && state.offered.is_none() {
+            // The exporter meets the same error when it wakes up.
+            state.offered = state.changes().ok().flatten();
+            self.shared.batch_ended.notify_all();
+        }
+    }
+
+    /// Notes that the rows begin with the state at a position, and which time their dates have.
+    pub(crate) fn seeded(&mut self, position: Position, time: i64) {
+        self.shared.lock().coverage = Coverage {
+            complete_after: Some(position.0),
+            estimate: Some(time),
+        };
+    }
+
+    /// Changes rows for the record at a position.
+    pub(crate) fn change_at<T>(
+        &mut self,
+        position: Position,
+        change: impl FnOnce(&mut Rows) -> T,
+    ) -> T {
+        let mut state = self.shared.lock();
+        state.coverage.complete_after.get_or_insert(position.0 - 1);
+        state.boundary = None;
+        state.rows.set_position(position.0);
+        change(&mut state.rows)
     }
 
     /// Changes rows.
@@ -273,6 +341,7 @@ impl Storage {
             next_part: state.next_part,
             position: self.shared.progress.reached().0,
             highest: state.rows.highest().to_vec(),
+            coverage: state.coverage,
             parts: parts.collect(),
         }
     }

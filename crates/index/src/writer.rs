@@ -38,7 +38,9 @@ impl IndexWriter {
     /// [`Exporter::open`] without a mark, and before the first record.
     pub fn seed(&mut self, record: &Exported<'_>) -> Result<(), IndexError> {
         let folder = &mut self.folder;
-        self.storage.change(|rows| folder.seed(rows, record))?;
+        self.storage.seeded(record.position, record.timestamp);
+        self.storage
+            .change_at(record.position, |rows| folder.seed(rows, record))?;
         if self.storage.is_full() {
             let mark = self.storage.flush()?;
             // After a crash the index begins anew, so earlier generations are not needed.
@@ -54,6 +56,7 @@ impl IndexWriter {
         let header = header.ok_or_else(|| unreadable(&"an archived entry is not a batch"))?;
         let mut records = LogEntry::records(entry).map_err(|error| unreadable(&error))?;
         let mut position = header.first_position;
+        self.reached(Position(position.0 - 1));
         while let Some((_, record)) = records
             .next(Folder::needs)
             .map_err(|error| unreadable(&error))?
@@ -138,7 +141,9 @@ impl Exporter for IndexWriter {
 
     fn export(&mut self, record: &Exported<'_>) -> Result<(), ExportError> {
         let folder = &mut self.folder;
-        let applied = self.storage.change(|rows| folder.apply(rows, record));
+        let applied = self
+            .storage
+            .change_at(record.position, |rows| folder.apply(rows, record));
         self.checked(applied)
     }
 

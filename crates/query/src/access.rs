@@ -19,7 +19,7 @@ const NOTHING: Condition = Condition::Any(Vec::new());
 pub const fn read_permission(entity: Entity) -> (ResourceType, Permission, Option<&'static str>) {
     use {Entity as E, Permission as P, ResourceType as R};
     let (resource_type, permission, field) = match entity {
-        E::VariableValue | E::JobAttempt | E::AgentHistory => {
+        E::VariableValue | E::JobAttempt | E::AgentHistory | E::Tombstone => {
             return (R::ProcessDefinition, P::ReadProcessInstance, None);
         }
         E::ProcessInstance

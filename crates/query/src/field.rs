@@ -99,6 +99,10 @@ pub struct Field {
 }
 
 impl Field {
+    /// The position of a row's last change: the last field of exported entities. Clients can
+    /// neither see it nor ask for it.
+    pub const STAMP: Field = Field::number("changePosition").or_null().hidden();
+
     const fn new(name: &'static str, kind: Kind) -> Field {
         Field {
             name,

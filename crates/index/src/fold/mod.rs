@@ -39,6 +39,7 @@ use skep_exporter::Exported;
 use skep_protocol::{Intent, Key, Need, PartitionId, Position, Record, RecordType, RecordValue};
 use skep_query::{
     Column, ElementInstanceColumn as Element, Entity, ProcessInstanceColumn as ProcessInstance,
+    TombstoneColumn,
 };
 
 use crate::{IndexError, Row, Rows};
@@ -154,6 +155,16 @@ impl Fold<'_, '_> {
     /// of which no history is known.
     fn row_key(&self) -> Option<i64> {
         row_key(self.exported.partition, self.exported.position)
+    }
+
+    /// Notes for exporters that the record deletes the rows with a key, or all rows.
+    fn tombstone(&mut self, of: Option<(TombstoneColumn, i64)>) {
+        let (key, time) = (self.exported.position.0, self.time());
+        let mut row = self.rows.insert(Entity::Tombstone, key);
+        row.set(TombstoneColumn::Timestamp, time);
+        if let Some((column, key)) = of {
+            row.set(column, key);
+        }
     }
 
     fn definition(&mut self, key: i64) -> Result<Arc<Definition>> {
@@ -319,8 +330,15 @@ fn event(fold: &mut Fold, intent: Intent, value: &RecordValue) -> Result<()> {
             cluster_variables::event(fold, intent, value)
         }
         (_, RecordValue::HistoryDeletion(value)) => match value.is_decision {
-            true => decisions::deleted(fold, value.resource_key),
+            true => {
+                fold.tombstone(Some((TombstoneColumn::EvaluationKey, value.resource_key)));
+                decisions::deleted(fold, value.resource_key)
+            }
             false => {
+                fold.tombstone(Some((
+                    TombstoneColumn::ProcessInstanceKey,
+                    value.resource_key,
+                )));
                 fold.rows.forget_instance(value.resource_key);
                 Ok(())
             }

@@ -14,10 +14,20 @@ const PIECE: usize = 256;
 pub struct View {
     width: usize,
     pieces: Vec<Arc<Vec<i64>>>,
+    /// For each piece, a position after which none of its rows has changed.
+    touched: Vec<i64>,
     length: usize,
 }
 
 impl View {
+    /// The rows that have changed after a position, and their neighbors.
+    pub fn rows_touched_after(&self, position: i64) -> impl Iterator<Item = &[i64]> {
+        let pieces = self.pieces.iter().zip(&self.touched);
+        let pieces = pieces.filter(move |(_, touched)| **touched > position);
+        let rows = pieces.flat_map(|(piece, _)| piece.chunks(self.width));
+        rows.filter(|cells| cells[0] != NULL)
+    }
+
     /// The cells of all rows that are not deleted.
     pub fn rows(&self) -> impl Iterator<Item = &[i64]> {
         let rows = self
@@ -35,6 +45,8 @@ pub struct Table {
     places: Keys,
     /// Places of deleted rows, which new rows take: most wait states last for milliseconds.
     free: Vec<u32>,
+    /// No row has changed after this position.
+    pub position: i64,
 }
 
 impl Table {
@@ -44,10 +56,12 @@ impl Table {
             view: View {
                 width,
                 pieces: Vec::new(),
+                touched: Vec::new(),
                 length: 0,
             },
             places: Keys::default(),
             free: Vec::new(),
+            position: i64::MAX,
         }
     }
 
@@ -86,6 +100,7 @@ impl Table {
         if place == self.view.pieces.len() * PIECE {
             let cells = vec![NULL; PIECE * self.view.width];
             self.view.pieces.push(Arc::new(cells));
+            self.view.touched.push(NULL);
         }
         self.view.length += 1;
         place as u32
@@ -93,6 +108,7 @@ impl Table {
 
     fn cells(&mut self, place: usize) -> &mut [i64] {
         let width = self.view.width;
+        self.view.touched[place / PIECE] = self.position;
         let piece = Arc::make_mut(&mut self.view.pieces[place / PIECE]);
         let start = place % PIECE * width;
         &mut piece[start..start + width]

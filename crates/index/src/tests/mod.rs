@@ -3,6 +3,7 @@
 mod access;
 mod costs;
 mod damage;
+mod export;
 mod histogram;
 mod model;
 mod paced;

@@ -4,12 +4,14 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use skep_exporter::{Exporter as _, Mark};
+use skep_protocol::{PartitionId, Position};
 use skep_query::{
     Answer, Condition, Entity, IncidentColumn, JobColumn, Pattern, Question, Test, VariableColumn,
     enums,
 };
 
 use super::{ask, count, keys, search};
+use crate::export::{Cursor, Since};
 use crate::manifest::Manifest;
 use crate::{Settings, Storage};
 
@@ -120,4 +122,32 @@ fn incidents_get_the_number_of_their_cause_later() {
         panic!("a search finds rows");
     };
     assert_eq!(found.items.len(), 300);
+}
+
+#[test]
+fn rows_without_a_position_are_in_a_backfill_only() {
+    let (_directory, mut storage) = open(2, 4);
+    let before = storage.index().indexed();
+    storage.change_at(Position(50), |rows| {
+        rows.get(Entity::Job, 2).unwrap().unwrap();
+        let mut row = rows.get(Entity::Job, 3).unwrap().unwrap();
+        row.set(JobColumn::Retries, 9);
+    });
+    storage.reached(Position(50));
+    let changes = storage.index().changes(Duration::ZERO).unwrap().unwrap();
+    assert_eq!(changes.complete_after(), before);
+    let count = |rows| {
+        let since = Since {
+            rows,
+            deletions: rows,
+        };
+        let (mut cursor, mut count) = (Some(Cursor::START), 0);
+        while let Some(after) = cursor {
+            let (batch, next) = changes.portion(PartitionId(1), since, after).unwrap();
+            count += batch.tables.iter().flat_map(|table| table.rows()).count();
+            cursor = next;
+        }
+        count
+    };
+    assert_eq!((count(before), count(Position::NONE)), (1, 239));
 }

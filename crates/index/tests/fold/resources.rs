@@ -250,6 +250,9 @@ fn a_client_s_evaluation_is_audited_and_may_fail() {
     let command = Command::new(Key::NONE, HistoryDeletionIntent::Delete, deletion);
     world.step(|harness| harness.ask(command)).unwrap();
     assert_eq!(world.all(Entity::DecisionInstance).len(), 0);
+    let tombstone = world.all(Entity::Tombstone).pop().unwrap();
+    let key = "decisionEvaluationKey";
+    assert_eq!(tombstone[key], row[key]);
 }
 
 #[test]

@@ -31,6 +31,7 @@ entity! {
         BusinessId = Field::text("businessId").or_null().by(Text).sorted(),
         EvaluatedInputs = Field::texts("evaluatedInputs").hidden(),
         MatchedRules = Field::texts("matchedRules").hidden(),
+        Stamp = Field::STAMP,
     }
 }
 

@@ -23,6 +23,7 @@ entity! {
         IsDeleted = Field::flag("isDeleted").or_null().hidden(),
         StartFormId = Field::text("startFormId").or_null().hidden(),
         Resource = Field::text("resource").or_null().hidden(),
+        Stamp = Field::STAMP,
     }
 }
 
@@ -42,6 +43,7 @@ entity! {
         LatestIdHash = Field::number("latestIdHash").or_null().hidden(),
         PreviousVersionKey = Field::key("previousVersionKey").or_null().hidden(),
         IsDeleted = Field::flag("isDeleted").or_null().hidden(),
+        Stamp = Field::STAMP,
     }
 }
 
@@ -55,6 +57,7 @@ entity! {
         Version = Field::number("version").by(Ordered).sorted(),
         TenantId = Field::text("tenantId").by(Text).sorted(),
         Resource = Field::text("resource").or_null().hidden(),
+        Stamp = Field::STAMP,
     }
 }
 

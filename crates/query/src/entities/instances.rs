@@ -27,6 +27,7 @@ entity! {
         BusinessId = Field::text("businessId").or_null().by(Text).sorted(),
         OpenIncidents = Field::number("openIncidents").or_null().hidden(),
         RetryItem = Field::number("retryItem").or_null().hidden(),
+        Stamp = Field::STAMP,
     }
 }
 
@@ -50,6 +51,7 @@ entity! {
         ScopeKey = Field::key("elementInstanceScopeKey").or_null().by(Key).hidden(),
         OpenIncidents = Field::number("openIncidents").or_null().hidden(),
         RetryItem = Field::number("retryItem").or_null().hidden(),
+        Stamp = Field::STAMP,
     }
 }
 
@@ -80,6 +82,7 @@ entity! {
         TenantId = Field::text("tenantId").by(Text).sorted(),
         SetAt = Field::instant("setAt").or_null(),
         IsHidden = Field::flag("isHidden").or_null(),
+        Stamp = Field::STAMP,
     }
 }
 

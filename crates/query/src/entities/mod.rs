@@ -20,7 +20,7 @@ pub use messages::*;
 pub use operations::*;
 pub use work::*;
 
-use crate::Schema;
+use crate::{Column, Field, Schema};
 
 /// Declares an entity: an enumeration of its columns, and its schema.
 macro_rules! entity {
@@ -121,9 +121,17 @@ entities! {
     AgentInstance = agents::AGENT_INSTANCE,
     /// Items of agents' conversations.
     AgentHistory = agents::AGENT_HISTORY,
+    /// Deletions, for exporters. No API shows them.
+    Tombstone = operations::TOMBSTONE,
 }
 
 impl Entity {
+    /// The column of [`Field::STAMP`], if the entity has one.
+    pub fn stamp(self) -> Option<Column> {
+        let (last, others) = self.schema().fields.split_last()?;
+        (last.name == Field::STAMP.name).then_some(Column(others.len() as u8))
+    }
+
     /// The entity with this name.
     pub fn of_name(name: &str) -> Option<Entity> {
         let mut all = Entity::ALL.iter().copied();

@@ -86,3 +86,14 @@ entity! {
         InboundChannelToolName = Field::text("inboundChannelToolName").or_null().by(Text).sorted(),
     }
 }
+
+entity! {
+    /// Fields of a deletion that exporters have to repeat. A purge has neither key.
+    TombstoneColumn, TOMBSTONE = Tombstone "tombstones" {
+        Row = Field::key("row").hidden(),
+        ProcessInstanceKey = Field::key("processInstanceKey").or_null().hidden(),
+        EvaluationKey = Field::key("decisionEvaluationKey").or_null().hidden(),
+        Timestamp = Field::instant("timestamp").hidden(),
+        Stamp = Field::STAMP,
+    }
+}

@@ -28,6 +28,7 @@ entity! {
         State = Field::choice("state", INCIDENT_STATE).by(Choice).sorted(),
         JobKey = Field::key("jobKey").or_null().by(Key).sorted(),
         TenantId = Field::text("tenantId").by(Text).sorted(),
+        Stamp = Field::STAMP,
     }
 }
 
@@ -60,6 +61,7 @@ entity! {
         LastUpdateTime = Field::instant("lastUpdateTime").or_null().by(Ordered).sorted(),
         Priority = Field::number("priority").by(Ordered).sorted(),
         BusinessId = Field::text("businessId").or_null(),
+        Stamp = Field::STAMP,
     }
 }
 
@@ -106,6 +108,7 @@ entity! {
         FormKey = Field::key("formKey").or_null().by(Key),
         Tags = Field::texts("tags"),
         BusinessId = Field::text("businessId").or_null().by(Text).sorted(),
+        Stamp = Field::STAMP,
     }
 }
 
