@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Broker, type Replica, troubles } from "../src/views/cluster.tsx";
+import { losses } from "../src/views/exporters.tsx";
 
 const replica: Replica = {
   partitionId: 1,
@@ -59,5 +60,23 @@ test("a dead follower is a problem", () => {
   const partitions = [{ ...replica, role: "follower", health: "dead" } as const];
   assert.deepEqual(troubles([broker, { ...broker, nodeId: 1, partitions }]), [
     "Partition 1 is dead on broker 1.",
+  ]);
+});
+
+test("gaps and rejected records of an exporter are problems", () => {
+  const well = {
+    partitionId: 1,
+    lagRecords: 4,
+    lagMs: 20,
+    failure: null,
+    lastError: "timeout",
+    gaps: [],
+    rejected: 0,
+    replayRemainingRecords: null,
+  };
+  const partitions = [well, { ...well, partitionId: 2, gaps: [{ from: 3, to: 9 }], rejected: 1 }];
+  assert.deepEqual(losses([{ exporterId: "pg", status: "ENABLED", partitions }]), [
+    "Exporter pg, partition 2: positions 3 to 9 were not exported.",
+    "Exporter pg, partition 2: 1 record rejected or reduced.",
   ]);
 });

@@ -11,6 +11,7 @@ import { State } from "../ui/state.tsx";
 import { Ago, duration } from "../ui/time.tsx";
 import { useBackupProblems } from "./backups/data.ts";
 import { BackupProblems } from "./backups/status.tsx";
+import { type Exporter, Exporters, losses } from "./exporters.tsx";
 
 /** A replica of a partition, as `GET /v2/brokers` tells it. */
 export interface Replica {
@@ -85,14 +86,15 @@ export function troubles(brokers: Broker[]): string[] {
 
 const Cluster: View = () => {
   const { data, error } = useLoaded(
-    (signal) => call<{ items: Broker[] }>("GET", "/brokers", { signal }),
+    (signal) => call<{ items: Broker[]; exporters?: Exporter[] }>("GET", "/brokers", { signal }),
     [],
     { every: EVERY },
   );
   const problems = useBackupProblems();
   // After a failed request, the previous result may no longer be true.
   const brokers = (!error && data?.items) || [];
-  const found = troubles(brokers);
+  const exporters = (!error && data?.exporters) || [];
+  const found = [...troubles(brokers), ...losses(exporters)];
   return (
     <>
       <Title>Cluster</Title>
@@ -115,6 +117,7 @@ const Cluster: View = () => {
         </ul>
       )}
       {!error && <BackupProblems problems={problems} hasLink />}
+      <Exporters exporters={exporters} />
       {brokers.map((broker) => (
         <BrokerPanel key={broker.nodeId} broker={broker} />
       ))}
