@@ -33,6 +33,8 @@ pub(crate) struct Definition {
     pub condition_variables: BTreeSet<Box<str>>,
     /// Whether it will be deleted when its last instance has ended.
     pub is_deleting: bool,
+    /// The ids of the call activities of all processes in its resource, sorted.
+    pub call_activities: Vec<Arc<str>>,
     process: model::Process,
 }
 
@@ -164,8 +166,16 @@ fn compile(state: &dyn Read, stored: &values::Process) -> Result<(Definition, us
     let deployment = Key(stored.deployment_key);
     let resource = processes::resource(state, deployment, &stored.resource_name)?
         .ok_or_else(|| corrupt("its resource is missing".to_owned()))?;
-    let mut process = skep_bpmn::parse(&stored.resource_name, &resource)
-        .map_err(|rejection| corrupt(rejection.to_string()))?
+    let all = skep_bpmn::parse(&stored.resource_name, &resource)
+        .map_err(|rejection| corrupt(rejection.to_string()))?;
+    let mut call_activities: Vec<_> = all
+        .iter()
+        .flat_map(|process| &process.elements)
+        .filter(|element| matches!(element.kind, model::ElementKind::CallActivity(_)))
+        .map(|element| Arc::clone(&element.id))
+        .collect();
+    call_activities.sort_unstable();
+    let mut process = all
         .into_iter()
         .find(|process| *process.id == *stored.bpmn_process_id)
         .ok_or_else(|| corrupt("its resource does not hold it".to_owned()))?;
@@ -183,6 +193,7 @@ fn compile(state: &dyn Read, stored: &values::Process) -> Result<(Definition, us
             has_compensation: has_compensation(&process),
             condition_variables: condition_variables(&process),
             is_deleting: stored.is_deleting,
+            call_activities,
             process,
         },
         resource.len(),

@@ -183,6 +183,9 @@ impl Engine {
             let of_first = Subject::of_first(&first.command, is_client);
             evaluate(&mut p, &first, of_first, &mut Watched { watch, subject })?;
         }
+        if let Some(error) = p.hierarchies.error.take() {
+            return Err(error);
+        }
         let (outcome, buffers) = p.finish_with_buffers();
         self.buffers = buffers;
         Ok(outcome)

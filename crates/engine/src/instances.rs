@@ -490,6 +490,11 @@ impl Instances {
         Ok(Some(instance))
     }
 
+    /// The element instance with this key, if it is in memory.
+    pub fn loaded(&self, key: Key) -> Option<&ElementInstance> {
+        self.slots.get(&key)?.instance.as_ref()
+    }
+
     /// Adds a new element instance.
     pub fn add(&mut self, instance: ElementInstance) {
         let (key, flow_scope_key) = (instance.key, instance.flow_scope_key);

@@ -189,6 +189,7 @@ fn event(key: Key, intent: impl Into<Intent>, value: impl Into<RecordValue>) -> 
         operation_reference: OperationReference::NONE,
         actor: None,
         tenant: skep_protocol::Tenant::default(),
+        hierarchy: skep_protocol::Hierarchy::default(),
         rejection: None,
         value: value.into(),
     }

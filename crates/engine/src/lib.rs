@@ -25,6 +25,7 @@ mod definitions;
 mod due;
 mod elements;
 mod engine;
+mod hierarchy;
 mod instances;
 mod inventory;
 mod json;

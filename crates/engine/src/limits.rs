@@ -170,6 +170,14 @@ pub const START_INSTRUCTIONS_AT_ONCE: usize = 100;
 /// incident, as in Zeebe.
 pub const CALL_DEPTH_MAX: u32 = 1000;
 
+/// Most keys in the path of a record. A longer path is omitted, since the log of a recursion would
+/// grow with the square of its depth.
+pub const PATH_KEYS_MAX: usize = 128;
+
+/// Keys in the paths of one evaluation after which further paths are omitted: about 1 MiB, so that
+/// they take little from the size that a migration or modification may have.
+pub const PATH_KEYS_AT_ONCE_MAX: usize = 65_536;
+
 /// Items that a cancelled batch operation drops at once; further commands drop the others.
 pub const BATCH_ITEMS_DROPPED_MAX: usize = 500;
 

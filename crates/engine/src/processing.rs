@@ -8,13 +8,14 @@ use std::sync::Arc;
 
 use skep_protocol::access::Rights;
 use skep_protocol::{
-    Actor, Command, Intent, Key, OperationReference, Position, Record, RecordType, RecordValue,
-    Rejection, RequestId, Response, ResponseResult, Tenant,
+    Actor, Command, Hierarchy, Intent, Key, OperationReference, Position, Record, RecordType,
+    RecordValue, Rejection, RequestId, Response, ResponseResult, Tenant,
 };
 use skep_state::{EVALUATION_BYTES_MAX, LimitExceeded, Txn};
 
 use crate::banned::Banned;
 use crate::definitions::Definitions;
+use crate::hierarchy::{self, Hierarchies};
 use crate::instances::{ElementInstance, Instances};
 use crate::remembered::Remembered;
 use crate::tables::{continuations, keys, tenants};
@@ -69,6 +70,8 @@ pub(crate) struct Processing<'a> {
     pub remembered: &'a mut Remembered,
     /// Element instances used so far.
     pub instances: Instances,
+    /// What was found for the hierarchies of records.
+    pub hierarchies: Hierarchies,
     /// Number of keys that the partition has assigned, once a new key was needed.
     keys_given: Option<u64>,
     /// The same number before this evaluation.
@@ -111,6 +114,7 @@ impl<'a> Processing<'a> {
             banned,
             remembered,
             instances: Instances::default(),
+            hierarchies: Hierarchies::default(),
             keys_given: None,
             keys_given_before: 0,
             outcome: Outcome::default(),
@@ -232,13 +236,10 @@ impl<'a> Processing<'a> {
     ) -> Position {
         let position = Position(self.context.first_position.0 + self.outcome.records.len() as i64);
         self.outcome.record_bytes += RECORD_OVERHEAD + value.encoded_len();
-        if self.bytes() > EVALUATION_BYTES_MAX {
-            LimitExceeded::Evaluation.end_evaluation();
-        }
         // What follows from that is found by its positions.
         let is_direct =
             self.outcome.records.is_empty() || self.source == self.context.first_position;
-        self.outcome.records.push(Record {
+        let mut record = Record {
             record_type,
             intent,
             key,
@@ -246,9 +247,16 @@ impl<'a> Processing<'a> {
             operation_reference: self.operation_reference,
             actor: self.actor.clone().filter(|_| is_direct),
             tenant: self.tenant.clone(),
+            hierarchy: Hierarchy::default(),
             rejection,
             value,
-        });
+        };
+        record.hierarchy = hierarchy::of(self, &record);
+        self.outcome.record_bytes += record.hierarchy.field_bytes();
+        if self.bytes() > EVALUATION_BYTES_MAX {
+            LimitExceeded::Evaluation.end_evaluation();
+        }
+        self.outcome.records.push(record);
         position
     }
 
@@ -354,6 +362,7 @@ impl<'a> Processing<'a> {
         }
         *self.remembered = Remembered::default();
         self.instances = Instances::default();
+        self.hierarchies = Hierarchies::default();
         self.keys_given = None;
         self.follow_ups.clear();
         self.reject(command, rejection);

@@ -73,6 +73,7 @@ fn records() -> Vec<Record> {
         operation_reference: OperationReference::NONE,
         actor: None,
         tenant: skep_protocol::Tenant::default(),
+        hierarchy: skep_protocol::Hierarchy::default(),
         rejection: None,
         value,
     };

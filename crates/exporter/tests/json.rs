@@ -8,11 +8,12 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 use skep_exporter::Exported;
-use skep_protocol::values::{Job, Signal, Variable};
+use skep_protocol::values::{BpmnElementType, Job, ProcessInstance, Signal, Variable};
 use skep_protocol::{
-    Actor, ActorKind, Batch, BatchHeader, BatchRecords, CheckpointId, Epoch, Intent, JobIntent,
-    Key, LogEntry, Need, OperationReference, PartitionId, Position, Record, RecordType,
-    RecordValue, Rejection, Sequence, SignalIntent, TimelineName, ValueType, VariableIntent,
+    Actor, ActorKind, Batch, BatchHeader, BatchRecords, CheckpointId, Epoch, Hierarchy,
+    HierarchyDetails, Intent, JobIntent, Key, LogEntry, Need, OperationReference, PartitionId,
+    PathEntry, Position, ProcessInstanceIntent, Record, RecordType, RecordValue, Rejection,
+    Sequence, SignalIntent, TimelineName, ValueType, VariableIntent,
 };
 
 fn record(intent: Intent, value: RecordValue) -> Record {
@@ -29,8 +30,34 @@ fn record(intent: Intent, value: RecordValue) -> Record {
         operation_reference: OperationReference::NONE,
         actor: None,
         tenant: skep_protocol::Tenant::default(),
+        hierarchy: Hierarchy::default(),
         rejection: None,
         value,
+    }
+}
+
+/// A record with everything that a hierarchy can have.
+fn called(intent: Intent, value: RecordValue) -> Record {
+    let entry = |keys: &[i64], process_definition_key, calling_element| PathEntry {
+        element_instance_keys: keys.to_vec(),
+        process_definition_key,
+        calling_element,
+    };
+    let details = HierarchyDetails {
+        path: vec![entry(&[21, 22], 20, Some(0)), entry(&[31, 32], 30, None)],
+        process_instance_key: 31,
+        process_definition_key: 30,
+        bpmn_process_id: "order".to_owned(),
+    };
+    let hierarchy = Hierarchy {
+        is_root: false,
+        root_key: 21,
+        element_type: BpmnElementType::ServiceTask.into(),
+        details: Some(Box::new(details)),
+    };
+    Record {
+        hierarchy,
+        ..record(intent, value)
     }
 }
 
@@ -82,7 +109,7 @@ fn one_record_of_every_value_type_looks_as_it_always_did() {
     );
     let lines = samples::all()
         .into_iter()
-        .map(|(intent, value)| line(&record(intent, value)) + "\n");
+        .map(|(intent, value)| line(&called(intent, value)) + "\n");
     let text: String = lines.collect();
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(path, &text).unwrap();
@@ -93,6 +120,44 @@ fn one_record_of_every_value_type_looks_as_it_always_did() {
     }
     assert_eq!(text.lines().count(), golden.lines().count());
 }
+
+/// Fields that are the same in all records, or come from the record's key.
+const FIXED: &[&str] = &[
+    "tenantId",
+    "tenantIds",
+    "changedAttributes",
+    "duplicate",
+    "requestId",
+    "requestStreamId",
+    "storeId",
+    "resolutionState",
+    "jobKeys",
+    "listenerType",
+    "storageOrdinal",
+    "subscriptionKey",
+];
+const FIXED_IN_TYPE: &[&str] = &[
+    "DEPLOYMENT.deploymentKey",
+    "VARIABLE.source",
+    "MESSAGE_CORRELATION.processDefinitionKey",
+    "MESSAGE_SUBSCRIPTION.elementId",
+    "MESSAGE_START_EVENT_SUBSCRIPTION.businessId",
+    "MESSAGE_START_PROCESS_INSTANCE_REQUEST.messageStartEventSubscriptionKey",
+    "MESSAGE_START_PROCESS_INSTANCE_REQUEST.messageDeadline",
+    "MESSAGE_START_PROCESS_INSTANCE_REQUEST.messageTtl",
+    "MESSAGE_START_CORRELATION_KEY_LOCK_RELEASE.requestKey",
+    "COMMAND_DISTRIBUTION.queueId",
+    "RESOURCE_DELETION.batchOperationKey",
+    "RESOURCE_DELETION.resourceType",
+    "RESOURCE_DELETION.resourceId",
+    "HISTORY_DELETION.processId",
+    "HISTORY_DELETION.decisionDefinitionId",
+    "ASYNC_REQUEST.batchOperationReference",
+    "GLOBAL_LISTENER.configKey",
+    "AGENT_INSTANCE.processDefinitionVersion",
+    "AGENT_INSTANCE.processDefinitionVersionTag",
+    "CHECKPOINT.firstLogPosition",
+];
 
 #[test]
 fn samples_cover_every_value_type_and_field() {
@@ -109,35 +174,57 @@ fn samples_cover_every_value_type_and_field() {
             value_type.name()
         );
     }
-    // Fields that are the same in all records, or come from the record's key.
-    let fixed = [
-        "tenantId",
-        "tenantIds",
-        "changedAttributes",
-        "duplicate",
-        "requestId",
-        "requestStreamId",
-        "storeId",
-        "resolutionState",
-        "jobKeys",
-        "listenerType",
-    ];
+    let mut written = BTreeSet::new();
+    let mut covered: BTreeSet<_> = FIXED_IN_TYPE.iter().map(ToString::to_string).collect();
     for (intent, value) in samples::all() {
-        let is_deployment = value.value_type() == ValueType::Deployment;
         let empty = RecordValue::decode(value.value_type(), &[]).unwrap();
-        let (full, empty) = (json(&record(intent, value)), json(&record(intent, empty)));
+        let (full, empty) = (json(&called(intent, value)), json(&record(intent, empty)));
         let fields = full["value"].as_object().unwrap();
         assert!(!fields.is_empty());
         for (name, found) in fields {
-            let is_fixed =
-                fixed.contains(&name.as_str()) || is_deployment && name == "deploymentKey";
-            assert!(
-                is_fixed || *found != empty["value"][name],
-                "{}.{name} is {found} whether it is set or not",
-                intent.value_type().name()
-            );
+            let field = format!("{}.{name}", intent.value_type().name());
+            if FIXED.contains(&name.as_str()) || *found != empty["value"][name] {
+                covered.insert(field.clone());
+            }
+            written.insert(field);
         }
     }
+    let constant: Vec<_> = written.difference(&covered).collect();
+    assert!(constant.is_empty(), "the same, set or not: {constant:?}");
+}
+
+#[test]
+fn record_of_an_earlier_release_has_only_the_hierarchy_that_its_value_proves() {
+    let fields = |flow_scope_key, parent_process_instance_key| {
+        let value = ProcessInstance {
+            process_definition_key: 4,
+            process_instance_key: 5,
+            flow_scope_key,
+            parent_process_instance_key,
+            ..ProcessInstance::default()
+        };
+        let intent = ProcessInstanceIntent::ElementActivating.into();
+        let json = json(&Record {
+            key: Key(7),
+            ..record(intent, value.into())
+        });
+        [
+            "rootProcessInstanceKey",
+            "elementInstancePath",
+            "processDefinitionPath",
+        ]
+        .map(|name| json["value"][name].to_string())
+    };
+    assert_eq!(fields(5, -1), ["5", "[[5,7]]", "[4]"]);
+    assert_eq!(fields(6, -1), ["5", "[]", "[]"]);
+    assert_eq!(fields(5, 2), ["-1", "[]", "[]"]);
+    let job = Job {
+        process_instance_key: 5,
+        ..Job::default()
+    };
+    let json = json(&record(JobIntent::Created.into(), job.into()));
+    assert_eq!(json["value"]["rootProcessInstanceKey"], -1);
+    assert_eq!(json["value"]["elementType"], "UNSPECIFIED");
 }
 
 #[test]
@@ -171,7 +258,9 @@ fn the_envelope_has_zeebes_fields() {
         .map(String::as_str)
         .collect();
     let expected = [
+        "agent",
         "authorizations",
+        "batchOperationReference",
         "brokerVersion",
         "intent",
         "key",
@@ -182,6 +271,8 @@ fn the_envelope_has_zeebes_fields() {
         "recordVersion",
         "rejectionReason",
         "rejectionType",
+        "requestChannelType",
+        "requestToolName",
         "sourceRecordPosition",
         "timeline",
         "timelineId",
@@ -281,7 +372,8 @@ fn nothing_of_a_record_shows_in_the_next_of_its_type() {
             record_type: RecordType::CommandRejection,
             rejection: Some(Rejection::not_found("no")),
             actor: Some(actor.into()),
-            ..record(intent, value)
+            tenant: skep_protocol::Tenant::from_stored("north"),
+            ..called(intent, value)
         };
         let empty = record(
             intent,

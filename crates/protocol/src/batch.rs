@@ -349,6 +349,7 @@ mod tests {
                 operation_reference: OperationReference(70),
                 actor: None,
                 tenant: crate::Tenant::default(),
+                hierarchy: crate::Hierarchy::default(),
                 rejection: None,
                 value: values::Checkpoint {
                     checkpoint_id: 5,

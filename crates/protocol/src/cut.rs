@@ -76,6 +76,7 @@ mod tests {
             operation_reference: OperationReference::NONE,
             actor: None,
             tenant: crate::Tenant::default(),
+            hierarchy: crate::Hierarchy::default(),
             rejection: None,
             value: values::Message::default().into(),
         };

@@ -19,6 +19,7 @@ mod cut;
 mod error;
 mod feature_level;
 mod fence;
+mod hierarchy;
 mod ids;
 mod intent;
 pub mod marks;
@@ -45,6 +46,7 @@ pub use cut::{CUT_KEY, Cut};
 pub use error::DecodeError;
 pub use feature_level::{FEATURE_LEVEL_KEY, FeatureLevel, FeatureStatus};
 pub use fence::{FENCE_KEY, Fence};
+pub use hierarchy::{Hierarchy, HierarchyDetails, PathEntry};
 pub use ids::{
     CheckpointId, CutId, Epoch, Index, Key, NodeId, OperationReference, PartitionId, Position,
     Sequence,

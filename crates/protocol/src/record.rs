@@ -5,8 +5,8 @@ use std::sync::Arc;
 use crate::actor::{self, Actor};
 use crate::wire::{Reader, put_i64, put_text, put_varint};
 use crate::{
-    DecodeError, Intent, Key, OperationReference, Position, RecordValue, Rejection, RejectionType,
-    Tenant,
+    DecodeError, Hierarchy, Intent, Key, OperationReference, Position, RecordValue, Rejection,
+    RejectionType, Tenant,
 };
 
 /// Type of a record.
@@ -63,6 +63,8 @@ pub struct Record {
     pub actor: Option<Arc<Actor>>,
     /// The tenant of its entity; the default tenant if it has none.
     pub tenant: Tenant,
+    /// Its place among calls and scopes, as far as the value does not say it.
+    pub hierarchy: Hierarchy,
     /// The reason, if this is a rejection.
     pub rejection: Option<Rejection>,
     /// The value.
@@ -98,10 +100,11 @@ impl Record {
             put_text(out, &rejection.reason);
         }
         let signature = actor::signature(self.actor.as_ref());
-        let head_bytes = signature.len() + self.tenant.field_bytes();
+        let head_bytes = signature.len() + self.tenant.field_bytes() + self.hierarchy.field_bytes();
         put_varint(out, (head_bytes + value_bytes) as u64);
         out.extend(signature);
         self.tenant.put_field(out);
+        self.hierarchy.put_field(out);
     }
 
     /// Decodes a record.
@@ -123,6 +126,7 @@ impl Record {
             operation_reference: OperationReference::NONE,
             actor: None,
             tenant: Tenant::default(),
+            hierarchy: Hierarchy::default(),
             rejection: None,
             value: RecordValue::decode(intent.value_type(), &[])?,
         })
@@ -169,6 +173,7 @@ impl Record {
         let value = reader.bytes("record value")?;
         self.actor = actor::signed_by(value);
         self.tenant = Tenant::of_value(value)?;
+        self.hierarchy = Hierarchy::of_value(value)?;
         Ok(value)
     }
 

@@ -11,7 +11,7 @@ use crate::wire::{Reader, put_text};
 use crate::{DecodeError, Name, actor};
 
 /// The first bytes of the field: its number is 2046.
-const FIELD: [u8; 2] = [0xf2, 0x7f];
+pub(crate) const FIELD: [u8; 2] = [0xf2, 0x7f];
 
 /// A valid tenant id.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]

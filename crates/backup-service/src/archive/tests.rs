@@ -39,6 +39,7 @@ fn log(letters: &str) -> MemoryLog {
         operation_reference: OperationReference::NONE,
         actor: None,
         tenant: skep_protocol::Tenant::default(),
+        hierarchy: skep_protocol::Hierarchy::default(),
         rejection: None,
         value: values::Message::default().into(),
     };

@@ -272,6 +272,7 @@ pub(crate) fn end(
     if now.tokens > 0 {
         joins::forget(p, now.key)?;
     }
+    p.hierarchies.note_removal(&now);
     p.instances.remove(now.key);
     if now.flow_scope_key.is_some() {
         p.existing_instance(now.flow_scope_key)?;

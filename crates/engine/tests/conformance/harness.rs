@@ -139,6 +139,8 @@ impl Harness {
         };
         match self.dry_run(command.clone()) {
             Err(rejection) if rejection.reason.ends_with("has no dry run") => None,
+            // The dry run of a signal only checks permissions.
+            Ok(_) if matches!(command.value, RecordValue::Signal(_)) => None,
             tried => Some(tried.err()),
         }
     }
@@ -522,6 +524,7 @@ impl Harness {
 
     /// Checks that only data remains that outlives process instances.
     pub fn assert_clean(&self) {
+        crate::hierarchy::check(&self.records);
         let lasting = [
             prefix::KEYS,
             prefix::PROCESSES,

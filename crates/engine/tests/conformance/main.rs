@@ -30,6 +30,7 @@ mod given;
 mod guards;
 mod harness;
 mod helpers;
+mod hierarchy;
 mod incident_places;
 mod incidents;
 mod inclusive_joins;

@@ -23,6 +23,9 @@ pub(super) fn instance(object: &mut Object<'_>, value: &AgentInstance) {
         .optional("processInstanceKey", value.process_instance_key)
         .optional("processDefinitionKey", value.process_definition_key)
         .text("status", &value.status)
+        .optional("jobKey", value.job_key)
+        .text("jobLeaseToken", &value.job_lease_token)
+        .object("definition", |object| model(object, &value.configuration))
         .object("metrics", |metrics| {
             for (name, count) in value.usage.named() {
                 metrics.number(name, count);
@@ -33,26 +36,33 @@ pub(super) fn instance(object: &mut Object<'_>, value: &AgentInstance) {
 
 pub(super) fn history(object: &mut Object<'_>, value: &AgentHistory) {
     object
-        .number("historyItemKey", value.history_item_key)
+        .number("agentHistoryKey", value.history_item_key)
         .text("historyItemId", &value.history_item_id)
         .number("agentInstanceKey", value.agent_instance_key)
         .number("processInstanceKey", value.process_instance_key)
         .number("elementInstanceKey", value.element_instance_key)
         .number("jobKey", value.job_key)
+        .text("jobLeaseToken", &value.job_lease_token)
+        .boolean("duplicate", value.is_duplicate)
         .number("loopIteration", value.loop_iteration)
         .text("role", &value.role)
         .document("content", array(&value.content))
         .document("toolCalls", array(&value.tool_calls))
         .document("metrics", &value.metrics)
         .optional("producedAt", value.produced_at);
+    model(object, &value.configuration);
     configuration(object, &value.configuration);
+}
+
+fn model(object: &mut Object<'_>, value: &AgentConfiguration) {
+    object
+        .text("model", &value.model)
+        .text("provider", &value.provider)
+        .document("systemPrompt", array(&value.system_prompt));
 }
 
 fn configuration(object: &mut Object<'_>, value: &AgentConfiguration) {
     object
-        .text("model", &value.model)
-        .text("provider", &value.provider)
-        .document("systemPrompt", array(&value.system_prompt))
         .document("tools", array(&value.tools))
         .document("limits", value.limits_json())
         .tenant();

@@ -3,7 +3,7 @@
 use skep_protocol::values::{
     BatchOperationChunk, BatchOperationCreation, BatchOperationError, BatchOperationExecution,
     BatchOperationItem, BatchOperationLifecycleManagement, BatchOperationPartitionLifecycle,
-    HistoryDeletion,
+    HistoryDeletion, Job,
 };
 
 use super::operations::mapping;
@@ -24,10 +24,29 @@ pub(super) fn creation(object: &mut Object<'_>, value: &BatchOperationCreation) 
         .object("modificationPlan", |plan| {
             plan.objects("moveInstructions", &value.move_instructions, mapping);
         })
+        .object("jobUpdatePlan", |plan| {
+            job_changes(plan, value.job_changes.as_deref())
+        })
         .numbers(
             "partitionIds",
             value.partition_ids.iter().map(|id| i64::from(*id)),
         );
+}
+
+fn job_changes(object: &mut Object<'_>, job: Option<&Job>) {
+    let unchanged = Job::default();
+    let job = job.unwrap_or(&unchanged);
+    let values = [
+        ("retries", job.retries.into()),
+        ("timeout", job.timeout),
+        ("priority", job.priority.into()),
+    ];
+    for (name, value) in values {
+        match job.changed_attributes.iter().any(|changed| changed == name) {
+            true => object.number(name, value),
+            false => object.document(name, "null"),
+        };
+    }
 }
 
 pub(super) fn chunk(object: &mut Object<'_>, value: &BatchOperationChunk) {

@@ -1,5 +1,6 @@
 //! Decisions, decision requirements graphs, and evaluations.
 
+use skep_protocol::Key;
 use skep_protocol::values::{
     Decision, DecisionEvaluation, DecisionMetadata, DecisionRequirements,
     DecisionRequirementsMetadata, EvaluatedDecision, EvaluatedInput, EvaluatedOutput, MatchedRule,
@@ -69,7 +70,7 @@ pub(super) fn requirements(object: &mut Object<'_>, value: &DecisionRequirements
         .tenant();
 }
 
-pub(super) fn evaluation(object: &mut Object<'_>, value: &DecisionEvaluation) {
+pub(super) fn evaluation(object: &mut Object<'_>, value: &DecisionEvaluation, key: Key) {
     object
         .optional("decisionKey", value.decision_key)
         .text("decisionId", &value.decision_id)
@@ -84,13 +85,20 @@ pub(super) fn evaluation(object: &mut Object<'_>, value: &DecisionEvaluation) {
         .optional("processInstanceKey", value.process_instance_key)
         .text("elementId", &value.element_id)
         .optional("elementInstanceKey", value.element_instance_key)
-        .objects("evaluatedDecisions", &value.evaluated_decisions, evaluated)
+        .objects(
+            "evaluatedDecisions",
+            value.evaluated_decisions.iter().zip(1..),
+            |object, (one, number)| {
+                evaluated(object, one);
+                object.text("decisionEvaluationInstanceKey", &format!("{key}-{number}"));
+            },
+        )
         .text(
             "evaluationFailureMessage",
             &value.evaluation_failure_message,
         )
         .text("failedDecisionId", &value.failed_decision_id)
-        .given(&[], &value.business_id)
+        .text("businessId", &value.business_id)
         .tenant();
 }
 

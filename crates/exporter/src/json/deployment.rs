@@ -15,7 +15,10 @@ pub(super) fn deployment(object: &mut Object<'_>, value: &Deployment, key: Key) 
         .objects(
             "decisionRequirementsMetadata",
             &value.decision_requirements,
-            decision::requirements_metadata,
+            |object, one| {
+                decision::requirements_metadata(object, one);
+                object.optional("deploymentKey", if one.duplicate { 0 } else { key.0 });
+            },
         )
         .objects("formMetadata", &value.forms, form::metadata)
         .objects("resourceMetadata", &value.plain_resources, plain::metadata)

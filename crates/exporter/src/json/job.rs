@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use skep_protocol::Tenant;
-use skep_protocol::values::{Job, JobBatch};
+use skep_protocol::values::{Job, JobBatch, JobResult};
+use skep_protocol::{Tenant, ValueType};
 
 use super::cluster::secret;
-use super::user_task;
 use super::writer::Object;
+use super::{unrecorded, user_task};
 
 pub(super) fn job(object: &mut Object<'_>, value: &Job) {
     object
@@ -32,29 +32,23 @@ pub(super) fn job(object: &mut Object<'_>, value: &Job) {
         .text("jobListenerEventType", value.listener_event_type().name())
         .texts("changedAttributes", &value.changed_attributes)
         .given(&value.tags, &value.business_id)
-        .tenant();
-    // Most jobs have neither.
-    if value.priority != 0 {
-        object.number("priority", value.priority);
-    }
-    if !value.lease_token.is_empty() {
-        object.text("jobLeaseToken", &value.lease_token);
-    }
-    if !value.secret_references.is_empty() {
-        object.objects("secretReferences", &value.secret_references, secret);
-    }
-    if let Some(result) = &value.result {
-        object.object("result", |object| user_task::result(object, result));
-    }
+        .tenant()
+        .number("priority", value.priority)
+        .text("jobLeaseToken", &value.lease_token)
+        .objects("secretReferences", &value.secret_references, secret)
+        .object("result", |object| match &value.result {
+            Some(result) => user_task::result(object, result),
+            None => user_task::result(object, &JobResult::default()),
+        });
 }
 
 pub(super) fn batch(object: &mut Object<'_>, value: &JobBatch) {
     let jobs = value
         .jobs
         .iter()
-        .filter_map(|activated| activated.job.as_ref());
+        .filter_map(|it| Some((it.job.as_ref()?, it.root_process_instance_key)));
     let tenant_of = |job: &Job| Tenant::from_stored(&job.tenant);
-    let tenants: BTreeSet<Tenant> = jobs.clone().map(tenant_of).collect();
+    let tenants: BTreeSet<Tenant> = jobs.clone().map(|(job, _)| tenant_of(job)).collect();
     let tenant_ids: Vec<String> = tenants.iter().map(Tenant::to_string).collect();
     object
         .text("type", &value.job_type)
@@ -62,8 +56,12 @@ pub(super) fn batch(object: &mut Object<'_>, value: &JobBatch) {
         .optional("timeout", value.timeout)
         .number("maxJobsToActivate", value.max_jobs_to_activate)
         .numbers("jobKeys", value.jobs.iter().map(|activated| activated.key))
-        .objects("jobs", jobs, |object, one| {
+        .objects("jobs", jobs, |object, (one, root)| {
             object.in_tenant(&tenant_of(one), |object| job(object, one));
+            object
+                .text("elementType", "UNSPECIFIED")
+                .optional("rootProcessInstanceKey", root);
+            unrecorded::put(object, ValueType::Job);
         })
         .boolean("truncated", value.truncated);
     match tenant_ids.is_empty() {

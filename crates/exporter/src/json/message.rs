@@ -16,7 +16,7 @@ pub(super) fn message(object: &mut Object<'_>, value: &Message) {
         .number("timeToLive", value.time_to_live)
         .optional("deadline", value.deadline)
         .document("variables", &value.variables)
-        .given(&[], &value.business_id)
+        .text("businessId", &value.business_id)
         .tenant();
 }
 
@@ -29,7 +29,7 @@ pub(super) fn correlation(object: &mut Object<'_>, value: &MessageCorrelation) {
         .number("requestStreamId", -1)
         .optional("processInstanceKey", value.process_instance_key)
         .document("variables", &value.variables)
-        .given(&[], &value.business_id)
+        .text("businessId", &value.business_id)
         .tenant();
 }
 
@@ -47,7 +47,7 @@ pub(super) fn subscription(object: &mut Object<'_>, value: &MessageSubscription)
         .optional("messageKey", value.message_key)
         .document("variables", &value.variables)
         .boolean("interrupting", value.interrupting)
-        .given(&[], &value.business_id)
+        .text("businessId", &value.business_id)
         .tenant();
 }
 
@@ -62,7 +62,7 @@ pub(super) fn process_subscription(object: &mut Object<'_>, value: &ProcessMessa
         .document("variables", &value.variables)
         .boolean("interrupting", value.interrupting)
         .text("elementId", &value.element_id)
-        .given(&[], &value.business_id)
+        .text("businessId", &value.business_id)
         .tenant();
 }
 
@@ -105,7 +105,7 @@ pub(super) fn start_release(
             .optional("processInstanceKey", value.process_instance_key)
             .text("bpmnProcessId", &value.bpmn_process_id)
             .text("correlationKey", &value.correlation_key)
-            .given(&[], &value.business_id)
+            .text("businessId", &value.business_id)
             .tenant();
     });
 }

@@ -15,6 +15,7 @@ mod document;
 mod event;
 mod form;
 mod global_listener;
+mod hierarchy;
 mod identity;
 mod incident;
 mod job;
@@ -22,6 +23,7 @@ mod message;
 mod operations;
 mod process_instance;
 mod resource;
+mod unrecorded;
 mod user_task;
 mod variable;
 mod writer;
@@ -63,8 +65,14 @@ pub(crate) fn put_record(
             .text("timelineId", &format!("{:016x}", timeline.id))
             .object("authorizations", |_| {})
             .number("operationReference", record.operation_reference.0)
+            .number("batchOperationReference", -1)
+            .document("agent", "null")
+            .text("requestChannelType", "NULL_VAL")
+            .text("requestToolName", "")
             .object("value", |object| {
-                put_value(object, &record.value, record.key)
+                put_value(object, &record.value, record.key);
+                hierarchy::put(object, record);
+                unrecorded::put(object, record.intent.value_type());
             });
     });
 }
@@ -126,7 +134,7 @@ fn put_value(object: &mut Object<'_>, value: &RecordValue, key: Key) {
         RecordValue::ConditionalEvaluation(value) => conditional::evaluation(object, value),
         RecordValue::Decision(value) => decision::decision(object, value),
         RecordValue::DecisionRequirements(value) => decision::requirements(object, value),
-        RecordValue::DecisionEvaluation(value) => decision::evaluation(object, value),
+        RecordValue::DecisionEvaluation(value) => decision::evaluation(object, value, key),
         RecordValue::AgentInstance(value) => agent::instance(object, value),
         RecordValue::AgentHistory(value) => agent::history(object, value),
         RecordValue::Document(value) => document::document(object, value),

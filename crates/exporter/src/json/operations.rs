@@ -50,10 +50,8 @@ pub(super) fn modification(object: &mut Object<'_>, value: &ProcessInstanceModif
             activate,
         )
         .numbers("ancestorScopeKeys", ancestors)
-        .tenant();
-    if !value.move_instructions.is_empty() {
-        object.objects("moveInstructions", &value.move_instructions, carry);
-    }
+        .tenant()
+        .objects("moveInstructions", &value.move_instructions, carry);
 }
 
 fn carry(object: &mut Object<'_>, value: &MoveInstruction) {

@@ -45,14 +45,12 @@ pub(super) fn creation(object: &mut Object<'_>, value: &ProcessInstanceCreation)
         )
         .given(&value.tags, &value.business_id)
         .tenant();
-    if !value.terminate_after.is_empty() {
-        let instructions = &value.terminate_after;
-        object.objects("runtimeInstructions", instructions, |object, element| {
-            object
-                .text("type", "TERMINATE_PROCESS_INSTANCE")
-                .text("afterElementId", element);
-        });
-    }
+    let instructions = &value.terminate_after;
+    object.objects("runtimeInstructions", instructions, |object, element| {
+        object
+            .text("type", "TERMINATE_PROCESS_INSTANCE")
+            .text("afterElementId", element);
+    });
 }
 
 pub(super) fn result(object: &mut Object<'_>, value: &ProcessInstanceResult) {

@@ -100,16 +100,20 @@ impl<'a> Object<'a> {
         self.list(name, values, |out, value| put_text(out, value))
     }
 
-    /// Writes what a client has given to a process instance, if it has: Zeebe's records have these
-    /// fields since 8.8, and most instances have neither.
+    /// Writes what a client has given to a process instance.
     pub fn given(&mut self, tags: &[String], business_id: &str) -> &mut Self {
-        if !tags.is_empty() {
-            self.texts("tags", tags);
-        }
-        if !business_id.is_empty() {
-            self.text("businessId", business_id);
-        }
-        self
+        self.texts("tags", tags).text("businessId", business_id)
+    }
+
+    /// Writes a list of lists of numbers.
+    pub fn number_lists<'n>(
+        &mut self,
+        name: &'static str,
+        lists: impl IntoIterator<Item = &'n [i64]>,
+    ) -> &mut Self {
+        self.list(name, lists, |out, list| {
+            put_list(out, list.iter().copied(), put_number)
+        })
     }
 
     /// Writes a list of numbers.
@@ -172,17 +176,24 @@ impl<'a> Object<'a> {
         values: impl IntoIterator<Item = T>,
         put: impl Fn(&mut Vec<u8>, T),
     ) -> &mut Self {
-        let out = self.name(name);
-        out.push(b'[');
-        for (at, value) in values.into_iter().enumerate() {
-            if at > 0 {
-                out.push(b',');
-            }
-            put(out, value);
-        }
-        out.push(b']');
+        put_list(self.name(name), values, put);
         self
     }
+}
+
+fn put_list<T>(
+    out: &mut Vec<u8>,
+    values: impl IntoIterator<Item = T>,
+    put: impl Fn(&mut Vec<u8>, T),
+) {
+    out.push(b'[');
+    for (at, value) in values.into_iter().enumerate() {
+        if at > 0 {
+            out.push(b',');
+        }
+        put(out, value);
+    }
+    out.push(b']');
 }
 
 fn put_number(out: &mut Vec<u8>, value: i64) {

@@ -21,6 +21,7 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         process_instance_key: 3,
         element_instance_key: 4,
         job_key: 5,
+        job_lease_token: text("lease"),
         loop_iteration: 1,
         role: text("ASSISTANT"),
         content: text(r#"[{"contentType":"TEXT","text":"Refunded."}]"#),
@@ -37,6 +38,8 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         element_id: text("agent"),
         process_instance_key: 3,
         process_definition_key: 2,
+        job_key: 5,
+        job_lease_token: text("lease"),
         status: text("THINKING"),
         usage: AgentUsage {
             input_tokens: 7,

@@ -17,6 +17,37 @@ fn text(text: &str) -> String {
     text.to_owned()
 }
 
+/// Sets the fields that most records leave empty.
+fn set_rare_fields(value: &mut RecordValue) {
+    match value {
+        RecordValue::Message(Message { business_id, .. })
+        | RecordValue::MessageCorrelation(MessageCorrelation { business_id, .. })
+        | RecordValue::MessageSubscription(MessageSubscription { business_id, .. })
+        | RecordValue::ProcessMessageSubscription(ProcessMessageSubscription {
+            business_id, ..
+        })
+        | RecordValue::DecisionEvaluation(DecisionEvaluation { business_id, .. }) => {
+            *business_id = text("order-7");
+        }
+        RecordValue::Job(job) => (job.priority, job.lease_token) = (5, text("lease")),
+        RecordValue::ProcessInstanceModification(value) => {
+            value.move_instructions = vec![MoveInstruction {
+                source_element_id: text("pay"),
+                target_element_id: text("ship"),
+                ..MoveInstruction::default()
+            }];
+        }
+        RecordValue::BatchOperationCreation(value) => {
+            value.job_changes = Some(Box::new(Job {
+                retries: 2,
+                changed_attributes: vec![text("retries")],
+                ..Job::default()
+            }));
+        }
+        _ => {}
+    }
+}
+
 /// Intents and values.
 pub fn all() -> Vec<(Intent, RecordValue)> {
     let mut all = instances::all();
@@ -28,6 +59,9 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
     all.extend(cluster::all());
     all.extend(listeners::all());
     all.extend(agents::all());
+    for (_, value) in &mut all {
+        set_rare_fields(value);
+    }
     let clock = Clock {
         time: 1_795_527_464_123,
         offset: 0,

@@ -102,6 +102,7 @@ fn batch(epoch: u64, sequence: u64, position: i64, records: usize) -> Bytes {
         operation_reference: OperationReference::NONE,
         actor: None,
         tenant: skep_protocol::Tenant::default(),
+        hierarchy: skep_protocol::Hierarchy::default(),
         rejection: None,
         value: Variable {
             name: "x".repeat(at % 50),

@@ -27,6 +27,7 @@ fn event(key: i64, intent: impl Into<Intent>, value: impl Into<RecordValue>) -> 
         operation_reference: OperationReference::NONE,
         actor: None,
         tenant: Tenant::from_stored("north"),
+        hierarchy: skep_protocol::Hierarchy::default(),
         rejection: None,
         value: value.into(),
     }

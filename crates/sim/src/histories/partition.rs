@@ -184,6 +184,7 @@ fn record(key: u64) -> Record {
         operation_reference: OperationReference::NONE,
         actor: None,
         tenant: skep_protocol::Tenant::default(),
+        hierarchy: skep_protocol::Hierarchy::default(),
         rejection: None,
         value: values::Message::default().into(),
     }

@@ -97,6 +97,7 @@ fn record() -> Record {
         operation_reference: OperationReference::NONE,
         actor: None,
         tenant: Tenant::from_stored(""),
+        hierarchy: skep_protocol::Hierarchy::default(),
         rejection: None,
         value: values::Job::default().into(),
     }

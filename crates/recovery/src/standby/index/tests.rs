@@ -49,6 +49,7 @@ fn batch(position: i64) -> Bytes {
         operation_reference: OperationReference::NONE,
         actor: None,
         tenant: Tenant::from_stored(""),
+        hierarchy: skep_protocol::Hierarchy::default(),
         rejection: None,
         value: variable.into(),
     };

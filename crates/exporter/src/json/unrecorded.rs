@@ -1,0 +1,56 @@
+//! Fields of Zeebe's values that Skep does not record, with the values that mean "not set" there.
+
+use skep_protocol::ValueType as V;
+
+use super::writer::Object;
+
+pub(super) fn put(object: &mut Object<'_>, value_type: V) {
+    if has_storage_ordinal(value_type) {
+        object.number("storageOrdinal", 0);
+    }
+    match value_type {
+        V::Variable => object.object("source", |source| {
+            source.text("type", "UNKNOWN");
+        }),
+        V::MessageCorrelation => object.number("processDefinitionKey", -1),
+        V::MessageSubscription => object.text("elementId", "").number("subscriptionKey", -1),
+        V::ProcessMessageSubscription => object.number("subscriptionKey", -1),
+        V::MessageStartEventSubscription => object.text("businessId", ""),
+        V::MessageStartProcessInstanceRequest => object
+            .number("messageStartEventSubscriptionKey", -1)
+            .number("messageDeadline", -1)
+            .number("messageTtl", -1),
+        V::MessageStartCorrelationKeyLockRelease => object.number("requestKey", -1),
+        V::CommandDistribution => object.document("queueId", "null"),
+        V::ResourceDeletion => object
+            .number("batchOperationKey", -1)
+            .text("resourceType", "UNKNOWN")
+            .text("resourceId", ""),
+        V::HistoryDeletion => object
+            .text("processId", "")
+            .text("decisionDefinitionId", ""),
+        V::AsyncRequest => object.number("batchOperationReference", -1),
+        V::GlobalListener => object.number("configKey", -1),
+        V::AgentInstance => object
+            .number("processDefinitionVersion", -1)
+            .text("processDefinitionVersionTag", ""),
+        V::Checkpoint => object.number("firstLogPosition", -1),
+        _ => object,
+    };
+}
+
+#[rustfmt::skip]
+const fn has_storage_ordinal(value_type: V) -> bool {
+    matches!(
+        value_type,
+        V::ProcessInstance | V::ProcessInstanceCreation | V::ProcessInstanceResult | V::ProcessEvent
+        | V::ProcessInstanceBatch | V::Job | V::UserTask | V::Incident | V::Variable
+        | V::ProcessInstanceBusinessId | V::ProcessInstanceModification | V::RuntimeInstruction
+        | V::ProcessInstanceMigration | V::MessageCorrelation | V::MessageSubscription | V::Timer
+        | V::ProcessMessageSubscription | V::SignalSubscription | V::ResourceDeletion
+        | V::DecisionEvaluation | V::BatchOperationCreation | V::BatchOperationExecution
+        | V::BatchOperationChunk | V::BatchOperationLifecycleManagement | V::BufferedCommand
+        | V::BatchOperationPartitionLifecycle | V::ConditionalSubscription | V::AgentInstance
+        | V::AgentHistory
+    )
+}
