@@ -213,14 +213,15 @@ impl Surveyor<'_> {
         let all = JournalName::all(self.store, timeline, partition, self.retry);
         let mut latest = None;
         let mut all = all.await?;
-        if start == Start::Restored {
+        let skips_later = start == Start::Restored && all.len() > 1;
+        if skips_later {
             // A later log began after the partition had lost its data.
             all.drain(..all.len().saturating_sub(1));
         }
         for journal in all {
             let mut ahead = self.look_into(&journal, manifest, start, until).await?;
             if ahead.part.is_some() {
-                if latest.is_some() && ahead.lacks.is_none() {
+                if (skips_later || latest.is_some()) && ahead.lacks.is_none() {
                     let reason = "the partition continued with another log, for example from an older copy of its data directory";
                     ahead.lacks = Some(reason.to_owned());
                 }

@@ -168,6 +168,11 @@ impl PrimarySite {
                 .problems
                 .push(format!("This site is fenced. {NO_ARCHIVE}"));
         }
+        let mut partitions = 1..=self.member.config.partitions_count;
+        if let Some(id) = partitions.find(|id| router.view.leader(PartitionId(*id)).is_none()) {
+            let brokers = self.member.config.cluster.distribution.replicas(id);
+            status.problems.push(format!("Partition {id} has no leader yet. If that lasts, check that brokers {brokers:?} are running"));
+        }
         status.broker_id = router.own.0;
         status.active = self.is_active()
             && router.view.led().len() as u32 == self.member.config.partitions_count;

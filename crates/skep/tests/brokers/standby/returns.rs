@@ -64,6 +64,8 @@ fn member_with_a_rolled_back_disk_joins_its_peers() {
     let _last = Running::spawn_until(place.command(SKEP).arg("broker"), "as an empty replica");
     await_active(&b);
     assert_eq!(each_once(&created, place), 2);
+    drop(new);
+    await_problem(place, "Partition 1 has no leader");
 }
 
 #[test]
@@ -121,4 +123,28 @@ fn old_primary_is_fenced_without_the_continuous_backup() {
     a.places[0].lose_data();
     let _old = launch(&a.places[0]);
     await_problem(&a.places[0], "does not own its backup store");
+}
+
+#[test]
+fn second_log_of_a_timeline_without_a_backup_gets_one() {
+    let a = primary(1, 1);
+    let b = standby_of(&a, 2, 1);
+    let (place, _old) = (&b.places[0], a.start());
+    deploy(&a.places[0]);
+    let mut new = start_standby(&b);
+    switch_to(&b);
+    new.drain(..).for_each(|broker| broker.kill());
+    let snapshots = Vec::from_iter(b.places.iter().map(snapshot));
+    new = b.start();
+    create(place, 30);
+    await_caught_up(&a);
+    new.drain(..).for_each(|broker| broker.kill());
+    snapshots.into_iter().for_each(|roll_back| roll_back());
+    let _new = b.start();
+    create(place, 1);
+    let end = Instant::now() + TIMEOUT;
+    while !place.skep(&["backup", "timeline"]).contains("backup 2") {
+        assert!(Instant::now() < end, "no base backup was taken");
+        std::thread::sleep(PAUSE);
+    }
 }
