@@ -22,6 +22,7 @@
 
 mod answers;
 mod append_only;
+mod aws_signer;
 mod azure;
 mod azure_container;
 mod check;
@@ -65,6 +66,7 @@ use bytes::Bytes;
 use futures::stream::{BoxStream, StreamExt};
 
 pub use append_only::AppendOnlyStore;
+pub use aws_signer::AwsSigner;
 pub use azure::{AzureConfig, AzureConfigError, AzureCredentials};
 pub use check::{CheckOutcome, CheckReport, CheckStep, StoreCheck};
 pub use cloud::CloudBlobStore;

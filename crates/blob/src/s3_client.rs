@@ -47,7 +47,7 @@ fn clients_with(
 }
 
 /// Adds what a profile says to the environment, unless it or the configuration says otherwise.
-fn with_profile(
+pub(crate) fn with_profile(
     config: &S3Config,
     mut environment: AmazonS3Builder,
     profiles: &Profiles,
@@ -98,7 +98,7 @@ fn with_profile(
 }
 
 /// The client without its connections; `environment` contains the settings from the variables.
-fn builder(config: &S3Config, environment: AmazonS3Builder) -> AmazonS3Builder {
+pub(crate) fn builder(config: &S3Config, environment: AmazonS3Builder) -> AmazonS3Builder {
     let mut builder = environment
         .with_bucket_name(&config.bucket)
         .with_allow_http(true)

@@ -37,7 +37,7 @@ const LEVELS: &[&[&str]] = &[
         "index",
         "transport",
     ],
-    &["partition", "data-dir"],
+    &["partition", "data-dir", "opensearch", "postgres"],
     &["gateway", "management", "raft", "standby"],
     &["backup-service"],
     &["consumers", "recovery"],
@@ -75,6 +75,7 @@ const WITHIN_A_LEVEL: &[(&str, &str)] = &[
 const OWNERS: &[(&str, &[&str])] = &[
     ("lsm-tree", &["store"]),
     ("openraft", &["raft"]),
+    ("tokio-postgres", &["postgres"]),
     ("object_store", &["blob"]),
     ("axum", &["management", "gateway", "tls"]),
     ("hyper", &["http-client", "tls", "load"]),

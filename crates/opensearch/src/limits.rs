@@ -1,0 +1,33 @@
+//! Limits of the exporter.
+
+use std::time::Duration;
+
+/// A node that is down must not use up the request timeout before the next one is tried.
+pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Errors can quote values, so a response can be as large as the largest bulk.
+pub const RESPONSE_BYTES_MAX: usize = 128 << 20;
+
+/// Records in a bulk, whatever `bulk.size` is: the position document lists them.
+pub const BULK_RECORDS_MAX: usize = 10_000;
+
+/// Records in a lookup, which keeps the request below the usual limit of proxies, 1 MB.
+pub const LOOKUP_RECORDS_MAX: usize = 500;
+
+/// A smaller request does not fail for its size, unless the server says so.
+pub const REQUEST_BYTES_MIN: usize = 256 << 10;
+
+/// Longer strings are stored but not indexed: a term has at most 32,766 bytes.
+pub const KEYWORD_CHARS_MAX: usize = 8191;
+
+/// Size of a field in a reduced record.
+pub const REDUCED_BYTES_MAX: usize = 4096;
+
+/// Length of a server's reason in a message.
+pub const REASON_CHARS_MAX: usize = 400;
+
+/// Fields that are left out for one strict mapping; no record has more of its own.
+pub const OMITTED_FIELDS_MAX: usize = 128;
+
+/// Indices whose strict mappings are remembered; several for each value type.
+pub const STRICT_INDICES_MAX: usize = 256;
