@@ -1,0 +1,24 @@
+//! Keeps a copy of the index's rows in PostgreSQL: `docs/guides/postgresql.md`.
+//!
+//! Owns the schema and its migrations, connections, and the database's retention.
+//!
+//! **Invariants**
+//! - Rows and their checkpoint change in one transaction, and only from the expected checkpoint.
+//! - Users' text is always a parameter, never part of a statement.
+//! - No value blocks the export.
+//!
+//! **Absent on purpose**: records, the choice of rows to send, and retries.
+
+mod connection;
+mod error;
+mod limits;
+mod migrations;
+mod partition;
+mod retention;
+mod sink;
+mod storable;
+mod tables;
+mod tls;
+mod upsert;
+
+pub use sink::PostgresSink;

@@ -1,0 +1,210 @@
+//! The checkpoint and the stored rows of one partition: deletions and resynchronization.
+//!
+//! **Invariant**: a statement touches a bounded number of rows, so that years of history do not
+//! run into the statement timeout.
+
+use skep_index::export::{Checkpoint, Deletion, Resync};
+use skep_protocol::{Key, PartitionId, Position};
+use skep_query::Entity;
+use tokio_postgres::types::Type;
+
+use crate::connection::{Connection, Parameter, SCHEMA_LOCK};
+use crate::error::Error;
+use crate::limits::STATEMENT_ROWS_MAX;
+use crate::migrations;
+use crate::tables::{TABLES, Table};
+
+/// A partition in the database. All methods need a transaction.
+#[derive(Clone, Copy)]
+pub struct Partition<'a> {
+    pub db: &'a Connection,
+    pub id: i32,
+}
+
+impl Partition<'_> {
+    /// Shuts out other writers, and reads the checkpoint. This waits for a commit in progress, such
+    /// as one whose answer was lost.
+    pub fn lock(self) -> Result<Option<Checkpoint>, Error> {
+        self.db.lock(self.id)?;
+        migrations::check(self.db)?;
+        let sql = "SELECT cluster_name, timeline, position, pass FROM exporter_position \
+                   WHERE partition_id = $1";
+        let Some(row) = self.db.query(sql, &[(&self.id, Type::INT4)])?.pop() else {
+            return Ok(None);
+        };
+        Ok(Some(Checkpoint {
+            cluster: row.try_get(0)?,
+            timeline: row.try_get(1)?,
+            position: Position(row.try_get(2)?),
+            pass: row.try_get(3)?,
+        }))
+    }
+
+    /// Shuts out other writers, unless one has changed the checkpoint.
+    pub fn lock_at(self, expected: Option<&Checkpoint>) -> Result<(), Error> {
+        (self.lock()?.as_ref() == expected)
+            .then_some(())
+            .ok_or(Error::Conflict)
+    }
+
+    /// Refuses a schema in which another cluster has any partition.
+    pub fn claim(self, cluster: &str) -> Result<(), Error> {
+        self.db.lock(SCHEMA_LOCK)?;
+        let sql = "SELECT min(cluster_name) FROM exporter_position WHERE cluster_name <> $1";
+        match self
+            .db
+            .value::<Option<String>>(sql, &[(&cluster, Type::TEXT)])?
+        {
+            None => Ok(()),
+            Some(other) => Err(Error::Unusable(format!(
+                "the schema '{}' belongs to the cluster '{other}'. Set another schema",
+                self.db.schema
+            ))),
+        }
+    }
+
+    /// Stores the checkpoint.
+    pub fn advance(self, next: &Checkpoint) -> Result<(), Error> {
+        let sql = "INSERT INTO exporter_position VALUES ($1, $2, $3, $4, $5, now()) \
+                   ON CONFLICT (partition_id) DO UPDATE \
+                   SET cluster_name = $2, timeline = $3, position = $4, pass = $5, updated_at = now()";
+        let values: [Parameter; 5] = [
+            (&self.id, Type::INT4),
+            (&next.cluster, Type::TEXT),
+            (&next.timeline, Type::TEXT),
+            (&next.position.0, Type::INT8),
+            (&next.pass, Type::TEXT),
+        ];
+        self.db.execute(sql, &values).map(drop)
+    }
+
+    /// Marks the rows that may be wrong.
+    pub fn mark(self, resync: Resync) -> Result<(), Error> {
+        for table in &*TABLES {
+            let update = format!("UPDATE {} SET", table.name);
+            let by_position = match resync {
+                Resync::Gap => None,
+                Resync::Branch(Position(branch)) => Some(format!(
+                    "{update} resync_mark = 'ABANDONED' WHERE position > {branch}"
+                )),
+                Resync::Unrelated => Some(format!("{update} position = 0 WHERE position <> 0")),
+            };
+            let by_state = table.unfinished().map(|rows| {
+                format!("{update} resync_mark = 'UNCONFIRMED' WHERE resync_mark IS NULL AND {rows}")
+            });
+            self.in_portions(table, by_position.into_iter().chain(by_state).collect())?;
+        }
+        Ok(())
+    }
+
+    /// Resolves the marks that no row has replaced.
+    pub fn sweep(self) -> Result<(), Error> {
+        for table in &*TABLES {
+            let name = &table.name;
+            let mut statements = vec![format!(
+                "DELETE FROM {name} WHERE resync_mark = 'ABANDONED'"
+            )];
+            if table.unfinished().is_some() {
+                statements.push(format!(
+                    "UPDATE {name} SET state = 'UNKNOWN', resync_mark = NULL \
+                     WHERE resync_mark = 'UNCONFIRMED'"
+                ));
+            }
+            self.in_portions(table, statements)?;
+        }
+        Ok(())
+    }
+
+    /// Applies users' deletions.
+    pub fn delete(self, deletions: &[Deletion]) -> Result<(), Error> {
+        let (mut instances, mut evaluations, mut purge) = (Vec::new(), Vec::new(), None);
+        for deletion in deletions {
+            match *deletion {
+                Deletion::ProcessInstance(key) => instances.push(key),
+                Deletion::DecisionEvaluation(key) => evaluations.push(key),
+                Deletion::Before(position) => purge = purge.max(Some(position.0)),
+            }
+        }
+        while !self.delete_instances(&instances)? {}
+        if !evaluations.is_empty() {
+            let table = Table::of(Entity::DecisionInstance);
+            let condition = "decision_evaluation_key = ANY($1)";
+            while !self.delete_some(table, condition, (&evaluations, Type::INT8_ARRAY))? {}
+        }
+        if let Some(purge) = purge {
+            for table in &*TABLES {
+                let sql = format!("DELETE FROM {} WHERE position < {purge}", table.name);
+                self.in_portions(table, vec![sql])?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Deletes a portion of the rows of process instances; `true` if none are left. The instances
+    /// go last, so that retention finds the rest again.
+    pub fn delete_instances(self, keys: &[i64]) -> Result<bool, Error> {
+        if keys.is_empty() {
+            return Ok(true);
+        }
+        let mut tables = Vec::from_iter(TABLES.iter().filter(|table| table.has_instance()));
+        tables.sort_by_key(|table| table.entity == Entity::ProcessInstance);
+        for table in tables {
+            let condition = "process_instance_key = ANY($1)";
+            if !self.delete_some(table, condition, (&keys, Type::INT8_ARRAY))? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Deletes a portion of the rows that meet an indexed condition; `true` if none are left.
+    pub fn delete_some(
+        self,
+        table: &Table,
+        condition: &str,
+        value: Parameter,
+    ) -> Result<bool, Error> {
+        let (name, key, id) = (&table.name, table.key(), self.id);
+        let sql = format!(
+            "DELETE FROM {name} WHERE partition_id = {id} AND {key} = ANY(ARRAY(SELECT {key} \
+             FROM {name} WHERE partition_id = {id} AND {condition} LIMIT {STATEMENT_ROWS_MAX}))"
+        );
+        Ok(self.db.execute(&sql, &[value])? < STATEMENT_ROWS_MAX)
+    }
+
+    /// Runs statements that end in a condition on all rows, one range of keys after the other. An
+    /// index for these rare statements would slow down every write.
+    fn in_portions(self, table: &Table, statements: Vec<String>) -> Result<(), Error> {
+        if statements.is_empty() {
+            return Ok(());
+        }
+        let (name, key, id) = (&table.name, table.key(), self.id);
+        let (mut after, end) = (i64::MIN, i64::MAX);
+        let end = if table.has_instance() && table.entity != Entity::DecisionInstance {
+            let partition = PartitionId(id.cast_unsigned());
+            after = Key::new(partition, 0).0 - 1;
+            Key::new(partition, Key(end).counter()).0
+        } else {
+            end
+        };
+        let range = format!("{key} > $1 AND {key} <= $2");
+        let next = format!(
+            "SELECT max({key}) FROM (SELECT {key} FROM {name} WHERE {range} \
+             ORDER BY {key} LIMIT {STATEMENT_ROWS_MAX}) portion"
+        );
+        loop {
+            let last: Option<i64> = self
+                .db
+                .value(&next, &[(&after, Type::INT8), (&end, Type::INT8)])?;
+            let Some(last) = last else {
+                return Ok(());
+            };
+            for statement in &statements {
+                let sql = format!("{statement} AND partition_id = {id} AND {range}");
+                self.db
+                    .execute(&sql, &[(&after, Type::INT8), (&last, Type::INT8)])?;
+            }
+            after = last;
+        }
+    }
+}

@@ -1,0 +1,159 @@
+//! The transactions of one partition's exporter.
+//!
+//! **Invariant**: every failure closes the connection, so no transaction outlives a call.
+
+use std::time::Instant;
+
+use skep_config::postgres::PostgresConfig;
+use skep_index::export::{Checkpoint, RowBatch, RowSink, SinkError};
+use skep_protocol::PartitionId;
+
+use crate::connection::Connection;
+use crate::error::Error;
+use crate::migrations;
+use crate::partition::Partition;
+use crate::retention::Retention;
+use crate::upsert::{Loss, Upsert};
+
+/// Holds the rows of one partition in PostgreSQL. Its calls block, so it needs a thread that runs
+/// no async tasks.
+pub struct PostgresSink {
+    link: Link,
+    /// The checkpoint that this sink has last read or written.
+    checkpoint: Option<Checkpoint>,
+    retention: Option<Retention>,
+}
+
+/// Connects on demand.
+struct Link {
+    config: PostgresConfig,
+    partition: PartitionId,
+    connection: Option<Connection>,
+}
+
+impl PostgresSink {
+    /// A sink that has not connected yet.
+    pub fn new(config: &PostgresConfig, partition: PartitionId) -> PostgresSink {
+        PostgresSink {
+            link: Link {
+                config: config.clone(),
+                partition,
+                connection: None,
+            },
+            checkpoint: None,
+            retention: config.retention.map(Retention::new),
+        }
+    }
+}
+
+impl Link {
+    fn transaction<T>(
+        &mut self,
+        work: impl FnOnce(Partition) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let db = match self.connection.take() {
+            Some(db) => db,
+            None => {
+                let db = Connection::open(&self.config)?;
+                db.transaction(|| migrations::migrate(&db))?;
+                db
+            }
+        };
+        let id = self.partition.0.cast_signed();
+        let result = db.transaction(|| work(Partition { db: &db, id }))?;
+        self.connection = Some(db);
+        Ok(result)
+    }
+}
+
+impl RowSink for PostgresSink {
+    fn open(&mut self) -> Result<Option<Checkpoint>, SinkError> {
+        self.checkpoint = self.link.transaction(|partition| partition.lock())?;
+        Ok(self.checkpoint.clone())
+    }
+
+    fn commit(
+        &mut self,
+        expected: Option<&Checkpoint>,
+        next: &Checkpoint,
+        batch: &RowBatch,
+    ) -> Result<u64, SinkError> {
+        let mut attempt = |isolates| {
+            self.link.transaction(|partition| {
+                partition.lock_at(expected)?;
+                let losses = apply(partition, batch, isolates)?;
+                // Late, because it locks the whole schema.
+                if expected.is_none() {
+                    partition.claim(&next.cluster)?;
+                }
+                partition.advance(next)?;
+                // Before the commit, whose answer may be lost.
+                for Loss { table, key, what } in &losses {
+                    let (schema, partition) = (&partition.db.schema, partition.id);
+                    tracing::warn!(partition, "the row {key} of {schema}.{table} {what}");
+                }
+                Ok(losses.len() as u64)
+            })
+        };
+        let losses = match attempt(false) {
+            Err(error) if error.is_about_value() => attempt(true)?,
+            result => result?,
+        };
+        self.checkpoint = Some(next.clone());
+        Ok(losses)
+    }
+
+    fn maintain(&mut self) -> Result<(), SinkError> {
+        // Without a checkpoint, the schema may be another cluster's.
+        let (Some(retention), Some(checkpoint)) = (&mut self.retention, &self.checkpoint) else {
+            return Ok(());
+        };
+        let until = Instant::now() + self.link.config.flush_interval / 2;
+        while retention.is_due() {
+            self.link.transaction(|partition| {
+                partition.lock_at(Some(checkpoint))?;
+                retention.step(partition)
+            })?;
+            if Instant::now() >= until {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn apply(partition: Partition, batch: &RowBatch, isolates: bool) -> Result<Vec<Loss>, Error> {
+    if let Some(resync) = batch.resync {
+        partition.mark(resync)?;
+    }
+    partition.delete(&batch.deletions)?;
+    let mut losses = Vec::new();
+    for source in batch.tables.iter().filter(|table| table.rows().len() > 0) {
+        let rows = Vec::from_iter(source.rows());
+        let mut upsert = Upsert {
+            db: partition.db,
+            partition: partition.id,
+            source,
+            keeps_newer: batch.keeps_newer,
+            losses: &mut losses,
+        };
+        if isolates {
+            upsert.isolating(&rows)?;
+        } else {
+            upsert.all(&rows)?;
+        }
+    }
+    if batch.sweeps {
+        partition.sweep()?;
+    }
+    Ok(losses)
+}
+
+impl From<Error> for SinkError {
+    fn from(error: Error) -> SinkError {
+        match error {
+            Error::Conflict => SinkError::Conflict,
+            error => SinkError::Failed(format!("PostgreSQL: {error}")),
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! TLS for the driver, with the checks that libpq makes for each `sslmode`.
+//!
+//! The files are read for every connection, so that renewed certificates need no restart.
+//!
+//! **Absent on purpose**: channel binding and revocation lists; the configuration refuses both.
+
+use std::io;
+use std::path::Path;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use rustls::crypto::{self, WebPkiSupportedAlgorithms};
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
+use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use skep_config::postgres::{Authorities, PostgresUrl, SslMode};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio_postgres::Socket;
+use tokio_postgres::tls::{ChannelBinding, MakeTlsConnect, TlsConnect, TlsStream};
+use tokio_rustls::TlsConnector;
+
+use crate::error::Error;
+
+/// Starts TLS on the driver's sockets.
+#[derive(Clone)]
+pub struct Tls(TlsConnector);
+
+impl Tls {
+    /// Reads the files that the URL names; blocking.
+    pub fn new(url: &PostgresUrl) -> Result<Tls, Error> {
+        let provider = Arc::new(crypto::ring::default_provider());
+        let trusted = match &url.authorities {
+            None => None,
+            Some(Authorities::File(path)) => Some(certificates("sslrootcert", path)?),
+            Some(Authorities::System) => Some(rustls_native_certs::load_native_certs().certs),
+        };
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(trusted.iter().flatten().cloned());
+        let verifier = Verifier {
+            trusted,
+            roots,
+            checks_name: url.ssl_mode == SslMode::VerifyFull,
+            algorithms: provider.signature_verification_algorithms,
+        };
+        let builder = ClientConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()
+            .expect("ring supports the default versions")
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(verifier));
+        let config = match &url.client_certificate {
+            None => builder.with_no_client_auth(),
+            Some((certificate, path)) => {
+                // The parser's own message can quote a line of the key.
+                let key = PrivateKeyDer::from_pem_file(path)
+                    .map_err(|_| unusable("sslkey", path, &"no readable, unencrypted PEM key"))?;
+                builder
+                    .with_client_auth_cert(certificates("sslcert", certificate)?, key)
+                    .map_err(|error| unusable("sslkey", path, &error))?
+            }
+        };
+        Ok(Tls(Arc::new(config).into()))
+    }
+}
+
+fn certificates(parameter: &str, path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
+    let found: Result<Vec<_>, _> = CertificateDer::pem_file_iter(path).and_then(Iterator::collect);
+    match found {
+        Ok(found) if found.is_empty() => Err(unusable(parameter, path, &"no PEM certificate")),
+        found => found.map_err(|error| unusable(parameter, path, &error)),
+    }
+}
+
+fn unusable(parameter: &str, path: &Path, reason: &dyn std::fmt::Display) -> Error {
+    let path = path.display();
+    Error::Unusable(format!("cannot use {parameter} '{path}': {reason}"))
+}
+
+#[derive(Debug)]
+struct Verifier {
+    /// `None` accepts every certificate, as libpq does without a root certificate.
+    trusted: Option<Vec<CertificateDer<'static>>>,
+    roots: RootCertStore,
+    checks_name: bool,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl ServerCertVerifier for Verifier {
+    fn verify_server_cert(
+        &self,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        _ocsp: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        let Some(trusted) = &self.trusted else {
+            return Ok(ServerCertVerified::assertion());
+        };
+        let parsed = ParsedCertificate::try_from(certificate)?;
+        let (roots, all) = (&self.roots, self.algorithms.all);
+        match verify_server_cert_signed_by_trust_anchor(&parsed, roots, intermediates, now, all) {
+            // OpenSSL marks self-signed certificates as authorities, which rustls refuses for a
+            // server, after it has checked the dates. libpq accepts them as their own root.
+            Err(rustls::Error::InvalidCertificate(rustls::CertificateError::Other(_)))
+                if trusted.contains(certificate) => {}
+            result => result?,
+        }
+        if self.checks_name {
+            verify_server_name(&parsed, name)?;
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        crypto::verify_tls12_signature(message, certificate, signature, &self.algorithms)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        crypto::verify_tls13_signature(message, certificate, signature, &self.algorithms)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.algorithms.supported_schemes()
+    }
+}
+
+impl MakeTlsConnect<Socket> for Tls {
+    type Stream = Stream;
+    type TlsConnect = Handshake;
+    type Error = io::Error;
+
+    fn make_tls_connect(&mut self, host: &str) -> io::Result<Handshake> {
+        Ok(Handshake(self.0.clone(), host.to_owned()))
+    }
+}
+
+/// A handshake with the named host.
+pub struct Handshake(TlsConnector, String);
+
+impl TlsConnect<Socket> for Handshake {
+    type Stream = Stream;
+    type Error = io::Error;
+    type Future = Pin<Box<dyn Future<Output = io::Result<Stream>> + Send>>;
+
+    fn connect(self, socket: Socket) -> Self::Future {
+        Box::pin(async move {
+            let name = ServerName::try_from(self.1).map_err(io::Error::other)?;
+            self.0.connect(name, socket).await.map(Stream)
+        })
+    }
+}
+
+/// An encrypted connection.
+pub struct Stream(tokio_rustls::client::TlsStream<Socket>);
+
+impl TlsStream for Stream {
+    fn channel_binding(&self) -> ChannelBinding {
+        ChannelBinding::none()
+    }
+}
+
+impl AsyncRead for Stream {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_read(context, buffer)
+    }
+}
+
+impl AsyncWrite for Stream {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.0).poll_write(context, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_shutdown(context)
+    }
+}
