@@ -229,6 +229,20 @@ zeebe:
         continuousInterval: 5s
         # With the continuous backup: bytes of a partition's log that are stored at once, even before the interval is over.
         continuousBytes: 4MB
+    standby:
+      # Whether a broker without data starts as a standby of the cluster in the backup store. Implies the continuous backup. Afterwards the data directory determines the role, so the setting can stay after a promotion.
+      enabled: false
+      # How far a standby stays behind the primary, from 1s to 365d; 0 for no delay. It can be promoted to any point since.
+      delay: 0
+      # Strict fencing: a primary stops taking commands this long after it last read the backup store, and a promotion waits as long. From 2s to 1h; with 0, an outage of the store never stops the primary.
+      lease: 0
+      # With the continuous backup: how often an idle primary writes a heartbeat to the store, so that a standby can tell it from a failed one. From 100ms to 1h; 0 for none.
+      heartbeatInterval: 10s
+    exporting:
+      # What happens when an exporter falls far behind and there is no continuous backup: backpressure keeps its records, and refuses commands once the disk is full; gap releases them and reports the gap.
+      whenBehind: backpressure
+      # Size of the log that is kept for an exporter with the continuous backup, or with whenBehind set to gap. By default it follows from the size of the disk.
+      maxLogSize:
     index:
       # Whether the broker keeps an index of what runs and has run, which searches need. docs/guides/searching.md explains it.
       enabled: true
@@ -373,7 +387,7 @@ management:
       maxPermitted: unrestricted
     web:
       exposure:
-        # Endpoints that are served, separated by commas: backups, health, prometheus, partitions, exporting, rebalance, cluster, loggers, clock; * for all.
+        # Endpoints that are served, separated by commas: backups, health, prometheus, partitions, exporting, exporters, rebalance, cluster, loggers, clock; * for all.
         include: "*"
         # Endpoints that are not served even if they are included; * for all.
         exclude:

@@ -22,6 +22,9 @@ pub struct BrokerReport {
     pub index_bytes: Option<u64>,
     /// EXPORTING, PAUSED or SOFT_PAUSED; earlier releases do not report it.
     pub exporting: Option<String>,
+    /// Its exporters, with the partitions that it leads.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub exporters: Vec<crate::exporters::ExporterReport>,
     /// Its replicas.
     pub replicas: Vec<ReplicaReport>,
     /// Its last assessment of what can be restored.

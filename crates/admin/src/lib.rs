@@ -14,6 +14,7 @@ mod backups;
 mod brokers;
 pub mod diverged;
 mod error;
+pub mod exporters;
 pub mod instances;
 mod operations;
 pub mod orders;

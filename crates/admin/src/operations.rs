@@ -4,7 +4,10 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Reply, RequestError};
-use crate::{backups, brokers, diverged, instances, orders, recovery, restores, standby, standby_steps};
+use crate::{
+    backups, brokers, diverged, exporters, instances, orders, recovery, restores, standby,
+    standby_steps,
+};
 
 /// The admin service of a broker, in this process or another.
 pub trait Admin: Send + Sync + 'static {
@@ -208,6 +211,18 @@ operations! {
     Write rebalance(Rebalance {}) -> ();
     /// Pauses or resumes exporting on this broker. This persists over restarts.
     Write change_exporting(ChangeExporting { change: brokers::ExportingChange }) -> ();
+    /// Lists the exporters of the cluster, with their progress.
+    Read list_exporters(ListExporters {}) -> Vec<exporters::ExporterReport>;
+    /// Changes an exporter on all brokers. This persists over restarts.
+    Write change_exporter(ChangeExporter {
+        id: String,
+        change: exporters::ExporterChange,
+        dry_run: bool,
+    }) -> exporters::ExporterChanged;
+    /// Gets this broker's directives for exporters.
+    Read get_exporter_directives(GetExporterDirectives {}) -> exporters::Directives;
+    /// Merges directives into this broker's. Only brokers send this.
+    Write sync_exporters(SyncExporters { directives: exporters::Directives }) -> exporters::BrokerExporters;
     /// Deletes all data of a cluster in test mode, and returns the id of the purge. A large purge
     /// continues after the response.
     Write purge(Purge { dry_run: bool }) -> u64;

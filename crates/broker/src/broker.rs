@@ -131,15 +131,15 @@ impl Broker {
             transfers: move_content(&metrics, &router),
             fence: open_fence(&router, &data)?,
             exporters: Arc::clone(&exporters),
+            exporter_control: crate::exporter_control::open(&config, &data, &router, &exporters)?,
         };
         let (node, management) =
             management_api(&shared, (&store, &keeper, &metrics), &identity, loggers);
         node.site.look().await;
         let (replicas, waiting) = start_replicas(&shared, receivers).await;
         let disk_watch = start_disk_watch(&config, &data, &log, &router.local.partitions)?;
-        let (stop, stopped) = watch::channel(false);
-        let misplaced = watch::Sender::new(None);
-        let mut servers = lead_on(&config, &router, identity, &stopped);
+        let ((stop, stopped), misplaced) = (watch::channel(false), watch::Sender::new(None));
+        let mut servers = lead_on(&shared, identity, &stopped);
         if let Some(port) = internal {
             let (place, stopped) = ((data.incarnation(), misplaced.clone()), stopped.clone());
             servers.push(cluster::join(
@@ -261,14 +261,19 @@ pub async fn stop_servers(stop: &watch::Sender<bool>, servers: Vec<JoinHandle<()
     }
 }
 
-/// Starts the first election, what leaders do beside processing, and the recovery of identity.
+/// Starts the first election, what leaders do beside processing, the exchange of exporter state,
+/// and the recovery of identity.
 fn lead_on(
-    config: &BrokerConfig,
-    router: &Arc<Router>,
+    shared: &Shared,
     identity: Arc<Keeper>,
     stopped: &watch::Receiver<bool>,
 ) -> Vec<JoinHandle<()>> {
+    let (config, router) = (&shared.config, &shared.router);
     let mut work = batch_operations::start(&router.local, stopped);
+    work.push(crate::exporter_control::start(
+        &shared.exporter_control,
+        stopped,
+    ));
     let electing = first_election::repeat_when_connected(
         Arc::clone(router),
         config.cluster.distribution.clone(),
@@ -337,6 +342,7 @@ fn managed(
         backups_enabled: config.backup.enabled,
         metrics: Arc::clone(metrics),
         exporters: Arc::clone(&shared.exporters),
+        exporter_control: Arc::clone(&shared.exporter_control),
         log: shared.log.clone(),
         data: shared.data.path().to_owned(),
         started_at_ms: now_ms(),

@@ -19,6 +19,7 @@ mod cluster;
 mod disk;
 mod effects;
 mod error;
+mod exporter_control;
 mod gateway;
 mod in_place;
 mod management;

@@ -25,6 +25,7 @@ use skep_backup_service::scheduler::settings::KeeperSettings;
 use skep_backup_service::store::StoreOfBroker;
 use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
+use skep_cluster::exporters::ExporterControl;
 use skep_cluster::partition::Partitions;
 use skep_cluster::router;
 use skep_cluster::router::Router;
@@ -72,6 +73,8 @@ pub struct ManagedNode {
     pub metrics: Arc<Metrics>,
     /// The exporters.
     pub exporters: Arc<Exporters>,
+    /// Disables, enables and replays them.
+    pub exporter_control: Arc<ExporterControl>,
     /// The node's log.
     pub log: LogStore,
     /// The path of the data directory.

@@ -15,6 +15,7 @@ use skep_cluster::catch_up::fetch::Leader;
 use skep_cluster::catch_up::index::FromOthers;
 use skep_cluster::catch_up::log::RemoteLog;
 use skep_cluster::catch_up::stored::StoredReplica;
+use skep_cluster::exporters::ExporterControl;
 use skep_cluster::fence::FenceFile;
 use skep_cluster::partition::Partition;
 use skep_cluster::peers::Members;
@@ -70,6 +71,8 @@ pub struct Shared {
     pub fence: Arc<FenceFile>,
     /// The exporters.
     pub exporters: Arc<Exporters>,
+    /// Disables, enables and replays them.
+    pub exporter_control: Arc<ExporterControl>,
 }
 
 /// Starts a replica, or marks it as failed.
@@ -180,6 +183,7 @@ async fn start_replica(
     if let Some(indexes) = indexes {
         let inbox = partition.inbox.clone();
         indexes.start(id, &shared.data, inbox, other_indexes(shared, id));
+        skep_consumers::rows::start(&shared.config, id, exporters, indexes)?;
     }
     let ended = Box::new(note_end(shared, id));
     ReplicaThread::spawn(format!("partition-{id}"), replica, receiver, ended).map_err(

@@ -6,6 +6,7 @@ pub mod backups;
 pub mod batch_operations;
 pub mod catch_up;
 pub mod drain;
+pub mod exporters;
 mod feature_level;
 pub mod fence;
 pub mod first_election;

@@ -11,8 +11,8 @@ use crate::http::{self, ManagementConfig, RestConfig, address};
 use crate::tls::{TlsConfig, TlsKeys};
 use crate::{
     AuthenticationConfig, BackupConfig, ClusterConfig, ConfigError, ExporterConfig,
-    FlowControlConfig, GlobalListenerConfig, IndexConfig, SecretStoreConfig, SecurityConfig,
-    Source, StandbyConfig,
+    ExportingConfig, FlowControlConfig, GlobalListenerConfig, IndexConfig, SecretStoreConfig,
+    SecurityConfig, Source, StandbyConfig,
 };
 
 /// All settings of a broker. A restore uses the same.
@@ -48,6 +48,8 @@ pub struct BrokerConfig {
     pub standby: StandbyConfig,
     /// Exporters, in order of their ids.
     pub exporters: Vec<ExporterConfig>,
+    /// What happens when one of them falls behind.
+    pub exporting: ExportingConfig,
     /// Listeners of all user tasks.
     pub global_listeners: Vec<GlobalListenerConfig>,
     /// The index of what runs and has run; `None` if disabled.
@@ -127,6 +129,10 @@ impl BrokerConfig {
             gateway.documents = documents.map(PathBuf::from).or(own);
         }
         let backup = BackupConfig::from_source(source)?;
+        let exporters = ExporterConfig::from_source(source)?;
+        if index.is_none() {
+            crate::index::check_not_needed(&exporters)?;
+        }
         Ok(BrokerConfig {
             node_id,
             partitions_count,
@@ -149,7 +155,8 @@ impl BrokerConfig {
             flow_control: FlowControlConfig::from_source(source)?,
             standby: StandbyConfig::from_source(source, &backup)?,
             backup,
-            exporters: ExporterConfig::from_source(source)?,
+            exporters,
+            exporting: ExportingConfig::from_source(source)?,
             global_listeners: GlobalListenerConfig::from_source(source)?,
             index,
             management: http::management(source, gateway.as_mut())?,

@@ -1,198 +1,280 @@
-//! Exporters of the record stream.
+//! Exporters: their ids and classes. The arguments of each class are in a file of their own.
 
-use std::path::PathBuf;
-use std::time::Duration;
+mod arguments;
+mod file;
+pub mod postgres;
+mod postgres_url;
+mod search;
+mod search_filter;
 
-use crate::names::{relaxed, variable_of};
-use crate::patterns::EXPORTERS;
+use std::collections::BTreeMap;
+
+pub(crate) use self::arguments::Arguments;
+pub use self::file::FileExporterConfig;
+pub use self::search::{SearchAuthentication, SearchConfig, SearchProduct, SearchRetention};
+pub use self::search_filter::{NameRules, SearchFilter, VariableRules};
+use crate::names::{squashed, variable_of};
+use crate::patterns::{EXPORTERS, is_of_secondary_storage};
 use crate::source::ExporterValues;
-use crate::source::search_exporters::is_skipped;
-use crate::{ConfigError, Source, units};
+use crate::{ConfigError, Source};
 
-/// The only exporter class.
-const CLASS: &str = "JsonLinesExporter";
+/// The classes, for messages.
+const CLASSES: &str = "JsonLinesExporter, PostgresExporter, io.camunda.zeebe.exporter.opensearch.OpensearchExporter or io.camunda.zeebe.exporter.ElasticsearchExporter";
 
-/// Arguments of the class.
-const ARGUMENTS: [&str; 6] = [
-    "directory",
-    "maxFileSize",
-    "maxFiles",
-    "flushInterval",
-    "recordTypes",
-    "valueTypes",
+/// Camunda's exporters that only feed its searches.
+const REPLACED_BY_INDEX: [&str; 2] = [
+    "io.camunda.exporter.rdbms.RdbmsExporter",
+    "io.camunda.exporter.CamundaExporter",
 ];
 
-/// Smaller files would consist mostly of overhead.
-const FILE_BYTES_MIN: u64 = 64 << 10;
+const INDEX_NOTICE: &str = "nothing is written to its database, and searches use the embedded index. For history in PostgreSQL or OpenSearch, see docs/guides/exporters.md";
 
-/// Settings of a file exporter.
+/// Settings of an exporter.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExporterConfig {
     /// The exporter's id, chosen by the user: lower-case letters and digits.
     pub id: String,
-    /// Directory of the files.
-    pub directory: PathBuf,
-    /// Size at which a new file is started.
-    pub file_bytes_max: u64,
-    /// Files to keep for each partition; `None` for all.
-    pub files_max: Option<usize>,
-    /// Interval at which exported records are made durable.
-    pub flush_interval: Duration,
-    /// Names of the record types to export; empty for all.
-    pub record_types: Vec<String>,
-    /// Names of the value types to export; empty for all.
-    pub value_types: Vec<String>,
+    /// Its class and arguments.
+    pub kind: ExporterKind,
+}
+
+/// The class of an exporter, with its arguments.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ExporterKind {
+    /// Records in JSON Lines files.
+    File(FileExporterConfig),
+    /// Rows in PostgreSQL.
+    Postgres(Box<postgres::PostgresConfig>),
+    /// Records in OpenSearch or Elasticsearch.
+    Search(Box<SearchConfig>),
+}
+
+/// What happens when an exporter falls behind and there is no log archive to catch up from.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum WhenBehind {
+    /// Its records are kept, until the disk is so full that commands are refused.
+    #[default]
+    Backpressure,
+    /// Its records are released, and the gap is reported.
+    Gap,
+}
+
+/// Settings of all exporters.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct ExportingConfig {
+    /// What happens when one falls behind.
+    pub when_behind: WhenBehind,
+    /// The size of the log at which it has fallen behind; `None` for a share of the disk.
+    pub log_bytes_max: Option<u64>,
+}
+
+impl ExportingConfig {
+    pub(crate) fn from_source(source: &Source) -> Result<ExportingConfig, ConfigError> {
+        let key = "zeebe.broker.exporting.maxLogSize";
+        let size = source.given(key)?.map(|text| {
+            let bytes = crate::units::bytes(&text).filter(|bytes| *bytes > 0);
+            bytes.ok_or_else(|| source.wrong(key, &text, "a size above 0, such as 2GB"))
+        });
+        Ok(ExportingConfig {
+            when_behind: WhenBehind::from_source(source)?,
+            log_bytes_max: size.transpose()?,
+        })
+    }
+}
+
+impl WhenBehind {
+    fn from_source(source: &Source) -> Result<WhenBehind, ConfigError> {
+        let key = "zeebe.broker.exporting.whenBehind";
+        let text = source.text(key)?;
+        match squashed(&text).as_str() {
+            "backpressure" => Ok(WhenBehind::Backpressure),
+            "gap" => Ok(WhenBehind::Gap),
+            _ => Err(source.wrong(key, &text, "backpressure or gap")),
+        }
+    }
+}
+
+/// Reads the arguments of a class; `None` if the class is unknown.
+fn kind(class: &str, args: &Arguments<'_>) -> Result<Option<ExporterKind>, ConfigError> {
+    Ok(Some(match class {
+        "JsonLinesExporter" => ExporterKind::File(FileExporterConfig::read(args)?),
+        "io.camunda.zeebe.exporter.ElasticsearchExporter" => {
+            ExporterKind::Search(SearchConfig::read(args, SearchProduct::Elasticsearch)?.into())
+        }
+        "io.camunda.zeebe.exporter.opensearch.OpensearchExporter" => {
+            ExporterKind::Search(SearchConfig::read(args, SearchProduct::OpenSearch)?.into())
+        }
+        "PostgresExporter" => ExporterKind::Postgres(Box::new(postgres::read(args)?)),
+        _ => return Ok(None),
+    }))
 }
 
 impl ExporterConfig {
     /// Reads and checks the settings of all exporters.
     pub fn from_source(source: &Source) -> Result<Vec<ExporterConfig>, ConfigError> {
-        let mut exporters: Vec<ExporterConfig> = Vec::new();
-        let mut all = Vec::new();
-        for prefix in EXPORTERS {
-            for (id, values) in source.exporters(prefix)? {
-                if !is_skipped(source, &values) {
-                    all.push(one(&format!("{prefix}{id}"), &id, &values)?);
-                }
-            }
-        }
-        all.sort_by(|a, b| a.id.cmp(&b.id));
-        for exporter in all {
-            let id = &exporter.id;
-            if exporters.iter().any(|other| other.id == *id) {
-                let [older, newer] = EXPORTERS;
-                return Err(ConfigError::Incomplete(format!(
-                    "{older}{id} and {newer}{id} have the same id. Remove or rename one."
-                )));
-            }
-            if let Some(other) = exporters
+        let all = read_all(source, &mut Vec::new())?;
+        for (at, exporter) in all.iter().enumerate() {
+            all[..at]
                 .iter()
-                .find(|one| one.directory == exporter.directory)
-            {
-                return Err(ConfigError::Incomplete(format!(
-                    "the exporters '{}' and '{id}' have the same directory '{}'. Give each its own.",
-                    other.id,
-                    exporter.directory.display()
-                )));
-            }
-            exporters.push(exporter);
+                .try_for_each(|other| exporter.check_against(other))?;
         }
-        Ok(exporters)
+        Ok(all)
     }
-}
 
-fn key(section: &str, name: &str) -> String {
-    format!("{section}.{name}")
-}
-
-fn wrong(section: &str, name: &str, value: &str, expected: &str) -> ConfigError {
-    let key = key(section, name);
-    ConfigError::Value {
-        variable: variable_of(&key),
-        key,
-        value: value.to_owned(),
-        expected: expected.to_owned(),
+    /// The id that a name from the configuration or a request stands for.
+    pub fn id_of(name: &str) -> String {
+        crate::names::relaxed(name)
     }
-}
 
-fn one(section: &str, id: &str, values: &ExporterValues) -> Result<ExporterConfig, ConfigError> {
-    let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
-    if id.is_empty() || id.len() > 32 || !id.chars().all(is_plain) {
-        return Err(ConfigError::Incomplete(format!(
-            "'{id}' is no id of an exporter: use 1 to 32 letters and digits."
-        )));
-    }
-    check_names(section, id, values)?;
-    let argument = |name: &str| {
-        values
-            .get(&format!("args.{}", relaxed(name)))
-            .map(String::as_str)
-    };
-    let parsed = |name: &'static str, default: &'static str| argument(name).unwrap_or(default);
-    let Some(directory) = argument("directory") else {
-        let key = key(section, "args.directory");
-        return Err(ConfigError::Incomplete(format!(
-            "the exporter '{id}' has no directory for its files: set {key} ({}).",
-            variable_of(&key)
-        )));
-    };
-    let size = parsed("maxFileSize", "16MB");
-    let files = parsed("maxFiles", "0");
-    let interval = parsed("flushInterval", "1s");
-    let names = |name: &'static str| -> Vec<String> {
-        let names = parsed(name, "")
-            .split(',')
-            .map(|name| name.trim().to_owned());
-        names.filter(|name| !name.is_empty()).collect()
-    };
-    Ok(ExporterConfig {
-        id: id.to_owned(),
-        directory: directory.into(),
-        file_bytes_max: units::bytes(size)
-            .filter(|bytes| *bytes >= FILE_BYTES_MIN)
-            .ok_or_else(|| {
-                wrong(
-                    section,
-                    "args.maxFileSize",
-                    size,
-                    "a size of at least 64KB, such as 16MB",
-                )
-            })?,
-        files_max: match files.trim().parse() {
-            Ok(0) => None,
-            Ok(count) if count >= 2 => Some(count),
-            _ => {
-                return Err(wrong(
-                    section,
-                    "args.maxFiles",
-                    files,
-                    "2 or more files, or 0 for all",
-                ));
-            }
-        },
-        flush_interval: units::duration(interval)
-            .filter(|interval| (1..=60_000).contains(&interval.as_millis()))
-            .ok_or_else(|| {
-                wrong(
-                    section,
-                    "args.flushInterval",
-                    interval,
-                    "a duration from 1ms to 60s",
-                )
-            })?,
-        record_types: names("recordTypes"),
-        value_types: names("valueTypes"),
-    })
-}
-
-/// Refuses unknown settings and classes.
-fn check_names(section: &str, id: &str, values: &ExporterValues) -> Result<(), ConfigError> {
-    match values.get("classname") {
-        Some(class) if class.trim() == CLASS => {}
-        Some(class) => {
-            let expected =
-                format!("{CLASS}: Zeebe's exporters are Java classes, which are not run here");
-            return Err(wrong(section, "className", class, &expected));
+    /// Its arguments, if it is a file exporter.
+    pub fn file(&self) -> Option<&FileExporterConfig> {
+        match &self.kind {
+            ExporterKind::File(file) => Some(file),
+            _ => None,
         }
-        None => {
-            let key = key(section, "className");
+    }
+
+    fn check_against(&self, other: &ExporterConfig) -> Result<(), ConfigError> {
+        let (id, [older, newer]) = (&self.id, EXPORTERS);
+        if other.id == *id {
             return Err(ConfigError::Incomplete(format!(
-                "the exporter '{id}' has no class: set {key} ({}) to {CLASS}.",
-                variable_of(&key)
+                "{older}{id} and {newer}{id} have the same id. Remove or rename one."
             )));
         }
+        let shared = match (&self.kind, &other.kind) {
+            (ExporterKind::File(a), ExporterKind::File(b)) if a.directory == b.directory => {
+                format!("directory '{}'", a.directory.display())
+            }
+            (ExporterKind::Search(a), ExporterKind::Search(b))
+                if a.prefix == b.prefix && a.urls.iter().any(|url| b.urls.contains(url)) =>
+            {
+                format!("server and index.prefix '{}'", a.prefix)
+            }
+            (ExporterKind::Postgres(a), ExporterKind::Postgres(b)) if a.shares_tables(b) => {
+                format!("database and schema '{}'", a.schema)
+            }
+            _ => return Ok(()),
+        };
+        Err(ConfigError::Incomplete(format!(
+            "the exporters '{}' and '{id}' have the same {shared}. Give each its own.",
+            other.id
+        )))
     }
-    for (name, value) in values.iter().filter(|(name, _)| *name != "classname") {
-        let known = name
-            .strip_prefix("args.")
-            .is_some_and(|argument| ARGUMENTS.iter().any(|known| relaxed(known) == argument));
-        if !known {
-            let expected = format!(
-                "left out: an exporter has className and args with {}",
-                ARGUMENTS.join(", ")
-            );
-            return Err(wrong(section, name, value, &expected));
+}
+
+/// Warnings about exporters and arguments that have no effect.
+pub(crate) fn notices(source: &Source) -> Vec<String> {
+    let mut notices = Vec::new();
+    // `from_source` reports the errors.
+    let _ = read_all(source, &mut notices);
+    if source
+        .settings()
+        .iter()
+        .any(|one| is_of_secondary_storage(&one.name))
+    {
+        notices.push(format!(
+            "camunda.data.secondary-storage is ignored: {INDEX_NOTICE}"
+        ));
+    }
+    notices
+}
+
+fn read_all(
+    source: &Source,
+    notices: &mut Vec<String>,
+) -> Result<Vec<ExporterConfig>, ConfigError> {
+    let mut all = Vec::new();
+    let [older, newer] = EXPORTERS.map(|prefix| source.exporters(prefix));
+    let (mut older, mut newer) = (older?, newer?);
+    move_arguments(&mut older, &mut newer)?;
+    move_arguments(&mut newer, &mut older)?;
+    for (prefix, exporters) in EXPORTERS.into_iter().zip([older, newer]) {
+        for (id, values) in exporters {
+            all.extend(read_one(&format!("{prefix}{id}"), &id, values, notices)?);
+        }
+    }
+    all.sort_by(|a, b| a.id.cmp(&b.id));
+    Ok(all)
+}
+
+/// Moves arguments to the spelling that has the exporter's class. A chart and its user often differ.
+fn move_arguments(
+    from: &mut BTreeMap<String, ExporterValues>,
+    to: &mut BTreeMap<String, ExporterValues>,
+) -> Result<(), ConfigError> {
+    for (id, values) in to {
+        if from
+            .get(id)
+            .is_some_and(|other| other.contains_key("classname"))
+        {
+            continue;
+        }
+        for (name, value) in from.remove(id).unwrap_or_default() {
+            if *values.entry(name.clone()).or_insert_with(|| value.clone()) != value {
+                let [older, newer] = EXPORTERS;
+                return Err(ConfigError::Incomplete(format!(
+                    "{older}{id}.{name} and {newer}{id}.{name} differ. Remove one."
+                )));
+            }
         }
     }
     Ok(())
+}
+
+fn read_one(
+    section: &str,
+    id: &str,
+    mut values: ExporterValues,
+    notices: &mut Vec<String>,
+) -> Result<Option<ExporterConfig>, ConfigError> {
+    let class = values.remove("classname");
+    let class = class.as_deref().map(str::trim);
+    // Camunda configures these two ids itself, so users set only their arguments.
+    let is_implied = ["camundaexporter", "rdbms"].contains(&id) && !values.contains_key("args.url");
+    if class.map_or(is_implied, |class| REPLACED_BY_INDEX.contains(&class)) {
+        notices.push(format!("the exporter '{id}' is ignored: {INDEX_NOTICE}"));
+        return Ok(None);
+    }
+    let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
+    if id.is_empty() || id.len() > 32 || !id.chars().all(is_plain) {
+        return Err(ConfigError::Incomplete(format!(
+            "'{id}' is not a valid exporter id: use 1 to 32 letters and digits."
+        )));
+    }
+    let key = format!("{section}.className");
+    let variable = variable_of(&key);
+    let Some(class) = class else {
+        return Err(ConfigError::Incomplete(format!(
+            "the exporter '{id}' has no class: set {key} ({variable}) to {CLASSES}."
+        )));
+    };
+    // Old configurations name the jar of Zeebe's own exporter.
+    if class.starts_with("io.") && values.remove("jarpath").is_some() {
+        notices.push(format!(
+            "{section}.jarPath is ignored: the exporter is built in"
+        ));
+    }
+    let below = values
+        .iter()
+        .filter_map(|(name, value)| Some((name.strip_prefix("args.")?.to_owned(), value.clone())));
+    let args = Arguments::new(id, format!("{section}.args"), below.collect());
+    let Some(kind) = kind(class, &args).transpose() else {
+        return Err(ConfigError::Value {
+            key,
+            variable,
+            value: class.to_owned(),
+            expected: format!("{CLASSES}: other exporters are Java classes, which Skep cannot run"),
+        });
+    };
+    if let Some(name) = values.keys().find(|name| !name.starts_with("args.")) {
+        return Err(ConfigError::Incomplete(format!(
+            "{section}.{name} must be left out or moved below args: an exporter has only className and args."
+        )));
+    }
+    let kind = kind?;
+    notices.extend(args.finish()?);
+    Ok(Some(ExporterConfig {
+        id: id.to_owned(),
+        kind,
+    }))
 }

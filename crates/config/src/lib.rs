@@ -48,6 +48,7 @@ mod tls;
 mod units;
 mod unquoted;
 mod users;
+mod warnings;
 
 pub use authentication::AuthenticationConfig;
 pub use backup::{BackupConfig, UploadFrom, UploadLimits};
@@ -60,7 +61,7 @@ pub use cluster::{ClusterConfig, ElectionConfig, InternalConfig, PARTITIONS_MAX}
 pub use continuous::ContinuousConfig;
 pub use endpoints::{Access, EndpointsConfig};
 pub use error::ConfigError;
-pub use exporters::ExporterConfig;
+pub use exporters::*;
 pub use flow_control::FlowControlConfig;
 pub use gateway::GatewayConfig;
 pub use global_listeners::GlobalListenerConfig;

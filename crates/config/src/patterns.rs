@@ -12,12 +12,13 @@ pub(crate) const INITIALIZATION: &str = "camunda.security.initialization";
 pub(crate) const PARAMETERS: &str =
     "camunda.security.authentication.oidc.authorizeRequest.additionalParameters";
 /// Skep's endpoints.
-pub(crate) const ENDPOINTS: [&str; 9] = [
+pub(crate) const ENDPOINTS: [&str; 10] = [
     "backups",
     "health",
     "prometheus",
     "partitions",
     "exporting",
+    "exporters",
     "rebalance",
     "cluster",
     "loggers",
@@ -63,4 +64,17 @@ pub(crate) fn switched_by(id: &str) -> Option<&'static str> {
                 .or_else(|| rest.strip_suffix("access"))?,
         )
     })
+}
+
+/// Whether the value of an exporter's argument may contain a credential.
+pub(crate) fn is_sensitive(name: &str) -> bool {
+    let name = squashed(name);
+    ["pass", "secret", "token", "key", "url", "auth"]
+        .iter()
+        .any(|part| name.contains(part))
+}
+
+/// Whether a key or variable configures the database behind Camunda's searches.
+pub(crate) fn is_of_secondary_storage(name: &str) -> bool {
+    squashed(name).starts_with("camundadatasecondarystorage")
 }

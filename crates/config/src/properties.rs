@@ -357,6 +357,16 @@ const BEFORE_BACKUPS: &[Property] = &[
 
 const AFTER_BACKUPS: &[Property] = &[
     key(
+        "zeebe.broker.exporting.whenBehind",
+        "backpressure",
+        "What happens when an exporter falls far behind and there is no continuous backup: backpressure keeps its records, and refuses commands once the disk is full; gap releases them and reports the gap.",
+    ),
+    key(
+        "zeebe.broker.exporting.maxLogSize",
+        "",
+        "Size of the log that is kept for an exporter with the continuous backup, or with whenBehind set to gap. By default it follows from the size of the disk.",
+    ),
+    key(
         "zeebe.broker.index.enabled",
         "true",
         "Whether the broker keeps an index of what runs and has run, which searches need. docs/guides/searching.md explains it.",

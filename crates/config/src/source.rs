@@ -1,6 +1,5 @@
 //! Reads values: from the environment, else from the file, else the default.
 
-pub(crate) mod search_exporters;
 mod settings;
 mod unread;
 
@@ -10,8 +9,10 @@ use std::time::Duration;
 
 pub(crate) use self::settings::{Origin, Setting};
 use crate::documents::{Document, documents, lists};
-use crate::names::{is_address_of_service, known, newer_names, relaxed, variable_of, variables_of};
-use crate::patterns::{is_of_exporter, is_read_by_pattern};
+use crate::names::{
+    is_address_of_service, known, newer_names, relaxed, squashed, variable_of, variables_of,
+};
+use crate::patterns::{is_of_exporter, is_of_secondary_storage, is_read_by_pattern, is_sensitive};
 use crate::placeholders::{self, Unresolved};
 use crate::properties::{PROPERTIES, Property};
 use crate::{ConfigError, encoding, ignored, units};
@@ -210,11 +211,13 @@ impl Source {
         unknown.into_iter().cloned().collect()
     }
 
-    /// Warnings for the operator about ignored settings, each with a suggestion.
-    pub fn warnings(&self) -> Vec<String> {
-        let keys = self.unknown_keys();
+    /// Warnings about keys, variables and files that are not read.
+    pub(crate) fn unread_warnings(&self) -> Vec<String> {
+        let mut keys = self.unknown_keys();
+        keys.retain(|key| !is_of_secondary_storage(key));
         let of_keys = keys.iter().map(|key| ignored::of_key(&self.path, key));
         let variables = self.environment.iter();
+        let variables = variables.filter(|(name, _)| !is_of_secondary_storage(name));
         let of_variables = variables.flat_map(|(name, value)| ignored::of_variable(name, value));
         let unread = self.unread_files().unwrap_or_default();
         let of_files = unread.iter().map(|path| {
@@ -224,12 +227,7 @@ impl Source {
                 self.path
             )
         });
-        let of_exporters = search_exporters::warnings(self);
-        of_keys
-            .chain(of_variables)
-            .chain(of_files)
-            .chain(of_exporters)
-            .collect()
+        of_keys.chain(of_variables).chain(of_files).collect()
     }
 
     /// The configured value of a key: from the environment, else from the file. Empty text counts
@@ -282,7 +280,8 @@ impl Source {
 
     /// Resolves the placeholders in the value of a key.
     pub(crate) fn resolve(&self, key: &str, text: &str) -> Result<String, ConfigError> {
-        let is_secret = known(&relaxed(key)).is_some_and(|property| property.secret);
+        let is_secret = known(&relaxed(key)).is_some_and(|property| property.secret)
+            || is_of_exporter(key) && is_sensitive(key);
         let failed = |reason: String| ConfigError::Placeholder {
             key: key.to_owned(),
             variable: variable_of(key),
@@ -365,6 +364,8 @@ impl Source {
                 ))
             })?;
             let values = exporters.entry(id).or_default();
+            // A variable does not show where its name is nested.
+            values.retain(|of_file, _| squashed(of_file) != squashed(&name));
             values.insert(name, value.clone());
         }
         for (id, values) in &mut exporters {
@@ -510,7 +511,7 @@ impl Source {
 /// Exporter id and relaxed name from `<ID>_CLASSNAME`, `<ID>_JARPATH` and `<ID>_ARGS_<NAME>`.
 fn exporter_variable(rest: &str) -> Option<(String, String)> {
     let (id, name) = match rest.split_once("_ARGS_") {
-        Some((id, argument)) => (id, format!("args.{}", relaxed(argument))),
+        Some((id, argument)) => (id, format!("args.{}", relaxed(&argument.replace('_', ".")))),
         None => ["_CLASSNAME", "_CLASS_NAME", "_JARPATH", "_JAR_PATH"]
             .iter()
             .find_map(|name| Some((rest.strip_suffix(name)?, relaxed(name))))?,

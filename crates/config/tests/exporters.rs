@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use skep_config::{BrokerConfig, ConfigError, ExporterConfig, Source};
+use skep_config::{BrokerConfig, ConfigError, ExporterConfig, ExporterKind, Source};
 
 fn exporters(yaml: &str, environment: &[(&str, &str)]) -> Result<Vec<ExporterConfig>, ConfigError> {
     let environment = environment
@@ -39,11 +39,11 @@ fn environment_overrides_exporter_settings_of_the_file() {
     let found = exporters(YAML, &[]).unwrap();
     assert_eq!(found.len(), 1);
     assert_eq!(found[0].id, "myfiles");
-    assert_eq!(found[0].directory.to_str(), Some("exports"));
-    assert_eq!(found[0].file_bytes_max, 1 << 20);
-    assert_eq!(found[0].files_max, Some(5));
-    assert_eq!(found[0].value_types, ["JOB", "INCIDENT"]);
-    assert!(found[0].record_types.is_empty());
+    assert_eq!(found[0].file().unwrap().directory.to_str(), Some("exports"));
+    assert_eq!(found[0].file().unwrap().file_bytes_max, 1 << 20);
+    assert_eq!(found[0].file().unwrap().files_max, Some(5));
+    assert_eq!(found[0].file().unwrap().value_types, ["JOB", "INCIDENT"]);
+    assert!(found[0].file().unwrap().record_types.is_empty());
     let environment = [
         (
             "ZEEBE_BROKER_EXPORTERS_MYFILES_ARGS_DIRECTORY",
@@ -53,9 +53,15 @@ fn environment_overrides_exporter_settings_of_the_file() {
         ("ZEEBE_BROKER_EXPORTERS_MYFILES_ARGS_MAXFILES", "0"),
     ];
     let found = exporters(YAML, &environment).unwrap();
-    assert_eq!(found[0].directory.to_str(), Some("/elsewhere"));
-    assert_eq!(found[0].flush_interval, Duration::from_secs(5));
-    assert_eq!(found[0].files_max, None);
+    assert_eq!(
+        found[0].file().unwrap().directory.to_str(),
+        Some("/elsewhere")
+    );
+    assert_eq!(
+        found[0].file().unwrap().flush_interval,
+        Duration::from_secs(5)
+    );
+    assert_eq!(found[0].file().unwrap().files_max, None);
 }
 
 #[test]
@@ -73,7 +79,7 @@ fn the_environment_alone_is_enough() {
     let found = exporters("", &environment).unwrap();
     let ids: Vec<&str> = found.iter().map(|one| one.id.as_str()).collect();
     assert_eq!(ids, ["a", "b2"]);
-    assert_eq!(found[0].record_types, ["EVENT", "COMMAND"]);
+    assert_eq!(found[0].file().unwrap().record_types, ["EVENT", "COMMAND"]);
 }
 
 #[test]
@@ -83,10 +89,10 @@ fn invalid_exporter_settings_are_refused_with_advice() {
     for (environment, wanted) in [
         (
             vec![(
-                "ZEEBE_BROKER_EXPORTERS_ELASTICSEARCH_CLASSNAME",
-                "io.camunda.zeebe.exporter.ElasticsearchExporter",
+                "ZEEBE_BROKER_EXPORTERS_KAFKA_CLASSNAME",
+                "io.zeebe.exporters.kafka.KafkaExporter",
             )],
-            "zeebe.broker.exporters.elasticsearch.className (or ZEEBE_BROKER_EXPORTERS_ELASTICSEARCH_CLASSNAME in the environment) is 'io.camunda.zeebe.exporter.ElasticsearchExporter', but must be JsonLinesExporter",
+            "zeebe.broker.exporters.kafka.className (or ZEEBE_BROKER_EXPORTERS_KAFKA_CLASSNAME in the environment) is 'io.zeebe.exporters.kafka.KafkaExporter', but must be JsonLinesExporter",
         ),
         (
             vec![DIRECTORY],
@@ -148,5 +154,105 @@ fn invalid_exporter_settings_are_refused_with_advice() {
     ] {
         let error = exporters("", &environment).unwrap_err().to_string();
         assert!(error.contains(wanted), "{error}");
+    }
+}
+
+const SEARCH: &str = "
+camunda.data.exporters.search:
+  class-name: io.camunda.zeebe.exporter.ElasticsearchExporter
+  args:
+    url: http://search:9200
+    bulk: {size: 10, memory-limit: 2000}
+    index-prefix: orders
+";
+
+#[test]
+fn nested_arguments_are_read_in_every_spelling() {
+    let environment = [
+        ("CAMUNDA_DATA_EXPORTERS_SEARCH_ARGS_BULK_SIZE", "20"),
+        (
+            "ZEEBE_BROKER_EXPORTERS_SEARCH_ARGS_INDEX_NUMBER_OF_SHARDS",
+            "4",
+        ),
+    ];
+    let ExporterKind::Search(search) = exporters(SEARCH, &environment).unwrap().remove(0).kind
+    else {
+        panic!("not a search exporter");
+    };
+    assert_eq!((search.bulk_size, search.bulk_bytes), (20, 2000));
+    assert_eq!((search.prefix.as_str(), search.shards), ("orders", Some(4)));
+    let twice = [("ZEEBE_BROKER_EXPORTERS_SEARCH_ARGS_BULK_SIZE", "20")];
+    let error = exporters(SEARCH, &twice).unwrap_err().to_string();
+    assert!(error.contains("bulk.size"), "{error}");
+}
+
+#[test]
+fn errors_name_the_argument_and_hide_credentials() {
+    for (line, wanted) in [
+        (
+            "    password: sesame",
+            "did you mean authentication.password?",
+        ),
+        ("    pwd: sesame", "args.pwd"),
+        ("  password: sesame", "moved below args"),
+        (
+            "    authentication.password: sesame${UNSET}",
+            "UNSET is not set",
+        ),
+        ("    index.prefix: other", "are the same argument"),
+    ] {
+        let error = exporters(&format!("{SEARCH}{line}"), &[])
+            .unwrap_err()
+            .to_string();
+        assert!(
+            error.contains(wanted) && !error.contains("sesame"),
+            "{error}"
+        );
+    }
+    let error = exporters(&SEARCH.replace("//", "//me:sesame@"), &[])
+        .unwrap_err()
+        .to_string();
+    assert!(
+        error.contains("args.url") && !error.contains("sesame"),
+        "{error}"
+    );
+}
+
+#[test]
+fn two_exporters_cannot_share_a_sink() {
+    let both = format!("{SEARCH}{}", SEARCH.replace(".search:", ".second:"));
+    let error = exporters(&both, &[]).unwrap_err().to_string();
+    assert!(
+        error.contains("the same server and index.prefix"),
+        "{error}"
+    );
+}
+
+#[test]
+fn storage_of_camundas_searches_gets_a_notice() {
+    let yaml = "
+zeebe.broker.exporters.CamundaExporter:
+  className: io.camunda.exporter.CamundaExporter
+  args.connect: {url: 'http://search:9200', password: sesame}
+camunda.data.secondary-storage:
+  type: elasticsearch
+  elasticsearch: {url: 'http://search:9200', password: sesame, security.enabled: true}
+";
+    let source = Source::new("", yaml, []).unwrap();
+    assert_eq!(BrokerConfig::from_source(&source).unwrap().exporters, []);
+    let warnings = source.warnings();
+    assert_eq!(warnings.len(), 2, "{warnings:?}");
+    assert!(warnings.iter().all(|one| one.contains("embedded index")));
+}
+
+#[test]
+fn invalid_exporting_settings_are_refused() {
+    for (name, value, wanted) in [
+        ("WHENBEHIND", "drop", "backpressure or gap"),
+        ("MAXLOGSIZE", "0", "above 0"),
+    ] {
+        let error =
+            exporters("", &[(&format!("ZEEBE_BROKER_EXPORTING_{name}"), value)]).unwrap_err();
+        assert!(error.to_string().contains(wanted), "{error}");
     }
 }

@@ -177,8 +177,14 @@ fn elements_of_an_exporters_list_may_have_a_variable_each() {
     ];
     let source = Source::new("", "", environment).unwrap();
     let exporters = BrokerConfig::from_source(&source).unwrap().exporters;
-    assert_eq!(exporters[0].record_types, ["EVENT", "COMMAND"]);
-    assert_eq!(exporters[0].directory, Path::new("/home/bee/a"));
+    assert_eq!(
+        exporters[0].file().unwrap().record_types,
+        ["EVENT", "COMMAND"]
+    );
+    assert_eq!(
+        exporters[0].file().unwrap().directory,
+        Path::new("/home/bee/a")
+    );
 }
 
 #[test]

@@ -9,7 +9,7 @@ use skep_admin::Admin;
 
 use crate::permissions::Rule;
 use crate::responses::nothing;
-use crate::{backups, clock, cluster, exporting, health, in_place, purge, standby};
+use crate::{backups, clock, cluster, exporters, exporting, health, in_place, purge, standby};
 
 /// An endpoint, which operators expose or not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,6 +25,8 @@ pub enum Endpoint {
     Partitions,
     /// Pausing and resuming exporting.
     Exporting,
+    /// Status and changes of single exporters.
+    Exporters,
     /// Returning leaderships to the preferred brokers.
     Rebalance,
     /// Configured distribution of partitions.
@@ -43,12 +45,13 @@ impl Endpoint {
     }
 
     /// All of them.
-    pub const ALL: [Endpoint; 9] = [
+    pub const ALL: [Endpoint; 10] = [
         Endpoint::Backups,
         Endpoint::Health,
         Endpoint::Prometheus,
         Endpoint::Partitions,
         Endpoint::Exporting,
+        Endpoint::Exporters,
         Endpoint::Rebalance,
         Endpoint::Cluster,
         Endpoint::Loggers,
@@ -63,6 +66,7 @@ impl Endpoint {
             Endpoint::Prometheus => "prometheus",
             Endpoint::Partitions => "partitions",
             Endpoint::Exporting => "exporting",
+            Endpoint::Exporters => "exporters",
             Endpoint::Rebalance => "rebalance",
             Endpoint::Cluster => "cluster",
             Endpoint::Loggers => "loggers",
@@ -337,6 +341,21 @@ pub(crate) const ROUTES: &[Route] = &[
         endpoint: Some(Endpoint::Exporting),
         forwarded_by: ForwardedBy::Nobody,
         methods: || post(exporting::change),
+    },
+    Route {
+        path: "/actuator/exporters",
+        rule: Rule::System,
+        endpoint: Some(Endpoint::Exporters),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || get(exporters::list),
+    },
+    Route {
+        path: "/actuator/exporters/{*change}",
+        // Not EXPORTER PAUSE: a pause loses no records, but disabling can.
+        rule: Rule::System,
+        endpoint: Some(Endpoint::Exporters),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || post(exporters::change).delete(exporters::change),
     },
     Route {
         path: "/actuator/clock",

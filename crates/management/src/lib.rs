@@ -16,6 +16,7 @@ mod cluster;
 mod compatibility;
 mod dry_run;
 mod endpoints;
+mod exporters;
 mod exporting;
 mod health;
 mod in_place;

@@ -1,4 +1,4 @@
-//! Purges, in the form of Zeebe's cluster changes. Skep has no other kind of change.
+//! Purges, and the list of cluster changes: purges and changes of exporters.
 
 use std::sync::Arc;
 
@@ -8,10 +8,14 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use jiff::Timestamp;
 use serde_json::{Value, json};
-use skep_admin::{Admin, GetCluster, GetPurgeStatus, Purge, PurgeStatus, Reply, RequestError};
+use skep_admin::exporters::Directives;
+use skep_admin::{
+    Admin, GetCluster, GetExporterDirectives, GetPurgeStatus, Purge, PurgeStatus, Reply,
+    RequestError,
+};
 
-use crate::dry_run;
 use crate::responses::{failed, json_response, ok};
+use crate::{dry_run, exporters};
 
 /// `POST /actuator/cluster/purge`.
 pub async fn purge(
@@ -46,14 +50,27 @@ async fn execute(admin: &dyn Admin, query: Option<&str>, body: &[u8]) -> Reply<V
 
 /// `GET /actuator/cluster/changes`: the last completed change and the running one.
 pub async fn list(State(admin): State<Arc<dyn Admin>>) -> Response {
+    let directives = admin
+        .call(GetExporterDirectives {})
+        .await
+        .unwrap_or_default();
     ok(admin.call(GetPurgeStatus {}).await.map(|status| {
-        let changes = recent(status).map(|(_, change)| change);
+        let changes = recent(status, &directives).map(|(_, change)| change);
         json!({"changes": Value::from_iter(changes)})
     }))
 }
 
 /// `GET /actuator/cluster/changes/{id}`.
 pub async fn show(State(admin): State<Arc<dyn Admin>>, Path(id): Path<String>) -> Response {
+    let directives = admin
+        .call(GetExporterDirectives {})
+        .await
+        .unwrap_or_default();
+    if let Some((_, change)) =
+        exporters::changes(&directives).find(|(own, _)| id.parse() == Ok(*own))
+    {
+        return ok(Ok(change));
+    }
     ok(admin.call(GetPurgeStatus {}).await.and_then(|status| {
         let found = id.parse().ok().and_then(|id| change(status?, id));
         found.ok_or_else(|| RequestError::NotFound(format!("There is no change with the id {id}")))
@@ -61,11 +78,20 @@ pub async fn show(State(admin): State<Arc<dyn Admin>>, Path(id): Path<String>) -
 }
 
 /// The fields about changes in `GET /actuator/cluster`.
-pub fn recent(status: Option<PurgeStatus>) -> impl Iterator<Item = (&'static str, Value)> {
+pub fn recent(
+    status: Option<PurgeStatus>,
+    directives: &Directives,
+) -> impl Iterator<Item = (&'static str, Value)> {
     let status = status.unwrap_or_default();
-    let pending = (status.latest > status.completed).then_some(("pendingChange", status.latest));
-    let ids = std::iter::once(("lastChange", status.completed)).chain(pending);
-    ids.filter_map(move |(name, id)| Some((name, change(status, id)?)))
+    // The id of an exporter's change is its time.
+    let last = match exporters::changes(directives).max_by_key(|(id, _)| *id) {
+        Some((id, change)) if id.cast_signed() > status.started_at_ms => Some(change),
+        _ => change(status, status.completed),
+    };
+    let pending = change(status, status.latest).filter(|_| status.latest > status.completed);
+    let both = [("lastChange", last), ("pendingChange", pending)];
+    both.into_iter()
+        .filter_map(|(name, change)| Some((name, change?)))
 }
 
 fn change(status: PurgeStatus, id: u64) -> Option<Value> {

@@ -7,6 +7,7 @@ use clap::{Args, Parser, Subcommand};
 use skep_protocol::Tenant;
 
 use crate::backup::BackupArguments;
+use crate::exporters::ExportersArguments;
 use crate::identity::IdentityCommand;
 use crate::instances::{
     CancelArguments, IncidentsArguments, InstanceArguments, InstancesArguments, JobsArguments,
@@ -60,6 +61,8 @@ pub enum Command {
     Backup(BackupArguments),
     /// Show a standby cluster's lag, promote it, or switch over to it.
     Standby(StandbyArguments),
+    /// List, disable, enable, delete and replay exporters.
+    Exporters(ExportersArguments),
     /// Show brokers and partitions as clients see them.
     Status(StatusArguments),
     /// Deploy processes, decisions and forms, all or none of them.

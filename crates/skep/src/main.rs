@@ -24,6 +24,7 @@ mod configuration;
 mod credentials;
 mod dev;
 mod dialler;
+mod exporters;
 mod failure;
 mod gateway;
 mod http;
@@ -75,6 +76,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
             Command::Gateway(arguments) => gateway::run(arguments).await,
             Command::Restore(arguments) => restore::run(arguments).await,
             Command::Backup(arguments) => backup::run(arguments).await,
+            Command::Exporters(arguments) => exporters::run(arguments).await,
             Command::Standby(arguments) => standby::run(arguments).await,
             Command::Identity(command) => identity::run(command).await,
             Command::Completions { shell } => manual::completions(shell),

@@ -265,15 +265,18 @@ pub async fn status_lines(gateway: &str, tls: &TlsArguments, is_primary: bool) -
         return Vec::new();
     };
     let kept: Vec<PreviousData> = serde_json::from_slice(&body).unwrap_or_default();
-    let recovery = recovery_line(&api.recovery().await);
-    kept.iter().map(kept_line).chain(recovery).collect()
+    let (recovery, exporters) =
+        tokio::join!(api.recovery(), crate::exporters::status_lines(&management));
+    let lines = kept.iter().map(kept_line).chain(recovery_line(&recovery));
+    lines.chain(exporters).collect()
 }
 
 fn read(body: &Bytes) -> Value {
     serde_json::from_slice(body).unwrap_or_default()
 }
 
-fn refused(status: StatusCode, content: &Value) -> Failure {
+/// The failure for an error response of the management API.
+pub fn refused(status: StatusCode, content: &Value) -> Failure {
     let text = match content["message"].as_str() {
         Some(message) => text::line(message),
         None => format!("the broker answered {status} without a reason"),

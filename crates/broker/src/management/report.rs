@@ -43,6 +43,7 @@ pub async fn report(node: &ManagedNode) -> BrokerReport {
         log_bytes: node.log.stats().bytes,
         index_bytes,
         exporting: Some(node.exporters.phase().name().to_owned()),
+        exporters: node.exporter_control.local(),
         replicas,
         recovery: node.metrics.kept.recovery(),
     }

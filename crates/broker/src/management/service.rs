@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
+use skep_admin::exporters::{BrokerExporters, Directives, ExporterChanged, ExporterReport};
 use skep_admin::standby::{ChangeReport, StandbyStatus};
 use skep_admin::{
     self as admin, ClockChange, ClusterBroker, ExportingChange, Reply, RequestError, Service,
@@ -308,6 +309,22 @@ impl Service for AdminService {
         changed
             .map_err(failed)?
             .map_err(|error| failed(format!("write that exporting is {}: {error}", phase.name())))
+    }
+
+    async fn list_exporters(&self, _: admin::ListExporters) -> Reply<Vec<ExporterReport>> {
+        Ok(self.node.exporter_control.list().await)
+    }
+
+    async fn change_exporter(&self, request: admin::ChangeExporter) -> Reply<ExporterChanged> {
+        self.node.exporter_control.change(request).await
+    }
+
+    async fn get_exporter_directives(&self, _: admin::GetExporterDirectives) -> Reply<Directives> {
+        Ok(self.node.exporter_control.directives())
+    }
+
+    async fn sync_exporters(&self, request: admin::SyncExporters) -> Reply<BrokerExporters> {
+        Ok(self.node.exporter_control.sync(request.directives).await)
     }
 
     async fn purge(&self, request: admin::Purge) -> Reply<u64> {

@@ -1,6 +1,7 @@
 //! Metrics of exporters, with Zeebe's names if the meaning is the same.
 
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::UNIX_EPOCH;
 
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
@@ -8,7 +9,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use skep_consumers::exporters::{Exporters, Seen};
-use skep_exporter::{Counted, Phase};
+use skep_exporter::{Counted, Lag, Phase};
 
 use crate::metrics::histogram::HistogramMetric;
 use crate::metrics::labels::{OfPartition, register, store};
@@ -46,6 +47,84 @@ pub(crate) struct ExporterMetrics {
     records: Family<Action, Counter>,
     behind: HistogramMetric<OfType>,
     state: Family<OfPartition, Gauge>,
+    sinks: SinkMetrics,
+}
+
+/// How complete and current the sinks are.
+struct SinkMetrics {
+    enabled: Family<Label, Gauge>,
+    lag_records: Family<Label, Gauge>,
+    lag_seconds: Family<Label, Gauge<f64, AtomicU64>>,
+    last_error: Family<Label, Gauge>,
+    rejected: Family<Label, Counter>,
+    replay: Family<Label, Gauge>,
+}
+
+impl SinkMetrics {
+    fn register(registry: &mut Registry) -> SinkMetrics {
+        SinkMetrics {
+            enabled: register(
+                registry,
+                "skep_exporter_enabled",
+                "Whether the exporter is enabled",
+            ),
+            lag_records: register(
+                registry,
+                "skep_exporter_lag_records",
+                "Committed records that are not durably exported",
+            ),
+            lag_seconds: register(
+                registry,
+                "skep_exporter_lag_seconds",
+                "Age of the oldest record that is not durably exported",
+            ),
+            last_error: register(
+                registry,
+                "skep_exporter_last_error_timestamp_seconds",
+                "Time of the last error; /actuator/exporters has its text",
+            ),
+            rejected: register(
+                registry,
+                "skep_exporter_rejected_records",
+                "Records or rows that the sink rejected or stored in a reduced form",
+            ),
+            replay: register(
+                registry,
+                "skep_exporter_replay_remaining_records",
+                "Records that the replay has yet to export",
+            ),
+        }
+    }
+
+    fn set(&self, label: &Label, seen: &Seen) {
+        let (status, orders) = (&seen.status, seen.feed.orders());
+        let set = |family: &Family<Label, Gauge>, value| family.get_or_create(label).set(value);
+        set(&self.enabled, orders.is_enabled.into());
+        let lag = if orders.leads {
+            status.lag()
+        } else {
+            Lag::default()
+        };
+        set(&self.lag_records, lag.records.cast_signed());
+        self.lag_seconds
+            .get_or_create(label)
+            .set(lag.time.as_secs_f64());
+        let failed = status
+            .last_error()
+            .and_then(|(_, at)| at.duration_since(UNIX_EPOCH).ok());
+        set(
+            &self.last_error,
+            failed.unwrap_or_default().as_secs().cast_signed(),
+        );
+        store(&self.rejected.get_or_create(label), status.skipped());
+        let replay = status
+            .replay()
+            .filter(|_| orders.leads && orders.replay.is_some());
+        set(
+            &self.replay,
+            replay.map_or(0, |it| it.until.0.saturating_sub(it.at.0).max(0)),
+        );
+    }
 }
 
 impl ExporterMetrics {
@@ -106,6 +185,7 @@ impl ExporterMetrics {
             records,
             behind,
             state,
+            sinks: SinkMetrics::register(registry),
         }
     }
 
@@ -132,6 +212,7 @@ impl ExporterMetrics {
             exporter: seen.id.clone(),
             partition: seen.partition.0,
         };
+        self.sinks.set(&label, seen);
         let status = &seen.status;
         let set =
             |family: &Family<Label, Gauge>, value: i64| family.get_or_create(&label).set(value);

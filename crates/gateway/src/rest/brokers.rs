@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
 use futures::future::join_all;
+use skep_admin::exporters::{ExporterReport, combine};
 use skep_admin::{
     BrokerReport, ChangeExporting, ExportingChange, GetBroker, ReplicaReport, RequestError,
 };
@@ -31,6 +32,38 @@ answers! {
     /// The brokers of the cluster.
     BrokerList {
         items: Vec<BrokerNumbers>,
+        exporters: Vec<ExporterNumbers>,
+    }
+    /// An exporter of the cluster.
+    ExporterNumbers {
+        exporter_id: String,
+        /// `ENABLED`, `DISABLED` or `CONFIG_NOT_FOUND`.
+        status: &'static str,
+        /// The partitions whose leaders have reported.
+        partitions: Vec<ExportNumbers>,
+    }
+    /// The progress of an exporter on one partition.
+    ExportNumbers {
+        partition_id: u32,
+        /// Committed records that are not durably exported.
+        lag_records: u64,
+        /// The age of the oldest of them.
+        lag_ms: u64,
+        /// Why it cannot continue.
+        failure: Option<String>,
+        /// Its last error, even if it has recovered.
+        last_error: Option<String>,
+        /// The latest ranges of positions that were not exported.
+        gaps: Vec<ExportGap>,
+        /// Records or rows that the sink has rejected or stored in a reduced form.
+        rejected: u64,
+        /// Records that a replay has yet to export.
+        replay_remaining_records: Option<u64>,
+    }
+    /// The first and last position of a gap.
+    ExportGap {
+        from: i64,
+        to: i64,
     }
     /// How a broker is.
     BrokerNumbers {
@@ -98,6 +131,8 @@ pub async fn list(asked: Asked, (): ()) -> Result<Json<BrokerList>, Problem> {
     let brokers = topology.brokers();
     let told = join_all(brokers.iter().map(|broker| ask(&asked, broker.node))).await;
     let committed = committed(brokers, &told);
+    let reports = told.iter().flatten().flat_map(|one| one.exporters.clone());
+    let exporters = combine(reports, 0).into_iter().map(exporter).collect();
     let known = brokers.iter().zip(told);
     let mut items: BTreeMap<u32, BrokerNumbers> = known
         .map(|(broker, told)| (broker.node.0, numbers(broker, told, &committed)))
@@ -106,7 +141,28 @@ pub async fn list(asked: Asked, (): ()) -> Result<Json<BrokerList>, Problem> {
         items.entry(node).or_insert_with(|| missing(node));
     }
     let items = items.into_values().collect();
-    Ok(Json(BrokerList { items }))
+    Ok(Json(BrokerList { items, exporters }))
+}
+
+fn exporter(report: ExporterReport) -> ExporterNumbers {
+    let partitions = report.partitions.into_iter().map(|one| ExportNumbers {
+        partition_id: one.partition_id,
+        lag_records: one.lag_records,
+        lag_ms: one.lag_ms,
+        failure: one.failure,
+        last_error: one.last_error,
+        gaps: Vec::from_iter(one.gaps.iter().map(|gap| ExportGap {
+            from: gap.from,
+            to: gap.to,
+        })),
+        rejected: one.rejected,
+        replay_remaining_records: one.replay.map(|replay| replay.remaining_records),
+    });
+    ExporterNumbers {
+        exporter_id: report.exporter_id,
+        status: report.status.name(),
+        partitions: partitions.collect(),
+    }
 }
 
 /// Gets the exporting status. Every broker has its own, so all have to answer.

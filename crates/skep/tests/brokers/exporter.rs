@@ -358,10 +358,7 @@ fn invalid_exporter_is_refused_at_start_with_advice() {
         place.set(&format!("ZEEBE_BROKER_EXPORTERS_FILE_{name}"), value);
         place.fails(&["broker"])
     };
-    let (code, text) = start(
-        "CLASSNAME",
-        "io.camunda.zeebe.exporter.ElasticsearchExporter",
-    );
+    let (code, text) = start("CLASSNAME", "io.zeebe.exporters.kafka.KafkaExporter");
     assert_eq!(code, 2);
     assert!(text.contains("must be JsonLinesExporter"), "{text}");
     let (code, text) = start("ARGS_VALUETYPES", "JOB,WORK");
@@ -436,4 +433,63 @@ fn leader_that_caught_up_by_snapshot_skips_no_record() {
     }
     let exported = created.keys.iter().filter(|key| is_exported(**key));
     assert_eq!(exported.count(), 11);
+}
+
+#[test]
+fn log_archive_serves_a_failed_exporter_and_a_replay_across_a_restore() {
+    let mut place = with_exporter(Place::new(1));
+    place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
+    place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL", "500ms");
+    place.set("ZEEBE_BROKER_EXPORTING_MAXLOGSIZE", "1KB");
+    fs::create_dir(exports(&place)).unwrap();
+    let obstacle = exports(&place).join("partition-1");
+    fs::write(&obstacle, "in the way").unwrap();
+    let broker = place.start();
+    deploy(&place);
+    // The number of held entries falls although nothing is exported.
+    let most = std::cell::Cell::new(0);
+    until(&place, 1, |_| {
+        place.skep(&["start", "order"]);
+        let metrics = http(&place, "GET", "/metrics").1;
+        let line = metrics
+            .lines()
+            .find(|line| line.starts_with("skep_exporter_held_log_entries{"));
+        let held: u64 = line.unwrap().rsplit(' ').next().unwrap().parse().unwrap();
+        most.replace(held) > held + 3
+    });
+    fs::remove_file(&obstacle).unwrap();
+    until(&place, 1, is_exported);
+    assert_eq!(broker.stop(), Some(0));
+    place.lose_data();
+    place.skep(&["restore"]);
+    let broker = place.start();
+    place.skep(&["start", "order"]);
+    let last = until(&place, 1, is_exported)["exportedPosition"].as_i64();
+    place.skep(&[
+        "exporters",
+        "replay",
+        "file",
+        "--from",
+        "2020-01-01T00:00:00Z",
+    ]);
+    until(&place, 1, |_| {
+        let files = files_below(&obstacle);
+        let is_first = |file: &&PathBuf| {
+            fs::read_to_string(file)
+                .unwrap()
+                .contains("\"position\":1,")
+        };
+        files.iter().filter(is_first).count() == 2
+    });
+    place.skep(&["start", "order"]);
+    until(&place, 1, is_exported);
+    assert_eq!(broker.stop(), Some(0));
+    let [first, restored, replayed] = &series(&place, 1)[..] else {
+        panic!("the restore and the replay each begin a series");
+    };
+    assert_eq!(contiguous(first, 1).0, 1);
+    assert!(Some(contiguous(replayed, 1).1) > last);
+    let inherited = contiguous(restored, 1).0 as usize - 1;
+    assert_eq!(replayed[..inherited], first[..inherited]);
+    assert!(replayed[inherited..].starts_with(restored));
 }

@@ -315,10 +315,6 @@ fn broker_starts_with_the_environment_of_container_mode() {
     let (_, topology) = request(port, "GET", "/v2/topology", "");
     assert!(topology.contains(r#""partitionId":1,"role":"leader","health":"healthy""#));
     assert_eq!(place.ask("POST", PURGE, "").0, 202);
-    broker.kill();
-    place.set("ZEEBE_CLOCK_CONTROLLED", "false");
-    let (code, text) = place.fails(&["broker"]);
-    assert!(code == 2 && text.contains("RdbmsExporter"), "{text}");
 }
 
 #[test]

@@ -202,6 +202,7 @@ impl Fake {
                 }],
             }]),
             Request::GetPartitions(_) => Response::GetPartitions(Vec::new()),
+            Request::GetExporterDirectives(_) => Response::GetExporterDirectives([].into()),
             Request::Rebalance(_) => Response::Rebalance(()),
             Request::ChangeExporting(it) => {
                 self.exporting.lock().unwrap().push(it.change);

@@ -1,0 +1,265 @@
+//! How directives for exporters are decided, merged and stored:
+//! `docs/internals/formats/exporter-directives.md`.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+use skep_admin::exporters::{
+    DesiredState, Directive, Directives, ExporterChange, ExporterStatus, Replay, ReplayState,
+};
+use skep_admin::{Reply, RequestError};
+use skep_backup::document::{self, Format};
+use tracing::error;
+
+const FORMAT: Format = Format {
+    name: "skep-exporters",
+    version: 1,
+};
+
+/// `exporters.json` in the data directory.
+pub struct DirectiveFile {
+    path: PathBuf,
+    stored: Directives,
+    is_failing: bool,
+}
+
+impl DirectiveFile {
+    /// Reads the file, if it exists.
+    pub fn open(directory: &Path) -> io::Result<(DirectiveFile, Directives)> {
+        let path = directory.join("exporters.json");
+        let stored = match std::fs::read(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Directives::new(),
+            bytes => decode(&bytes?).map_err(|reason| {
+                io::Error::other(format!(
+                    "{}: {reason}. If you delete the file, the broker takes the state of the other brokers, or enables all exporters",
+                    path.display()
+                ))
+            })?,
+        };
+        Ok((
+            DirectiveFile {
+                path,
+                stored: stored.clone(),
+                is_failing: false,
+            },
+            stored,
+        ))
+    }
+
+    /// Writes the directives if they have changed, and returns whether they are durable.
+    pub fn store(&mut self, all: &Directives) -> bool {
+        if self.stored != *all {
+            let bytes = document::encode(FORMAT, &json!({"exporters": all}));
+            match skep_system::durable::write(&self.path, &bytes) {
+                Ok(()) => self.stored.clone_from(all),
+                Err(_) if self.is_failing => {}
+                Err(error) => {
+                    error!(%error, path = %self.path.display(), "cannot store the state of exporters; retrying")
+                }
+            }
+        }
+        self.is_failing = self.stored != *all;
+        !self.is_failing
+    }
+}
+
+fn decode(bytes: &[u8]) -> Result<Directives, String> {
+    let content: Value = document::decode(FORMAT, bytes).map_err(|error| error.to_string())?;
+    serde_json::from_value(content["exporters"].clone()).map_err(|error| error.to_string())
+}
+
+/// Adds the configured exporters, so that they are still listed after their removal.
+pub fn register<'a>(all: &mut Directives, ids: impl Iterator<Item = &'a String>) {
+    for id in ids {
+        let directive = all.entry(id.clone()).or_default();
+        if directive.state == DesiredState::Deleted {
+            directive.change_id = directive.change_id.saturating_add(1);
+            directive.state = DesiredState::Enabled;
+        }
+    }
+}
+
+/// Keeps the later state and the later replay of each exporter. Returns what has changed.
+pub fn merge(all: &mut Directives, incoming: Directives) -> Directives {
+    let merged = incoming.into_iter().filter_map(|(id, other)| {
+        let own = all.get(&id).copied().unwrap_or_default();
+        let (change_id, state) = (own.change_id, own.state).max((other.change_id, other.state));
+        let replay = own.replay.max(other.replay);
+        let merged = Directive {
+            change_id,
+            state,
+            replay,
+        };
+        (all.insert(id.clone(), merged) != Some(merged)).then_some((id, merged))
+    });
+    merged.collect()
+}
+
+/// The id of a change, and the directive that makes it.
+pub fn decide(
+    all: &Directives,
+    id: &str,
+    status: ExporterStatus,
+    change: &ExporterChange,
+    now_ms: u64,
+) -> Reply<(u64, Directive)> {
+    use {ExporterChange as C, ExporterStatus as S};
+    let latest = all.values().map(Directive::last_change_id).max();
+    let change_id = now_ms.max(latest.unwrap_or(0).saturating_add(1));
+    let own = all.get(id).copied().unwrap_or_default();
+    let cancelled = own.running_replay().map(|replay| Replay {
+        state: ReplayState::Cancelled,
+        ..replay
+    });
+    let set = |state, replay| {
+        Ok((
+            change_id,
+            Directive {
+                change_id,
+                state,
+                replay,
+            },
+        ))
+    };
+    let invalid = |reason: &str| {
+        Err(RequestError::Invalid(format!(
+            "The exporter '{id}' {reason}"
+        )))
+    };
+    let conflict = |reason: &str| {
+        Err(RequestError::Conflict(format!(
+            "The exporter '{id}' {reason}"
+        )))
+    };
+    match (change, status) {
+        (C::Disable, _) => set(DesiredState::Disabled, cancelled),
+        (C::Delete, S::ConfigNotFound) => set(DesiredState::Deleted, cancelled),
+        (C::Delete, _) => invalid(
+            "is still configured. Disable it, or first remove it from the configuration of all brokers",
+        ),
+        (C::CancelReplay, _) => match cancelled {
+            Some(replay) => Ok((
+                replay.id,
+                Directive {
+                    replay: cancelled,
+                    ..own
+                },
+            )),
+            None => conflict("has no replay in progress"),
+        },
+        (_, S::ConfigNotFound) => {
+            invalid("is not configured. Add it to the configuration of all brokers")
+        }
+        (C::Enable { .. }, _) => set(DesiredState::Enabled, None),
+        (C::Replay { .. }, S::Disabled) => conflict("is disabled. Enable it first"),
+        (C::Replay { .. }, _) if cancelled.is_some() => {
+            conflict("has a replay in progress. Wait for it, or cancel it")
+        }
+        (C::Replay { from_ms }, _) if *from_ms > now_ms => {
+            invalid("cannot be replayed from a time in the future")
+        }
+        (&C::Replay { from_ms }, _) => {
+            let replay = Some(Replay {
+                id: change_id,
+                from_ms,
+                state: ReplayState::InProgress,
+            });
+            Ok((change_id, Directive { replay, ..own }))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+    use ExporterChange::{CancelReplay, Delete, Disable};
+
+    use super::*;
+
+    const ENABLE: ExporterChange = ExporterChange::Enable {
+        initialize_from: None,
+    };
+    const REPLAY: ExporterChange = ExporterChange::Replay { from_ms: 5 };
+
+    fn after(all: &Directives, change: &ExporterChange, now_ms: u64) -> Reply<Directives> {
+        let status = match change {
+            Delete => ExporterStatus::ConfigNotFound,
+            _ => ExporterStatus::Enabled,
+        };
+        let (_, directive) = decide(all, "a", status, change, now_ms)?;
+        Ok(merged(all, &[("a".to_owned(), directive)].into()))
+    }
+
+    fn merged(one: &Directives, other: &Directives) -> Directives {
+        let mut all = one.clone();
+        merge(&mut all, other.clone());
+        all
+    }
+
+    #[test]
+    fn later_change_wins_although_its_clock_is_behind() {
+        let disabled = after(&Directives::new(), &Disable, 1000).unwrap();
+        let enabled = after(&disabled, &ENABLE, 10).unwrap();
+        assert_eq!(
+            merged(&disabled, &enabled)["a"].state,
+            DesiredState::Enabled
+        );
+    }
+
+    #[test]
+    fn concurrent_changes_merge_alike_in_any_order() {
+        let all = [Disable, ENABLE, Delete, REPLAY]
+            .map(|change| after(&Directives::new(), &change, 10).unwrap());
+        for one in &all {
+            for other in &all {
+                assert_eq!(merged(one, other), merged(other, one));
+            }
+        }
+        assert_eq!(merged(&all[0], &all[3])["a"].state, DesiredState::Disabled);
+    }
+
+    #[test]
+    fn only_one_replay_runs_and_a_cancelled_one_stays_so() {
+        assert!(after(&Directives::new(), &REPLAY, 4).is_err());
+        let running = after(&Directives::new(), &REPLAY, 10).unwrap();
+        assert!(after(&running, &REPLAY, 11).is_err());
+        for change in [CancelReplay, Disable, Delete] {
+            let ended = merged(&after(&running, &change, 11).unwrap(), &running);
+            assert_eq!(ended["a"].running_replay(), None);
+            assert!(after(&ended, &CancelReplay, 12).is_err());
+        }
+    }
+
+    #[test]
+    fn deleted_exporter_is_enabled_when_configured_again() {
+        let deleted = after(&Directives::new(), &Delete, 10).unwrap();
+        let mut all = deleted.clone();
+        register(&mut all, deleted.keys());
+        assert_eq!(merged(&deleted, &all)["a"].state, DesiredState::Enabled);
+    }
+
+    #[test]
+    fn version_1_is_read_and_damage_is_named() {
+        let place = tempfile::tempdir().unwrap();
+        let all = after(
+            &after(&Directives::new(), &REPLAY, 10).unwrap(),
+            &Disable,
+            20,
+        )
+        .unwrap();
+        let (mut file, _) = DirectiveFile::open(place.path()).unwrap();
+        assert!(file.store(&all));
+        assert_eq!(DirectiveFile::open(place.path()).unwrap().1, all);
+        let golden = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../testdata/golden/exporters-v1.json"
+        );
+        let golden = std::fs::read_to_string(golden).unwrap();
+        assert_eq!(decode(golden.as_bytes()).unwrap(), all);
+        std::fs::write(&file.path, golden.replace("DISABLED", "ENABLED")).unwrap();
+        let error = DirectiveFile::open(place.path()).err().unwrap();
+        assert!(error.to_string().contains("exporters.json"), "{error}");
+    }
+}

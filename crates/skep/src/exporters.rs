@@ -1,0 +1,329 @@
+//! `skep exporters`: a client of the management API. A sink's error text is escaped before it is
+//! shown.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use http::{Method, StatusCode};
+use jiff::{SignedDuration, Timestamp};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use skep_admin::exporters::{ExporterChanged, ExporterReport, ReplayState};
+use skep_config::ExporterConfig;
+
+use crate::cli::TlsArguments;
+use crate::failure::{Code, Failure};
+use crate::http::Management;
+use crate::instances::{ConsentArguments, is_consented};
+use crate::restore::{MANAGEMENT, RestoreChoice, restore_time};
+use crate::text::{counted, line};
+use crate::{output, table};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+const REPLAY_HELP: &str = "\
+Examples:
+  skep exporters replay search --from '3 days ago' --wait
+  skep exporters replay search --cancel
+
+A replay needs the continuous backup. It runs in the brokers and survives their restarts.";
+
+/// `skep exporters`.
+#[derive(Debug, Args)]
+pub struct ExportersArguments {
+    #[command(subcommand)]
+    command: Option<ExportersCommand>,
+    /// Management API of a broker
+    #[arg(long, global = true, value_name = "URL", default_value = MANAGEMENT, env = "SKEP_MANAGEMENT")]
+    management: String,
+    #[command(flatten)]
+    tls: TlsArguments,
+    /// Print JSON for programs
+    #[arg(long, global = true)]
+    json: bool,
+}
+
+#[derive(Debug, Subcommand)]
+enum ExportersCommand {
+    /// Show each exporter's status, lag, errors and gaps. This is the default.
+    List,
+    /// Stop an exporter on all brokers, and release the records that are kept for it.
+    Disable {
+        /// The exporter's id
+        #[arg(value_parser = exporter_id)]
+        id: String,
+        #[command(flatten)]
+        consent: ConsentArguments,
+    },
+    /// Continue a disabled exporter after its last position.
+    Enable {
+        /// The exporter's id
+        #[arg(value_parser = exporter_id)]
+        id: String,
+    },
+    /// Forget an exporter that was removed from the configuration. Its data stays.
+    Delete {
+        /// The exporter's id
+        #[arg(value_parser = exporter_id)]
+        id: String,
+    },
+    /// Export the log archive again, from a point in time.
+    #[command(after_help = REPLAY_HELP)]
+    Replay {
+        /// The exporter's id
+        #[arg(value_parser = exporter_id)]
+        id: String,
+        /// Time of the first record, written as for a restore
+        #[arg(long, value_name = "TIME", value_parser = replay_time, allow_hyphen_values = true, required_unless_present = "cancel")]
+        from: Option<Timestamp>,
+        /// Wait until the replay has completed
+        #[arg(long)]
+        wait: bool,
+        /// Stop the replay that is in progress
+        #[arg(long, conflicts_with_all = ["from", "wait"])]
+        cancel: bool,
+    },
+}
+
+fn exporter_id(text: &str) -> Result<String, String> {
+    let id = Some(ExporterConfig::id_of(text));
+    id.filter(|id| !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_alphanumeric()))
+        .ok_or_else(|| "expected letters and digits; 'skep exporters' lists the ids".to_owned())
+}
+
+fn replay_time(text: &str) -> Result<Timestamp, String> {
+    match restore_time(text)? {
+        RestoreChoice::At { time, .. } => Ok(time),
+        _ => Err("expected a time in the past, such as '3 days ago'".to_owned()),
+    }
+}
+
+/// Runs a subcommand.
+pub async fn run(arguments: ExportersArguments) -> Result<(), Failure> {
+    use ExportersCommand as C;
+    let api = Management::with_hint(&arguments.management, &arguments.tls, "--management")?;
+    let print = |value: &Value, text: &str| match arguments.json {
+        true => output::print(format_args!("{}", table::to_json(value)?)),
+        false => output::print_line(format_args!("{text}")),
+    };
+    let command = arguments.command.as_ref().unwrap_or(&C::List);
+    let (method, id, path, body, outcome) = match command {
+        C::List => {
+            let all = list(&api).await?;
+            let lines = Vec::from_iter(all.iter().flat_map(describe)).join("\n");
+            return print(
+                &json!(all),
+                if all.is_empty() {
+                    "No exporter is configured."
+                } else {
+                    &lines
+                },
+            );
+        }
+        C::Disable { id, consent } => {
+            let check = format!("/{id}/disable?dryRun=true");
+            call::<Value>(&api, Method::POST, &check, None).await?;
+            let question = format!(
+                "No records will be kept for '{id}'; it can later catch up only from the log archive. Disable it?"
+            );
+            if !is_consented(consent, &question)? {
+                return print(&Value::Null, "Nothing was changed.");
+            }
+            (Method::POST, id, "/disable", None, "disabled.")
+        }
+        C::Enable { id } => (
+            Method::POST,
+            id,
+            "/enable",
+            None,
+            "enabled. It continues after its last position; 'skep exporters' shows any gap.",
+        ),
+        C::Delete { id } => (Method::DELETE, id, "", None, "deleted."),
+        C::Replay { id, from: None, .. } => {
+            (Method::DELETE, id, "/replay", None, "replay cancelled.")
+        }
+        C::Replay {
+            id,
+            from: Some(from),
+            ..
+        } => {
+            let body = json!({"from": from.to_string()}).to_string();
+            (
+                Method::POST,
+                id,
+                "/replay",
+                Some(body),
+                "replay started. 'skep exporters' shows its progress.",
+            )
+        }
+    };
+    let mut changed: ExporterChanged = call(&api, method, &format!("/{id}{path}"), body).await?;
+    changed.exporter_id.clone_from(id);
+    for broker in &changed.pending_brokers {
+        eprintln!(
+            "note: broker {broker} has not confirmed the change; it applies it once it is reachable and upgraded"
+        );
+    }
+    if let C::Replay { wait: true, .. } = command {
+        let report = await_replay(&api, &changed).await?;
+        return print(&json!(report), &describe(&report).join("\n"));
+    }
+    print(&json!(changed), &format!("Exporter {id}: {outcome}"))
+}
+
+async fn await_replay(
+    api: &Management,
+    started: &ExporterChanged,
+) -> Result<ExporterReport, Failure> {
+    eprintln!("Waiting for the replay, which continues if this command ends.");
+    let mut shown = None;
+    loop {
+        let report = list(api)
+            .await?
+            .into_iter()
+            .find(|one| one.exporter_id == started.exporter_id);
+        let report = report.unwrap_or_default();
+        let replay = report
+            .replay
+            .filter(|replay| replay.id == started.change_id);
+        match replay.map(|replay| replay.state) {
+            Some(ReplayState::Completed) => return Ok(report),
+            Some(ReplayState::InProgress) => {}
+            _ => {
+                return Err(Failure::new(
+                    Code::Refused,
+                    "the replay was cancelled or replaced",
+                ));
+            }
+        }
+        let failure = report.partitions.into_iter().find_map(|one| one.failure);
+        if let Some(failure) = failure.filter(|failure| shown.as_ref() != Some(failure)) {
+            eprintln!("note: the exporter is retrying: {}", line(&failure));
+            shown = Some(failure);
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// The lines about exporters in `skep status`; none if the management API does not list them.
+pub async fn status_lines(api: &Management) -> Vec<String> {
+    list(api)
+        .await
+        .iter()
+        .flatten()
+        .flat_map(describe)
+        .collect()
+}
+
+async fn list(api: &Management) -> Result<Vec<ExporterReport>, Failure> {
+    call(api, Method::GET, "", None).await
+}
+
+async fn call<T: DeserializeOwned>(
+    api: &Management,
+    method: Method,
+    path: &str,
+    body: Option<String>,
+) -> Result<T, Failure> {
+    let (status, body) = api
+        .call(method, &format!("/actuator/exporters{path}"), body)
+        .await?;
+    if status == StatusCode::NOT_FOUND && path.is_empty() {
+        let text = "there is no exporters route at this address. Check that --management is a management API (usually port 9600) of this release, and that it exposes the exporters endpoint";
+        return Err(Failure::new(Code::Refused, text));
+    }
+    if !status.is_success() {
+        let content = serde_json::from_slice(&body).unwrap_or_default();
+        return Err(crate::restore_cluster::refused(status, &content));
+    }
+    serde_json::from_slice(&body).map_err(|error| {
+        let text = format!("the response cannot be read: {error}. Check --management");
+        Failure::new(Code::Unreachable, line(&text))
+    })
+}
+
+/// A line with the status and lag, and one for each problem.
+fn describe(report: &ExporterReport) -> Vec<String> {
+    let partitions = &report.partitions;
+    let mut heading = format!("Exporter {}: {}", report.exporter_id, report.status.name());
+    if let Some(lag_ms) = partitions.iter().map(|one| one.lag_ms).max() {
+        let records = partitions
+            .iter()
+            .map(|one| one.lag_records)
+            .fold(0, u64::saturating_add);
+        let time = SignedDuration::from_secs((lag_ms / 1000).cast_signed());
+        heading += &format!(", lag {} ({time:#})", counted(records, "record"));
+    }
+    let mut lines = vec![heading];
+    if let Some(replay) = report.replay {
+        let from = Timestamp::from_millisecond(replay.from_ms.cast_signed()).unwrap_or_default();
+        let state = match replay.state {
+            ReplayState::InProgress => "in progress",
+            ReplayState::Cancelled => "cancelled",
+            ReplayState::Completed => "completed",
+        };
+        lines.push(format!("  replay from {from:.0}: {state}"));
+    }
+    for one in partitions {
+        let mut add =
+            |text: String| lines.push(format!("  partition {}: {text}", one.partition_id));
+        match (&one.failure, &one.last_error) {
+            (Some(failure), _) => add(format!("failing: {failure}")),
+            (None, Some(error)) => add(format!("recovered; last error: {error}")),
+            (None, None) => {}
+        }
+        for gap in &one.gaps {
+            add(format!(
+                "gap: positions {} to {} were not exported",
+                gap.from, gap.to
+            ));
+        }
+        if one.rejected > 0 {
+            add(format!(
+                "{} rejected or reduced; see the broker's log",
+                counted(one.rejected, "record")
+            ));
+        }
+        if let Some(replay) = one.replay.as_ref().filter(|replay| !replay.done) {
+            add(format!(
+                "{} left to replay",
+                counted(replay.remaining_records, "record")
+            ));
+        }
+    }
+    let unreported = report.unreported_partitions.iter();
+    lines
+        .extend(unreported.map(|id| {
+            format!("  partition {id}: unknown; no reachable leader runs this exporter")
+        }));
+    lines.iter().map(|text| line(text)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use skep_admin::exporters::{ExporterProgress, Gap};
+
+    use super::*;
+
+    #[test]
+    fn lag_gaps_and_escaped_errors_are_shown() {
+        let report = ExporterReport {
+            exporter_id: "pg".to_owned(),
+            partitions: vec![ExporterProgress {
+                partition_id: 1,
+                lag_records: 7,
+                lag_ms: 61_500,
+                failure: Some("down\n\u{1b}[2J".to_owned()),
+                gaps: vec![Gap { from: 3, to: 9 }],
+                ..ExporterProgress::default()
+            }],
+            ..ExporterReport::default()
+        };
+        let expected = [
+            "Exporter pg: ENABLED, lag 7 records (1m 1s)",
+            "  partition 1: failing: down\\n\\u{1b}[2J",
+            "  partition 1: gap: positions 3 to 9 were not exported",
+        ];
+        assert_eq!(describe(&report), expected);
+    }
+}
