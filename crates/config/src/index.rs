@@ -94,3 +94,15 @@ fn rule(text: &str) -> Option<RetentionRule> {
         age,
     })
 }
+
+/// Refuses exporters that replicate the index, which is disabled.
+pub(crate) fn check_not_needed(exporters: &[crate::ExporterConfig]) -> Result<(), ConfigError> {
+    let mut all = exporters.iter();
+    match all.find(|one| matches!(one.kind, crate::ExporterKind::Postgres(_))) {
+        Some(one) => Err(ConfigError::Incomplete(format!(
+            "The exporter '{}' copies the rows of the index, which is disabled. Set zeebe.broker.index.enabled to true, or remove the exporter.",
+            one.id
+        ))),
+        None => Ok(()),
+    }
+}

@@ -20,10 +20,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use skep_config::BrokerConfig;
+use skep_config::{BrokerConfig, ExporterKind, WhenBehind};
 use skep_data_dir::{DataDir, given_index};
 use skep_exporter::Feed;
 use skep_gateway::QueryError;
+use skep_index::export::Hold;
 use skep_index::given::OtherIndexes;
 use skep_index::{Index, Settings};
 use skep_partition::Inbox;
@@ -67,6 +68,8 @@ pub struct Applied<'a> {
 pub struct Indexes {
     directory: PathBuf,
     settings: Settings,
+    /// What row exporters keep from expiring, by partition from 1.
+    holds: Vec<Arc<Hold>>,
     /// How much of a partition's log each may hold.
     held_bytes_max: u64,
     /// Whether backups have the indexes.
@@ -82,6 +85,13 @@ struct Running {
     log: Arc<Subscription>,
     pins: Arc<Pins>,
     thread: Option<Thread>,
+}
+
+/// What a row exporter needs of an index.
+pub(crate) struct RowSource {
+    pub shown: Arc<Shown>,
+    pub hold: Arc<Hold>,
+    pub log: Arc<Subscription>,
 }
 
 /// How far an index is.
@@ -107,6 +117,9 @@ impl Indexes {
         Ok(Some(Arc::new(Indexes {
             directory: index.directory.clone(),
             settings: Settings::configured(config, index),
+            holds: (0..config.partitions_count)
+                .map(|_| initial_hold(config))
+                .collect(),
             held_bytes_max: held_bytes_max(log_disk),
             are_backed_up: index.backup,
             searchers: Searchers::spawn()?,
@@ -142,6 +155,20 @@ impl Indexes {
         Some(Arc::clone(&one.pins))
     }
 
+    fn hold(&self, partition: PartitionId) -> Arc<Hold> {
+        Arc::clone(&self.holds[partition.0 as usize - 1])
+    }
+
+    pub(crate) fn row_source(&self, partition: PartitionId) -> Option<RowSource> {
+        let running = self.running();
+        let one = running.iter().find(|one| one.partition == partition)?;
+        Some(RowSource {
+            shown: Arc::clone(&one.shown),
+            hold: self.hold(partition),
+            log: Arc::clone(&one.log),
+        })
+    }
+
     /// Whether backups have the indexes.
     pub const fn are_backed_up(&self) -> bool {
         self.are_backed_up
@@ -174,7 +201,10 @@ impl Indexes {
             is_backed_up: self.are_backed_up,
             others,
             is_of_others: AtomicBool::new(false),
-            settings: self.settings.clone(),
+            settings: Settings {
+                hold: self.hold(partition),
+                ..self.settings.clone()
+            },
             log: Arc::clone(&one.log),
             inbox,
             backlog: Arc::clone(&one.backlog),
@@ -322,6 +352,18 @@ impl Indexes {
         // No code that can panic runs under the lock.
         self.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+pub(crate) /// The hold of one index, which keeps all rows until the exporters know what they need.
+fn initial_hold(config: &BrokerConfig) -> Arc<Hold> {
+    let allows_gap = config.exporting.when_behind == WhenBehind::Gap;
+    let hold = Hold::new(allows_gap || config.backup.continuous.is_some());
+    for exporter in &config.exporters {
+        if matches!(exporter.kind, ExporterKind::Postgres(_)) {
+            hold.set(&exporter.id, Some(Position::NONE));
+        }
+    }
+    Arc::new(hold)
 }
 
 fn disk_bytes(directory: &Path) -> std::io::Result<u64> {

@@ -6,5 +6,6 @@ pub mod committed_log;
 mod error;
 pub mod exporters;
 pub mod index;
+pub mod rows;
 
 pub use error::StartError;

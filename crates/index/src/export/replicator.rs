@@ -75,6 +75,8 @@ pub enum Step {
 /// What the operator has to learn about.
 #[derive(Debug, Default)]
 pub struct Notes {
+    /// Whether a commit was attempted.
+    pub has_written: bool,
     /// Rows that were sent.
     pub rows: u64,
     /// Rows that the sink has reduced or left out.
@@ -248,6 +250,7 @@ impl Replicator {
     }
 
     fn commit(&mut self, next: Checkpoint, batch: &RowBatch) -> Result<(), ReplicationError> {
+        self.notes.has_written = true;
         let committed = self.sink.commit(self.stored.as_ref(), &next, batch);
         self.notes.rejected += committed.inspect_err(|_| self.is_open = false)?;
         let rows = batch.tables.iter().map(|table| table.rows().len() as u64);

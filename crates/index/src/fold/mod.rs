@@ -36,6 +36,7 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use skep_exporter::Exported;
+use skep_protocol::values::HistoryDeletion;
 use skep_protocol::{Intent, Key, Need, PartitionId, Position, Record, RecordType, RecordValue};
 use skep_query::{
     Column, ElementInstanceColumn as Element, Entity, ProcessInstanceColumn as ProcessInstance,
@@ -329,20 +330,7 @@ fn event(fold: &mut Fold, intent: Intent, value: &RecordValue) -> Result<()> {
         (Intent::ClusterVariable(intent), RecordValue::ClusterVariable(value)) => {
             cluster_variables::event(fold, intent, value)
         }
-        (_, RecordValue::HistoryDeletion(value)) => match value.is_decision {
-            true => {
-                fold.tombstone(Some((TombstoneColumn::EvaluationKey, value.resource_key)));
-                decisions::deleted(fold, value.resource_key)
-            }
-            false => {
-                fold.tombstone(Some((
-                    TombstoneColumn::ProcessInstanceKey,
-                    value.resource_key,
-                )));
-                fold.rows.forget_instance(value.resource_key);
-                Ok(())
-            }
-        },
+        (_, RecordValue::HistoryDeletion(value)) => history_deleted(fold, value),
         (Intent::GlobalListener(intent), RecordValue::GlobalListener(value)) => {
             listeners::event(fold, intent, value)
         }
@@ -353,6 +341,23 @@ fn event(fold: &mut Fold, intent: Intent, value: &RecordValue) -> Result<()> {
             agents::history(fold, intent, value)
         }
         _ => batch_event(fold, intent, value),
+    }
+}
+
+fn history_deleted(fold: &mut Fold, value: &HistoryDeletion) -> Result<()> {
+    match value.is_decision {
+        true => {
+            fold.tombstone(Some((TombstoneColumn::EvaluationKey, value.resource_key)));
+            decisions::deleted(fold, value.resource_key)
+        }
+        false => {
+            fold.tombstone(Some((
+                TombstoneColumn::ProcessInstanceKey,
+                value.resource_key,
+            )));
+            fold.rows.forget_instance(value.resource_key);
+            Ok(())
+        }
     }
 }
 

@@ -1,0 +1,238 @@
+//! The thread of one row exporter of one partition.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::{Duration, Instant};
+
+use skep_exporter::{Gap, Orders, Phase, Progress};
+use skep_index::IndexError;
+use skep_index::export::{Changes, Notes, ReplicationError, Replicator, Step};
+use skep_protocol::Position;
+use tracing::{error, info, warn};
+
+use super::history::Timelines;
+use super::{Archive, Rebuilt};
+use crate::exporters::Seen;
+use crate::index::RowSource;
+
+/// As that of the index: commands come first.
+const NICENESS: i32 = 10;
+/// Pause while the index is not ready, and the first one after a failure.
+const RETRY_MIN: Duration = Duration::from_millis(100);
+/// Longest pause after a failure.
+const RETRY_MAX: Duration = Duration::from_secs(5);
+/// How often a follower takes over the leader's position.
+const FOLLOW_INTERVAL: Duration = Duration::from_millis(500);
+/// How often the checkpoint is read again, so that an idle partition notices a restored sink.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// How long to wait for the index to finish a batch before looking at the orders again.
+const BATCH_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A row exporter of one partition.
+pub struct Driver {
+    pub seen: Seen,
+    pub source: RowSource,
+    pub replicator: Replicator,
+    pub history: Timelines,
+    pub archive: Option<Box<dyn Archive>>,
+    pub interval: Duration,
+}
+
+fn exports(orders: Orders) -> bool {
+    orders.leads && !orders.stopping && orders.phase != Phase::Paused
+}
+
+impl Driver {
+    /// Exports until the feed is stopped.
+    pub fn run(mut self) {
+        skep_governor::lower_thread_priority(NICENESS);
+        let (mut retry, mut checked) = (RETRY_MIN, Instant::now());
+        let mut orders = self.seen.feed.orders();
+        while !orders.stopping {
+            if checked.elapsed() >= CHECK_INTERVAL {
+                self.replicator.reopen();
+                checked = Instant::now();
+            }
+            self.hold();
+            let round = catch_unwind(AssertUnwindSafe(|| match exports(orders) {
+                true => self.lead(),
+                false => Ok(self.follow()),
+            }));
+            let round = round.unwrap_or_else(|_| {
+                self.replicator.reopen();
+                Err("an internal check has failed; see the broker's log".to_owned())
+            });
+            self.set_failure(round.as_ref().err());
+            let pause = *round.as_ref().unwrap_or(&retry);
+            retry = round.map_or((retry * 2).min(RETRY_MAX), |_| RETRY_MIN);
+            orders = self.seen.feed.await_orders(orders, pause);
+        }
+    }
+
+    fn follow(&mut self) -> Duration {
+        self.replicator.reopen();
+        self.history.follow();
+        self.release();
+        if let Some(heard) = self.seen.status.heard() {
+            self.acknowledge(heard.position);
+        }
+        FOLLOW_INTERVAL
+    }
+
+    /// Sends what the index has now, and returns the time until the next round.
+    fn lead(&mut self) -> Result<Duration, String> {
+        let begun = Instant::now();
+        let has_begun = self.history.has_begun(&self.source);
+        let has_begun = has_begun.map_err(|error| format!("the log cannot be read: {error}"))?;
+        let Some(index) = self.source.shown.index().filter(|_| has_begun) else {
+            let failure = self.source.shown.failure();
+            return failure.map_or(Ok(RETRY_MIN), |why| {
+                Err(format!("the index has failed: {why}"))
+            });
+        };
+        let failed = |error: ReplicationError| {
+            if let ReplicationError::Index(IndexError::Damaged { .. }) = error {
+                index.set_damaged();
+            }
+            error.to_string()
+        };
+        let live = index.changes(BATCH_TIMEOUT);
+        let Some(live) = live.map_err(|error| failed(error.into()))? else {
+            return Ok(RETRY_MIN);
+        };
+        match self.send(&live, false).map_err(failed)? {
+            Step::More => Ok(Duration::ZERO),
+            Step::Behind => Ok(RETRY_MIN),
+            Step::Missing { after, at_least } => {
+                if let Some(reason) = self.catch_up(after, at_least)? {
+                    let (partition, exporter) = (self.seen.partition.0, &self.seen.id);
+                    warn!(
+                        partition,
+                        exporter, reason, "changes that the index lacks cannot be recovered"
+                    );
+                    self.send(&live, true).map_err(failed)?;
+                }
+                Ok(Duration::ZERO)
+            }
+            Step::Done => {
+                self.release();
+                self.replicator.maintain().map_err(failed)?;
+                if let Some(archive) = &mut self.archive
+                    && archive.replay(&mut self.replicator, &live)?
+                {
+                    return Ok(Duration::ZERO);
+                }
+                Ok(self.interval.saturating_sub(begun.elapsed()))
+            }
+        }
+    }
+
+    /// Works on changes that the index lacks. Returns the reason if they are lost.
+    fn catch_up(&mut self, after: Position, at_least: Position) -> Result<Option<String>, String> {
+        let Some(archive) = &mut self.archive else {
+            return Ok(Some("the continuous backup is disabled".to_owned()));
+        };
+        match archive.catch_up(after, at_least) {
+            Rebuilt::Working => Ok(None),
+            Rebuilt::Failed(reason) => Err(reason),
+            Rebuilt::Impossible(reason) => Ok(Some(reason)),
+            Rebuilt::Ready(changes) => match self.send(&changes, false) {
+                Ok(Step::Done | Step::More) => Ok(None),
+                Ok(Step::Behind | Step::Missing { .. }) => {
+                    Err("the temporary index does not cover the database's position".to_owned())
+                }
+                Err(error) => Err(error.to_string()),
+            },
+        }
+    }
+
+    /// Sends one snapshot, unless the orders change. Newer ones might never let a pass end.
+    fn send(&mut self, changes: &Changes, accepts_gap: bool) -> Result<Step, ReplicationError> {
+        loop {
+            let step = match accepts_gap {
+                true => self.replicator.step_over_gap(changes, &self.history),
+                false => self.replicator.step(changes, &self.history),
+            };
+            let notes = self.replicator.take_notes();
+            if notes.has_written {
+                self.history.written(step.is_ok());
+            }
+            self.report(&notes);
+            let step = step?;
+            if let Some(position) = self.replicator.exported() {
+                self.acknowledge(position.min(changes.position()));
+            }
+            if step != Step::More || !exports(self.seen.feed.orders()) {
+                return Ok(step);
+            }
+            self.set_failure(None);
+        }
+    }
+
+    fn release(&mut self) {
+        if let Some(archive) = &mut self.archive {
+            archive.release();
+        }
+    }
+
+    fn acknowledge(&self, position: Position) {
+        let (status, position) = (&self.seen.status, position.max(Position(0)));
+        status.is_at(position);
+        status.acknowledge(Progress {
+            position,
+            ..status.durable()
+        });
+        self.hold();
+    }
+
+    fn hold(&self) {
+        let after = match self.seen.status.acknowledged() {
+            // Rows of earlier releases have this position.
+            Position(0) => Position::NONE,
+            position => position,
+        };
+        let is_enabled = self.seen.feed.orders().is_enabled;
+        self.source
+            .hold
+            .set(&self.seen.id, is_enabled.then_some(after));
+    }
+
+    fn report(&self, notes: &Notes) {
+        let (partition, exporter) = (self.seen.partition.0, &self.seen.id);
+        self.seen.status.add_skipped(notes.rejected);
+        if let Some((first, last)) = notes.gap {
+            error!(
+                partition,
+                exporter,
+                first = first.0,
+                last = last.0,
+                "gap in the export: the database may lack the changes at these positions"
+            );
+            self.seen.status.add_gap(Gap { first, last });
+        }
+        if let Some(cause) = notes.resync {
+            warn!(
+                partition,
+                exporter,
+                ?cause,
+                "resynchronizing the database with the index"
+            );
+        }
+    }
+
+    fn set_failure(&self, failure: Option<&String>) {
+        let (partition, exporter) = (self.seen.partition.0, &self.seen.id);
+        if self.seen.status.set_failure(failure.cloned()).as_ref() == failure {
+            return;
+        }
+        match failure {
+            Some(reason) => warn!(
+                partition,
+                exporter, reason, "the export has failed and is retried"
+            ),
+            None if exports(self.seen.feed.orders()) => {
+                info!(partition, exporter, "the export continues")
+            }
+            None => {}
+        }
+    }
+}

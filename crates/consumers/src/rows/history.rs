@@ -1,0 +1,115 @@
+//! Relates the checkpoint of a row sink to the partition's timelines.
+
+use std::cell::Cell;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use skep_config::BrokerConfig;
+use skep_exporter::{Lineage, Relation};
+use skep_index::export::{Ancestry, Checkpoint, History};
+use skep_protocol::{Index, Position};
+
+use crate::index::RowSource;
+
+/// Time in which a former leader learns that it has been replaced.
+const STEP_DOWN_TIME: Duration = Duration::from_secs(30);
+
+/// The timelines of one partition.
+pub struct Timelines {
+    cluster: String,
+    lineage: Arc<dyn Lineage>,
+    step_down_time: Duration,
+    start: Cell<Start>,
+}
+
+/// What a leader knows about the start of its term. If the sink is beyond it, there is a newer
+/// leader, or the data directory was replaced by an older copy, which begins no timeline.
+#[derive(Clone, Copy)]
+enum Start {
+    Unknown,
+    /// The end of the log.
+    Entry(Index),
+    /// The position of the index when it had read that far.
+    At(Position),
+    /// Since when the sink is known to be at a later position.
+    Exceeded(Position, Instant),
+    Checked,
+}
+
+impl Timelines {
+    pub fn new(config: &BrokerConfig, lineage: Arc<dyn Lineage>) -> Timelines {
+        Timelines {
+            cluster: config.cluster_name.clone(),
+            lineage,
+            step_down_time: match config.cluster.replication_factor {
+                1 => Duration::ZERO,
+                _ => STEP_DOWN_TIME,
+            },
+            start: Cell::new(Start::Unknown),
+        }
+    }
+
+    /// Notes that this replica does not export.
+    pub fn follow(&self) {
+        self.start.set(Start::Unknown);
+    }
+
+    /// Whether the index has reached the start of this leader's term.
+    pub fn has_begun(&self, source: &RowSource) -> std::io::Result<bool> {
+        let end = match self.start.get() {
+            Start::Unknown => source.log.appended_end()?,
+            Start::Entry(end) => end,
+            _ => return Ok(true),
+        };
+        let reached = source.shown.progress().filter(|(_, next)| *next >= end);
+        let position = reached.map(|(index, _)| index.indexed());
+        self.start
+            .set(position.map_or(Start::Entry(end), Start::At));
+        Ok(position.is_some())
+    }
+
+    /// Notes that this leader has tried to commit, so that a later position may be its own.
+    pub fn written(&self, is_confirmed: bool) {
+        if is_confirmed || matches!(self.start.get(), Start::At(_)) {
+            self.start.set(Start::Checked);
+        }
+    }
+
+    fn check_start(&self, position: Position) -> Result<Ancestry, String> {
+        let since = match self.start.get() {
+            Start::At(start) if position > start => Instant::now(),
+            Start::Exceeded(known, since) if known == position => since,
+            _ => return Ok(Ancestry::Ancestor),
+        };
+        self.start.set(Start::Exceeded(position, since));
+        if since.elapsed() >= self.step_down_time {
+            return Ok(Ancestry::Unknown);
+        }
+        Err(format!(
+            "the database is at position {}, ahead of this leader; it will be resynchronized unless there is a newer leader",
+            position.0
+        ))
+    }
+}
+
+impl History for Timelines {
+    fn present(&self) -> Result<(String, String), String> {
+        let timeline = self.lineage.current()?;
+        Ok((self.cluster.clone(), format!("{:016x}", timeline.id)))
+    }
+
+    fn relate(&self, checkpoint: &Checkpoint) -> Result<Ancestry, String> {
+        let position = checkpoint.position;
+        let Ok(timeline) = u64::from_str_radix(&checkpoint.timeline, 16) else {
+            return Ok(Ancestry::Unknown);
+        };
+        match self.lineage.relation(timeline, position)? {
+            Relation::Ancestor => self.check_start(position),
+            Relation::Branched(at) => Ok(Ancestry::Branch(at)),
+            Relation::Unknown => Ok(Ancestry::Unknown),
+            Relation::Superseded => Err(format!(
+                "the database follows the later timeline {timeline:016x}, so this cluster must not write to it"
+            )),
+        }
+    }
+}
