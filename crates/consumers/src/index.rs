@@ -354,7 +354,7 @@ impl Indexes {
     }
 }
 
-pub(crate) /// The hold of one index, which keeps all rows until the exporters know what they need.
+/// The hold of one index, which keeps all rows until the exporters know what they need.
 fn initial_hold(config: &BrokerConfig) -> Arc<Hold> {
     let allows_gap = config.exporting.when_behind == WhenBehind::Gap;
     let hold = Hold::new(allows_gap || config.backup.continuous.is_some());
@@ -366,7 +366,7 @@ fn initial_hold(config: &BrokerConfig) -> Arc<Hold> {
     Arc::new(hold)
 }
 
-fn disk_bytes(directory: &Path) -> std::io::Result<u64> {
+pub(crate) fn disk_bytes(directory: &Path) -> std::io::Result<u64> {
     let disk = rustix::fs::statvfs(directory)?;
     Ok(disk.f_blocks.saturating_mul(disk.f_frsize))
 }
