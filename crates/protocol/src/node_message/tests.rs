@@ -261,7 +261,7 @@ fn feature_levels_look_like_an_exporter_to_earlier_releases() {
         is_new: true,
     };
     let mut entry = Vec::new();
-    features::encode(Some(levels), 0, &mut entry);
+    features::encode(Some(levels), SiteRole::Primary, 0, &mut entry);
     assert_eq!(entry, [1, 0, 0, 5, 4, 3, 1]);
     let reader = &mut Reader::new(&entry[1..]);
     let exporter = ExporterStatus::decode(reader).unwrap();
