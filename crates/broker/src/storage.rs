@@ -64,6 +64,7 @@ impl Storage {
             config,
             &self.data,
             Arc::clone(&self.timeline),
+            self.store.as_ref().map(|store| Arc::clone(&store.owned)),
         )?)
     }
 

@@ -1,38 +1,40 @@
 //! The exporters of this node: starts them with each partition, notifies them of committed entries,
 //! and pauses or resumes all of them.
 
+mod configured;
+pub(crate) mod lineage;
 pub mod phase;
 
-use std::fs::File;
-use std::path::{Path, PathBuf};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::Instant;
 
-use skep_config::{BrokerConfig, ExporterConfig};
-use skep_data_dir::{DataDir, lock_within};
-use skep_exporter::file::{FileExporter, FileOptions};
-use skep_exporter::limits::READ_BYTES;
+use skep_backup_service::store::OwnedStore;
+use skep_config::{BrokerConfig, WhenBehind};
+use skep_data_dir::DataDir;
+use skep_exporter::limits::{FOLLOW, JOIN_TIMEOUT, READ_BYTES, STOP_TIMEOUT};
 use skep_exporter::thread::ExporterThread;
 use skep_exporter::{
-    Feed, Filter, OtherReplica, Phase, Progress, Retained, Source, Status, Worker,
+    Feed, Lineage, Monitor, OtherReplica, Phase, Policy, Progress, Replay, ReplayProgress,
+    Retained, Source, Status,
 };
 use skep_partition::{Bookkeeping, Inspection, LocalPosition, next_after};
 use skep_protocol::node_message::ExporterStatus;
 use skep_protocol::{Index, PartitionId, Position, TimelineName};
 use skep_raft::{Retention, Subscribers, Subscription};
-use skep_system::clock::now_ms;
-use tracing::info;
+use tokio::runtime::Handle;
+use tracing::{info, warn};
 
 use crate::committed_log::Log;
 use crate::error::StartError;
+use crate::exporters::configured::Configured;
+use crate::exporters::lineage::StoreLineage;
 use crate::exporters::phase::PhaseFile;
+use crate::index::backlog::held_bytes_max;
+use crate::index::disk_bytes;
 
-/// How long to wait for the lock of an exporter's directory, which a broker that is being killed
-/// may still hold.
-const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// The version of Zeebe whose form the records have. Consumers choose by it how to read them.
-const RECORDS_VERSION: &str = "8.10.0";
+/// Follows an exporter's id in a node message that has the progress of its replay.
+const REPLAY: &str = "/replay";
 
 /// All exporters of a node.
 pub struct Exporters {
@@ -42,19 +44,20 @@ pub struct Exporters {
     timeline: Arc<Mutex<TimelineName>>,
     /// Whether other nodes have replicas too, so that only the leader's exporters export.
     take_turns: bool,
-}
-
-/// The configuration of an exporter, for all partitions.
-struct Configured {
-    config: ExporterConfig,
-    filter: Filter,
-    _lock: File,
+    store: Option<Arc<OwnedStore>>,
+    is_continuous: bool,
+    runtime: Handle,
+    log_bytes: u64,
+    when_behind: WhenBehind,
 }
 
 #[derive(Default)]
 struct Running {
-    feeds: Vec<(PartitionId, Arc<Feed>)>,
-    threads: Vec<ExporterThread>,
+    feeds: Vec<(PartitionId, String, Arc<Feed>)>,
+    /// Each with how long a stop waits for it.
+    threads: Vec<(ExporterThread, std::time::Duration)>,
+    /// By id: whether it is enabled, and its replay.
+    controls: BTreeMap<String, (bool, Option<Replay>)>,
     seen: Vec<Seen>,
 }
 
@@ -67,6 +70,12 @@ pub struct Seen {
     pub partition: PartitionId,
     /// Its status.
     pub status: Arc<Status>,
+    /// What it is to do.
+    pub feed: Arc<Feed>,
+    /// The partition's timelines and log archive.
+    pub lineage: Arc<dyn Lineage>,
+    /// The same, with access to the backups.
+    pub(crate) store: Arc<StoreLineage>,
     log: Arc<Subscription>,
 }
 
@@ -74,10 +83,28 @@ pub struct Seen {
 pub struct Subscribed(Vec<(Arc<Feed>, Arc<Subscription>)>);
 
 impl Seen {
+    fn monitor(self, policy: Policy) {
+        let watched = (Arc::clone(&self.feed), self.status);
+        let mut monitor = Monitor::new(Box::new(Log(self.log)), watched, self.lineage, policy);
+        let mut was_failing = false;
+        while !self.feed.stops_within(FOLLOW) {
+            let checked = monitor.check();
+            if let (Err(reason), false) = (&checked, was_failing) {
+                warn!(
+                    partition = self.partition.0,
+                    exporter = self.id,
+                    reason,
+                    "cannot adjust what is kept for an exporter"
+                );
+            }
+            was_failing = checked.is_err();
+        }
+    }
+
     /// Number of committed log entries that are kept for it.
     pub fn held(&self) -> i64 {
         let end = self.log.end();
-        end.0.saturating_sub(self.status.released().0) as i64
+        end.0.saturating_sub(self.log.released().0) as i64
     }
 }
 
@@ -96,13 +123,24 @@ impl Exporters {
         config: &BrokerConfig,
         data: &DataDir,
         timeline: Arc<Mutex<TimelineName>>,
+        store: Option<Arc<OwnedStore>>,
     ) -> Result<Exporters, StartError> {
         let phase = data.path().join("exporting");
         let phase = PhaseFile::open(&phase)
             .map_err(StartError::system(format!("read {}", phase.display())))?;
-        let configured = config.exporters.iter().map(configure);
+        let replicas =
+            u64::from(config.partitions_count) * u64::from(config.cluster.replication_factor);
+        let here = replicas.div_ceil(u64::from(config.cluster.size)).max(1);
+        let disk =
+            disk_bytes(data.path()).map_err(StartError::system("measure the disk".to_owned()))?;
+        let share = held_bytes_max(disk / here);
         Ok(Exporters {
-            configured: configured.collect::<Result<_, _>>()?,
+            configured: Configured::all(config)?,
+            store,
+            is_continuous: config.backup.continuous.is_some(),
+            runtime: Handle::current(),
+            log_bytes: config.exporting.log_bytes_max.unwrap_or(share),
+            when_behind: config.exporting.when_behind,
             phase: Mutex::new(phase),
             running: Mutex::default(),
             timeline,
@@ -112,17 +150,22 @@ impl Exporters {
 
     /// Checks that the configured exporters could start.
     pub fn check(config: &BrokerConfig) -> Result<(), StartError> {
-        let configured = config.exporters.iter().map(configure);
-        configured.collect::<Result<Vec<_>, _>>().map(drop)
+        Configured::all(config).map(drop)
     }
 
     /// Subscribes every exporter to a partition's committed log.
     pub fn subscribe(&self, partition: PartitionId, subscribers: &mut Subscribers) -> Subscribed {
-        let each = self.configured.iter().map(|_| {
+        let each = self.configured.iter().map(|Configured { id, .. }| {
             let feed = Arc::new(Feed::new(subscribers.applied_end()));
             feed.set_phase(self.phase());
             feed.set_leads(!self.take_turns);
-            self.running().feeds.push((partition, Arc::clone(&feed)));
+            let mut running = self.running();
+            if let Some(&(is_enabled, replay)) = running.controls.get(id) {
+                feed.control(is_enabled, replay);
+            }
+            running
+                .feeds
+                .push((partition, id.clone(), Arc::clone(&feed)));
             let notified = Arc::clone(&feed);
             let listener = Box::new(move |index, bytes| notified.committed(index, bytes));
             (feed, subscribers.subscribe(Retention::Unlimited, listener))
@@ -146,8 +189,17 @@ impl Exporters {
             sequence: opened.bookkeeping.sequence(),
             position: opened.bookkeeping.position(),
         };
+        let store = Arc::new(StoreLineage {
+            partition,
+            timeline: Arc::clone(&self.timeline),
+            store: self.store.clone(),
+            is_continuous: self.is_continuous,
+            runtime: self.runtime.clone(),
+            head: Mutex::default(),
+        });
+        let lineage: Arc<dyn Lineage> = Arc::<StoreLineage>::clone(&store);
         for (configured, (feed, log)) in self.configured.iter().zip(subscribed.0) {
-            let id = &configured.config.id;
+            let id = &configured.id;
             let source = Source {
                 partition,
                 log: Box::new(Log(Arc::clone(&log))),
@@ -155,31 +207,67 @@ impl Exporters {
                 position: data.export_position(partition.0, id),
             };
             let worker = configured.worker(source, Arc::clone(&self.timeline));
-            let mut worker = worker.map_err(|source| StartError::Exporter {
+            let failed = |source| StartError::Exporter {
                 id: id.clone(),
                 source,
-            })?;
-            worker.set_replicas(id.clone(), others.to_vec());
-            let status = worker.status();
-            info!(
-                partition = partition.0,
-                exporter = id,
-                position = status.acknowledged().0,
-                "exporting the records after this position"
-            );
-            let name = format!("export-{partition}-{id}");
-            let thread = ExporterThread::spawn(name, worker, feed)
-                .map_err(StartError::system(format!("start the exporter '{id}'")))?;
-            let mut running = self.running();
-            running.threads.push(thread);
-            running.seen.push(Seen {
+            };
+            let unstarted = || StartError::system(format!("start the exporter '{id}'"));
+            let policy = Policy {
+                log_bytes: worker.is_some().then_some(self.log_bytes),
+                allows_gaps: self.when_behind == WhenBehind::Gap && !lineage.has_archive(),
+                keeps_position: configured.keeps_position(),
+            };
+            let status = if let Some(mut worker) = worker.transpose().map_err(failed)? {
+                worker.set_replicas(id.clone(), others.to_vec());
+                worker.set_lineage(Arc::clone(&lineage)).map_err(failed)?;
+                let status = worker.status();
+                info!(
+                    partition = partition.0,
+                    exporter = id,
+                    position = status.acknowledged().0,
+                    "exporting the records after this position"
+                );
+                let name = format!("export-{partition}-{id}");
+                let thread = ExporterThread::spawn(name, worker, Arc::clone(&feed));
+                let thread = thread.map_err(unstarted())?;
+                let patience = match policy.keeps_position {
+                    true => JOIN_TIMEOUT,
+                    false => STOP_TIMEOUT + JOIN_TIMEOUT,
+                };
+                self.running().threads.push((thread, patience));
+                status
+            } else {
+                Arc::new(Status::new(Progress {
+                    position: Position(0),
+                    ..begin
+                }))
+            };
+            let seen = Seen {
                 id: id.clone(),
                 partition,
                 status,
+                feed,
+                lineage: Arc::clone(&lineage),
+                store: Arc::clone(&store),
                 log,
-            });
+            };
+            self.running().seen.push(seen.clone());
+            let thread = std::thread::Builder::new().name(format!("lag-{partition}-{id}"));
+            thread
+                .spawn(move || seen.monitor(policy))
+                .map_err(unstarted())?;
         }
         Ok(())
+    }
+
+    /// Enables or disables an exporter on all partitions, also on those that start later, and sets
+    /// its replay; `None` cancels one. It never waits for the exporter.
+    pub fn control(&self, id: &str, is_enabled: bool, replay: Option<Replay>) {
+        let mut running = self.running();
+        running.controls.insert(id.to_owned(), (is_enabled, replay));
+        for (_, _, feed) in running.feeds.iter().filter(|(_, of, _)| of == id) {
+            feed.control(is_enabled, replay);
+        }
     }
 
     /// Stops all exporters after they have exported the committed entries, unless that takes too
@@ -192,8 +280,11 @@ impl Exporters {
                 std::mem::take(&mut running.threads),
             )
         };
-        feeds.iter().for_each(|(_, feed)| feed.stop());
-        threads.into_iter().for_each(ExporterThread::join);
+        feeds.iter().for_each(|(_, _, feed)| feed.stop());
+        let now = Instant::now();
+        for (thread, patience) in threads {
+            thread.join_until(now + patience);
+        }
     }
 
     /// Notes whether this node leads a partition: only the leader's exporters export.
@@ -201,7 +292,7 @@ impl Exporters {
         if !self.take_turns {
             return;
         }
-        for (of, feed) in &self.running().feeds {
+        for (of, _, feed) in &self.running().feeds {
             if *of == partition {
                 feed.set_leads(leads);
             }
@@ -215,16 +306,17 @@ impl Exporters {
         }
         let running = self.running();
         let seen = running.seen.iter().filter(|seen| is_led(seen.partition));
-        let exported = seen.map(|seen| {
-            let durable = seen.status.durable();
-            ExporterStatus {
+        let exported = seen.flat_map(|seen| {
+            let replay = seen.status.replay().map(|replay| (REPLAY, replay.pack()));
+            let both = [("", seen.status.durable())].into_iter().chain(replay);
+            both.map(|(suffix, durable)| ExporterStatus {
                 partition: seen.partition,
-                exporter: seen.id.clone(),
+                exporter: format!("{}{suffix}", seen.id),
                 next: durable.next,
                 epoch: durable.epoch,
                 sequence: durable.sequence,
                 position: durable.position,
-            }
+            })
         });
         exported.collect()
     }
@@ -237,7 +329,7 @@ impl Exporters {
         id: &str,
         from: Index,
     ) -> std::io::Result<Retained> {
-        if !self.configured.iter().any(|one| one.config.id == id) {
+        if !self.configured.iter().any(|one| one.id == id) {
             return Ok(Retained::default());
         }
         let not_ready = || std::io::Error::other("the replica is starting or catching up");
@@ -282,14 +374,22 @@ impl Exporters {
     /// Notes the progress of another node's exporter.
     pub fn hear(&self, told: &ExporterStatus) {
         let running = self.running();
-        let ours = |seen: &&Seen| seen.partition == told.partition && seen.id == told.exporter;
-        for seen in running.seen.iter().filter(ours) {
-            seen.status.hear(Progress {
-                next: told.next,
-                epoch: told.epoch,
-                sequence: told.sequence,
-                position: told.position,
-            });
+        let progress = Progress {
+            next: told.next,
+            epoch: told.epoch,
+            sequence: told.sequence,
+            position: told.position,
+        };
+        for seen in running
+            .seen
+            .iter()
+            .filter(|seen| seen.partition == told.partition)
+        {
+            match told.exporter.strip_prefix(&seen.id) {
+                Some("") => seen.status.hear(progress),
+                Some(REPLAY) => seen.status.set_replay(ReplayProgress::unpack(progress)),
+                _ => {}
+            }
         }
     }
 
@@ -297,7 +397,7 @@ impl Exporters {
     pub fn set_phase(&self, phase: Phase) -> std::io::Result<()> {
         let mut file = self.phase.lock().unwrap_or_else(PoisonError::into_inner);
         file.set(phase)?;
-        for (_, feed) in &self.running().feeds {
+        for (_, _, feed) in &self.running().feeds {
             feed.set_phase(phase);
         }
         info!(phase = phase.name(), "exporting");
@@ -323,7 +423,8 @@ impl Exporters {
         let seen = running
             .seen
             .iter()
-            .filter(|seen| seen.partition == partition);
+            .filter(|seen| seen.partition == partition)
+            .filter(|seen| seen.feed.orders().is_enabled && !seen.status.is_handed_over());
         let failures = seen.clone().filter_map(|seen| {
             let failure = seen.status.failure()?;
             Some(format!("{}: {failure}", seen.id))
@@ -339,61 +440,4 @@ impl Exporters {
         // No code that can panic runs under the lock.
         self.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-fn configure(config: &ExporterConfig) -> Result<Configured, StartError> {
-    let refused = |reason: String| StartError::Configuration {
-        id: config.id.clone(),
-        reason,
-    };
-    let filter = Filter::of_names(&config.record_types, &config.value_types)
-        .map_err(|error| refused(error.to_string()))?;
-    let directory = &config.directory;
-    let shown = directory.display();
-    std::fs::create_dir_all(directory).map_err(|error| {
-        refused(format!(
-            "the directory {shown} cannot be created: {error}. Choose another with args.directory"
-        ))
-    })?;
-    let path = directory.join("exporter.lock");
-    let lock = File::create(&path)
-        .map_err(|error| refused(format!("create {}: {error}", path.display())))?;
-    lock_within(&lock, LOCK_TIMEOUT).map_err(|error| {
-        refused(format!(
-            "lock {}: {error}. If another broker writes there, choose another directory with args.directory",
-            path.display()
-        ))
-    })?;
-    Ok(Configured {
-        config: config.clone(),
-        filter,
-        _lock: lock,
-    })
-}
-
-impl Configured {
-    fn worker(
-        &self,
-        source: Source,
-        timeline: Arc<Mutex<TimelineName>>,
-    ) -> Result<Worker, skep_exporter::ExportError> {
-        let exporter = FileExporter::new(FileOptions {
-            directory: partition_directory(&self.config.directory, source.partition),
-            file_bytes_max: self.config.file_bytes_max,
-            files_max: self.config.files_max,
-            series: now_ms(),
-            broker_version: RECORDS_VERSION,
-            timeline,
-        });
-        Worker::new(
-            source,
-            Box::new(exporter),
-            self.filter.clone(),
-            self.config.flush_interval,
-        )
-    }
-}
-
-fn partition_directory(directory: &Path, partition: PartitionId) -> PathBuf {
-    directory.join(format!("partition-{partition}"))
 }

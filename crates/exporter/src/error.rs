@@ -19,6 +19,12 @@ pub enum ExportError {
         /// The system's error.
         source: io::Error,
     },
+    /// The sink has failed. The text names it, and has no secrets.
+    #[error("{0}")]
+    Sink(String),
+    /// The timelines or the log archive cannot be read.
+    #[error("read the backup store: {0}")]
+    Archive(String),
     /// The log cannot be read.
     #[error("read the log: {0}")]
     Log(String),

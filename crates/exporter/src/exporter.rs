@@ -2,7 +2,7 @@
 
 use skep_protocol::{Intent, Need, PartitionId, Position, Record, RecordType, TimelineName};
 
-use crate::{ExportError, json};
+use crate::{ExportError, SinkPosition, json};
 
 /// A record to be exported.
 #[derive(Debug, Clone, Copy)]
@@ -55,4 +55,36 @@ pub trait Exporter: Send {
 
     /// The mark has been stored: the exporter will not have to go back before it any more.
     fn acknowledged(&mut self, mark: Mark) -> Result<(), ExportError>;
+
+    /// Whether the sink stores the position itself. Marks then mean nothing.
+    fn keeps_position(&self) -> bool {
+        false
+    }
+
+    /// The position that [`Exporter::open`] has found in the sink.
+    fn sink_position(&self) -> Option<SinkPosition> {
+        None
+    }
+
+    /// The position that the next flush stores, after the records and by a compare-and-set. Without
+    /// this call, a flush leaves the position as it is.
+    fn set_position(&mut self, _position: SinkPosition) {}
+
+    /// The following records are of this timeline. A sink that keeps the position is always told
+    /// before its first record, others only if records come from the log archive.
+    fn set_timeline(&mut self, _timeline: TimelineName) {}
+
+    /// The sink has records of an unrelated history, perhaps under the same timeline id and
+    /// positions. Called after [`Exporter::open`]; the position may go back.
+    fn diverged(&mut self) {}
+
+    /// Whether the following records are replayed, so that the sink may have them already. It
+    /// changes only directly after an open, which resets it, or a flush.
+    fn set_replaying(&mut self, _is_replaying: bool) {}
+
+    /// Number of records that were reduced or left out since the last call, because the sink would
+    /// never accept them.
+    fn take_skipped(&mut self) -> u64 {
+        0
+    }
 }

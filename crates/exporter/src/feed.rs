@@ -31,6 +31,30 @@ impl Phase {
     }
 }
 
+/// A request to export the log archive again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Replay {
+    /// When it was requested, in epoch milliseconds. A higher id replaces a lower one.
+    pub id: u64,
+    /// Time of the first record, in epoch milliseconds.
+    pub from: i64,
+}
+
+/// What an exporter is to do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Orders {
+    /// Whether exporting is paused.
+    pub phase: Phase,
+    /// Whether it is enabled. If not, nothing is retained for it.
+    pub is_enabled: bool,
+    /// Whether it is enabled and this node leads the partition.
+    pub leads: bool,
+    /// Whether the broker is stopping.
+    pub stopping: bool,
+    /// The latest replay that was requested; it may be complete.
+    pub replay: Option<Replay>,
+}
+
 /// What the exporters are notified of.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Told {
@@ -44,6 +68,24 @@ pub(crate) struct Told {
     pub stopping: bool,
     /// How often the exporters were asked to look at once.
     pub looks: u64,
+    pub is_enabled: bool,
+    pub replay: Option<Replay>,
+}
+
+impl Told {
+    const fn orders(&self) -> Orders {
+        Orders {
+            phase: self.phase,
+            is_enabled: self.is_enabled,
+            leads: self.exports(),
+            stopping: self.stopping,
+            replay: self.replay,
+        }
+    }
+
+    pub const fn exports(&self) -> bool {
+        self.leads && self.is_enabled
+    }
 }
 
 #[derive(Debug)]
@@ -79,6 +121,8 @@ impl Feed {
             leads: true,
             stopping: false,
             looks: 0,
+            is_enabled: true,
+            replay: None,
         };
         Feed {
             state: Mutex::new(State {
@@ -113,6 +157,25 @@ impl Feed {
     pub fn set_leads(&self, leads: bool) {
         self.lock().told.leads = leads;
         self.changed.notify_all();
+    }
+
+    /// Enables or disables the exporter, and sets the latest replay.
+    pub fn control(&self, is_enabled: bool, replay: Option<Replay>) {
+        let mut state = self.lock();
+        (state.told.is_enabled, state.told.replay) = (is_enabled, replay);
+        state.told.looks += 1;
+        self.changed.notify_all();
+    }
+
+    /// What the exporter is to do now.
+    pub fn orders(&self) -> Orders {
+        self.lock().told.orders()
+    }
+
+    /// Waits until the orders differ from `known` or the time is over.
+    pub fn await_orders(&self, known: Orders, time: Duration) -> Orders {
+        let told = self.wait(Some(time), None, |told| told.orders() != known);
+        told.orders()
     }
 
     /// Lets the exporter read what is committed at once, and look whether it is full.

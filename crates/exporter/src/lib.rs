@@ -11,7 +11,7 @@
 //!   only after the position is stored.
 //! - The partition never waits for an exporter: a broken one delays the compaction of the log and
 //!   nothing else.
-//! - Memory is bounded by one read of the log and one buffer, however far an exporter is behind.
+//! - Memory is bounded by one read of the log or its archive and one buffer, however far an exporter is behind.
 //!
 //! **Absent on purpose**: the engine, Raft, log storage (reached through [`CommittedLog`]),
 //! configuration.
@@ -24,7 +24,9 @@ pub mod file;
 mod filter;
 mod json;
 pub mod limits;
+mod lineage;
 mod log;
+mod monitor;
 mod position;
 mod replicas;
 mod status;
@@ -34,10 +36,12 @@ mod worker;
 pub use counts::Counted;
 pub use error::ExportError;
 pub use exporter::{Exported, Exporter, Mark};
-pub use feed::{Feed, Phase};
+pub use feed::{Feed, Orders, Phase, Replay};
 pub use filter::{Filter, UnknownName};
+pub use lineage::{ArchiveReader, ArchivedBatch, Lineage, Relation, SinkPosition};
 pub use log::CommittedLog;
+pub use monitor::{Monitor, Policy};
 pub use position::{PositionFile, Progress};
 pub use replicas::{OtherReplica, Retained};
-pub use status::Status;
+pub use status::{Gap, Lag, ReplayProgress, Status};
 pub use worker::{Source, Worker};

@@ -34,3 +34,23 @@ pub const FOLLOW: Duration = Duration::from_secs(1);
 /// How long a stop waits for records that are not exported yet. The others are exported after the
 /// next start.
 pub const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long a stop waits for an exporter's thread, which may hang in a call to its sink.
+pub const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Gaps that the status lists. All are logged and counted.
+pub const GAPS_SHOWN: usize = 16;
+
+/// Samples from which the lag in time is estimated; older ones are thinned out.
+pub const LAG_SAMPLES: usize = 1024;
+
+/// How long one question to the backup store may take before it is asked again.
+pub const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// An exporter that is further behind protects the log archive from trimming.
+pub const HOLD_LAG: Duration = Duration::from_secs(30);
+/// How often it renews that protection, which lasts a day.
+pub const HOLD_RENEWAL: Duration = Duration::from_secs(600);
+
+/// Entries in which the monitor looks for a batch; only elections write others.
+pub const LOOK_BACK: usize = 64;

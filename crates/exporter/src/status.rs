@@ -1,13 +1,83 @@
 //! An exporter's status, for metrics and the operator.
 
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use skep_protocol::{Index, Position, ValueType};
+use skep_protocol::{Epoch, Index, Position, Sequence, ValueType};
 
 use crate::counts::Counts;
+use crate::limits::{GAPS_SHOWN, LAG_SAMPLES};
 use crate::{Counted, Progress};
+
+/// Records that were not exported, because nothing had them any more.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Gap {
+    /// Position of the first one.
+    pub first: Position,
+    /// Position of the last one.
+    pub last: Position,
+}
+
+/// How far the durable output is behind the partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Lag {
+    /// Number of records.
+    pub records: u64,
+    /// Age of the oldest one; a lower bound.
+    pub time: Duration,
+}
+
+/// Progress of the latest replay.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ReplayProgress {
+    /// The id of the request.
+    pub id: u64,
+    /// The position after which it began.
+    pub from: Position,
+    /// The position up to which it is durable.
+    pub at: Position,
+    /// The position at which it ends.
+    pub until: Position,
+}
+
+impl ReplayProgress {
+    /// Whether the replay is complete.
+    pub fn is_done(&self) -> bool {
+        self.at >= self.until
+    }
+
+    /// Its form in position files and node messages.
+    pub const fn pack(&self) -> Progress {
+        Progress {
+            next: Index(self.id),
+            epoch: Epoch(self.from.0.cast_unsigned()),
+            sequence: Sequence(self.until.0.cast_unsigned()),
+            position: self.at,
+        }
+    }
+
+    /// The inverse of [`ReplayProgress::pack`].
+    pub const fn unpack(packed: Progress) -> ReplayProgress {
+        ReplayProgress {
+            id: packed.next.0,
+            from: Position(packed.epoch.0.cast_signed()),
+            at: packed.position,
+            until: Position(packed.sequence.0.cast_signed()),
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+struct Details {
+    gaps: Vec<Gap>,
+    skipped: u64,
+    last_error: Option<(String, SystemTime)>,
+    replay: Option<ReplayProgress>,
+    /// Samples of committed positions that are not acknowledged, with their timestamps.
+    pending: Vec<(Position, i64)>,
+    is_handed_over: bool,
+}
 
 /// Status of one exporter of one partition since the start. Its thread writes it, others read it.
 #[derive(Debug)]
@@ -18,6 +88,7 @@ pub struct Status {
     next: AtomicU64,
     lost: AtomicU64,
     counts: Counts,
+    details: Mutex<Details>,
     failure: Mutex<Option<String>>,
     /// Progress that is durable.
     durable: Mutex<Progress>,
@@ -28,7 +99,8 @@ pub struct Status {
 }
 
 impl Status {
-    pub(crate) fn new(durable: Progress) -> Status {
+    /// The status of an exporter whose output is durable up to here.
+    pub fn new(durable: Progress) -> Status {
         let (position, next) = (durable.position, durable.next);
         Status {
             exported: AtomicI64::new(position.0),
@@ -37,6 +109,7 @@ impl Status {
             next: AtomicU64::new(0),
             lost: AtomicU64::new(0),
             counts: Counts::new(),
+            details: Mutex::default(),
             failure: Mutex::new(None),
             durable: Mutex::new(durable),
             heard: Mutex::new(None),
@@ -74,8 +147,88 @@ impl Status {
         self.lost.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn count_lost(&self, records: u64) {
+    fn details(&self) -> MutexGuard<'_, Details> {
+        self.details.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Counts a gap, which the caller logs. A retry that finds it again counts only what is new.
+    pub fn add_gap(&self, gap: Gap) {
+        let gaps = &mut self.details().gaps;
+        let known = gaps.iter().position(|one| one.first == gap.first);
+        let counted = known.map_or(gap.first.0 - 1, |at| gaps.remove(at).last.0);
+        let records = u64::try_from(gap.last.0 - counted).unwrap_or(0);
         self.lost.fetch_add(records, Ordering::Relaxed);
+        gaps.push(gap);
+        if gaps.len() > GAPS_SHOWN {
+            gaps.remove(0);
+        }
+    }
+
+    /// The latest gaps.
+    pub fn gaps(&self) -> Vec<Gap> {
+        self.details().gaps.clone()
+    }
+
+    /// Counts records or rows that the sink got in a reduced form, or not at all.
+    pub fn add_skipped(&self, count: u64) {
+        self.details().skipped += count;
+    }
+
+    /// Their number.
+    pub fn skipped(&self) -> u64 {
+        self.details().skipped
+    }
+
+    /// The latest failure and its time, also if it is over.
+    pub fn last_error(&self) -> Option<(String, SystemTime)> {
+        self.details().last_error.clone()
+    }
+
+    /// Progress of the latest replay, on whichever replica.
+    pub fn replay(&self) -> Option<ReplayProgress> {
+        self.details().replay
+    }
+
+    /// Notes the progress of a replay, unless more is known.
+    pub fn set_replay(&self, progress: ReplayProgress) {
+        let known = &mut self.details().replay;
+        if known.is_none_or(|known| (known.id, known.at) <= (progress.id, progress.at)) {
+            *known = Some(progress);
+        }
+    }
+
+    /// Notes that a record with this position and timestamp is committed.
+    pub fn committed(&self, position: Position, time: i64) {
+        let pending = &mut self.details().pending;
+        let is_new = pending.last().is_none_or(|last| last.0 < position);
+        if is_new {
+            pending.retain(|one| one.0 > self.acknowledged());
+            if pending.len() >= LAG_SAMPLES {
+                *pending = pending.iter().copied().step_by(2).collect();
+            }
+            pending.push((position, time));
+        }
+    }
+
+    /// The lag, as of about a second ago.
+    pub fn lag(&self) -> Lag {
+        let (pending, durable) = (&self.details().pending, self.acknowledged());
+        let oldest = pending.iter().find(|one| one.0 > durable);
+        let lag = oldest.zip(pending.last()).map(|(oldest, newest)| Lag {
+            records: newest.0.0.abs_diff(durable.0),
+            time: time_since(oldest.1),
+        });
+        lag.unwrap_or_default()
+    }
+
+    /// Leaves the remaining records to the site that has taken over.
+    pub fn hand_over(&self) {
+        self.details().is_handed_over = true;
+    }
+
+    /// Whether another site exports the remaining records from the log archive.
+    pub fn is_handed_over(&self) -> bool {
+        self.details().is_handed_over
     }
 
     /// Exported and skipped records by value type.
@@ -102,7 +255,7 @@ impl Status {
 
     /// Sets the exporter's position, after exporting or after going back to the last durable
     /// record.
-    pub(crate) fn is_at(&self, position: Position) {
+    pub fn is_at(&self, position: Position) {
         self.exported.store(position.0, Ordering::Relaxed);
     }
 
@@ -123,7 +276,9 @@ impl Status {
             .log_begins
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        *begins = Some(progress);
+        if begins.is_none_or(|known| known.next <= progress.next) {
+            *begins = Some(progress);
+        }
     }
 
     /// Where the log begins, if that is after entry `next`.
@@ -136,21 +291,37 @@ impl Status {
     }
 
     /// Takes the progress of the leader's exporter, if a new one was reported since the last call.
-    pub(crate) fn heard(&self) -> Option<Progress> {
+    pub fn heard(&self) -> Option<Progress> {
         let mut heard = self.heard.lock().unwrap_or_else(PoisonError::into_inner);
         heard.take()
     }
 
-    pub(crate) fn acknowledge(&self, durable: Progress) {
+    /// Notes how far the output is durable.
+    pub fn acknowledge(&self, durable: Progress) {
         *self.durable.lock().unwrap_or_else(PoisonError::into_inner) = durable;
         self.acknowledged
             .store(durable.position.0, Ordering::Relaxed);
         self.released.store(durable.next.0, Ordering::Relaxed);
     }
 
+    /// Notes the position of a sink, which may be before the local one.
+    pub(crate) fn sink_is_at(&self, position: Position) {
+        self.acknowledged.store(position.0, Ordering::Relaxed);
+    }
+
     /// Sets or clears the failure, and returns the previous one.
-    pub(crate) fn set_failure(&self, failure: Option<String>) -> Option<String> {
+    pub fn set_failure(&self, failure: Option<String>) -> Option<String> {
+        if let Some(reason) = &failure {
+            self.details().last_error = Some((reason.clone(), SystemTime::now()));
+        }
         let mut current = self.failure.lock().unwrap_or_else(PoisonError::into_inner);
         std::mem::replace(&mut current, failure)
     }
+}
+
+/// Time since a moment in epoch milliseconds; zero if the clock that produced it is ahead.
+pub(crate) fn time_since(epoch_ms: i64) -> Duration {
+    let at = Duration::from_millis(u64::try_from(epoch_ms).unwrap_or(0));
+    let now = SystemTime::now().duration_since(UNIX_EPOCH);
+    now.unwrap_or_default().saturating_sub(at)
 }

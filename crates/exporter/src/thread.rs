@@ -2,6 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -15,6 +16,8 @@ use crate::{ExportError, Worker};
 /// A running exporter. It stops when its feed is stopped.
 pub struct ExporterThread {
     handle: JoinHandle<()>,
+    /// Disconnects when the thread ends.
+    ended: Receiver<()>,
 }
 
 impl ExporterThread {
@@ -25,14 +28,24 @@ impl ExporterThread {
         feed: Arc<Feed>,
     ) -> std::io::Result<ExporterThread> {
         let status = worker.status();
+        let (running, ended) = channel();
         let handle = std::thread::Builder::new().name(name).spawn(move || {
+            let _running = running;
             if catch_unwind(AssertUnwindSafe(|| run(&mut worker, &feed))).is_err() {
                 let reason = "an internal check has failed, which the log of the broker shows; restart the broker";
                 error!("an exporter has ended: {reason}");
                 status.set_failure(Some(reason.to_owned()));
             }
         })?;
-        Ok(ExporterThread { handle })
+        Ok(ExporterThread { handle, ended })
+    }
+
+    /// Waits until the exporter has stopped, and abandons one that still runs at the deadline.
+    pub fn join_until(self, deadline: Instant) {
+        let left = deadline.saturating_duration_since(Instant::now());
+        if self.ended.recv_timeout(left) == Err(RecvTimeoutError::Disconnected) {
+            self.join();
+        }
     }
 
     /// Waits until the exporter has stopped.
@@ -45,16 +58,19 @@ impl ExporterThread {
 
 fn run(worker: &mut Worker, feed: &Feed) {
     let mut pause = RETRY_MIN;
+    let status = worker.status();
+    let durable = || (status.acknowledged(), status.replay());
     loop {
-        let began = worker.next();
+        let began = durable();
         let Err(error) = work(worker, feed) else {
             return;
         };
         worker.failed(error.to_string());
-        if worker.next() > began {
+        if durable() != began {
             pause = RETRY_MIN;
         }
-        if feed.pause(pause).stopping {
+        let orders = feed.orders();
+        if orders.stopping || feed.await_orders(orders, pause).stopping {
             return;
         }
         pause = (pause * 2).min(RETRY_MAX);
@@ -87,13 +103,14 @@ fn follow(worker: &mut Worker, feed: &Feed) -> Result<Next, ExportError> {
     loop {
         let told = feed.wait(Some(Duration::ZERO), None, |_| true);
         worker.adopt()?;
-        if told.leads {
+        if told.exports() {
             return Ok(Next::Turn);
         }
+        worker.status().set_failure(None);
         if told.stopping {
             return Ok(Next::End);
         }
-        feed.wait(Some(FOLLOW), None, |told| told.leads || told.stopping);
+        feed.wait(Some(FOLLOW), None, |told| told.exports() || told.stopping);
     }
 }
 
@@ -106,19 +123,23 @@ fn lead(worker: &mut Worker, feed: &Feed) -> Result<Next, ExportError> {
     let mut deadline = None;
     let mut looks = 0;
     loop {
-        let next = worker.next();
+        let orders = feed.orders();
+        if orders.phase == Phase::Exporting && orders.leads && !orders.stopping {
+            worker.replay(orders.replay)?;
+        }
+        let next = wanted(worker);
         let any_commit = (phase != Phase::Paused).then_some(0);
         let told = feed.wait(worker.flush_in(phase), any_commit, |told| {
             is_signalled(told, phase, looks) || has_more(told, next)
         });
         (phase, looks) = (told.phase, told.looks);
-        if !told.leads {
+        if !told.exports() {
             // The next leader's exporter exports what is not flushed here.
             return Ok(Next::Turn);
         }
         if told.stopping {
             let deadline = *deadline.get_or_insert_with(|| Instant::now() + STOP_TIMEOUT);
-            if !has_more(&told, next) || Instant::now() >= deadline {
+            if !has_more(&told, next) || worker.reads_archive() || Instant::now() >= deadline {
                 worker.flush(phase)?;
                 return Ok(Next::End);
             }
@@ -129,7 +150,9 @@ fn lead(worker: &mut Worker, feed: &Feed) -> Result<Next, ExportError> {
         if worker.flush_in(phase).is_some_and(|wait| wait.is_zero()) {
             worker.flush(phase)?;
         }
-        if !has_more(&told, worker.next()) {
+        if worker.awaits_archive() {
+            feed.await_orders(orders, RETRY_MIN);
+        } else if !has_more(&told, wanted(worker)) {
             let enough = told.bytes + GATHER_BYTES as u64;
             feed.wait(Some(worker.gather_time(phase)), Some(enough), |told| {
                 is_signalled(told, phase, looks) || told.bytes >= enough
@@ -140,9 +163,14 @@ fn lead(worker: &mut Worker, feed: &Feed) -> Result<Next, ExportError> {
 
 /// Whether a leading exporter has to react to something other than a commit.
 fn is_signalled(told: &Told, phase: Phase, looks: u64) -> bool {
-    told.stopping || !told.leads || told.phase != phase || told.looks != looks
+    told.stopping || !told.exports() || told.phase != phase || told.looks != looks
 }
 
-fn has_more(told: &Told, next: Index) -> bool {
-    told.phase != Phase::Paused && told.end > next
+/// The entry that the worker needs next; `None` while it reads the archive.
+fn wanted(worker: &Worker) -> Option<Index> {
+    (!worker.reads_archive()).then(|| worker.next())
+}
+
+fn has_more(told: &Told, next: Option<Index>) -> bool {
+    told.phase != Phase::Paused && Some(told.end) > next
 }

@@ -1,20 +1,23 @@
 //! One exporter of one partition: reads the log, skips fenced batches, exports records, and stores
 //! its position.
 
+mod past;
+
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
-use skep_protocol::{BatchHeader, BatchRecords, Index, LogEntry, PartitionId, Sequence};
-use tracing::{error, info, warn};
+use skep_protocol::{BatchHeader, BatchRecords, Index, LogEntry, PartitionId, Position, Sequence};
+use tracing::{info, warn};
 
 use crate::feed::Phase;
 use crate::filter::Needs;
 use crate::limits::{GATHER_MAX, GATHER_MIN, READ_BYTES};
 use crate::position::Saved;
-use crate::replicas::{Found, OtherReplica, Replicas};
+use crate::replicas::{OtherReplica, Replicas};
+use crate::status::time_since;
 use crate::{
-    CommittedLog, ExportError, Exported, Exporter, Filter, PositionFile, Progress, Status,
+    CommittedLog, ExportError, Exported, Exporter, Filter, Mark, PositionFile, Progress, Status,
 };
 
 /// Source of the records.
@@ -48,6 +51,7 @@ pub struct Worker {
     flushed_at: Option<Instant>,
     flush_interval: Duration,
     status: Arc<Status>,
+    past: past::Past,
 }
 
 impl Worker {
@@ -95,6 +99,7 @@ impl Worker {
             flushed_at: None,
             flush_interval,
             status,
+            past: past::Past::default(),
         })
     }
 
@@ -127,7 +132,7 @@ impl Worker {
         self.exporter.open(self.saved.mark)?;
         self.exporter.reached(self.current.position);
         self.status.set_next(self.current.next);
-        Ok(())
+        self.locate()
     }
 
     /// Continues after what the leader's exporter, on another node, has made durable, if that is
@@ -136,14 +141,17 @@ impl Worker {
     /// # Errors
     /// If the position cannot be written.
     pub fn adopt(&mut self) -> Result<(), ExportError> {
+        self.save_replay()?;
         let heard = self.status.heard();
         let Some(progress) = heard.filter(|heard| heard.next > self.saved.progress.next) else {
             return Ok(());
         };
-        let saved = Saved {
-            progress,
-            ..self.saved
-        };
+        // For a sink that keeps the position, a mark only says that it has had records.
+        let mark = self
+            .saved
+            .mark
+            .or(self.exporter.keeps_position().then_some(Mark([0; 3])));
+        let saved = Saved { progress, mark };
         self.write_down(saved)?;
         self.release();
         Ok(())
@@ -165,22 +173,17 @@ impl Worker {
 
     /// Exports some committed entries before `end`, and stops early if the exporter is full.
     pub fn export_piece(&mut self, end: Index) -> Result<(), ExportError> {
+        if let Some(detour) = self.past.detour.take() {
+            return self.export_archived(detour);
+        }
         let next = self.current.next;
         let entries = if let Some(begins) = self.status.log_begins_beyond(next)
             && self.log.first().map_err(ExportError::Log)? > next
         {
-            match self.replicas.find(next)? {
-                Found::Entries(entries) => (next.0..end.0).map(Index).zip(entries).collect(),
-                Found::Exported(progress) => {
-                    self.skip_to(progress);
-                    return Ok(());
-                }
-                Found::Lost => {
-                    self.report_loss(begins);
-                    self.skip_to(begins);
-                    return Ok(());
-                }
-            }
+            let Some(entries) = self.find_missing(begins)? else {
+                return Ok(());
+            };
+            (next.0..end.0).map(Index).zip(entries).collect()
         } else {
             let read = self.log.read(next, end, READ_BYTES);
             read.map_err(ExportError::Log)?
@@ -208,20 +211,6 @@ impl Worker {
         self.current = progress;
         self.status.is_at(progress.position);
         self.status.set_next(progress.next);
-    }
-
-    fn report_loss(&self, until: Progress) {
-        let (exported, last) = (self.current.position.0, until.position.0);
-        if last > exported {
-            self.status.count_lost(last.abs_diff(exported));
-            error!(
-                partition = self.partition.0,
-                exporter = self.replicas.exporter,
-                first_position = exported + 1,
-                last_position = last,
-                "no replica has the exporter's next records any more, for example because the exporter was not configured for a while; it skips them"
-            );
-        }
     }
 
     fn take(
@@ -263,26 +252,44 @@ impl Worker {
             self.current.position.next(),
             "positions follow one another; log entry {index}"
         );
+        self.current.position = self.export_records(index, header, records)?;
+        self.current.sequence = header.sequence;
+        self.exporter.reached(self.current.position);
+        self.status.is_at(self.current.position);
+        self.pass_over(index, header)
+    }
+
+    /// Returns the position of the batch's last record.
+    fn export_records(
+        &mut self,
+        index: Index,
+        header: &BatchHeader,
+        records: &mut BatchRecords,
+    ) -> Result<Position, ExportError> {
         let unreadable = |source| ExportError::Entry { index, source };
         let behind = self.counts_records.then(|| time_since(header.time));
         let need = |record_type, intent| self.needs.of(record_type, intent);
+        let is_new = self.past.ahead.is_none();
+        let mut position = Position(header.first_position.0 - 1);
         while let Some((intent, record)) = records.next(need).map_err(unreadable)? {
-            self.current.position = self.current.position.next();
-            if self.counts_records {
+            position = position.next();
+            if self.counts_records && is_new {
                 self.status.count(intent.value_type(), record.and(behind));
             }
-            let Some(record) = record else { continue };
+            let Some(record) = record.filter(|_| is_new) else {
+                continue;
+            };
             self.exporter.export(&Exported {
                 partition: self.partition,
-                position: self.current.position,
+                position,
                 timestamp: header.time,
                 record,
             })?;
         }
-        self.current.sequence = header.sequence;
-        self.exporter.reached(self.current.position);
-        self.status.is_at(self.current.position);
-        Ok(())
+        if is_new {
+            self.sink_reaches(position, header.time);
+        }
+        Ok(position)
     }
 
     /// Time until the next call of [`Worker::flush`]; `None` if there is nothing to flush.
@@ -295,7 +302,8 @@ impl Worker {
             Some(at) if !self.exporter.is_full() => at.elapsed(),
             _ => Duration::MAX,
         };
-        (done != self.current).then(|| self.flush_interval.saturating_sub(since))
+        let is_due = self.past.is_dirty || done != self.current && self.past.ahead.is_none();
+        is_due.then(|| self.flush_interval.saturating_sub(since))
     }
 
     /// How long commits may accumulate once the exporter has caught up.
@@ -307,7 +315,17 @@ impl Worker {
     /// Makes exported records durable, stores the position unless exporting is soft-paused, and
     /// releases the log.
     pub fn flush(&mut self, phase: Phase) -> Result<(), ExportError> {
-        let mark = self.exporter.flush()?;
+        if self.past.ahead.is_some() {
+            // Until the sink's position is found in the log, the records before it may be needed.
+            return Ok(());
+        }
+        if let Some(position) = self.past.sink {
+            self.exporter.set_position(position);
+        }
+        let mark = self.exporter.flush();
+        self.status.add_skipped(self.exporter.take_skipped());
+        let mark = mark?;
+        let has_advanced = std::mem::take(&mut self.past.is_dirty) || self.flushed != self.current;
         self.flushed = self.current;
         self.flushed_at = Some(Instant::now());
         if phase == Phase::SoftPaused {
@@ -320,7 +338,13 @@ impl Worker {
         self.write_down(saved)?;
         self.exporter.acknowledged(mark)?;
         self.release();
-        if self.status.set_failure(None).is_some() {
+        self.acknowledge_replay()?;
+        if let Some(sink) = self.past.sink {
+            self.status.sink_is_at(sink.position);
+        }
+        // A sink may accept its position and still refuse records.
+        let works = has_advanced || self.past.sink.is_none() || self.status.lag().records == 0;
+        if works && self.status.set_failure(None).is_some() {
             info!("the exporter continues");
         }
         Ok(())
@@ -332,18 +356,12 @@ impl Worker {
         if former.as_ref() != Some(&reason) {
             warn!(
                 partition = self.partition.0,
+                exporter = self.replicas.exporter,
                 reason,
                 "an exporter cannot continue for now; the log keeps the records that are not exported"
             );
         }
     }
-}
-
-/// Time since a moment in epoch milliseconds; zero if the clock that produced it is ahead.
-fn time_since(epoch_ms: i64) -> Duration {
-    let at = Duration::from_millis(u64::try_from(epoch_ms).unwrap_or(0));
-    let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    now.unwrap_or_default().saturating_sub(at)
 }
 
 /// Where to continue: at the stored position, unless that is beyond the end of the log.

@@ -9,6 +9,7 @@
 
 mod bases;
 mod fencing;
+mod holds;
 mod key_floors;
 pub mod legacy;
 pub mod other_part;
@@ -21,6 +22,7 @@ mod timeline;
 mod trim;
 
 pub use fencing::HEARTBEAT_PATH;
+pub use holds::hold_archive;
 pub use key_floors::{highest_key_floor, key_ceiling, next_key_floor, publish_key_floor};
 pub use plan::goal::Goal;
 pub use plan::{Target, Wanted};

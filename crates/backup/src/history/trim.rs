@@ -12,6 +12,7 @@ use skep_blob::{BlobError, BlobErrorKind, BlobMeta, BlobStore};
 use skep_protocol::CutId;
 
 use crate::error::BackupError;
+use crate::history::holds::held_since;
 use crate::history::protection::needed_archive;
 use crate::history::record::Recorded;
 use crate::ids::PartitionId;
@@ -58,6 +59,10 @@ pub async fn trim(
     };
     let margin = Duration::from_millis(now_ms.saturating_sub(since_ms)).min(MARGIN_MAX);
     let before = UNIX_EPOCH + Duration::from_millis(oldest.begun_ms).saturating_sub(margin);
+    let held = held_since(store, now_ms, retry).await?;
+    let before = held.map_or(before, |ms| {
+        before.min(UNIX_EPOCH + Duration::from_millis(ms))
+    });
     let mut needed = Vec::new();
     for span in spans {
         let manifests = match span.after {

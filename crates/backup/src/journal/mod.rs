@@ -16,6 +16,7 @@
 //! # Deliberately absent
 //! When to store: the leader of each partition decides it, in the crate `backup-service`.
 
+mod ancestry;
 mod cursor;
 mod end;
 pub(crate) mod frontier;
@@ -35,6 +36,7 @@ mod tail;
 pub mod testkit;
 mod writer;
 
+pub use ancestry::{Ancestry, AncestryReader, LogBatches};
 pub use cursor::{JournalCursor, NextBatches};
 pub use end::{Compared, JournalEnd, archive_reaches, find_end};
 pub use frontier::Stride;

@@ -104,6 +104,30 @@ impl Log {
         self.entries.push(entry);
     }
 
+    /// A batch with one record, after a cut at the same time.
+    pub fn record(&mut self, time: i64) {
+        use skep_protocol::*;
+        self.work(time, time);
+        let entry = self.entries.last_mut().unwrap();
+        let LogEntry::Batch(mut batch) = LogEntry::decode(entry).unwrap() else {
+            unreachable!("work is a batch");
+        };
+        batch.records.push(Record {
+            record_type: RecordType::Event,
+            intent: VariableIntent::Created.into(),
+            key: Key(1),
+            source_position: Position::NONE,
+            operation_reference: OperationReference::NONE,
+            actor: None,
+            tenant: Tenant::default(),
+            hierarchy: Hierarchy::default(),
+            rejection: None,
+            value: values::Variable::default().into(),
+        });
+        *entry = LogEntry::Batch(batch).encode();
+        self.position += 1;
+    }
+
     /// The place before an entry, and a segment from there up to another one.
     pub fn segment(&self, first: u64, end: u64) -> (LogPlace, Option<SegmentDraft>) {
         let mut draft = SegmentDraft::after(self.partition, self.begin);

@@ -43,7 +43,10 @@ async fn trimming_keeps_what_moments_of_kept_backups_need() {
     );
     // From the second one on, everything is kept, and a day before.
     delete_backup(&*store, BackupId(2), &retry).await.unwrap();
-    let trimmed = trim(&*store, 0, now, &retry).await.unwrap();
+    // An exporter's hold counts until it lapses.
+    hold_archive(&*store, 0).await.unwrap();
+    assert_eq!(trim(&*store, 0, now, &retry).await.unwrap().segments, 0);
+    let trimmed = trim(&*store, 0, 2 * now, &retry).await.unwrap();
     assert_eq!(trimmed.segments, 2 * 16);
     assert_eq!(trim(&*store, 0, now, &retry).await.unwrap().segments, 0);
     // A window of less than a day is also the margin.

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod ancestry;
 mod backup;
 mod collector;
 mod collector_model;

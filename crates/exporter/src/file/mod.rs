@@ -44,6 +44,8 @@ pub struct FileExporter {
     options: FileOptions,
     open: Option<OpenFile>,
     lines: Vec<u8>,
+    /// The timeline of records from the log archive.
+    timeline: Option<TimelineName>,
     /// Whether the file was full when it was flushed: the next record starts a new one.
     is_finished: bool,
     /// The file of the last stored mark.
@@ -86,6 +88,7 @@ impl FileExporter {
             options,
             open: None,
             lines: Vec::new(),
+            timeline: None,
             is_finished: false,
             acknowledged: None,
         }
@@ -206,6 +209,7 @@ fn sync_directory(path: &Path) -> Result<(), ExportError> {
 impl Exporter for FileExporter {
     fn open(&mut self, mark: Option<Mark>) -> Result<(), ExportError> {
         self.open = None;
+        self.timeline = None;
         self.lines.clear();
         let directory = &self.options.directory;
         fs::create_dir_all(directory).map_err(ExportError::file("create", directory))?;
@@ -235,12 +239,17 @@ impl Exporter for FileExporter {
         }
         let timeline = self.options.timeline.lock();
         let timeline = *timeline.unwrap_or_else(PoisonError::into_inner);
+        let timeline = self.timeline.unwrap_or(timeline);
         record.put_json(&mut self.lines, self.options.broker_version, timeline);
         self.lines.push(b'\n');
         if self.lines.len() >= WRITE_BYTES {
             self.write()?;
         }
         Ok(())
+    }
+
+    fn set_timeline(&mut self, timeline: TimelineName) {
+        self.timeline = Some(timeline);
     }
 
     fn is_full(&self) -> bool {

@@ -1,0 +1,304 @@
+//! Reads a partition's archive by record position, along the ancestry of a log.
+//!
+//! Unlike a restore, it needs no base backup and continues after a gap: the caller sees the
+//! positions jump.
+
+use std::collections::VecDeque;
+use std::iter::successors;
+
+use bytes::Bytes;
+use skep_blob::BlobRef;
+use skep_protocol::{Index, LogEntry, Position};
+
+use crate::error::BackupError;
+use crate::format::manifest::PartitionManifest;
+use crate::history::{History, Timeline};
+use crate::ids::PartitionId;
+use crate::journal::listing::{list_next, list_page};
+use crate::journal::names::{JournalName, SegmentName, cover};
+use crate::journal::place::{Effect, LogPlace};
+use crate::journal::segment::{self, Segment};
+use crate::journal::survey::FIRST_OF_RESTORED;
+use crate::restore_error::RestoreError;
+use crate::retry::RetryPolicy;
+
+/// The archive of one partition, as seen from one log.
+pub struct Ancestry {
+    /// The backup store.
+    pub store: BlobRef,
+    /// Its timelines.
+    pub history: History,
+    /// The key of the log.
+    pub log: String,
+    /// The partition.
+    pub partition: PartitionId,
+}
+
+/// The part of the ancestry that one log has written.
+struct Leg {
+    number: u32,
+    journal: JournalName,
+    until: Position,
+}
+
+/// Consecutive applied batches of one log.
+pub struct LogBatches {
+    /// The key of the log.
+    pub log: String,
+    /// The number of the timeline in which it began.
+    pub number: u32,
+    /// The encoded entries, each with the place after it.
+    pub batches: Vec<(Bytes, LogPlace)>,
+}
+
+/// A position in the ancestry. It holds one segment in memory at a time.
+pub struct AncestryReader {
+    ancestry: Ancestry,
+    /// The newest first.
+    legs: Vec<Leg>,
+    after: Position,
+    next: Option<u64>,
+    listed: VecDeque<SegmentName>,
+}
+
+impl Ancestry {
+    /// The first timeline of a log and of each log that it descends from.
+    fn chain(&self, log: &str) -> Vec<&Timeline> {
+        let history = &self.history;
+        let parent = |first: &&Timeline| history.first_of(&history.get(first.parent?)?.log);
+        successors(history.first_of(log), parent).collect()
+    }
+
+    /// Whether this log descends from another.
+    pub fn descends_from(&self, other: &str) -> bool {
+        self.chain(&self.log).iter().any(|one| one.log == other)
+    }
+
+    /// The position up to which another log has the same records, if that is known.
+    pub async fn agreement(&self, other: &str) -> Result<Option<Position>, RestoreError> {
+        let (ours, theirs) = (self.chain(&self.log), self.chain(other));
+        let Some(common) = ours.iter().find(|one| theirs.contains(one)) else {
+            return Ok(None);
+        };
+        let mut agreed = Some(Position(i64::MAX));
+        for first in ours.iter().chain(&theirs) {
+            if first.number > common.number {
+                agreed = agreed.min(self.branch_point(first).await?);
+            }
+        }
+        Ok(agreed)
+    }
+
+    /// The position of the last record that a log has inherited.
+    async fn branch_point(&self, first: &Timeline) -> Result<Option<Position>, RestoreError> {
+        let (store, retry) = (&*self.store, &RetryPolicy::never());
+        let Some(origin) = &first.origin else {
+            return Ok(None);
+        };
+        if let Some(own) = self.probe(&self.journal(&first.log).await?, 0).await?
+            && own.begin.next <= FIRST_OF_RESTORED
+        {
+            return Ok(Some(own.begin.position));
+        }
+        let base =
+            match PartitionManifest::read(store, origin.backup_id, self.partition, retry).await {
+                Err(BackupError::Damaged { .. }) => None,
+                read => read?.map(|(manifest, _)| manifest),
+            };
+        let Some(parent) = origin.from.as_ref().filter(|_| origin.cut != 0) else {
+            return Ok(base.map(|base| Position(base.identity.checkpoint_position.cast_signed())));
+        };
+        let journal = self.journal(parent).await?;
+        let start = base
+            .and_then(|base| base.log)
+            .filter(|log| log.timeline == *parent);
+        let mut from = start.map_or(0, |log| log.index);
+        loop {
+            let names = list_next(store, &journal, from, retry).await?;
+            if let Some(name) = names.iter().find(|name| name.cut.0 >= origin.cut) {
+                // After trimming or a gap, a later cut would be mistaken for the branch point.
+                let is_reached = cover(&names, from)
+                    .last()
+                    .is_some_and(|last| last.last >= name.last);
+                let read = segment::read(store, &journal, *name, retry).await?;
+                return Ok(read.ok().and_then(|segment| {
+                    let cut = segment.cuts.iter().find(|cut| cut.id.0 >= origin.cut)?;
+                    let mut walk = segment.walk();
+                    walk.pass_until(cut.index).ok()?;
+                    (is_reached || cut.id.0 == origin.cut).then_some(walk.place.position)
+                }));
+            }
+            let Some(last) = names.last() else {
+                return Ok(None);
+            };
+            from = last.last.saturating_add(1);
+        }
+    }
+
+    async fn journal(&self, log: &str) -> Result<JournalName, RestoreError> {
+        let all =
+            JournalName::all(&*self.store, log, self.partition, &RetryPolicy::never()).await?;
+        let latest = all.into_iter().next();
+        Ok(latest.unwrap_or_else(|| JournalName::first(log, self.partition)))
+    }
+
+    /// The logs that have written the records after a position, the newest first.
+    async fn legs(&self, after: Position) -> Result<Vec<Leg>, RestoreError> {
+        let (mut legs, mut until) = (Vec::new(), Position(i64::MAX));
+        for first in self.chain(&self.log) {
+            legs.push(Leg {
+                number: first.number,
+                journal: self.journal(&first.log).await?,
+                until,
+            });
+            match self.branch_point(first).await? {
+                Some(branch) if branch > after => until = until.min(branch),
+                _ => break,
+            }
+        }
+        Ok(legs)
+    }
+
+    /// The first readable segment that begins at or after an index.
+    async fn probe(
+        &self,
+        journal: &JournalName,
+        from: u64,
+    ) -> Result<Option<Segment>, RestoreError> {
+        let (store, retry) = (&*self.store, &RetryPolicy::never());
+        for name in list_page(store, journal, from, retry).await? {
+            if let Ok(segment) = segment::read(store, journal, name, retry).await? {
+                return Ok(Some(segment));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The last segment whose beginning `is_before`, by an exponential and then a binary search.
+    async fn seek(
+        &self,
+        journal: &JournalName,
+        is_before: impl Fn(&LogPlace) -> bool,
+    ) -> Result<Option<Segment>, RestoreError> {
+        let (mut found, mut low, mut high) = (None, 0_u64, u64::MAX);
+        while low < high {
+            let middle = low.midpoint(high).min(low.saturating_mul(4));
+            match self.probe(journal, middle).await? {
+                Some(segment) if is_before(&segment.begin) => {
+                    low = segment.last.0.saturating_add(1);
+                    found = Some(segment);
+                }
+                _ => high = middle,
+            }
+        }
+        // The search passes over a segment of another leader that begins within this one.
+        let (store, retry) = (&*self.store, &RetryPolicy::never());
+        for name in cover(&list_next(store, journal, low, retry).await?, low) {
+            match segment::read(store, journal, name, retry).await? {
+                Ok(segment) if is_before(&segment.begin) => found = Some(segment),
+                _ => break,
+            }
+        }
+        Ok(found)
+    }
+
+    /// The position before the first archived batch at or after a time; `None` for an empty archive.
+    pub async fn position_before(&self, time: i64) -> Result<Option<Position>, RestoreError> {
+        let mut oldest = None;
+        for leg in self.legs(Position(0)).await? {
+            if let Some(segment) = self.seek(&leg.journal, |place| place.time < time).await? {
+                let (mut walk, mut before) = (segment.walk(), segment.begin.position);
+                while matches!(walk.pass(), Ok(Some(_))) && walk.place.time < time {
+                    before = walk.place.position;
+                }
+                return Ok(Some(before.min(leg.until)));
+            }
+            let first = self.probe(&leg.journal, 0).await?;
+            oldest = first
+                .map(|first| first.begin.position.min(leg.until))
+                .or(oldest);
+        }
+        Ok(oldest)
+    }
+
+    /// An index before which every entry of this log from `from` on is archived.
+    pub async fn archived_until(&self, from: Index) -> Result<Index, RestoreError> {
+        let journal = self.journal(&self.log).await?;
+        let names = list_next(&*self.store, &journal, from.0, &RetryPolicy::never()).await?;
+        Ok(cover(&names, from.0)
+            .last()
+            .map_or(from, |name| Index(name.last + 1)))
+    }
+
+    /// Starts to read the batches after a position.
+    pub async fn read_after(self, after: Position) -> Result<AncestryReader, RestoreError> {
+        Ok(AncestryReader {
+            legs: self.legs(after).await?,
+            ancestry: self,
+            after,
+            next: None,
+            listed: VecDeque::new(),
+        })
+    }
+}
+
+impl AncestryReader {
+    /// The batches of the next segment; `None` if nothing more is archived yet.
+    pub async fn read(&mut self) -> Result<Option<LogBatches>, RestoreError> {
+        let (store, retry) = (&*self.ancestry.store, &RetryPolicy::never());
+        while let Some(leg) = self.legs.last() {
+            let next = if let Some(next) = self.next {
+                next
+            } else {
+                let after = self.after;
+                let found = self
+                    .ancestry
+                    .seek(&leg.journal, |place| place.position <= after);
+                *self
+                    .next
+                    .insert(found.await?.map_or(0, |segment| segment.begin.next.0))
+            };
+            // Two leaders may have stored the same entries.
+            self.listed.retain(|name| name.last >= next);
+            if self.listed.is_empty() {
+                self.listed = list_next(store, &leg.journal, next, retry).await?.into();
+            }
+            let Some(&name) = self.listed.front().filter(|_| self.after < leg.until) else {
+                if self.legs.len() == 1 {
+                    break;
+                }
+                self.legs.pop();
+                self.listed.clear();
+                self.next = None;
+                continue;
+            };
+            let read = segment::read(store, &leg.journal, name, retry).await?;
+            self.listed.pop_front();
+            if read.is_ok() || self.listed.is_empty() {
+                self.next = Some(name.last.saturating_add(1));
+            }
+            let Ok(segment) = read else { continue };
+            let (mut walk, mut batches) = (segment.walk(), Vec::new());
+            while self.after < leg.until
+                && let Ok(Some((entry, effect))) = walk.pass()
+            {
+                if effect == Effect::Batch && walk.place.position > self.after {
+                    self.after = walk.place.position.min(leg.until);
+                    if walk.place.position <= leg.until
+                        && let Ok(entry) = LogEntry::pack(entry.bytes())
+                    {
+                        batches.push((entry, walk.place));
+                    }
+                }
+            }
+            if !batches.is_empty() {
+                return Ok(Some(LogBatches {
+                    log: leg.journal.timeline.clone(),
+                    number: leg.number,
+                    batches,
+                }));
+            }
+        }
+        Ok(None)
+    }
+}

@@ -1,0 +1,130 @@
+//! Creates exporters from their configuration.
+
+use std::fs::File;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use skep_config::{BrokerConfig, ExporterKind, FileExporterConfig};
+use skep_data_dir::lock_within;
+use skep_exporter::file::{FileExporter, FileOptions};
+use skep_exporter::{ExportError, Filter, Source, Worker};
+use skep_opensearch::SearchSink;
+use skep_protocol::TimelineName;
+use skep_system::clock::now_ms;
+
+use crate::error::StartError;
+
+/// How long to wait for the lock of an exporter's directory, which a broker that is being killed
+/// may still hold.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The version of Zeebe whose form the records have. Consumers choose by it how to read them.
+const RECORDS_VERSION: &str = "8.10.0";
+
+/// An exporter, for all partitions.
+pub(super) struct Configured {
+    pub id: String,
+    sink: Sink,
+}
+
+enum Sink {
+    File {
+        config: FileExporterConfig,
+        filter: Box<Filter>,
+        _lock: File,
+    },
+    Search(Box<SearchSink>, Duration),
+    /// It reads the index, not the log.
+    Rows,
+}
+
+impl Configured {
+    /// Checks the configuration and locks directories. It contacts no sink.
+    pub fn all(config: &BrokerConfig) -> Result<Vec<Configured>, StartError> {
+        let each = config.exporters.iter().map(|exporter| {
+            let id = exporter.id.clone();
+            let refused = |reason| StartError::Configuration {
+                id: id.clone(),
+                reason,
+            };
+            let sink = match &exporter.kind {
+                ExporterKind::File(file) => files(file, refused)?,
+                ExporterKind::Search(search) => {
+                    let sink = SearchSink::new(search, &config.cluster_name, RECORDS_VERSION);
+                    let sink = sink.map_err(|error| refused(error.to_string()))?;
+                    Sink::Search(Box::new(sink), search.flush_interval)
+                }
+                ExporterKind::Postgres(_) => Sink::Rows,
+            };
+            Ok(Configured { id, sink })
+        });
+        each.collect()
+    }
+
+    /// Whether the sink stores the position itself.
+    pub const fn keeps_position(&self) -> bool {
+        !matches!(self.sink, Sink::File { .. })
+    }
+
+    /// The worker of a partition; `None` for an exporter of rows.
+    pub fn worker(
+        &self,
+        source: Source,
+        timeline: Arc<Mutex<TimelineName>>,
+    ) -> Option<Result<Worker, ExportError>> {
+        Some(match &self.sink {
+            Sink::File { config, filter, .. } => {
+                let exporter = FileExporter::new(FileOptions {
+                    directory: config
+                        .directory
+                        .join(format!("partition-{}", source.partition)),
+                    file_bytes_max: config.file_bytes_max,
+                    files_max: config.files_max,
+                    series: now_ms(),
+                    broker_version: RECORDS_VERSION,
+                    timeline,
+                });
+                Worker::new(
+                    source,
+                    Box::new(exporter),
+                    Filter::clone(filter),
+                    config.flush_interval,
+                )
+            }
+            Sink::Search(sink, interval) => {
+                let exporter = Box::new(sink.exporter(source.partition));
+                Worker::new(source, exporter, Filter::default(), *interval)
+            }
+            Sink::Rows => return None,
+        })
+    }
+}
+
+fn files(
+    config: &FileExporterConfig,
+    refused: impl Fn(String) -> StartError,
+) -> Result<Sink, StartError> {
+    let filter = Filter::of_names(&config.record_types, &config.value_types)
+        .map_err(|error| refused(error.to_string()))?;
+    let directory = &config.directory;
+    let shown = directory.display();
+    std::fs::create_dir_all(directory).map_err(|error| {
+        refused(format!(
+            "the directory {shown} cannot be created: {error}. Choose another with args.directory"
+        ))
+    })?;
+    let path = directory.join("exporter.lock");
+    let lock = File::create(&path)
+        .map_err(|error| refused(format!("create {}: {error}", path.display())))?;
+    lock_within(&lock, LOCK_TIMEOUT).map_err(|error| {
+        refused(format!(
+            "lock {}: {error}. If another broker writes there, choose another directory with args.directory",
+            path.display()
+        ))
+    })?;
+    Ok(Sink::File {
+        config: config.clone(),
+        filter: Box::new(filter),
+        _lock: lock,
+    })
+}

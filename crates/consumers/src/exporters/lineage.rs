@@ -1,0 +1,191 @@
+//! Answers an exporter's questions about a partition's past from the backup store.
+
+use std::fmt::Display;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use skep_backup::RetryPolicy;
+use skep_backup::history::{Head, History, Recorded, hold_archive};
+use skep_backup::journal::{Ancestry, AncestryReader};
+use skep_backup_service::store::{OwnedStore, timeline_name};
+use skep_exporter::limits::ARCHIVE_TIMEOUT;
+use skep_exporter::{ArchiveReader, ArchivedBatch, Lineage, Progress, Relation};
+use skep_protocol::{Index, PartitionId, Position, TimelineName};
+use skep_system::clock::now_ms;
+use tokio::runtime::Handle;
+
+/// The lineage of one partition. Its methods must be called outside of the runtime.
+pub struct StoreLineage {
+    pub partition: PartitionId,
+    pub timeline: Arc<Mutex<TimelineName>>,
+    pub store: Option<Arc<OwnedStore>>,
+    pub is_continuous: bool,
+    pub runtime: Handle,
+    pub head: Mutex<Head>,
+}
+
+/// Runs a question as a task, so that a runtime that stops meanwhile only cancels it.
+pub fn ask<T: Send + 'static, E: Display + Send + 'static>(
+    runtime: &Handle,
+    question: impl Future<Output = Result<T, E>> + Send + 'static,
+) -> Result<T, String> {
+    let (sender, answer) = std::sync::mpsc::sync_channel(1);
+    let task = runtime.spawn(async move { sender.send(question.await).is_ok() });
+    let answer = answer.recv_timeout(ARCHIVE_TIMEOUT);
+    task.abort();
+    let answer = answer.map_err(|_| "the backup store does not answer".to_owned())?;
+    answer.map_err(|error| error.to_string())
+}
+
+impl StoreLineage {
+    /// The store and the key of the cluster's log, once the brokers have agreed on it.
+    fn settled(&self) -> Result<(&OwnedStore, String), String> {
+        let store = self.store.as_ref().ok_or("no backup store is configured")?;
+        if store.key().is_none() {
+            let store = Arc::clone(store);
+            ask(
+                &self.runtime,
+                async move { store.checked_for_archive().await },
+            )?;
+        }
+        Ok((store, store.key().ok_or("the cluster has no timeline yet")?))
+    }
+
+    /// The recorded history; one request if it has not changed.
+    fn history(&self) -> Result<History, String> {
+        let store = self.settled()?.0.unguarded();
+        let cached = || self.head.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = cached().clone();
+        let head = ask(&self.runtime, async move {
+            if known.history.current().is_some() && !known.is_outdated(&*store).await? {
+                return Ok(known);
+            }
+            let recorded = Recorded::read(&*store, now_ms(), &RetryPolicy::never()).await;
+            recorded.map(|recorded| recorded.head())
+        })?;
+        cached().clone_from(&head);
+        Ok(head.history)
+    }
+
+    pub fn ancestry(&self) -> Result<Ancestry, String> {
+        let (store, log) = self.settled()?;
+        Ok(Ancestry {
+            store: store.unguarded(),
+            history: self.history()?,
+            log,
+            partition: skep_backup::PartitionId(self.partition.0),
+        })
+    }
+}
+
+impl Lineage for StoreLineage {
+    fn current(&self) -> Result<TimelineName, String> {
+        if self.store.is_some() {
+            self.settled()?;
+        }
+        Ok(*self.timeline.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    fn relation(&self, timeline: u64, position: Position) -> Result<Relation, String> {
+        if timeline == self.current()?.id {
+            return Ok(Relation::Ancestor);
+        }
+        if self.store.is_none() {
+            return Ok(Relation::Unknown);
+        }
+        let ancestry = self.ancestry()?;
+        let mut all = ancestry.history.all().iter();
+        let theirs = all.rfind(|one| timeline_name(0, one.log.as_bytes()).id == timeline);
+        let Some((theirs, ours)) = theirs.zip(ancestry.history.last_of(&ancestry.log)) else {
+            return Ok(Relation::Unknown);
+        };
+        if theirs.number > ours.number {
+            return Ok(Relation::Superseded);
+        }
+        let (is_ancestor, log) = (ancestry.descends_from(&theirs.log), theirs.log.clone());
+        let agreed = ask(&self.runtime, async move { ancestry.agreement(&log).await })?;
+        Ok(match agreed {
+            Some(agreed) if is_ancestor && position <= agreed => Relation::Ancestor,
+            Some(agreed) => Relation::Branched(agreed.min(position)),
+            None => Relation::Unknown,
+        })
+    }
+
+    fn has_archive(&self) -> bool {
+        self.is_continuous && self.store.is_some()
+    }
+
+    fn read_after(&self, position: Position) -> Result<Box<dyn ArchiveReader>, String> {
+        let reader = ask(&self.runtime, self.ancestry()?.read_after(position))?;
+        Ok(Box::new(Reader {
+            reader: Arc::new(reader.into()),
+            current: self.current()?,
+            runtime: self.runtime.clone(),
+        }))
+    }
+
+    fn position_before(&self, time: i64) -> Result<Position, String> {
+        let ancestry = self.ancestry()?;
+        let found = ask(&self.runtime, async move {
+            ancestry.position_before(time).await
+        })?;
+        Ok(found.unwrap_or(Position(0)))
+    }
+
+    fn archived_until(&self, from: Index) -> Result<Index, String> {
+        let ancestry = self.ancestry()?;
+        ask(
+            &self.runtime,
+            async move { ancestry.archived_until(from).await },
+        )
+    }
+
+    fn hold(&self, since: i64) -> Result<(), String> {
+        let (store, since) = (self.settled()?.0.unguarded(), since.max(0).cast_unsigned());
+        ask(
+            &self.runtime,
+            async move { hold_archive(&*store, since).await },
+        )
+    }
+
+    fn is_superseded(&self) -> Result<bool, String> {
+        Ok(self.history()?.successor_of(&self.settled()?.1).is_some())
+    }
+}
+
+struct Reader {
+    reader: Arc<tokio::sync::Mutex<AncestryReader>>,
+    current: TimelineName,
+    runtime: Handle,
+}
+
+impl ArchiveReader for Reader {
+    fn read(&mut self) -> Result<Vec<ArchivedBatch>, String> {
+        let reader = Arc::clone(&self.reader);
+        let Some(read) = ask(
+            &self.runtime,
+            async move { reader.lock().await.read().await },
+        )?
+        else {
+            return Ok(Vec::new());
+        };
+        let timeline = match timeline_name(read.number, read.log.as_bytes()) {
+            // A log keeps its number when the cluster moves to another store.
+            name if name.id == self.current.id => self.current,
+            name => name,
+        };
+        let batches = read
+            .batches
+            .into_iter()
+            .map(|(entry, place)| ArchivedBatch {
+                timeline,
+                entry,
+                after: Progress {
+                    next: place.next,
+                    epoch: place.epoch,
+                    sequence: place.sequence,
+                    position: place.position,
+                },
+            });
+        Ok(batches.collect())
+    }
+}

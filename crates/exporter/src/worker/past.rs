@@ -1,0 +1,400 @@
+//! What a worker exports other than the next entry of its log: it continues at the position of a
+//! sink, catches up from the log archive, and replays it.
+//!
+//! **Invariant**: a record that is passed over is in the sink already, or is reported as a gap.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Instant;
+
+use skep_protocol::{BatchHeader, BatchRecords, Index, LogEntry, Position, TimelineName};
+use tracing::{error, info, warn};
+
+use super::Worker;
+use crate::limits::ARCHIVE_TIMEOUT;
+use crate::replicas::Found;
+use crate::{
+    ArchiveReader, ArchivedBatch, ExportError, Gap, Lineage, Mark, Phase, PositionFile, Progress,
+    Relation, Replay, ReplayProgress, SinkPosition,
+};
+
+/// Consensus writes the entries before this one, and they may not be archived.
+const FIRST_ENTRY: Index = Index(2);
+
+#[derive(Default)]
+pub(super) struct Past {
+    lineage: Option<Arc<dyn Lineage>>,
+    /// The position that the sink has after the next flush.
+    pub sink: Option<SinkPosition>,
+    /// While the worker passes over records that the sink has: the end of the log at the time when
+    /// the sink was asked. They must all be before it.
+    pub ahead: Option<Index>,
+    /// A position of the sink that this log does not have.
+    foreign: Option<SinkPosition>,
+    pub detour: Option<Detour>,
+    /// Whether a detour has advanced since the last flush.
+    pub is_dirty: bool,
+    /// The progress of a replay after the next flush.
+    replay: Option<ReplayProgress>,
+    replay_file: Option<PositionFile>,
+}
+
+/// A range of records that comes from the log archive.
+pub(super) struct Detour {
+    reader: Box<dyn ArchiveReader>,
+    batches: VecDeque<ArchivedBatch>,
+    at: Position,
+    until: Position,
+    /// Where the local log continues afterwards, and its timeline.
+    resume: (Progress, TimelineName),
+    is_replay: bool,
+    waits_since: Option<Instant>,
+}
+
+impl Worker {
+    /// Gives access to timelines and the log archive. An exporter that keeps its position needs it.
+    pub fn set_lineage(&mut self, lineage: Arc<dyn Lineage>) -> Result<(), ExportError> {
+        if lineage.has_archive() {
+            let path = self.path.with_extension("replayed");
+            let file = PositionFile::open(&path).map_err(ExportError::file("open", &path))?;
+            if let Some(packed) = file.progress() {
+                self.status.set_replay(ReplayProgress::unpack(packed));
+            }
+            self.past.replay_file = Some(file);
+        }
+        self.past.lineage = Some(lineage);
+        Ok(())
+    }
+
+    /// Whether records from the log archive come before the next entry of the log.
+    pub const fn reads_archive(&self) -> bool {
+        self.past.detour.is_some()
+    }
+
+    /// Whether they are not archived yet.
+    pub(crate) fn awaits_archive(&self) -> bool {
+        self.past
+            .detour
+            .as_ref()
+            .is_some_and(|one| one.waits_since.is_some())
+    }
+
+    fn archive(&self) -> Option<Arc<dyn Lineage>> {
+        self.past.lineage.clone().filter(|one| one.has_archive())
+    }
+
+    /// Decides where an exporter that was just opened continues.
+    pub(super) fn locate(&mut self) -> Result<(), ExportError> {
+        let past = &mut self.past;
+        (past.sink, past.ahead, past.detour, past.replay) = (None, None, None, None);
+        past.is_dirty = false;
+        let Some(lineage) = past
+            .lineage
+            .clone()
+            .filter(|_| self.exporter.keeps_position())
+        else {
+            return Ok(());
+        };
+        let timeline = lineage.current().map_err(ExportError::Archive)?;
+        self.exporter.set_timeline(timeline);
+        let (position, time) = self.agreed(&*lineage)?;
+        self.past.sink = Some(SinkPosition {
+            timeline: timeline.id,
+            position,
+            time,
+        });
+        if position > self.current.position {
+            self.past.ahead = Some(self.log.end().map_err(ExportError::Log)?);
+            return Ok(());
+        }
+        self.begin_detour((position, self.current.position), self.current, false)
+    }
+
+    /// The last record of this history that the sink has, and its time if that is known.
+    fn agreed(&mut self, lineage: &dyn Lineage) -> Result<(Position, i64), ExportError> {
+        let (own, has_exported) = (self.current.position, self.saved.mark.is_some());
+        let Some(found) = self.exporter.sink_position() else {
+            // Only an exporter that was added to a running log starts in the middle. Otherwise the
+            // sink was emptied, or the parent timeline has never reached it.
+            let inherits = self.current.next <= FIRST_ENTRY && lineage.has_archive();
+            return Ok((
+                if has_exported || inherits {
+                    Position(0)
+                } else {
+                    own
+                },
+                0,
+            ));
+        };
+        let relation = match self.past.foreign == Some(found) {
+            true => Ok(Relation::Unknown),
+            false => lineage.relation(found.timeline, found.position),
+        };
+        match relation.map_err(ExportError::Archive)? {
+            Relation::Ancestor => Ok((found.position, found.time)),
+            // An undo: the sink got this log's records before the restore.
+            Relation::Branched(_) if has_exported && !lineage.has_archive() => Ok((own, 0)),
+            Relation::Branched(agreed) => Ok((agreed, 0)),
+            Relation::Superseded => Err(ExportError::Sink(
+                "a later timeline of this cluster exports to the sink; see 'skep backup timeline'"
+                    .to_owned(),
+            )),
+            Relation::Unknown => {
+                warn!(
+                    partition = self.partition.0,
+                    exporter = self.replicas.exporter,
+                    position = found.position.0,
+                    "the sink has records of an unknown history; they stay, and the export continues"
+                );
+                self.exporter.diverged();
+                Ok((found.position.min(own), 0))
+            }
+        }
+    }
+
+    /// Passes over a batch that ends at the current position, and checks that the sink has it.
+    pub(super) fn pass_over(
+        &mut self,
+        index: Index,
+        header: &BatchHeader,
+    ) -> Result<(), ExportError> {
+        let Some((sink, end)) = self.past.sink.zip(self.past.ahead) else {
+            return Ok(());
+        };
+        let at = self.current.position;
+        let is_other = at == sink.position && ![0, header.time].contains(&sink.time);
+        if index >= end || at > sink.position || is_other {
+            // A former leader sees the same, so only the next attempt draws the conclusion.
+            self.past.foreign = self.exporter.sink_position();
+            return Err(ExportError::Sink(format!(
+                "the sink is at position {}, which is not a record of this log",
+                sink.position
+            )));
+        }
+        self.past.ahead.take_if(|_| at == sink.position);
+        Ok(())
+    }
+
+    /// Looks for the next entries when the local log begins later. `None` means that the worker
+    /// has moved on or reads the archive.
+    pub(super) fn find_missing(
+        &mut self,
+        begins: Progress,
+    ) -> Result<Option<Vec<bytes::Bytes>>, ExportError> {
+        let next = self.current.next;
+        let at = self
+            .past
+            .sink
+            .map_or(self.current.position, |sink| sink.position);
+        let resume = match self.replicas.find(next) {
+            Ok(Found::Entries(entries)) => return Ok(Some(entries)),
+            Ok(Found::Exported(progress)) if self.past.sink.is_none() => {
+                self.skip_to(progress);
+                return Ok(None);
+            }
+            Ok(Found::Exported(progress)) => progress,
+            Ok(Found::Lost) => begins,
+            Err(_) if at >= begins.position || self.is_archived(next, begins.next) => begins,
+            Err(error) => return Err(error),
+        };
+        self.past.ahead.take_if(|_| at <= resume.position);
+        self.begin_detour((at, resume.position), resume, false)?;
+        Ok(None)
+    }
+
+    fn is_archived(&self, from: Index, to: Index) -> bool {
+        let Some(archive) = self.archive() else {
+            return false;
+        };
+        let from = from.max(FIRST_ENTRY);
+        let further = |from: &Index| {
+            archive
+                .archived_until(*from)
+                .ok()
+                .filter(|until| until > from)
+        };
+        std::iter::successors(Some(from), further).any(|until| until >= to)
+    }
+
+    fn begin_detour(
+        &mut self,
+        (at, until): (Position, Position),
+        resume: Progress,
+        is_replay: bool,
+    ) -> Result<(), ExportError> {
+        let Some(archive) = self.archive().filter(|_| at < until) else {
+            self.report_gap(at, until);
+            self.sink_reaches(until, 0);
+            self.skip_to(resume);
+            return Ok(());
+        };
+        self.past.detour = Some(Detour {
+            resume: (resume, archive.current().map_err(ExportError::Archive)?),
+            reader: archive.read_after(at).map_err(ExportError::Archive)?,
+            batches: VecDeque::new(),
+            at,
+            until,
+            is_replay,
+            waits_since: None,
+        });
+        self.exporter.set_replaying(is_replay);
+        info!(
+            partition = self.partition.0,
+            exporter = self.replicas.exporter,
+            first_position = at.next().0,
+            last_position = until.0,
+            is_replay,
+            "exporting from the log archive"
+        );
+        Ok(())
+    }
+
+    /// Exports the next batch of the detour.
+    pub(super) fn export_archived(&mut self, mut detour: Detour) -> Result<(), ExportError> {
+        if detour.batches.is_empty() {
+            detour.batches = detour.reader.read().map_err(ExportError::Archive)?.into();
+        }
+        let Some(batch) = detour.batches.pop_front() else {
+            if detour
+                .waits_since
+                .get_or_insert_with(Instant::now)
+                .elapsed()
+                > ARCHIVE_TIMEOUT
+            {
+                return Err(ExportError::Archive(format!(
+                    "position {} is not archived yet; see 'skep backup status'",
+                    detour.at.next()
+                )));
+            }
+            self.past.detour = Some(detour);
+            return Ok(());
+        };
+        let index = Index(batch.after.next.0.saturating_sub(1));
+        let unreadable = |source| ExportError::Entry { index, source };
+        let header = LogEntry::decode_header(&batch.entry).map_err(unreadable)?;
+        let header = header.expect("the archive's reader returns batches");
+        self.report_gap(
+            detour.at,
+            Position(header.first_position.0 - 1).min(detour.until),
+        );
+        let (resume, timeline) = detour.resume;
+        if header.first_position <= detour.until {
+            let mut records = BatchRecords::default();
+            records.load(&batch.entry).map_err(unreadable)?;
+            self.exporter.set_timeline(batch.timeline);
+            self.export_records(index, &header, &mut records)?;
+            if batch.timeline.id == timeline.id
+                && !detour.is_replay
+                && batch.after.next > self.current.next
+            {
+                self.skip_to(batch.after);
+            }
+        }
+        (detour.at, detour.waits_since) = (batch.after.position.min(detour.until), None);
+        self.sink_reaches(detour.at, 0);
+        self.past.is_dirty = true;
+        if let Some(replay) = self.past.replay.as_mut().filter(|_| detour.is_replay) {
+            replay.at = detour.at;
+        }
+        if detour.at < detour.until {
+            self.past.detour = Some(detour);
+            return Ok(());
+        }
+        if detour.is_replay {
+            self.flush(Phase::Exporting)?;
+            self.exporter.set_replaying(false);
+        }
+        self.exporter.set_timeline(timeline);
+        self.skip_to(resume);
+        Ok(())
+    }
+
+    /// Begins or continues a replay, unless it is complete or the worker is still catching up.
+    /// Any other replay is cancelled.
+    pub fn replay(&mut self, request: Option<Replay>) -> Result<(), ExportError> {
+        let is_other = request.map(|one| one.id) != self.past.replay.map(|one| one.id);
+        if let Some(cancelled) = self.past.detour.take_if(|one| one.is_replay && is_other) {
+            self.flush(Phase::Exporting)?;
+            self.exporter.set_replaying(false);
+            self.exporter.set_timeline(cancelled.resume.1);
+        }
+        let Some(request) = request else {
+            return Ok(());
+        };
+        let known = self.status.replay().filter(|known| known.id >= request.id);
+        let is_over = known.is_some_and(|known| known.is_done() || known.id > request.id);
+        if is_over || self.reads_archive() || self.past.ahead.is_some() {
+            return Ok(());
+        }
+        let Some(archive) = self.archive() else {
+            return Ok(());
+        };
+        self.flush(Phase::Exporting)?;
+        let progress = if let Some(known) = known {
+            known
+        } else {
+            let until = self.current.position;
+            let from = archive
+                .position_before(request.from)
+                .map_err(ExportError::Archive)?
+                .min(until);
+            if !self.exporter.keeps_position() {
+                self.exporter.open(None)?;
+            }
+            ReplayProgress {
+                id: request.id,
+                from,
+                at: from,
+                until,
+            }
+        };
+        self.past.replay = Some(progress);
+        self.flush(Phase::Exporting)?;
+        self.begin_detour((progress.at, progress.until), self.current, true)
+    }
+
+    /// Publishes the progress of a replay whose output is durable.
+    pub(super) fn acknowledge_replay(&mut self) -> Result<(), ExportError> {
+        if let Some(progress) = self.past.replay {
+            self.status.set_replay(progress);
+        }
+        self.save_replay()
+    }
+
+    pub(super) fn save_replay(&mut self) -> Result<(), ExportError> {
+        let Some((file, progress)) = self.past.replay_file.as_mut().zip(self.status.replay())
+        else {
+            return Ok(());
+        };
+        let stored = file.store(progress.pack(), Mark([0; 3]));
+        stored.map_err(ExportError::file(
+            "write",
+            &self.path.with_extension("replayed"),
+        ))
+    }
+
+    pub(super) fn sink_reaches(&mut self, position: Position, time: i64) {
+        if let Some(sink) = self
+            .past
+            .sink
+            .as_mut()
+            .filter(|sink| sink.position < position)
+        {
+            (sink.position, sink.time) = (position, time);
+        }
+    }
+
+    fn report_gap(&self, after: Position, last: Position) {
+        if last > after {
+            let first = after.next();
+            self.status.add_gap(Gap { first, last });
+            error!(
+                partition = self.partition.0,
+                exporter = self.replicas.exporter,
+                first_position = first.0,
+                last_position = last.0,
+                "no replica has the exporter's next records any more, for example because the exporter was not configured for a while; it skips them, since the log archive lacks them too"
+            );
+        }
+    }
+}

@@ -1,0 +1,277 @@
+//! Sinks that keep their position, catch-up from the log archive, and replay.
+
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use skep_exporter::thread::ExporterThread;
+use skep_exporter::*;
+use skep_protocol::{Index, PartitionId, Position, TimelineName};
+
+use crate::support::{Log, NOTHING, Place};
+
+const TIMELINE: TimelineName = TimelineName { number: 3, id: 7 };
+
+#[derive(Clone, Default)]
+struct Archive(Vec<ArchivedBatch>);
+
+impl ArchiveReader for Archive {
+    fn read(&mut self) -> Result<Vec<ArchivedBatch>, String> {
+        Ok(std::mem::take(&mut self.0))
+    }
+}
+
+impl Lineage for Archive {
+    fn current(&self) -> Result<TimelineName, String> {
+        Ok(TIMELINE)
+    }
+    fn relation(&self, timeline: u64, _: Position) -> Result<Relation, String> {
+        Ok(match timeline {
+            7 => Relation::Ancestor,
+            8 => Relation::Superseded,
+            _ => Relation::Branched(Position(4)),
+        })
+    }
+    fn has_archive(&self) -> bool {
+        !self.0.is_empty()
+    }
+    fn read_after(&self, position: Position) -> Result<Box<dyn ArchiveReader>, String> {
+        let later = self.0.iter().filter(|one| one.after.position > position);
+        Ok(Box::new(Archive(later.cloned().collect())))
+    }
+    fn position_before(&self, time: i64) -> Result<Position, String> {
+        Ok(Position(time))
+    }
+    fn archived_until(&self, _: Index) -> Result<Index, String> {
+        Ok(self.0.last().unwrap().after.next)
+    }
+    fn hold(&self, _: i64) -> Result<(), String> {
+        Ok(())
+    }
+    fn is_superseded(&self) -> Result<bool, String> {
+        Ok(false)
+    }
+}
+
+#[derive(Default)]
+struct Stored {
+    records: Vec<i64>,
+    position: Option<SinkPosition>,
+    has_diverged: bool,
+}
+
+#[derive(Clone, Default)]
+struct Sink(Arc<Mutex<Stored>>);
+
+impl Exporter for Sink {
+    fn open(&mut self, _: Option<Mark>) -> Result<(), ExportError> {
+        Ok(())
+    }
+    fn export(&mut self, record: &Exported<'_>) -> Result<(), ExportError> {
+        self.0.lock().unwrap().records.push(record.position.0);
+        Ok(())
+    }
+    fn is_full(&self) -> bool {
+        false
+    }
+    fn flush(&mut self) -> Result<Mark, ExportError> {
+        Ok(Mark([0; 3]))
+    }
+    fn acknowledged(&mut self, _: Mark) -> Result<(), ExportError> {
+        Ok(())
+    }
+    fn keeps_position(&self) -> bool {
+        true
+    }
+    fn sink_position(&self) -> Option<SinkPosition> {
+        self.0.lock().unwrap().position
+    }
+    fn set_position(&mut self, position: SinkPosition) {
+        self.0.lock().unwrap().position = Some(position);
+    }
+    fn diverged(&mut self) {
+        self.0.lock().unwrap().has_diverged = true;
+    }
+}
+
+/// Five epochs with two records each.
+fn written() -> (Place, Log, Archive) {
+    let (mut log, mut archive) = (Log::default(), Archive::default());
+    for _ in 0..5 {
+        log.epoch();
+        log.fenced_batch(3);
+        let index = Log::end(&log);
+        log.batch(2);
+        let after = log.progress();
+        let entry = log.read(index, after.next, 0).unwrap().remove(0).1;
+        archive.0.push(ArchivedBatch {
+            timeline: TIMELINE,
+            entry,
+            after,
+        });
+    }
+    (Place::new(), log, archive)
+}
+
+/// A worker whose own position is 6.
+fn with_sink(
+    place: &Place,
+    log: &Log,
+    archive: Archive,
+    (timeline, position, time): (u64, i64, i64),
+) -> (Worker, Sink) {
+    let mut sink = Sink::default();
+    sink.set_position(SinkPosition {
+        timeline,
+        position: Position(position),
+        time,
+    });
+    let source = Source {
+        partition: PartitionId(1),
+        log: Box::new(log.clone()),
+        begin: archive.0[2].after,
+        position: place.directory.path().join("position"),
+    };
+    let mut worker = Worker::new(
+        source,
+        Box::new(sink.clone()),
+        Filter::default(),
+        Duration::ZERO,
+    )
+    .unwrap();
+    worker.set_lineage(Arc::new(archive)).unwrap();
+    (worker, sink)
+}
+
+fn drain(worker: &mut Worker, log: &Log) -> Result<(), ExportError> {
+    while worker.reads_archive() || worker.next() < log.end() {
+        worker.export_piece(log.end())?;
+        worker.flush(Phase::Exporting)?;
+    }
+    Ok(())
+}
+
+#[test]
+fn export_continues_at_the_position_of_the_sink() {
+    for (timeline, position, first) in [(7, 2, 3), (7, 6, 7), (7, 8, 9), (1, 50, 5)] {
+        let (place, log, archive) = written();
+        let (mut worker, sink) = with_sink(&place, &log, archive, (timeline, position, 1_000));
+        worker.open().unwrap();
+        drain(&mut worker, &log).unwrap();
+        let found = sink.sink_position().unwrap();
+        assert_eq!((found.timeline, found.position.0), (7, 10));
+        let stored = std::mem::take(&mut *sink.0.lock().unwrap());
+        assert_eq!(stored.records, Vec::from_iter(first..=10));
+        // The sink is empty now.
+        worker.open().unwrap();
+        drain(&mut worker, &log).unwrap();
+        assert_eq!(sink.0.lock().unwrap().records, Vec::from_iter(1..=10));
+    }
+}
+
+#[test]
+fn a_superseded_site_leaves_the_sink_alone() {
+    let (place, log, archive) = written();
+    let error = with_sink(&place, &log, archive, (8, 2, 0))
+        .0
+        .open()
+        .unwrap_err();
+    assert!(error.to_string().contains("later timeline"), "{error}");
+}
+
+#[test]
+fn another_history_under_the_same_name_hides_no_records() {
+    for (position, time) in [(8, 999), (9, 1_000), (500, 1_000)] {
+        let (place, log, archive) = written();
+        let (mut worker, sink) = with_sink(&place, &log, archive, (7, position, time));
+        worker.open().unwrap();
+        log.batch(1);
+        drain(&mut worker, &log).unwrap_err();
+        worker.open().unwrap();
+        drain(&mut worker, &log).unwrap();
+        let stored = sink.0.lock().unwrap();
+        assert!(stored.has_diverged);
+        assert_eq!(stored.records, [7, 8, 9, 10, 11]);
+    }
+}
+
+#[test]
+fn the_log_is_released_only_if_it_is_archived_or_gaps_are_allowed() {
+    for (archived, allows_gaps, is_enabled, released, first) in [
+        (0, false, true, 0, 1),
+        (3, false, true, 8, 1),
+        (0, true, true, 14, 9),
+        (0, false, false, 14, 9),
+    ] {
+        let (place, log, mut archive) = written();
+        archive.0.truncate(archived);
+        let (archive, feed) = (Arc::new(archive), Arc::new(Feed::new(log.end())));
+        feed.control(is_enabled, None);
+        let mut worker = place.worker(&log, NOTHING);
+        worker.set_lineage(archive.clone()).unwrap();
+        let status = worker.status();
+        let policy = Policy {
+            log_bytes: Some(0),
+            allows_gaps,
+            keeps_position: false,
+        };
+        Monitor::new(
+            Box::new(log.clone()),
+            (feed, status.clone()),
+            archive,
+            policy,
+        )
+        .check()
+        .unwrap();
+        assert_eq!((log.released().0, status.lag().records), (released, 10));
+        log.compact(released);
+        worker.open().unwrap();
+        drain(&mut worker, &log).unwrap();
+        assert_eq!(place.positions(), Vec::from_iter(first..=10));
+        assert_eq!(
+            (status.lost().cast_signed(), status.lag()),
+            (first - 1, Lag::default())
+        );
+    }
+}
+
+#[test]
+fn a_replay_begins_a_series_survives_restarts_and_reports_gaps() {
+    let (place, log, mut archive) = written();
+    archive.0.remove(3);
+    let start = || {
+        let mut worker = place.worker(&log, NOTHING);
+        worker.set_lineage(Arc::new(archive.clone())).unwrap();
+        worker.open().unwrap();
+        drain(&mut worker, &log).unwrap();
+        worker.replay(Some(Replay { id: 1, from: 2 })).unwrap();
+        worker
+    };
+    let mut worker = start();
+    worker.export_piece(log.end()).unwrap();
+    worker.flush(Phase::Exporting).unwrap();
+    worker.export_piece(log.end()).unwrap();
+    let mut worker = start();
+    log.batch(1);
+    drain(&mut worker, &log).unwrap();
+    assert_eq!(
+        worker.status().gaps(),
+        [Gap {
+            first: Position(7),
+            last: Position(8)
+        }]
+    );
+    assert!(!start().reads_archive());
+    assert_eq!(place.files().len(), 2);
+    assert_eq!(place.positions()[10..], [3, 4, 5, 6, 9, 10, 11]);
+}
+
+#[test]
+fn a_hanging_sink_does_not_hold_up_a_stop() {
+    let (place, log, archive) = written();
+    let (worker, sink) = with_sink(&place, &log, archive, (7, 6, 0));
+    let (hanging, feed) = (sink.0.lock().unwrap(), Arc::new(Feed::new(log.end())));
+    let thread = ExporterThread::spawn("export".to_owned(), worker, feed.clone()).unwrap();
+    feed.stop();
+    thread.join_until(Instant::now());
+    assert!(hanging.records.is_empty());
+}
