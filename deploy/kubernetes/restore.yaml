@@ -1,4 +1,5 @@
 # Rebuilds the data of all brokers from a backup, one job for each. Not part of the kustomization: it is run when all is lost.
+# Never run it while another site is the primary: a restore fences nobody. To rebuild one of two sites, apply deploy/standby/site.
 # First run restore-check.yaml with the same backup or time, and continue only if it succeeds.
 #   kubectl --namespace skep scale statefulset skep --replicas=0     (and wait until no pod is left)
 #   kubectl --namespace skep delete pvc data-skep-0 data-skep-1 data-skep-2
