@@ -26,7 +26,8 @@ Examples:
   skep exporters replay search --from '3 days ago' --wait
   skep exporters replay search --cancel
 
-A replay needs the continuous backup. It runs in the brokers and survives their restarts.";
+A replay needs the continuous backup. It runs in the brokers and survives their restarts.
+With --wait, the exit code is 6 if it was cancelled, or if the exporter reports a gap afterwards.";
 
 /// `skep exporters`.
 #[derive(Debug, Args)]
@@ -166,9 +167,19 @@ pub async fn run(arguments: ExportersArguments) -> Result<(), Failure> {
     }
     if let C::Replay { wait: true, .. } = command {
         let report = await_replay(&api, &changed).await?;
-        return print(&json!(report), &describe(&report).join("\n"));
+        print(&json!(report), &describe(&report).join("\n"))?;
+        return require_no_gaps(&report);
     }
     print(&json!(changed), &format!("Exporter {id}: {outcome}"))
+}
+
+/// Earlier gaps count too: a repeated replay finds the same ones again.
+fn require_no_gaps(report: &ExporterReport) -> Result<(), Failure> {
+    if report.partitions.iter().all(|one| one.gaps.is_empty()) {
+        return Ok(());
+    }
+    let text = "the replay has ended, but the exporter reports gaps. 'skep backup timeline' shows what the log archive covers";
+    Err(Failure::new(Code::Refused, text))
 }
 
 async fn await_replay(
@@ -325,5 +336,6 @@ mod tests {
             "  partition 1: gap: positions 3 to 9 were not exported",
         ];
         assert_eq!(describe(&report), expected);
+        assert!(require_no_gaps(&report).is_err());
     }
 }
