@@ -6,6 +6,12 @@
 #[allow(dead_code, reason = "the engine's tests use the rest")]
 #[path = "../../engine/tests/conformance/harness.rs"]
 mod harness;
+#[allow(unused, reason = "the engine's tests use the rest")]
+#[path = "../../engine/tests/conformance/helpers.rs"]
+mod helpers;
+#[allow(unused, reason = "the engine's tests use the rest")]
+#[path = "../../engine/tests/conformance/hierarchy.rs"]
+mod hierarchy;
 
 use std::time::Duration;
 

@@ -14,6 +14,9 @@ mod harness;
 #[allow(dead_code, reason = "the engine's tests use the rest")]
 #[path = "../../../engine/tests/conformance/helpers.rs"]
 mod helpers;
+#[allow(unused, reason = "the engine's tests use the rest")]
+#[path = "../../../engine/tests/conformance/hierarchy.rs"]
+mod hierarchy;
 #[allow(dead_code, reason = "the engine's tests use the rest")]
 #[path = "../../../engine/tests/conformance/random/steps.rs"]
 mod steps;
