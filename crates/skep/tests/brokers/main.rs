@@ -65,6 +65,7 @@ mod search;
 mod search_access;
 mod security;
 mod sign_in;
+mod sinks;
 mod standby;
 mod tour;
 mod workers;

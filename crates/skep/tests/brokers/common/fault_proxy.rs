@@ -32,7 +32,7 @@ pub enum Mode {
 pub struct FaultProxy {
     pub port: u16,
     /// In front of the proxy, so that requests which never reach a server are checked too.
-    checker: S3Checker,
+    checker: Option<S3Checker>,
     shared: Arc<Shared>,
 }
 
@@ -48,8 +48,16 @@ struct State {
 }
 
 impl FaultProxy {
-    /// Starts a proxy to a server on this machine.
+    /// Starts a proxy to an S3 server on this machine.
     pub fn start(upstream: u16) -> FaultProxy {
+        let mut proxy = FaultProxy::plain(upstream);
+        let checker = S3Checker::start(proxy.port).unwrap();
+        proxy.port = proxy.checker.insert(checker).port();
+        proxy
+    }
+
+    /// Starts a proxy to any other server on this machine.
+    pub fn plain(upstream: u16) -> FaultProxy {
         let port = free_port();
         let listener = TcpListener::bind(("127.0.0.1", port)).unwrap();
         let state = State {
@@ -68,16 +76,15 @@ impl FaultProxy {
                 thread::spawn(move || shared.serve(connection));
             }
         });
-        let checker = S3Checker::start(port).unwrap();
         FaultProxy {
-            port: checker.port(),
-            checker,
+            port,
+            checker: None,
             shared,
         }
     }
 
     pub fn endpoint(&self) -> String {
-        self.checker.endpoint()
+        format!("http://127.0.0.1:{}", self.port)
     }
 
     /// Changes the mode; open connections are closed.
