@@ -54,7 +54,8 @@ pub struct Broker {
     children: Vec<Child>,
 }
 
-fn free_port() -> Result<u16, Failure> {
+/// Reserves a port.
+pub fn free_port() -> Result<u16, Failure> {
     skep_ports::free_port().map_err(|error| Failure::io("find a free port", error))
 }
 

@@ -18,6 +18,7 @@ mod chart;
 mod clients;
 mod content;
 mod directory;
+mod exporters;
 mod failover;
 mod failure;
 mod fill;
@@ -74,6 +75,7 @@ Examples:
   skep-load throughput --brokers 3             the same with three replicas of every partition
   skep-load failover --brokers 3               a leader is killed: time until its partition accepts commands
   skep-load standby --gigabytes 5              a standby's lag and CPU time, switchovers and promotions
+  skep-load exporters                          CPU time and lag with PostgreSQL and OpenSearch
 
 Every command starts its own brokers in a temporary directory below --directory. Let nothing else
 run meanwhile.
@@ -113,6 +115,9 @@ enum Command {
     /// A standby with as many brokers as its primary: its lag and CPU time, the clients' pause in a
     /// switchover, and the time from a promotion to the first command.
     Standby(StandbyArguments),
+    /// The broker's CPU time and memory and the sink's lag with each exporter, in alternating runs.
+    /// Run it in the repository, after `tests/install-tools sinks`.
+    Exporters(ExportersArguments),
 }
 
 /// Which broker, and where.
@@ -387,6 +392,31 @@ struct StandbyArguments {
     rounds: u32,
 }
 
+#[derive(Debug, Clone, Args)]
+struct ExportersArguments {
+    #[command(flatten)]
+    broker: BrokerArguments,
+    /// The exporters to compare, separated by commas
+    #[arg(
+        long,
+        default_value = "none,postgres,opensearch",
+        value_delimiter = ','
+    )]
+    exporter: Vec<exporters::Exporter>,
+    /// Instances per second
+    #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    rate: u32,
+    /// Seconds of each measurement, after a warm-up of a quarter of it
+    #[arg(long, default_value_t = 12, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    seconds: u64,
+    /// Runs with each exporter, each with new brokers
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    runs: u32,
+    /// Kill the sink before each measurement, and let it catch up afterwards
+    #[arg(long)]
+    outage: bool,
+}
+
 impl Command {
     fn broker(&self) -> BrokerArguments {
         match self {
@@ -400,6 +430,7 @@ impl Command {
             | Command::BringUp(BringUpArguments { broker, .. })
             | Command::Failover(FailoverArguments { broker, .. })
             | Command::Standby(StandbyArguments { broker, .. })
+            | Command::Exporters(ExportersArguments { broker, .. })
             | Command::Startup(broker) => broker.clone(),
             Command::Large(arguments) => arguments.broker(),
         }
@@ -436,6 +467,7 @@ fn run(command: Command) -> Result<String, Failure> {
     runtime.block_on(async {
         match command {
             Command::Throughput(arguments) => throughput::measure(&arguments).await.map(table),
+            Command::Exporters(arguments) => exporters::measure(&arguments).await.map(table),
             Command::Soak(arguments) => soak::measure(&arguments).await.map(table),
             Command::Backup(arguments) => backups::measure(&arguments).await.map(report),
             Command::Restore(arguments) => restore::measure(&arguments).await.map(report),
