@@ -30,8 +30,7 @@ use crate::error::StartError;
 use crate::exporters::configured::Configured;
 use crate::exporters::lineage::StoreLineage;
 use crate::exporters::phase::PhaseFile;
-use crate::index::backlog::held_bytes_max;
-use crate::index::disk_bytes;
+use crate::log_share::{disk_bytes, held_bytes_max};
 
 /// Follows an exporter's id in a node message that has the progress of its replay.
 const REPLAY: &str = "/replay";
@@ -183,20 +182,8 @@ impl Exporters {
         others: &[Arc<dyn OtherReplica>],
         opened: &Inspection<'_>,
     ) -> Result<(), StartError> {
-        let begin = Progress {
-            next: next_after(opened.log_id),
-            epoch: opened.bookkeeping.epoch(),
-            sequence: opened.bookkeeping.sequence(),
-            position: opened.bookkeeping.position(),
-        };
-        let store = Arc::new(StoreLineage {
-            partition,
-            timeline: Arc::clone(&self.timeline),
-            store: self.store.clone(),
-            is_continuous: self.is_continuous,
-            runtime: self.runtime.clone(),
-            head: Mutex::default(),
-        });
+        let begin = progress(opened.bookkeeping, opened.log_id);
+        let store = self.lineage(partition);
         let lineage: Arc<dyn Lineage> = Arc::<StoreLineage>::clone(&store);
         for (configured, (feed, log)) in self.configured.iter().zip(subscribed.0) {
             let id = &configured.id;
@@ -258,6 +245,17 @@ impl Exporters {
                 .map_err(unstarted())?;
         }
         Ok(())
+    }
+
+    fn lineage(&self, partition: PartitionId) -> Arc<StoreLineage> {
+        Arc::new(StoreLineage {
+            partition,
+            timeline: Arc::clone(&self.timeline),
+            store: self.store.clone(),
+            is_continuous: self.is_continuous,
+            runtime: self.runtime.clone(),
+            head: Mutex::default(),
+        })
     }
 
     /// Enables or disables an exporter on all partitions, also on those that start later, and sets
@@ -362,12 +360,7 @@ impl Exporters {
             .iter()
             .filter(|seen| seen.partition == partition)
         {
-            seen.status.log_begins_after(Progress {
-                next: next_after(log_id),
-                epoch: applied.epoch(),
-                sequence: applied.sequence(),
-                position: applied.position(),
-            });
+            seen.status.log_begins_after(progress(applied, log_id));
         }
     }
 
@@ -439,5 +432,14 @@ impl Exporters {
     fn running(&self) -> MutexGuard<'_, Running> {
         // No code that can panic runs under the lock.
         self.running.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn progress(applied: &Bookkeeping, log_id: LocalPosition) -> Progress {
+    Progress {
+        next: next_after(log_id),
+        epoch: applied.epoch(),
+        sequence: applied.sequence(),
+        position: applied.position(),
     }
 }

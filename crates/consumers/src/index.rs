@@ -5,7 +5,7 @@
 //!
 //! **Invariants**
 //! - Processing never waits for an index: it has a low priority, and holds at most
-//!   [`backlog::HELD_BYTES_MAX`] of the log. One that is further behind begins anew.
+//!   its share of the log. One that is further behind begins anew.
 //! - A fault stops one index and nothing else. It begins anew with the partition's state.
 //! - Questions run on a few threads of their own; when too many wait, further ones are refused.
 
@@ -33,10 +33,11 @@ use skep_query::{Answer, Changes, Question, Reached};
 use skep_raft::{Subscribers, Subscription};
 use tracing::warn;
 
-use crate::index::backlog::{Backlog, held_bytes_max};
+use crate::index::backlog::Backlog;
 use crate::index::feeding::{Feeding, Thread};
 use crate::index::pins::Pins;
 use crate::index::searchers::Searchers;
+use crate::log_share::{disk_bytes, held_bytes_max};
 
 pub use searchers::Searches;
 pub use shown::Shown;
@@ -54,6 +55,9 @@ const CHANGES_INTERVAL: Duration = Duration::from_millis(50);
 const CHANGES_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long they wait if the index lacks something and does not move.
 const STANDSTILL: Duration = Duration::from_secs(1);
+
+/// The subdirectory for the temporary indexes of row exporters.
+pub(crate) const TEMPORARY: &str = "temporary";
 
 /// How far a replica has applied its log.
 #[derive(Clone, Copy)]
@@ -109,6 +113,7 @@ impl Indexes {
         let Some(index) = &config.index else {
             return Ok(None);
         };
+        remove_temporary(&index.directory.join(TEMPORARY));
         let distribution = &config.cluster.distribution;
         let here = (1..=config.partitions_count)
             .filter(|partition| distribution.replicas(*partition).contains(&config.node_id));
@@ -366,11 +371,6 @@ fn initial_hold(config: &BrokerConfig) -> Arc<Hold> {
     Arc::new(hold)
 }
 
-pub(crate) fn disk_bytes(directory: &Path) -> std::io::Result<u64> {
-    let disk = rustix::fs::statvfs(directory)?;
-    Ok(disk.f_blocks.saturating_mul(disk.f_frsize))
-}
-
 /// Waits until the index has a record and has read what is committed now, and hurries it meanwhile.
 async fn caught_up(
     shown: &Shown,
@@ -402,4 +402,12 @@ async fn within(time_limit: Duration, index: impl Fn() -> Option<Index>) -> Opti
         }
     };
     tokio::time::timeout(time_limit, waiting).await.ok()
+}
+
+pub(crate) fn remove_temporary(directory: &Path) {
+    if let Err(error) = std::fs::remove_dir_all(directory)
+        && error.kind() != std::io::ErrorKind::NotFound
+    {
+        warn!(directory = %directory.display(), %error, "cannot remove a temporary index");
+    }
 }

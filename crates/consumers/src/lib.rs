@@ -6,6 +6,7 @@ pub mod committed_log;
 mod error;
 pub mod exporters;
 pub mod index;
+mod log_share;
 pub mod rows;
 
 pub use error::StartError;

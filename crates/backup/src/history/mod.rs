@@ -7,6 +7,7 @@
 //! - Only [`Planner`] chooses a restore point. Its rules (`plan`, `protection`) do no I/O.
 //! - Planning writes nothing, and lists only the part of the log archive that the plan needs.
 
+mod ancestry;
 mod bases;
 mod fencing;
 mod holds;
@@ -21,6 +22,7 @@ mod record;
 mod timeline;
 mod trim;
 
+pub use ancestry::{Ancestry, AncestryReader, LogBatches};
 pub use fencing::HEARTBEAT_PATH;
 pub use holds::hold_archive;
 pub use key_floors::{highest_key_floor, key_ceiling, next_key_floor, publish_key_floor};

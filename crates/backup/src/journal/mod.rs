@@ -16,7 +16,6 @@
 //! # Deliberately absent
 //! When to store: the leader of each partition decides it, in the crate `backup-service`.
 
-mod ancestry;
 mod cursor;
 mod end;
 pub(crate) mod frontier;
@@ -24,7 +23,7 @@ pub(crate) mod listing;
 pub(crate) mod misdated;
 pub(crate) mod moment;
 pub(crate) mod names;
-mod place;
+pub(crate) mod place;
 mod read;
 mod read_back;
 mod recent;
@@ -36,7 +35,6 @@ mod tail;
 pub mod testkit;
 mod writer;
 
-pub use ancestry::{Ancestry, AncestryReader, LogBatches};
 pub use cursor::{JournalCursor, NextBatches};
 pub use end::{Compared, JournalEnd, archive_reaches, find_end};
 pub use frontier::Stride;

@@ -1,8 +1,7 @@
 //! Reading the archive by position, across timelines.
 
 use skep_backup::PartitionId;
-use skep_backup::history::{Cause, History, Timeline};
-use skep_backup::journal::Ancestry;
+use skep_backup::history::{Ancestry, Cause, History, Timeline};
 use skep_blob::BlobRef;
 use skep_protocol::{Index, Position};
 

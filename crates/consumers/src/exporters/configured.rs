@@ -56,6 +56,10 @@ impl Configured {
                 }
                 ExporterKind::Postgres(_) => Sink::Rows,
             };
+            let hides = config.index.as_ref().is_some_and(|index| !index.hidden_variables.is_empty());
+            if hides && !matches!(sink, Sink::Rows) {
+                tracing::warn!(exporter = id, "hiddenVariables does not apply to this exporter: its records contain the values of those variables");
+            }
             Ok(Configured { id, sink })
         });
         each.collect()

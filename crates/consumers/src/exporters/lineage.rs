@@ -4,8 +4,7 @@ use std::fmt::Display;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use skep_backup::RetryPolicy;
-use skep_backup::history::{Head, History, Recorded, hold_archive};
-use skep_backup::journal::{Ancestry, AncestryReader};
+use skep_backup::history::{Ancestry, AncestryReader, Head, History, Recorded, hold_archive};
 use skep_backup_service::store::{OwnedStore, timeline_name};
 use skep_exporter::limits::ARCHIVE_TIMEOUT;
 use skep_exporter::{ArchiveReader, ArchivedBatch, Lineage, Progress, Relation};

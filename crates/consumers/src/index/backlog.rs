@@ -9,13 +9,6 @@ use skep_exporter::Feed;
 use skep_protocol::Index;
 use skep_raft::{Retention, Subscribers, Subscription};
 
-/// Bytes of the log that are kept for an index, on a large disk. One that is further behind begins
-/// anew with the partition's state, which is then faster.
-pub const HELD_BYTES_MAX: u64 = 1 << 30;
-/// The same on a small disk.
-const HELD_BYTES_MIN: u64 = 8 << 20;
-/// The part of the disk that may be held, so that it does not fill up.
-const PART_OF_DISK: u64 = 16;
 /// The index flushes when it holds this part of the log that it may hold.
 const PART_BEFORE_FLUSH: u64 = 16;
 
@@ -23,11 +16,6 @@ const PART_BEFORE_FLUSH: u64 = 16;
 const MOMENT_INTERVAL: Duration = Duration::from_millis(20);
 /// Moments that are kept. If there are more, every second one goes.
 const MOMENTS_MAX: usize = 1_024;
-
-/// How much of the log an index may hold on a disk of this size.
-pub fn held_bytes_max(disk_bytes: u64) -> u64 {
-    (disk_bytes / PART_OF_DISK).clamp(HELD_BYTES_MIN, HELD_BYTES_MAX)
-}
 
 /// Tells an index how far the log is committed, and how far behind it is.
 pub struct Backlog {

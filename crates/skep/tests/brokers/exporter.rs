@@ -493,3 +493,26 @@ fn log_archive_serves_a_failed_exporter_and_a_replay_across_a_restore() {
     assert_eq!(replayed[..inherited], first[..inherited]);
     assert!(replayed[inherited..].starts_with(restored));
 }
+
+#[test]
+fn exporter_catches_up_from_the_archive_after_compaction() {
+    let mut place = with_exporter(Place::new(1));
+    place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
+    place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL", "500ms");
+    place.set("ZEEBE_BROKER_EXPORTING_MAXLOGSIZE", "1KB");
+    fs::create_dir(exports(&place)).unwrap();
+    let obstacle = exports(&place).join("partition-1");
+    fs::write(&obstacle, "in the way").unwrap();
+    let broker = place.start();
+    deploy(&place);
+    let variables = serde_json::json!({ "text": noise(100_000) }).to_string();
+    for _ in 0..25 {
+        place.skep(&["start", "order", "--count", "20", "--variables", &variables]);
+    }
+    fs::remove_file(&obstacle).unwrap();
+    until(&place, 1, is_exported);
+    assert_eq!(broker.stop(), Some(0));
+    let records = &series(&place, 1)[0];
+    assert_eq!(contiguous(records, 1).0, 1);
+    assert_eq!(count(records, "PROCESS_INSTANCE_CREATION", "CREATED"), 500);
+}

@@ -12,7 +12,7 @@ use skep_protocol::{Index, LogEntry, Position};
 
 use crate::error::BackupError;
 use crate::format::manifest::PartitionManifest;
-use crate::history::{History, Timeline};
+use crate::history::timeline::{History, Timeline};
 use crate::ids::PartitionId;
 use crate::journal::listing::{list_next, list_page};
 use crate::journal::names::{JournalName, SegmentName, cover};
