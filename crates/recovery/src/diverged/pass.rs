@@ -75,16 +75,7 @@ pub(super) fn read(
     }
     let is_complete = notes.is_empty();
     if wanted.is_none() {
-        let others: Vec<_> = left_by_promotions(&history)
-            .filter(|one| one.log != side.log)
-            .map(|one| one.number.to_string())
-            .collect();
-        notes.extend((!others.is_empty()).then(|| {
-            format!(
-                "Promotions have left other timelines, which --timeline lists: {}",
-                others.join(", ")
-            )
-        }));
+        notes.extend(other_timelines(&history, side));
     }
     Ok(Divergence {
         timeline: Some(number),
@@ -94,6 +85,13 @@ pub(super) fn read(
         notes,
         ..Divergence::default()
     })
+}
+
+fn other_timelines(history: &History, side: &Timeline) -> Option<String> {
+    let others = left_by_promotions(history).filter(|one| one.log != side.log);
+    let others = Vec::from_iter(others.map(|one| one.number.to_string())).join(", ");
+    (!others.is_empty())
+        .then(|| format!("Promotions have left other timelines, which --timeline lists: {others}"))
 }
 
 /// For each promotion, the last first: the timeline that it branched off, and those up to its own.

@@ -21,8 +21,8 @@ use crate::restore::{blocking, is_kept};
 use crate::standby::commit::Stage;
 use crate::standby::errors::disk;
 use crate::standby::generation::{Generation, State};
-use crate::standby::identity::Newest;
 use crate::standby::index::IndexFolders;
+use crate::standby::newest_identity::Newest;
 use crate::standby::role;
 
 /// The locked data directory of a standby broker.

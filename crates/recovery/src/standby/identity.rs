@@ -6,14 +6,11 @@
 //! - A broker with authentication never falls back to the identity in its state.
 
 mod grant;
-mod tables;
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use serde::{Deserialize, Serialize};
-use skep_backup::document::Format;
 use skep_backup::history::{Goal, Planner, Recorded, Search, Timeline};
 use skep_backup::journal::{RecentSegments, Tail};
 use skep_backup::{RestoreError, RetryPolicy};
@@ -27,76 +24,12 @@ use skep_system::clock::now_ms;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
-use self::grant::Grant;
-use self::tables::Tables;
 use crate::standby::data::{StandbyData, lock};
+use crate::standby::identity_tables::Tables;
 use crate::standby::limits::{
     IDENTITY_AGE_MAX, IDENTITY_POLL, IDENTITY_RETRY, IDENTITY_TIMEOUT, STALL_MS,
 };
-
-/// The identity at a place in the log of partition 1.
-#[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Followed {
-    /// `None` at a backup that no archive continues.
-    tail: Option<Tail>,
-    tables: Tables,
-}
-
-impl IdentityFile for Followed {
-    const NAME: &str = "standby-identity.json";
-    const FORMAT: Format = Format {
-        name: "skep-standby-identity",
-        version: 1,
-    };
-}
-
-#[derive(Default)]
-struct Reader {
-    at: Option<Followed>,
-    /// When a backup was last tried.
-    loaded: Option<Instant>,
-    is_saved: bool,
-}
-
-impl Reader {
-    fn tail_in(&self, log: &str) -> Option<&Tail> {
-        self.at
-            .as_ref()?
-            .tail
-            .as_ref()
-            .filter(|tail| tail.log == log)
-    }
-
-    fn is_before(&self, other: &Tail) -> bool {
-        self.tail_in(&other.log)
-            .is_none_or(|own| own.position() < other.position())
-    }
-}
-
-#[derive(Default)]
-struct Served {
-    tables: Option<Arc<Tables>>,
-    /// The log that they come from.
-    log: Option<String>,
-    grant: Option<Grant>,
-    /// When the store last had nothing newer that could be read.
-    confirmed: Option<Instant>,
-    problem: Option<String>,
-}
-
-impl Served {
-    fn set(&mut self, at: Followed) {
-        self.tables = Some(Arc::new(at.tables));
-        self.log = at.tail.map(|tail| tail.log);
-    }
-}
-
-/// The newest identity that a standby broker knows.
-#[derive(Default)]
-pub(super) struct Newest {
-    reader: tokio::sync::Mutex<Reader>,
-    served: Mutex<Served>,
-}
+use crate::standby::newest_identity::{Followed, Reader};
 
 fn internal(error: impl std::fmt::Display) -> RestoreError {
     RestoreError::Internal(error.to_string())

@@ -16,9 +16,9 @@ use tracing::{info, warn};
 use crate::in_place::places;
 use crate::standby::commit::{Commit, Part};
 use crate::standby::errors::disk;
-use crate::standby::identity::Followed;
 use crate::standby::index::IndexFolders;
 use crate::standby::limits::LOCK_TIMEOUT;
+use crate::standby::newest_identity::Followed;
 
 /// Entries of a data directory in which a primary has run.
 const OF_PRIMARY: [&str; 4] = ["log", "partitions", "owner.json", "in-place-restore.json"];

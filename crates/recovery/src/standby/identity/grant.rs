@@ -12,13 +12,7 @@ use skep_system::clock::now_ms;
 use crate::identity::Identity;
 use crate::standby::data::{StandbyData, lock};
 use crate::standby::limits::GRANT_MS;
-
-/// Entries that are served in addition to the primary's.
-#[derive(Clone)]
-pub(super) struct Grant {
-    pub(super) entries: Vec<Entry>,
-    pub(super) until_ms: u64,
-}
+use crate::standby::newest_identity::Grant;
 
 impl StandbyData {
     fn grant(&self, request: &AdminRequest) -> Result<(), String> {

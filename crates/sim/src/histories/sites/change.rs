@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use skep_admin::standby::{ChangeReport, PromoteTo};
 use skep_admin::{Promote, Reply, RequestError, Selection, Switchover};
-use skep_backup::history::{Origin, Timeline};
+use skep_backup::history::{History, Origin, Timeline};
 use skep_backup::journal::{Cursor, FIRST_OF_RESTORED, LogHash, LogPlace};
 use skep_backup::{PartitionId, StoreOwner};
 use skep_data_dir::{Incarnation, RestoreMarker};
@@ -280,15 +280,7 @@ impl World {
             self.serve(passed_ms, replaced.is_some() || passed_ms > down_ms)
                 .await?;
             if let Some(old) = &mut replaced {
-                if accepts(&old.cluster) {
-                    let detail = "the old primary accepts commands after the new one has started";
-                    ensure!(
-                        change.request != Request::Switchover,
-                        "one active",
-                        "{detail}"
-                    );
-                    ensure!(self.sites.lease.is_none(), "lease", "{detail}");
-                }
+                self.check_overlap(change, old)?;
                 std::mem::swap(&mut self.cluster, &mut old.cluster);
                 self.serve(passed_ms, passed_ms > down_ms).await?;
                 std::mem::swap(&mut self.cluster, &mut old.cluster);
@@ -339,6 +331,20 @@ impl World {
                 self.describe_standbys()
             );
         }
+    }
+
+    /// Only a promotion without a lease may leave both sites active.
+    fn check_overlap(&self, change: Change, old: &Replaced) -> Check {
+        if accepts(&old.cluster) {
+            let detail = "the old primary accepts commands after the new one has started";
+            ensure!(
+                change.request != Request::Switchover,
+                "one active",
+                "{detail}"
+            );
+            ensure!(self.sites.lease.is_none(), "lease", "{detail}");
+        }
+        Ok(())
     }
 
     /// One tick of a primary: its restart, its clients and its archive.
@@ -406,36 +412,7 @@ impl World {
             "no quorum has sealed the same state"
         );
         let origin = timeline.origin.as_ref().expect("it is sealed there");
-        let from = origin
-            .from
-            .as_ref()
-            .and_then(|log| self.branch_of(&history, log));
-        let mut own = asked
-            .iter()
-            .filter(|one| one.standby == at && one.refusal().is_none())
-            .peekable();
-        ensure!(
-            own.peek().is_some(),
-            "one winner",
-            "site {at} was refused, but becomes the primary"
-        );
-        for one in own {
-            if let Some(Ok(ChangeReport {
-                data_until_ms: Some(until_ms),
-                ..
-            })) = *lock(&one.response)
-            {
-                let last_ms = self.ledger.time_of(state);
-                ensure!(
-                    from.is_some_and(|from| self.ledger.is_complete(state, from, until_ms))
-                        && last_ms <= until_ms
-                        && !matches!(one.to, PromoteTo::At(to_ms) if last_ms as i64 > to_ms),
-                    "promotion",
-                    "{:?} gives state {state}, which is not the work until {until_ms}",
-                    one.to
-                );
-            }
-        }
+        self.check_responses(asked, (at, state), &history, origin)?;
         let branch = self.ledger.branch(Some(state));
         self.timelines[self.config.view as usize].push(branch);
         self.note(format!(
@@ -464,6 +441,47 @@ impl World {
             branch_point: state,
             is_forced: false,
         }))
+    }
+
+    /// The site that takes over was not refused, and has the work that its responses name.
+    fn check_responses(
+        &self,
+        asked: &[Asked],
+        (at, state): (usize, State),
+        history: &History,
+        origin: &Origin,
+    ) -> Check {
+        let from = origin
+            .from
+            .as_ref()
+            .and_then(|log| self.branch_of(history, log));
+        let mut own = asked
+            .iter()
+            .filter(|one| one.standby == at && one.refusal().is_none())
+            .peekable();
+        ensure!(
+            own.peek().is_some(),
+            "one winner",
+            "site {at} was refused, but becomes the primary"
+        );
+        for one in own {
+            if let Some(Ok(ChangeReport {
+                data_until_ms: Some(until_ms),
+                ..
+            })) = *lock(&one.response)
+            {
+                let last_ms = self.ledger.time_of(state);
+                ensure!(
+                    from.is_some_and(|from| self.ledger.is_complete(state, from, until_ms))
+                        && last_ms <= until_ms
+                        && !matches!(one.to, PromoteTo::At(to_ms) if last_ms as i64 > to_ms),
+                    "promotion",
+                    "{:?} gives state {state}, which is not the work until {until_ms}",
+                    one.to
+                );
+            }
+        }
+        Ok(())
     }
 
     fn marker(&self, timeline: &Timeline, origin: &Origin, key_ceiling: u64) -> RestoreMarker {
