@@ -19,6 +19,7 @@ mod plan;
 mod planner;
 mod protection;
 mod record;
+mod tail;
 mod timeline;
 mod trim;
 
@@ -32,5 +33,6 @@ pub use planner::follow::{Next, Rebase};
 pub use planner::{Coverage, Plan, Planner, Search, find_moment};
 pub use protection::Expiry;
 pub use record::{Head, Recorded, read_owner};
+pub use tail::Tail;
 pub use timeline::{Cause, Handover, History, Origin, Timeline};
 pub use trim::{TrimReport, trim};

@@ -30,7 +30,6 @@ mod recent;
 pub(crate) mod segment;
 pub(crate) mod step;
 pub(crate) mod survey;
-mod tail;
 #[cfg(feature = "testkit")]
 pub mod testkit;
 mod writer;
@@ -49,5 +48,4 @@ pub use recent::RecentSegments;
 pub use segment::{AddError, FinishedSegment, SegmentDraft, append};
 pub use step::{Cursor, Step};
 pub use survey::FIRST_OF_RESTORED;
-pub use tail::Tail;
 pub use writer::{CommittedLog, ContinueError, Continued, JournalWriter, NextPart};

@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use skep_backup::history::{Goal, Planner, Recorded, Search, Timeline};
-use skep_backup::journal::{RecentSegments, Tail};
+use skep_backup::history::{Goal, Planner, Recorded, Search, Tail, Timeline};
+use skep_backup::journal::RecentSegments;
 use skep_backup::{RestoreError, RetryPolicy};
 use skep_data_dir::{IdentityFile, KeptIdentity};
 use skep_engine::tables::identity;

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use serde::{Deserialize, Serialize};
 use skep_backup::document::Format;
-use skep_backup::journal::Tail;
+use skep_backup::history::Tail;
 use skep_data_dir::IdentityFile;
 use skep_identity::Entry;
 use tokio::time::Instant;

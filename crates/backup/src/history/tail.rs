@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 use skep_blob::BlobStore;
 use skep_protocol::{DecodeError, Index, LogEntry};
 
-use crate::history::{Recorded, Timeline};
+use crate::history::record::Recorded;
+use crate::history::timeline::Timeline;
 use crate::ids::PartitionId;
 use crate::journal::listing::list_next;
 use crate::journal::names::{JournalName, cover};
