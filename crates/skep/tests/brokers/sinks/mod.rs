@@ -5,8 +5,8 @@ mod control;
 mod opensearch;
 mod opensearch_sites;
 mod postgres_guide;
-mod rows;
 mod random;
+mod rows;
 mod servers;
 
 use servers::{OpenSearch, Postgres, eventually};
