@@ -3,6 +3,7 @@
 //! **Invariant**: nothing waits for their threads, which end with their feeds. The sink has the
 //! position, so a transaction may be cut off at any time.
 
+mod archived;
 mod driver;
 mod history;
 
@@ -21,7 +22,7 @@ use history::Timelines;
 /// Makes temporary indexes from the backups and the log archive.
 pub trait Archive: Send {
     /// Works for a limited time on an index that is complete after `after` and has reached
-    /// `at_least`.
+    /// `at_least`. It may return the rows at earlier positions on the way.
     fn catch_up(&mut self, after: Position, at_least: Position) -> Rebuilt;
 
     /// Discards the index of [`Archive::catch_up`].
@@ -65,7 +66,7 @@ pub fn start(
         let driver = Driver {
             replicator: Replicator::new(partition, Box::new(sink)),
             history: Timelines::new(config, Arc::clone(&seen.lineage)),
-            archive: None,
+            archive: archived::open(config, &seen),
             interval: postgres.flush_interval,
             source,
             seen,

@@ -141,7 +141,7 @@ fn statement(table: &Table, keeps_newer: bool) -> String {
         }
     }
     let condition = if keeps_newer {
-        "WHERE t.position <= excluded.position"
+        "WHERE t.position < excluded.position"
     } else {
         ""
     };

@@ -136,8 +136,8 @@ impl Driver {
             Rebuilt::Failed(reason) => Err(reason),
             Rebuilt::Impossible(reason) => Ok(Some(reason)),
             Rebuilt::Ready(changes) => match self.send(&changes, false) {
-                Ok(Step::Done | Step::More) => Ok(None),
-                Ok(Step::Behind | Step::Missing { .. }) => {
+                Ok(Step::Done | Step::More | Step::Behind) => Ok(None),
+                Ok(Step::Missing { .. }) => {
                     Err("the temporary index does not cover the database's position".to_owned())
                 }
                 Err(error) => Err(error.to_string()),

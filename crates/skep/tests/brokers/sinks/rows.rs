@@ -9,10 +9,10 @@ use crate::common::cluster::await_ready;
 use crate::common::orders::{create, deploy};
 use crate::common::{Place, request};
 
-const STATES: &str = "SELECT string_agg(state || ' ' || n, ', ' ORDER BY state) FROM \
+pub const STATES: &str = "SELECT string_agg(state || ' ' || n, ', ' ORDER BY state) FROM \
     (SELECT state, count(*) n FROM skep.process_instance GROUP BY 1) s";
 
-fn post(port: u16, instance: i64, action: &str) {
+pub fn post(port: u16, instance: i64, action: &str) {
     let path = format!("/v2/process-instances/{instance}/{action}");
     eventually(|| match request(port, "POST", &path, "{}") {
         (200..300, _) => Ok(()),

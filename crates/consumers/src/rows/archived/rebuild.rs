@@ -1,0 +1,259 @@
+//! Chooses the backup for a temporary index, and brings the index to a position.
+
+use std::collections::VecDeque;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Instant;
+
+use skep_backup::{
+    BackupError, BackupId, BackupState, RestoreError, RetryPolicy, StoredIndex, list_backups,
+    read_backup,
+};
+use skep_index::export::{Changes, Hold};
+use skep_index::{Retention, Settings};
+use skep_protocol::Position;
+use skep_system::clock::now_ms;
+use tracing::{info, warn};
+
+use super::Context;
+use super::batches::Next;
+use super::limits::{BASES_TRIED, SLICE, SPARE_BYTES};
+use super::temporary::{Download, Fault, Temporary, check_disk};
+use crate::exporters::lineage::ask;
+
+/// The outcome of a limited amount of work.
+pub enum Advance {
+    Working,
+    /// The next records are not archived yet.
+    Waiting,
+    /// The rows at the target, or before a gap in the archive.
+    Ready(Changes),
+    Impossible(String),
+}
+
+enum Stage {
+    Choosing,
+    Downloading(Download),
+    Feeding(Box<Temporary>),
+}
+
+/// The work on an index that has the changes after a position.
+pub struct Rebuild {
+    /// The backups to try, the current one first. `None` is the start of the log.
+    bases: VecDeque<(Position, Option<BackupId>)>,
+    rejected: usize,
+    reason: String,
+    stage: Stage,
+    settings: Settings,
+    after: Position,
+    offered: Position,
+}
+
+impl Rebuild {
+    /// Prefers the newest backup up to `after`. A later one serves as far as its index reaches back.
+    pub fn plan(
+        context: &Context,
+        after: Position,
+        within: RangeInclusive<Position>,
+        retention: Retention,
+    ) -> Result<Rebuild, String> {
+        let (ancestry, partitions) = (context.seen.store.ancestry()?, context.partitions);
+        let partition = ancestry.partition;
+        let backups = ask(&context.seen.store.runtime, async move {
+            list_backups(
+                &*ancestry.store,
+                partitions,
+                now_ms(),
+                &RetryPolicy::never(),
+            )
+            .await
+        })?;
+        let completed = backups
+            .iter()
+            .filter(|one| one.state == BackupState::Completed);
+        let bases = completed.filter_map(|one| {
+            let part = one
+                .details
+                .iter()
+                .find(|part| part.partition == partition)?;
+            Some((
+                Position(part.checkpoint_position?.cast_signed()),
+                Some(one.backup_id),
+            ))
+        });
+        let mut bases: Vec<_> = bases.chain([(Position(0), None)]).collect();
+        bases.retain(|(position, _)| within.contains(position));
+        bases.sort_by_key(|(position, _)| (*position > after, position.0.abs_diff(after.0)));
+        let hold = Arc::new(Hold::new(false));
+        let mut rebuild = Rebuild {
+            bases: bases.into(),
+            rejected: 0,
+            reason: "no backup with an index is followed by a complete log archive".to_owned(),
+            stage: Stage::Choosing,
+            settings: Settings {
+                retention,
+                hold,
+                ..context.settings.clone()
+            },
+            after,
+            offered: after,
+        };
+        rebuild.exported(after);
+        Ok(rebuild)
+    }
+
+    /// Lets the changes up to a position expire.
+    pub fn exported(&mut self, after: Position) {
+        self.after = after;
+        // Rows of earlier releases count as position 0.
+        let held = if after > Position(0) {
+            after
+        } else {
+            Position::NONE
+        };
+        self.settings.hold.set("", Some(held));
+    }
+
+    pub const fn after(&self) -> Position {
+        self.after
+    }
+
+    /// The position of the last rows that were returned or exported.
+    pub fn offered(&self) -> Position {
+        self.offered.max(self.after)
+    }
+
+    /// The position up to which rows come from the backup.
+    pub fn base(&self) -> Position {
+        match &self.stage {
+            Stage::Feeding(temporary) => temporary.base,
+            _ => Position::NONE,
+        }
+    }
+
+    /// Gives up the current backup.
+    pub fn reject(&mut self, reason: String) {
+        (self.stage, self.offered) = (Stage::Choosing, self.after);
+        if let Some((position, Some(backup))) = self.bases.pop_front() {
+            warn!(
+                backup = backup.0,
+                reason, "cannot make a temporary index from a backup"
+            );
+            self.reason = reason;
+            self.rejected += 1;
+            if self.rejected.is_multiple_of(BASES_TRIED) {
+                self.bases
+                    .retain(|base| position <= self.after && base.0 > self.after);
+            }
+        }
+    }
+
+    /// Works for a limited time. It can be called again after an error.
+    pub fn advance(&mut self, context: &Context, target: Position) -> Result<Advance, String> {
+        let begun = Instant::now();
+        while begun.elapsed() < SLICE {
+            match self.step(context, target) {
+                Ok(Advance::Working) => {}
+                Ok(outcome) => return Ok(outcome),
+                Err(Fault::Unusable(reason)) => self.reject(reason),
+                Err(Fault::Transient(reason)) => return Err(reason),
+            }
+        }
+        Ok(Advance::Working)
+    }
+
+    fn step(&mut self, context: &Context, target: Position) -> Result<Advance, Fault> {
+        let files = match (&mut self.stage, self.bases.front()) {
+            (_, None) => return Ok(Advance::Impossible(self.reason.clone())),
+            (Stage::Choosing, Some((_, None))) => None,
+            (Stage::Choosing, Some(&(position, Some(backup)))) => {
+                if let Some(stored) = stored_index(context, backup, position)? {
+                    self.stage = Stage::Downloading(Download::start(context, stored)?);
+                } else {
+                    self.bases.pop_front();
+                }
+                return Ok(Advance::Working);
+            }
+            (Stage::Downloading(download), _) => {
+                let Some(finished) = download.finished().transpose() else {
+                    return Ok(Advance::Working);
+                };
+                self.stage = Stage::Choosing;
+                Some(finished?)
+            }
+            (Stage::Feeding(temporary), _) => {
+                let position = temporary.batches.position;
+                if position < target {
+                    match temporary.batches.fetch(context)? {
+                        Next::NotArchived => return Ok(Advance::Waiting),
+                        Next::Gap(_) if position > self.offered => {}
+                        Next::Gap(last) => {
+                            // Earlier backups lead to the same gap.
+                            let current = self.bases[0];
+                            self.bases.retain(|base| *base == current || base.0 >= last);
+                            let (first, last) = (position.next().0, last.0);
+                            return Err(Fault::Unusable(format!(
+                                "the log archive lacks positions {first} to {last}"
+                            )));
+                        }
+                        Next::Batches => {
+                            check_size(context, temporary)?;
+                            let fed = temporary.feed(context, target);
+                            fed.inspect_err(|_| self.stage = Stage::Choosing)?;
+                            return Ok(Advance::Working);
+                        }
+                    }
+                }
+                let rows = temporary.rows()?;
+                self.offered = position;
+                return Ok(Advance::Ready(rows));
+            }
+        };
+        let temporary = Temporary::open(context, files, self.settings.clone())?;
+        let (partition, exporter) = (context.seen.partition.0, &context.seen.id);
+        info!(
+            partition,
+            exporter,
+            after = temporary.base.0,
+            "making a temporary index from the log archive"
+        );
+        self.stage = Stage::Feeding(Box::new(temporary));
+        Ok(Advance::Working)
+    }
+}
+
+fn check_size(context: &Context, temporary: &Temporary) -> Result<(), String> {
+    let limit = context.settings.retention.bytes.saturating_add(SPARE_BYTES);
+    if temporary.index.statistics().disk_bytes > limit {
+        return Err(format!(
+            "the temporary index exceeds {} MB; if this persists, raise zeebe.broker.index.retention.maximumSize",
+            limit >> 20
+        ));
+    }
+    check_disk(context, 0)
+}
+
+/// The index in a backup, if it has one and the present descends from it.
+fn stored_index(
+    context: &Context,
+    backup: BackupId,
+    position: Position,
+) -> Result<Option<StoredIndex>, String> {
+    let ancestry = context.seen.store.ancestry()?;
+    ask(&context.seen.store.runtime, async move {
+        let manifests = match read_backup(&*ancestry.store, backup, &RetryPolicy::never()).await {
+            Ok((_, manifests)) => manifests,
+            Err(error @ BackupError::Store { .. }) => return Err(RestoreError::from(error)),
+            // Damaged, or deleted meanwhile.
+            Err(_) => return Ok(None),
+        };
+        let own = manifests
+            .into_iter()
+            .find(|one| one.identity.partition == ancestry.partition);
+        let Some((log, index)) = own.and_then(|own| own.log.zip(own.index)) else {
+            return Ok(None);
+        };
+        let agreed = ancestry.agreement(&log.timeline).await?;
+        Ok((agreed >= Some(position)).then_some(index))
+    })
+}

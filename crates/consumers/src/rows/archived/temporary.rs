@@ -1,0 +1,176 @@
+//! The files of a temporary index, which are removed when it is dropped.
+
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
+use std::time::Duration;
+
+use skep_backup::{Cancel, RestoreError, RestoreOptions, StoredIndex, restore_index};
+use skep_exporter::Exporter as _;
+use skep_index::export::Changes;
+use skep_index::{Index, IndexError, IndexWriter, Settings, pinned_mark};
+use skep_protocol::Position;
+
+use super::batches::Batches;
+use super::limits::{SLICE, SPARE_BYTES};
+use super::{Context, text};
+use crate::index::remove_temporary;
+
+/// Why there is no index.
+pub enum Fault {
+    /// Another attempt may succeed.
+    Transient(String),
+    /// Another backup is needed.
+    Unusable(String),
+}
+
+impl From<String> for Fault {
+    fn from(reason: String) -> Fault {
+        Fault::Transient(reason)
+    }
+}
+
+pub struct Directory(PathBuf);
+
+impl Directory {
+    fn new(context: &Context) -> Directory {
+        // The thread of a stopped exporter may still have its directory.
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        let number = NEXT.fetch_add(1, Ordering::Relaxed);
+        Directory(context.directory.join(number.to_string()))
+    }
+}
+
+impl Drop for Directory {
+    fn drop(&mut self) {
+        remove_temporary(&self.0);
+    }
+}
+
+/// Fails unless these bytes can be written without stopping the processing.
+pub fn check_disk(context: &Context, bytes: u64) -> Result<(), String> {
+    let (path, shown) = (&context.directory, context.directory.display());
+    let space = std::fs::create_dir_all(path).and_then(|()| skep_system::disk::space(path));
+    let free = space.map_err(|error| format!("{shown}: {error}"))?.free;
+    let needed = bytes
+        .saturating_add(context.reserved_bytes)
+        .saturating_add(SPARE_BYTES);
+    if free < needed {
+        return Err(format!(
+            "a temporary index needs {} MB of free space in {shown}; enlarge the disk",
+            needed >> 20
+        ));
+    }
+    Ok(())
+}
+
+/// The download of a backup's index.
+pub struct Download {
+    result: Receiver<Result<Directory, RestoreError>>,
+    cancel: Cancel,
+}
+
+impl Download {
+    pub fn start(context: &Context, stored: StoredIndex) -> Result<Download, String> {
+        let sizes = stored.files.iter().map(|file| file.bytes);
+        check_disk(context, sizes.fold(0, u64::saturating_add))?;
+        let (from, directory) = (context.seen.store.ancestry()?, Directory::new(context));
+        // Commands come first.
+        let options = RestoreOptions {
+            parallelism: 1,
+            ..RestoreOptions::default()
+        };
+        let (cancel, (sender, result)) = (options.cancel.clone(), sync_channel(1));
+        context.seen.store.runtime.spawn(async move {
+            let restored =
+                restore_index(&from.store, from.partition, &stored, &directory.0, &options).await;
+            sender.send(restored.map(|()| directory)).is_ok()
+        });
+        Ok(Download { result, cancel })
+    }
+
+    /// Waits for a limited time.
+    pub fn finished(&self) -> Result<Option<Directory>, Fault> {
+        match self.result.recv_timeout(SLICE) {
+            Ok(Ok(directory)) => Ok(Some(directory)),
+            Ok(Err(error @ RestoreError::ChunkDamaged { .. })) => Err(Fault::Unusable(text(error))),
+            Ok(Err(error)) => Err(text(error).into()),
+            Err(RecvTimeoutError::Timeout) => Ok(None),
+            Err(RecvTimeoutError::Disconnected) => Err(text("the download was interrupted").into()),
+        }
+    }
+}
+
+impl Drop for Download {
+    fn drop(&mut self) {
+        self.cancel.cancel();
+    }
+}
+
+/// An index that follows the log archive.
+pub struct Temporary {
+    writer: IndexWriter,
+    pub index: Index,
+    pub batches: Batches,
+    /// The position of its backup.
+    pub base: Position,
+    /// Dropped after the writer.
+    _directory: Directory,
+}
+
+impl Temporary {
+    /// Opens a downloaded index, or an empty one.
+    pub fn open(
+        context: &Context,
+        files: Option<Directory>,
+        settings: Settings,
+    ) -> Result<Temporary, Fault> {
+        let mark = files.as_ref().map(|files| pinned_mark(&files.0));
+        let mark = mark.transpose().map_err(|error| match error {
+            IndexError::Damaged { .. } => Fault::Unusable(text(error)),
+            _ => Fault::Transient(text(error)),
+        })?;
+        let directory = files.unwrap_or_else(|| Directory::new(context));
+        let (mut writer, index) = skep_index::open(&directory.0, settings).map_err(text)?;
+        writer
+            .open(mark)
+            .map_err(|error| fault(&index, text(error)))?;
+        let base = index.indexed().max(Position(0));
+        writer.reached(base);
+        Ok(Temporary {
+            writer,
+            index,
+            batches: Batches::after(base),
+            base,
+            _directory: directory,
+        })
+    }
+
+    /// Adds the fetched batches. After an error, the index may have a part of one.
+    pub fn feed(&mut self, context: &Context, target: Position) -> Result<(), Fault> {
+        let writer = &mut self.writer;
+        let fed = self.batches.consume(target, |entry, _| {
+            writer
+                .add_batch(context.seen.partition, entry)
+                .map_err(text)?;
+            if writer.is_full() {
+                let mark = writer.flush().map_err(text)?;
+                writer.acknowledged(mark).map_err(text)?;
+            }
+            Ok(())
+        });
+        fed.map_err(|reason| fault(&self.index, reason))
+    }
+
+    pub fn rows(&self) -> Result<Changes, String> {
+        let rows = self.index.changes(Duration::ZERO).map_err(text)?;
+        rows.ok_or_else(|| text("the temporary index has an incomplete batch"))
+    }
+}
+
+fn fault(index: &Index, reason: String) -> Fault {
+    match index.statistics().is_damaged {
+        true => Fault::Unusable(reason),
+        false => Fault::Transient(reason),
+    }
+}
