@@ -15,7 +15,7 @@ use skep_data_dir::DataDir;
 use skep_exporter::limits::{FOLLOW, JOIN_TIMEOUT, READ_BYTES, STOP_TIMEOUT};
 use skep_exporter::thread::ExporterThread;
 use skep_exporter::{
-    Feed, Lineage, Monitor, OtherReplica, Phase, Policy, Progress, Replay, ReplayProgress,
+    Feed, Gap, Lineage, Monitor, OtherReplica, Phase, Policy, Progress, Replay, ReplayProgress,
     Retained, Source, Status,
 };
 use skep_partition::{Bookkeeping, Inspection, LocalPosition, next_after};
@@ -34,6 +34,8 @@ use crate::log_share::{disk_bytes, held_bytes_max};
 
 /// Follows an exporter's id in a node message that has the progress of its replay.
 const REPLAY: &str = "/replay";
+/// The same for one of its gaps.
+const GAP: &str = "/gap";
 
 /// All exporters of a node.
 pub struct Exporters {
@@ -193,6 +195,7 @@ impl Exporters {
                 begin,
                 position: data.export_position(partition.0, id),
             };
+            let gaps = source.position.with_extension("gaps");
             let worker = configured.worker(source, Arc::clone(&self.timeline));
             let failed = |source| StartError::Exporter {
                 id: id.clone(),
@@ -201,13 +204,14 @@ impl Exporters {
             let unstarted = || StartError::system(format!("start the exporter '{id}'"));
             let policy = Policy {
                 log_bytes: worker.is_some().then_some(self.log_bytes),
-                allows_gaps: self.when_behind == WhenBehind::Gap && !lineage.has_archive(),
+                allows_gaps: self.when_behind == WhenBehind::Gap,
                 keeps_position: configured.keeps_position(),
             };
             let status = if let Some(mut worker) = worker.transpose().map_err(failed)? {
                 worker.set_replicas(id.clone(), others.to_vec());
                 worker.set_lineage(Arc::clone(&lineage)).map_err(failed)?;
                 let status = worker.status();
+                status.keep_gaps_in(gaps);
                 info!(
                     partition = partition.0,
                     exporter = id,
@@ -224,10 +228,10 @@ impl Exporters {
                 self.running().threads.push((thread, patience));
                 status
             } else {
-                Arc::new(Status::new(Progress {
-                    position: Position(0),
-                    ..begin
-                }))
+                let position = Position(0);
+                let status = Status::new(Progress { position, ..begin });
+                status.keep_gaps_in(gaps);
+                Arc::new(status)
             };
             let seen = Seen {
                 id: id.clone(),
@@ -297,17 +301,19 @@ impl Exporters {
         }
     }
 
-    /// Durable progress of the exporters of these partitions, for other replicas.
+    /// Durable progress of the exporters of these partitions, for other replicas. Gaps are sent by
+    /// followers too, since the leader may have been down when they occurred.
     pub fn durable(&self, is_led: impl Fn(PartitionId) -> bool) -> Vec<ExporterStatus> {
         if !self.take_turns {
             return Vec::new();
         }
         let running = self.running();
-        let seen = running.seen.iter().filter(|seen| is_led(seen.partition));
-        let exported = seen.flat_map(|seen| {
+        let exported = running.seen.iter().flat_map(|seen| {
             let replay = seen.status.replay().map(|replay| (REPLAY, replay.pack()));
             let both = [("", seen.status.durable())].into_iter().chain(replay);
-            both.map(|(suffix, durable)| ExporterStatus {
+            let gaps = seen.status.gaps().into_iter().map(|gap| (GAP, gap.pack()));
+            let all = gaps.chain(both.filter(|_| is_led(seen.partition)));
+            all.map(|(suffix, durable)| ExporterStatus {
                 partition: seen.partition,
                 exporter: format!("{}{suffix}", seen.id),
                 next: durable.next,
@@ -380,6 +386,7 @@ impl Exporters {
         {
             match told.exporter.strip_prefix(&seen.id) {
                 Some("") => seen.status.hear(progress),
+                Some(GAP) => seen.status.hear_gap(Gap::unpack(progress)),
                 Some(REPLAY) => seen.status.set_replay(ReplayProgress::unpack(progress)),
                 _ => {}
             }

@@ -38,7 +38,8 @@ pub const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a stop waits for an exporter's thread, which may hang in a call to its sink.
 pub const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Gaps that the status lists. All are logged and counted.
+/// Gaps that the status lists, stores and sends to other replicas every second. All are logged
+/// and counted.
 pub const GAPS_SHOWN: usize = 16;
 
 /// Samples from which the lag in time is estimated; older ones are thinned out.

@@ -63,9 +63,10 @@ impl Monitor {
 
     /// To be called about once a second. After an error, more log is kept than necessary.
     pub fn check(&mut self) -> Result<(), String> {
+        let stored = self.status.store_gaps();
         let measured = self.measure();
         let released = self.release();
-        self.protect().and(released).and(measured)
+        self.protect().and(released).and(measured).and(stored)
     }
 
     fn measure(&mut self) -> Result<(), String> {

@@ -1,5 +1,6 @@
 //! An exporter's status, for metrics and the operator.
 
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -7,17 +8,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use skep_protocol::{Epoch, Index, Position, Sequence, ValueType};
 
 use crate::counts::Counts;
-use crate::limits::{GAPS_SHOWN, LAG_SAMPLES};
-use crate::{Counted, Progress};
-
-/// Records that were not exported, because nothing had them any more.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Gap {
-    /// Position of the first one.
-    pub first: Position,
-    /// Position of the last one.
-    pub last: Position,
-}
+use crate::gaps::GapFile;
+use crate::limits::LAG_SAMPLES;
+use crate::{Counted, Gap, Progress};
 
 /// How far the durable output is behind the partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -89,6 +82,8 @@ pub struct Status {
     lost: AtomicU64,
     counts: Counts,
     details: Mutex<Details>,
+    /// Has its own lock, so that readers never wait for the disk.
+    gap_file: Mutex<Option<GapFile>>,
     failure: Mutex<Option<String>>,
     /// Progress that is durable.
     durable: Mutex<Progress>,
@@ -110,6 +105,7 @@ impl Status {
             lost: AtomicU64::new(0),
             counts: Counts::new(),
             details: Mutex::default(),
+            gap_file: Mutex::default(),
             failure: Mutex::new(None),
             durable: Mutex::new(durable),
             heard: Mutex::new(None),
@@ -153,18 +149,30 @@ impl Status {
 
     /// Counts a gap, which the caller logs. A retry that finds it again counts only what is new.
     pub fn add_gap(&self, gap: Gap) {
-        let gaps = &mut self.details().gaps;
-        let known = gaps.iter().position(|one| one.first == gap.first);
-        let counted = known.map_or(gap.first.0 - 1, |at| gaps.remove(at).last.0);
-        let records = u64::try_from(gap.last.0 - counted).unwrap_or(0);
+        let records = gap.merge_into(&mut self.details().gaps);
         self.lost.fetch_add(records, Ordering::Relaxed);
-        gaps.push(gap);
-        if gaps.len() > GAPS_SHOWN {
-            gaps.remove(0);
-        }
+        // A full disk must not stop the export. The monitor tries again and logs the failure.
+        let _ = self.store_gaps();
     }
 
-    /// The latest gaps.
+    /// Lists a gap that was counted elsewhere. It does not wait for the disk.
+    pub fn hear_gap(&self, gap: Gap) {
+        gap.merge_into(&mut self.details().gaps);
+    }
+
+    /// Reads earlier gaps from this file, and stores further ones there.
+    pub fn keep_gaps_in(&self, path: PathBuf) {
+        let file = GapFile::open(path);
+        file.stored.iter().for_each(|gap| self.hear_gap(*gap));
+        *self.gap_file.lock().unwrap_or_else(PoisonError::into_inner) = Some(file);
+    }
+
+    pub(crate) fn store_gaps(&self) -> Result<(), String> {
+        let mut file = self.gap_file.lock().unwrap_or_else(PoisonError::into_inner);
+        file.as_mut().map_or(Ok(()), |file| file.store(self.gaps()))
+    }
+
+    /// The gaps with the highest positions, also from before the start and from other replicas.
     pub fn gaps(&self) -> Vec<Gap> {
         self.details().gaps.clone()
     }

@@ -44,7 +44,13 @@ async fn trimming_keeps_what_moments_of_kept_backups_need() {
     // From the second one on, everything is kept, and a day before.
     delete_backup(&*store, BackupId(2), &retry).await.unwrap();
     // An exporter's hold counts until it lapses.
-    hold_archive(&*store, 0).await.unwrap();
+    let path = "export-holds/0000003600000.json";
+    let version_1 = &include_bytes!("../../../../testdata/golden/export-hold-v1.json")[..];
+    store.put(path, version_1.into()).await.unwrap();
+    assert_eq!(trim(&*store, 0, now, &retry).await.unwrap().segments, 0);
+    store.delete(&[path.to_owned()]).await.unwrap();
+    hold_archive(&*store, 2 * hour_ms as u64).await.unwrap();
+    assert_eq!(store.get(path).await.unwrap(), version_1);
     assert_eq!(trim(&*store, 0, now, &retry).await.unwrap().segments, 0);
     let trimmed = trim(&*store, 0, 2 * now, &retry).await.unwrap();
     assert_eq!(trimmed.segments, 2 * 16);

@@ -1,6 +1,6 @@
 //! Sinks that keep their position, catch-up from the log archive, and replay.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Barrier, Mutex};
 use std::time::{Duration, Instant};
 
 use skep_exporter::thread::ExporterThread;
@@ -42,7 +42,9 @@ impl Lineage for Archive {
         Ok(Position(time))
     }
     fn archived_until(&self, _: Index) -> Result<Index, String> {
-        Ok(self.0.last().unwrap().after.next)
+        let pairs = self.0.iter().zip(1..);
+        let whole = pairs.take_while(|(one, count)| one.after.position.0 == 2 * count);
+        Ok(whole.last().ok_or("the store is down")?.0.after.next)
     }
     fn hold(&self, _: i64) -> Result<(), String> {
         Ok(())
@@ -57,6 +59,9 @@ struct Stored {
     records: Vec<i64>,
     position: Option<SinkPosition>,
     has_diverged: bool,
+    is_replaying: bool,
+    /// The next record hangs between two waits at this barrier.
+    hang: Option<Arc<Barrier>>,
 }
 
 #[derive(Clone, Default)]
@@ -67,6 +72,11 @@ impl Exporter for Sink {
         Ok(())
     }
     fn export(&mut self, record: &Exported<'_>) -> Result<(), ExportError> {
+        let hang = self.0.lock().unwrap().hang.take();
+        if let Some(hang) = hang {
+            hang.wait();
+            hang.wait();
+        }
         self.0.lock().unwrap().records.push(record.position.0);
         Ok(())
     }
@@ -87,6 +97,9 @@ impl Exporter for Sink {
     }
     fn set_position(&mut self, position: SinkPosition) {
         self.0.lock().unwrap().position = Some(position);
+    }
+    fn set_replaying(&mut self, is_replaying: bool) {
+        self.0.lock().unwrap().is_replaying = is_replaying;
     }
     fn diverged(&mut self) {
         self.0.lock().unwrap().has_diverged = true;
@@ -200,6 +213,7 @@ fn the_log_is_released_only_if_it_is_archived_or_gaps_are_allowed() {
         (0, false, true, 0, 1),
         (3, false, true, 8, 1),
         (0, true, true, 14, 9),
+        (5, true, true, 14, 1),
         (0, false, false, 14, 9),
     ] {
         let (place, log, mut archive) = written();
@@ -274,4 +288,170 @@ fn a_hanging_sink_does_not_hold_up_a_stop() {
     feed.stop();
     thread.join_until(Instant::now());
     assert!(hanging.records.is_empty());
+}
+
+fn gap(first: i64, last: i64) -> Gap {
+    Gap {
+        first: Position(first),
+        last: Position(last),
+    }
+}
+
+/// One round of a monitor that keeps no more log than it must.
+fn monitor(
+    log: &Log,
+    watched: (Arc<Feed>, Arc<Status>),
+    archive: Archive,
+    allows_gaps: bool,
+) -> Result<(), String> {
+    let policy = Policy {
+        log_bytes: Some(0),
+        allows_gaps,
+        keeps_position: true,
+    };
+    Monitor::new(Box::new(log.clone()), watched, Arc::new(archive), policy).check()
+}
+
+#[test]
+fn allowed_gaps_release_what_the_archive_cannot_confirm() {
+    // Without its first batch, the archive answers with an error.
+    for (missing, lost) in [(0, gap(1, 2)), (2, gap(5, 6))] {
+        let (place, log, mut archive) = written();
+        archive.0.remove(missing);
+        let mut worker = place.worker(&log, NOTHING);
+        worker.set_lineage(Arc::new(archive.clone())).unwrap();
+        let watched = (Arc::new(Feed::new(log.end())), worker.status());
+        let checked = monitor(&log, watched.clone(), archive.clone(), false);
+        assert_eq!(checked.is_err(), missing == 0);
+        assert!(log.released().0 <= 3 * missing as u64);
+        monitor(&log, watched, archive, true).unwrap();
+        assert_eq!(log.released(), Index(14));
+        log.compact(14);
+        worker.open().unwrap();
+        drain(&mut worker, &log).unwrap();
+        assert_eq!(worker.status().gaps(), [lost]);
+        assert_eq!(place.positions().len(), 8);
+    }
+}
+
+#[test]
+fn gaps_are_stored_in_version_1_merged_and_bounded() {
+    let (place, log, archive) = written();
+    let path = place.directory.path().join("1.file.gaps");
+    let start = || {
+        let status = Arc::new(Status::new(NOTHING));
+        status.keep_gaps_in(path.clone());
+        status
+    };
+    let status = start();
+    for found in [gap(20, 21), gap(3, 5), gap(3, 9), gap(3, 4)] {
+        status.add_gap(found);
+    }
+    assert_eq!(status.lost(), 9);
+    let mut golden = *include_bytes!("../../../../testdata/golden/export-gaps-v1.bin");
+    assert_eq!(std::fs::read(&path).unwrap(), golden);
+    let status = start();
+    assert_eq!(status.gaps(), [gap(3, 9), gap(20, 21)]);
+
+    let heard = Vec::from_iter((10..50).map(|at| gap(10 * at, 10 * at + 1)));
+    for one in heard.iter().rev() {
+        status.hear_gap(Gap::unpack(one.pack()));
+    }
+    assert_eq!(status.lost(), 0);
+    monitor(
+        &log,
+        (Arc::new(Feed::new(log.end())), status),
+        archive,
+        false,
+    )
+    .unwrap();
+    assert_eq!(start().gaps(), heard[heard.len() - limits::GAPS_SHOWN..]);
+
+    golden[12] ^= 1;
+    std::fs::write(&path, golden).unwrap();
+    assert_eq!(start().gaps(), []);
+}
+
+#[test]
+fn a_replay_continues_from_a_file_of_version_1() {
+    let (place, log, archive) = written();
+    let golden = include_bytes!("../../../../testdata/golden/export-replayed-v1.bin");
+    std::fs::write(place.directory.path().join("position.replayed"), golden).unwrap();
+    let (mut worker, sink) = with_sink(&place, &log, archive, (7, 6, 0));
+    let read = worker.status().replay().unwrap();
+    assert_eq!(
+        (read.id, read.from.0, read.at.0, read.until.0),
+        (5, 2, 4, 6)
+    );
+    worker.open().unwrap();
+    worker.replay(Some(Replay { id: 5, from: 2 })).unwrap();
+    drain(&mut worker, &log).unwrap();
+    assert_eq!(sink.0.lock().unwrap().records, [5, 6, 7, 8, 9, 10]);
+}
+
+#[test]
+fn new_records_follow_a_cancelled_or_replaced_replay() {
+    for (next, expected) in [
+        (None, &[1, 2, 7, 8, 9, 10][..]),
+        (Some(Replay { id: 2, from: 4 }), &[1, 2, 5, 6, 7, 8, 9, 10]),
+    ] {
+        let (place, log, archive) = written();
+        let (mut worker, sink) = with_sink(&place, &log, archive, (7, 6, 0));
+        worker.open().unwrap();
+        worker.replay(Some(Replay { id: 1, from: 0 })).unwrap();
+        worker.export_piece(log.end()).unwrap();
+        worker.replay(next).unwrap();
+        assert_eq!(sink.0.lock().unwrap().is_replaying, next.is_some());
+        assert_eq!(sink.sink_position().unwrap().position, Position(6));
+        drain(&mut worker, &log).unwrap();
+        assert_eq!(sink.0.lock().unwrap().records, expected);
+        assert_eq!(worker.status().replay().unwrap().is_done(), next.is_some());
+        assert_eq!(worker.status().gaps(), []);
+    }
+}
+
+/// Calls `meanwhile` while the sink hangs at record 7, and then stops the exporter.
+fn while_hanging(meanwhile: impl FnOnce(&Log, Arc<Feed>, Arc<Status>)) -> (Log, Vec<i64>) {
+    let (place, log, archive) = written();
+    let (worker, sink) = with_sink(&place, &log, archive, (7, 6, 0));
+    let (hang, feed) = (Arc::new(Barrier::new(2)), Arc::new(Feed::new(log.end())));
+    sink.0.lock().unwrap().hang = Some(hang.clone());
+    let status = worker.status();
+    let thread = ExporterThread::spawn("export".to_owned(), worker, feed.clone()).unwrap();
+    hang.wait();
+    meanwhile(&log, feed.clone(), status);
+    feed.stop();
+    hang.wait();
+    thread.join();
+    let records = sink.0.lock().unwrap().records.clone();
+    (log, records)
+}
+
+#[test]
+fn disabling_releases_the_log_while_the_sink_hangs() {
+    let (_, records) = while_hanging(|log, feed, status| {
+        for (is_enabled, released) in [(true, 11), (false, 14)] {
+            feed.control(is_enabled, None);
+            monitor(
+                log,
+                (feed.clone(), status.clone()),
+                Archive::default(),
+                false,
+            )
+            .unwrap();
+            assert_eq!(log.released(), Index(released));
+        }
+        log.compact(14);
+    });
+    assert_eq!(records, [7, 8], "only the call in flight is completed");
+}
+
+#[test]
+fn a_leader_that_is_replaced_while_its_sink_hangs_follows_afterwards() {
+    let (log, records) = while_hanging(|log, feed, status| {
+        feed.set_leads(false);
+        status.hear(log.progress());
+    });
+    assert_eq!(records, [7, 8], "only the call in flight is completed");
+    assert_eq!(log.released(), log.end());
 }

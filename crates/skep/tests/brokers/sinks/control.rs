@@ -68,6 +68,11 @@ fn disable_needs_no_quorum_and_reaches_stopped_brokers() {
     );
     brokers.pop().unwrap().kill();
 
+    // A gap that one replica has stored reaches the other, and is listed whichever leads.
+    let gaps = include_bytes!("../../../../../testdata/golden/export-gaps-v1.bin");
+    let file = |place: &Place| place.data().join("partitions/1.file.gaps");
+    std::fs::write(file(second), gaps).unwrap();
+
     let _brokers = [begin(first), begin(second)];
     let seen = await_json(second, "/actuator/cluster", |it| {
         it["lastChange"]["id"] == plan["changeId"]
@@ -84,6 +89,10 @@ fn disable_needs_no_quorum_and_reaches_stopped_brokers() {
     second.skep(&["exporters", "enable", "file"]);
     for place in &cluster.places {
         await_json(place, LIST, |it| it[0]["partitions"][0]["partitionId"] == 1);
+        await_json(place, LIST, |it| {
+            it[0]["partitions"][0]["gaps"][0] == json!({"from": 3, "to": 9})
+                && std::fs::read(file(place)).is_ok_and(|stored| stored == gaps)
+        });
     }
 }
 
