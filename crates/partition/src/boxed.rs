@@ -6,7 +6,8 @@ use std::time::Instant;
 use bytes::Bytes;
 use skep_protocol::values::JobBatch;
 use skep_protocol::{
-    CheckpointId, Envelope, Epoch, FeatureLevel, Index, PartitionId, RequestId, Response, Tenant,
+    CheckpointId, Envelope, Epoch, FeatureLevel, Fence, Index, PartitionId, RequestId, Response,
+    Tenant,
 };
 use skep_state::FlushTicket;
 
@@ -50,6 +51,7 @@ impl Effects for Box<dyn Effects> {
         give_up_backup(checkpoint_id: CheckpointId);
         content_replaced(applied: &Bookkeeping, log_id: LocalPosition);
         applied(activity: &Activity);
+        fence_applied(fence: Fence);
         role_changed(role: Role, epoch: Epoch);
         feature_level_applied(level: FeatureLevel);
     }
