@@ -359,7 +359,7 @@ const AFTER_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.exporting.whenBehind",
         "backpressure",
-        "What happens when an exporter falls far behind and there is no continuous backup: backpressure keeps its records, and refuses commands once the disk is full; gap releases them and reports the gap.",
+        "What happens when an exporter falls far behind and the log archive lacks its log: backpressure keeps its records, and refuses commands once the disk is full; gap releases them and reports the gap.",
     ),
     key(
         "zeebe.broker.exporting.maxLogSize",
