@@ -13,18 +13,22 @@ use skep_backup::BackupId;
 use skep_backup::history::Planner;
 use skep_backup_service::operations;
 use skep_backup_service::scheduler::requests::report_schedule;
+use skep_cluster::drain::coordinator::flush;
 use skep_cluster::router;
 use skep_cluster::topology::configured_brokers;
 use skep_config::BrokerConfig;
 use skep_exporter::Phase;
 use skep_gateway::{Purges, change_clock};
 use skep_management::Node as _;
-use skep_protocol::PartitionId;
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
+use skep_protocol::{Fence, PartitionId};
 use skep_recovery::planning::preview;
 use skep_system::clock::now_ms;
 
 use crate::management::{LEADER_TIMEOUT, ManagedNode, instances, recovery, refused, report};
+
+/// A restore is often needed because a partition is down, so it must not wait long for one.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The admin service of this broker.
 pub struct AdminService {
@@ -32,6 +36,7 @@ pub struct AdminService {
     /// Timeout of the backup store if there is an answer without it.
     store_timeout: Duration,
     generates_backup_ids: bool,
+    is_continuous: bool,
     purges: Purges,
 }
 
@@ -46,11 +51,25 @@ impl AdminService {
             node: Arc::clone(node),
             store_timeout: request_timeout / 2,
             generates_backup_ids: config.backup.automatic_backups().is_some(),
+            is_continuous: config.backup.continuous.is_some(),
             purges: Purges {
                 is_test_mode: config.controls_clock,
                 automatic_backups: config.backup.automatic_backups(),
                 timeout: request_timeout / 2,
             },
+        }
+    }
+
+    /// Archives recent work first, or a restore to a time would stop before it. If that fails, the
+    /// plan names the earlier restore point.
+    async fn archive_for(&self, target: &admin::RestoreTarget) {
+        let node = &self.node;
+        if let admin::RestoreTarget::Stored(selection) = target
+            && matches!(selection.point, admin::Point::At(_))
+            && self.is_continuous
+        {
+            let flushing = flush(&node.router, &node.cluster.distribution, Fence::default());
+            let _ = tokio::time::timeout(FLUSH_TIMEOUT, flushing).await;
         }
     }
 }
@@ -193,6 +212,7 @@ impl Service for AdminService {
     }
 
     async fn check_restore(&self, request: admin::CheckRestore) -> Reply<admin::RestoreCheck> {
+        self.archive_for(&request.target).await;
         let is_stored = matches!(request.target, admin::RestoreTarget::Stored(_));
         let mut check = self
             .node
@@ -206,6 +226,7 @@ impl Service for AdminService {
     }
 
     async fn start_restore(&self, request: admin::StartRestore) -> Reply<String> {
+        self.archive_for(&request.target).await;
         self.node
             .in_place
             .begin_to_lead(request.target, request.restore_identity)

@@ -5,7 +5,7 @@
 use std::time::Instant;
 
 use crate::common::cluster::Cluster;
-use crate::common::orders::{Created, Load, create, deploy};
+use crate::common::orders::{Created, Load, create, deploy, each_once};
 use crate::common::{PAUSE, Place, Running, TIMEOUT};
 use crate::continuous::{recorded, store_of};
 
@@ -93,6 +93,17 @@ fn in_place_restore_archives_the_work_that_it_replaces() {
     brokers
         .iter_mut()
         .for_each(|one| assert_reports(one, COMPLETE));
+}
+
+#[test]
+fn in_place_restore_to_a_time_includes_work_that_was_not_archived_yet() {
+    let (cluster, _brokers) = started(1, "1h");
+    let place = &cluster.places[0];
+    let created = create(place, 6);
+    // Ahead of the clock, so that it follows the cut which the restore asks for.
+    let time = jiff::Timestamp::now() + std::time::Duration::from_secs(50);
+    place.skep(&["restore", "cluster", &format!("--to={time}"), "--yes"]);
+    assert_eq!(each_once(&created, place), 6);
 }
 
 /// The first lag of partition 1, in seconds, that a broker reports and that is at least `least`.
