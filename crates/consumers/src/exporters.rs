@@ -2,6 +2,7 @@
 //! and pauses or resumes all of them.
 
 mod configured;
+pub(crate) mod identity;
 pub(crate) mod lineage;
 pub mod phase;
 
@@ -28,6 +29,7 @@ use tracing::{info, warn};
 use crate::committed_log::Log;
 use crate::error::StartError;
 use crate::exporters::configured::Configured;
+use crate::exporters::identity::Identity;
 use crate::exporters::lineage::StoreLineage;
 use crate::exporters::phase::PhaseFile;
 use crate::log_share::{disk_bytes, held_bytes_max};
@@ -46,6 +48,7 @@ pub struct Exporters {
     /// Whether other nodes have replicas too, so that only the leader's exporters export.
     take_turns: bool,
     store: Option<Arc<OwnedStore>>,
+    identity: Option<Identity>,
     is_continuous: bool,
     runtime: Handle,
     log_bytes: u64,
@@ -138,6 +141,7 @@ impl Exporters {
         Ok(Exporters {
             configured: Configured::all(config)?,
             store,
+            identity: Identity::read(config, data),
             is_continuous: config.backup.continuous.is_some(),
             runtime: Handle::current(),
             log_bytes: config.exporting.log_bytes_max.unwrap_or(share),
@@ -256,6 +260,7 @@ impl Exporters {
             partition,
             timeline: Arc::clone(&self.timeline),
             store: self.store.clone(),
+            identity: self.identity.clone(),
             is_continuous: self.is_continuous,
             runtime: self.runtime.clone(),
             head: Mutex::default(),

@@ -65,7 +65,7 @@ pub fn start(
         let sink = skep_postgres::PostgresSink::new(postgres, partition);
         let driver = Driver {
             replicator: Replicator::new(partition, Box::new(sink)),
-            history: Timelines::new(config, Arc::clone(&seen.lineage)),
+            history: Timelines::new(config, Arc::clone(&seen.store)),
             archive: archived::open(config, &seen),
             interval: postgres.flush_interval,
             source,

@@ -66,6 +66,11 @@ pub trait Exporter: Send {
         None
     }
 
+    /// If it has found none: the timeline of partition 1 in the sink.
+    fn sink_owner(&self) -> Option<u64> {
+        None
+    }
+
     /// The position that the next flush stores, after the records and by a compare-and-set. Without
     /// this call, a flush leaves the position as it is.
     fn set_position(&mut self, _position: SinkPosition) {}

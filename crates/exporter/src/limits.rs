@@ -55,3 +55,6 @@ pub const HOLD_RENEWAL: Duration = Duration::from_secs(600);
 
 /// Entries in which the monitor looks for a batch; only elections write others.
 pub const LOOK_BACK: usize = 64;
+
+/// How often an idle exporter checks that its sink still has the position. It costs two requests.
+pub const SINK_CHECK: Duration = Duration::from_secs(10);

@@ -28,6 +28,8 @@ pub enum Relation {
     Branched(Position),
     /// A later timeline writes to the sink, so this cluster must not.
     Superseded,
+    /// It is of another cluster: this one began empty, and has never had that timeline.
+    Foreign,
     /// No common history is known.
     Unknown,
 }
@@ -60,6 +62,11 @@ pub trait Lineage: Send + Sync {
 
     /// Whether the continuous backup is enabled. The remaining methods require it.
     fn has_archive(&self) -> bool;
+
+    /// The position before the partition's first record. An added partition does not begin at 0.
+    fn beginning(&self) -> Result<Position, String> {
+        Ok(Position(0))
+    }
 
     /// Reads the batches after a position, along the ancestry.
     fn read_after(&self, position: Position) -> Result<Box<dyn ArchiveReader>, String>;

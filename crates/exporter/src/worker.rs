@@ -303,12 +303,21 @@ impl Worker {
             _ => Duration::MAX,
         };
         let is_due = self.past.is_dirty || done != self.current && self.past.ahead.is_none();
-        is_due.then(|| self.flush_interval.saturating_sub(since))
+        if is_due {
+            return Some(self.flush_interval.saturating_sub(since));
+        }
+        // Only a flush notices that a sink was restored or emptied.
+        let checks =
+            phase == Phase::Exporting && self.past.sink.is_some() && self.past.ahead.is_none();
+        checks.then(|| crate::limits::SINK_CHECK.saturating_sub(since))
     }
 
     /// How long commits may accumulate once the exporter has caught up.
     pub(crate) fn gather_time(&self, phase: Phase) -> Duration {
-        let until_flush = self.flush_in(phase).unwrap_or(self.flush_interval);
+        let until_flush = self
+            .flush_in(phase)
+            .unwrap_or(Duration::MAX)
+            .min(self.flush_interval);
         until_flush.clamp(GATHER_MIN, GATHER_MAX)
     }
 
@@ -340,6 +349,7 @@ impl Worker {
         self.release();
         self.acknowledge_replay()?;
         if let Some(sink) = self.past.sink {
+            self.past.has_owned = true;
             self.status.sink_is_at(sink.position);
         }
         // A sink may accept its position and still refuse records.

@@ -168,6 +168,10 @@ impl Exporter for SearchExporter {
         })
     }
 
+    fn sink_owner(&self) -> Option<u64> {
+        self.session.as_ref()?.owner
+    }
+
     fn set_position(&mut self, position: SinkPosition) {
         self.position = Some(position);
     }

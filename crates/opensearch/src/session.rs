@@ -22,6 +22,8 @@ pub(crate) struct Session {
     partition: PartitionId,
     stored: PositionDocument,
     pub state: State,
+    /// The timeline of partition 1, if this partition has no position.
+    pub owner: Option<u64>,
 }
 
 impl Session {
@@ -31,7 +33,7 @@ impl Session {
         let mut stored = PositionDocument::new(&prefix, partition);
         let found = stored.read(&mut server)?;
         // A larger cluster must not take the partitions that the owner lacks.
-        let first = match found {
+        let first = match found.as_ref().and_then(|state| state.exported) {
             None => PositionDocument::new(&prefix, PartitionId(1)).read(&mut server)?,
             Some(_) => None,
         };
@@ -73,6 +75,7 @@ impl Session {
             partition,
             stored,
             state,
+            owner: first.and_then(|first| Some(first.exported?.0)),
         })
     }
 

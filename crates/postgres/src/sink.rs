@@ -72,6 +72,13 @@ impl RowSink for PostgresSink {
         Ok(self.checkpoint.clone())
     }
 
+    fn owner(&mut self) -> Result<Option<String>, SinkError> {
+        let sql = "SELECT min(timeline) FROM exporter_position WHERE partition_id = 1";
+        Ok(self
+            .link
+            .transaction(|partition| partition.db.value(sql, &[]))?)
+    }
+
     fn commit(
         &mut self,
         expected: Option<&Checkpoint>,

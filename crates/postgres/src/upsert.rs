@@ -5,7 +5,8 @@
 use std::borrow::Cow;
 
 use skep_index::export::{Cell, RowRef, RowTable};
-use skep_query::Kind;
+use skep_query::json::HIDDEN_VALUE;
+use skep_query::{Entity, Kind, VariableColumn};
 use tokio_postgres::types::{ToSql, Type};
 
 use crate::connection::{Connection, Parameter};
@@ -136,6 +137,12 @@ fn statement(table: &Table, keeps_newer: bool) -> String {
                 ", {name} = CASE WHEN excluded.{name} = $2 THEN coalesce(t.{name}, $2) \
                  ELSE excluded.{name} END"
             );
+        } else if table.entity == Entity::Variable && matches!(&**name, "value" | "is_hidden") {
+            // An index that was rebuilt under other settings shows the same value in clear.
+            updates += &format!(
+                ", {name} = CASE WHEN t.is_hidden AND excluded.set_at IN (t.set_at, $2) \
+                 THEN t.{name} ELSE excluded.{name} END"
+            );
         } else if name != table.key() {
             updates += &format!(", {name} = excluded.{name}");
         }
@@ -169,6 +176,14 @@ fn array<'a>(
     });
     match column.field.kind {
         Kind::Key | Kind::Number => (Box::new(Vec::from_iter(numbers)), Type::INT8_ARRAY),
+        // Rows of earlier releases have only the placeholder.
+        Kind::Flag if column.field.name == "isHidden" => {
+            let flags = numbers.zip(rows).map(|(number, row)| match number {
+                Some(number) => number != 0,
+                None => matches!(row.get(VariableColumn::Value), Cell::Text(HIDDEN_VALUE)),
+            });
+            (Box::new(Vec::from_iter(flags)), Type::BOOL_ARRAY)
+        }
         Kind::Flag => {
             let absent = (!column.field.nullable).then_some(false);
             let flags = numbers.map(|number| number.map(|number| number != 0).or(absent));

@@ -3,20 +3,26 @@
 use std::fmt::Display;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use skep_backup::RetryPolicy;
-use skep_backup::history::{Ancestry, AncestryReader, Head, History, Recorded, hold_archive};
+use skep_backup::history::{
+    Ancestry, AncestryReader, Cause, Head, History, Recorded, hold_archive,
+};
+use skep_backup::{RestoreError, RetryPolicy};
 use skep_backup_service::store::{OwnedStore, timeline_name};
 use skep_exporter::limits::ARCHIVE_TIMEOUT;
 use skep_exporter::{ArchiveReader, ArchivedBatch, Lineage, Progress, Relation};
+use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Index, PartitionId, Position, TimelineName};
 use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
+
+use super::identity::{Identity, shared_timeline};
 
 /// The lineage of one partition. Its methods must be called outside of the runtime.
 pub struct StoreLineage {
     pub partition: PartitionId,
     pub timeline: Arc<Mutex<TimelineName>>,
     pub store: Option<Arc<OwnedStore>>,
+    pub identity: Option<Identity>,
     pub is_continuous: bool,
     pub runtime: Handle,
     pub head: Mutex<Head>,
@@ -65,6 +71,25 @@ impl StoreLineage {
         Ok(head.history)
     }
 
+    /// The relation to a timeline that no store records, if the cluster began empty.
+    fn unrecorded(&self, timeline: u64) -> Relation {
+        match &self.identity {
+            Some(own) if timeline != shared_timeline() && !own.timelines.contains(&timeline) => {
+                Relation::Foreign
+            }
+            _ => Relation::Unknown,
+        }
+    }
+
+    /// The archive of any partition, as seen from any log.
+    fn archive_of(&self, log: &str, partition: PartitionId) -> Result<Ancestry, String> {
+        Ok(Ancestry {
+            log: log.to_owned(),
+            partition: skep_backup::PartitionId(partition.0),
+            ..self.ancestry()?
+        })
+    }
+
     pub fn ancestry(&self) -> Result<Ancestry, String> {
         let (store, log) = self.settled()?;
         Ok(Ancestry {
@@ -89,11 +114,21 @@ impl Lineage for StoreLineage {
             return Ok(Relation::Ancestor);
         }
         if self.store.is_none() {
-            return Ok(Relation::Unknown);
+            return Ok(self.unrecorded(timeline));
         }
         let ancestry = self.ancestry()?;
         let mut all = ancestry.history.all().iter();
         let theirs = all.rfind(|one| timeline_name(0, one.log.as_bytes()).id == timeline);
+        let empty_start = ancestry.history.first_of(&ancestry.log).filter(|first| {
+            matches!(first.cause, Cause::Start | Cause::EmptyStart) && first.incarnation.is_none()
+        });
+        match (empty_start, theirs) {
+            (Some(_), None) => return Ok(self.unrecorded(timeline)),
+            (Some(ours), Some(theirs)) if theirs.number < ours.number => {
+                return Ok(Relation::Foreign);
+            }
+            _ => {}
+        }
         let Some((theirs, ours)) = theirs.zip(ancestry.history.last_of(&ancestry.log)) else {
             return Ok(Relation::Unknown);
         };
@@ -111,6 +146,38 @@ impl Lineage for StoreLineage {
 
     fn has_archive(&self) -> bool {
         self.is_continuous && self.store.is_some()
+    }
+
+    fn beginning(&self) -> Result<Position, String> {
+        if self.partition == DEPLOYMENT_PARTITION {
+            return Ok(Position(0));
+        }
+        let Ancestry { history, log, .. } = self.ancestry()?;
+        let mut log = &log;
+        while let Some(parent) = history
+            .first_of(log)
+            .and_then(|one| history.get(one.parent?))
+        {
+            let own = self.archive_of(log, self.partition)?;
+            let first = self.archive_of(log, DEPLOYMENT_PARTITION)?;
+            let own_before = self.archive_of(&parent.log, self.partition)?;
+            let first_before = self.archive_of(&parent.log, DEPLOYMENT_PARTITION)?;
+            // An added partition continues the positions of partition 1, and has no earlier archive.
+            let added = ask(&self.runtime, async move {
+                let at = first.agreement(&own_before.log).await?;
+                // Its own branch point is unknown until its first segment is archived.
+                let known = own.agreement(&own_before.log).await?;
+                let is_added = (known.is_none() || known == at)
+                    && own_before.position_before(0).await?.is_none()
+                    && first_before.position_before(0).await?.is_some();
+                Ok::<_, RestoreError>((is_added, at))
+            })?;
+            if let (true, Some(at)) = added {
+                return Ok(at);
+            }
+            log = &parent.log;
+        }
+        Ok(Position(0))
     }
 
     fn read_after(&self, position: Position) -> Result<Box<dyn ArchiveReader>, String> {

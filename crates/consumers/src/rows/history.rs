@@ -9,17 +9,23 @@ use skep_exporter::{Lineage, Relation};
 use skep_index::export::{Ancestry, Checkpoint, History};
 use skep_protocol::{Index, Position};
 
+use crate::exporters::identity::shared_timeline;
+use crate::exporters::lineage::StoreLineage;
 use crate::index::RowSource;
 
 /// Time in which a former leader learns that it has been replaced.
 const STEP_DOWN_TIME: Duration = Duration::from_secs(30);
 
+const FOREIGN: &str = "the database has the history of another cluster or of a restored copy, which this one would overwrite; give one of them another 'schema' (see 'Recovery' in docs/guides/postgresql.md)";
+
 /// The timelines of one partition.
 pub struct Timelines {
     cluster: String,
-    lineage: Arc<dyn Lineage>,
+    lineage: Arc<StoreLineage>,
     step_down_time: Duration,
     start: Cell<Start>,
+    /// Whether the sink has been on the present timeline since the broker started.
+    has_owned: Cell<bool>,
 }
 
 /// What a leader knows about the start of its term. If the sink is beyond it, there is a newer
@@ -37,7 +43,7 @@ enum Start {
 }
 
 impl Timelines {
-    pub fn new(config: &BrokerConfig, lineage: Arc<dyn Lineage>) -> Timelines {
+    pub fn new(config: &BrokerConfig, lineage: Arc<StoreLineage>) -> Timelines {
         Timelines {
             cluster: config.cluster_name.clone(),
             lineage,
@@ -46,6 +52,7 @@ impl Timelines {
                 _ => STEP_DOWN_TIME,
             },
             start: Cell::new(Start::Unknown),
+            has_owned: Cell::new(false),
         }
     }
 
@@ -75,6 +82,13 @@ impl Timelines {
         }
     }
 
+    /// The id of the present timeline, unique to this cluster if possible.
+    fn timeline(&self) -> Result<u64, String> {
+        let id = self.lineage.current()?.id;
+        let unique = self.lineage.identity.as_ref().and_then(|own| own.unique);
+        Ok(unique.filter(|_| id == shared_timeline()).unwrap_or(id))
+    }
+
     fn check_start(&self, position: Position) -> Result<Ancestry, String> {
         let since = match self.start.get() {
             Start::At(start) if position > start => Instant::now(),
@@ -86,7 +100,7 @@ impl Timelines {
             return Ok(Ancestry::Unknown);
         }
         Err(format!(
-            "the database is at position {}, ahead of this leader; it will be resynchronized unless there is a newer leader",
+            "the database is at position {}, ahead of this leader; waiting to see whether there is a newer leader",
             position.0
         ))
     }
@@ -94,8 +108,25 @@ impl Timelines {
 
 impl History for Timelines {
     fn present(&self) -> Result<(String, String), String> {
-        let timeline = self.lineage.current()?;
-        Ok((self.cluster.clone(), format!("{:016x}", timeline.id)))
+        let timeline = self.timeline()?;
+        Ok((self.cluster.clone(), format!("{timeline:016x}")))
+    }
+
+    fn check_owner(&self, timeline: &str) -> Result<(), String> {
+        let Ok(timeline) = u64::from_str_radix(timeline, 16) else {
+            return Ok(());
+        };
+        let is_single = self
+            .lineage
+            .identity
+            .as_ref()
+            .is_some_and(|own| own.unique.is_some());
+        if is_single && timeline == shared_timeline()
+            || self.lineage.relation(timeline, Position(0))? == Relation::Foreign
+        {
+            return Err(FOREIGN.to_owned());
+        }
+        Ok(())
     }
 
     fn relate(&self, checkpoint: &Checkpoint) -> Result<Ancestry, String> {
@@ -103,9 +134,23 @@ impl History for Timelines {
         let Ok(timeline) = u64::from_str_radix(&checkpoint.timeline, 16) else {
             return Ok(Ancestry::Unknown);
         };
+        // On the shared timeline, only the position tells clusters of several brokers apart.
+        if timeline == shared_timeline()
+            && let Some(own) = &self.lineage.identity
+            && (own.unique.is_some() || self.check_start(position)? == Ancestry::Unknown)
+        {
+            return Err(FOREIGN.to_owned());
+        }
+        if timeline == self.timeline()? {
+            self.has_owned.set(true);
+            return self.check_start(position);
+        }
         match self.lineage.relation(timeline, position)? {
             Relation::Ancestor => self.check_start(position),
             Relation::Branched(at) => Ok(Ancestry::Branch(at)),
+            Relation::Foreign => Err(FOREIGN.to_owned()),
+            // Two running clusters must not take the database from each other in turn.
+            Relation::Unknown if self.has_owned.get() => Err(FOREIGN.to_owned()),
             Relation::Unknown => Ok(Ancestry::Unknown),
             Relation::Superseded => Err(format!(
                 "the database follows the later timeline {timeline:016x}, so this cluster must not write to it"

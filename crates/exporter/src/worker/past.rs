@@ -21,6 +21,8 @@ use crate::{
 /// Consensus writes the entries before this one, and they may not be archived.
 const FIRST_ENTRY: Index = Index(2);
 
+const FOREIGN: &str = "the sink has the records of another cluster or of a restored copy; give one of them another 'index.prefix' (see 'Recovery' in docs/guides/exporters.md)";
+
 #[derive(Default)]
 pub(super) struct Past {
     lineage: Option<Arc<dyn Lineage>>,
@@ -31,6 +33,8 @@ pub(super) struct Past {
     pub ahead: Option<Index>,
     /// A position of the sink that this log does not have.
     foreign: Option<SinkPosition>,
+    /// Whether this worker has stored its position in the sink.
+    pub has_owned: bool,
     pub detour: Option<Detour>,
     /// Whether a detour has advanced since the last flush.
     pub is_dirty: bool,
@@ -114,17 +118,21 @@ impl Worker {
     fn agreed(&mut self, lineage: &dyn Lineage) -> Result<(Position, i64), ExportError> {
         let (own, has_exported) = (self.current.position, self.saved.mark.is_some());
         let Some(found) = self.exporter.sink_position() else {
+            if let Some(owner) = self.exporter.sink_owner() {
+                let relation = lineage.relation(owner, Position(0));
+                if relation.map_err(ExportError::Archive)? == Relation::Foreign {
+                    return Err(ExportError::Sink(FOREIGN.to_owned()));
+                }
+            }
             // Only an exporter that was added to a running log starts in the middle. Otherwise the
             // sink was emptied, or the parent timeline has never reached it.
             let inherits = self.current.next <= FIRST_ENTRY && lineage.has_archive();
-            return Ok((
-                if has_exported || inherits {
-                    Position(0)
-                } else {
-                    own
-                },
-                0,
-            ));
+            let start = match (has_exported || inherits, lineage.has_archive()) {
+                (true, true) => lineage.beginning().map_err(ExportError::Archive)?,
+                (true, false) => Position(0),
+                (false, _) => own,
+            };
+            return Ok((start.min(own), 0));
         };
         let relation = match self.past.foreign == Some(found) {
             true => Ok(Relation::Unknown),
@@ -139,6 +147,11 @@ impl Worker {
                 "a later timeline of this cluster exports to the sink; see 'skep backup timeline'"
                     .to_owned(),
             )),
+            Relation::Foreign => Err(ExportError::Sink(FOREIGN.to_owned())),
+            // Two running clusters must not take the sink from each other in turn.
+            Relation::Unknown if self.past.has_owned && self.past.foreign != Some(found) => {
+                Err(ExportError::Sink(FOREIGN.to_owned()))
+            }
             Relation::Unknown => {
                 warn!(
                     partition = self.partition.0,

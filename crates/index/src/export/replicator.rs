@@ -17,6 +17,11 @@ pub trait History {
     /// How a checkpoint of this cluster relates to the present. Fails if the sink follows a later
     /// timeline.
     fn relate(&self, checkpoint: &Checkpoint) -> Result<Ancestry, String>;
+
+    /// Fails if a timeline is another cluster's.
+    fn check_owner(&self, _timeline: &str) -> Result<(), String> {
+        Ok(())
+    }
 }
 
 /// How the content of a sink relates to the present.
@@ -171,6 +176,14 @@ impl Replicator {
         let (cluster, timeline) = history.present().map_err(ReplicationError::History)?;
         if !self.is_open {
             self.stored = self.sink.open()?;
+            // A larger cluster must not take the partitions that the owner lacks.
+            if self.stored.is_none()
+                && let Some(owner) = self.sink.owner()?
+            {
+                history
+                    .check_owner(&owner)
+                    .map_err(ReplicationError::History)?;
+            }
             self.is_open = true;
         }
         let (position, complete_after) = (changes.position(), changes.complete_after());

@@ -10,6 +10,11 @@ pub trait RowSink: Send {
     /// Connects if necessary, and reads the partition's checkpoint; `None` if there is none.
     fn open(&mut self) -> Result<Option<Checkpoint>, SinkError>;
 
+    /// The timeline in the checkpoint of partition 1, which every cluster has.
+    fn owner(&mut self) -> Result<Option<String>, SinkError> {
+        Ok(None)
+    }
+
     /// Applies the batch and stores `next`, in one transaction. Changes nothing and fails with
     /// [`SinkError::Conflict`] unless the stored checkpoint is `expected`. Returns the number of
     /// rows that were reduced or left out because the database cannot store them.

@@ -290,3 +290,30 @@ fn retention_follows_the_end_of_the_root() {
         "2 3"
     );
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_hidden_value_stays_hidden_until_it_is_set_again() {
+    let server = Server::with(&[], &[]);
+    let sink = &mut server.sink(1);
+    let stored = || server.sql("SELECT value, is_hidden FROM variable ORDER BY variable_key");
+    // Rows of earlier releases have no flag.
+    commit(sink, variables(["\"***\"", "2"]));
+    assert_eq!(stored(), "\"***\"|t 2|f");
+    for (value, is_hidden, set_at, expected) in [
+        ("\"***\"", 1, 10, "\"***\"|t 2|f"),
+        ("7", 0, 10, "\"***\"|t 2|f"),
+        ("7", 0, 20, "\"***\"|t 2|f"),
+        ("8", 0, 30, "8|f 2|f"),
+    ] {
+        let mut table = RowTable::new(Variable, Some(20));
+        let fields = [
+            ("value", Text(value)),
+            ("isHidden", Number(is_hidden)),
+            ("setAt", Number(set_at)),
+        ];
+        push(&mut table, 1, set_at, &fields);
+        commit(sink, batch([table]));
+        assert_eq!(stored(), expected);
+    }
+}

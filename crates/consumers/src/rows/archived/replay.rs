@@ -45,7 +45,7 @@ impl Replaying {
                 let from = context.seen.lineage.position_before(request.from)?;
                 let from = match Batches::after(Position(0)).fetch(context)? {
                     // The time precedes the archive, so its position is unknown.
-                    Next::Gap(last) if last >= from => Position(0),
+                    Next::Gap(last) if last >= from => context.seen.lineage.beginning()?,
                     _ => from,
                 };
                 (from, from)

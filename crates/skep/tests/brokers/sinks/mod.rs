@@ -2,6 +2,7 @@
 
 mod archived;
 mod control;
+mod lineage;
 mod opensearch;
 mod opensearch_sites;
 mod postgres_guide;

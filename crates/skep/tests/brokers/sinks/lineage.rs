@@ -1,0 +1,111 @@
+//! Sinks of other clusters are refused, and added partitions have no past to miss.
+
+use super::rows::STATES;
+use super::{OpenSearch, Postgres, eventually};
+use crate::common::Place;
+use crate::common::orders::{create, deploy};
+use crate::standby::{primary, standby_of, start_standby, switch_to};
+
+fn await_listed(place: &Place, wanted: &str) {
+    eventually(|| {
+        let (_, listed) = place.ask("GET", "/actuator/exporters", "");
+        listed.contains(wanted).then_some(()).ok_or(listed)
+    });
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn the_schema_of_another_cluster_is_refused() {
+    for new in [Place::new, Place::without_store] {
+        let (database, mut first, mut second) = (Postgres::start(), new(1), new(2));
+        database.configure(&mut first);
+        database.configure(&mut second);
+        let broker = first.start();
+        deploy(&first);
+        create(&first, 2);
+        database.await_sql(STATES, "ACTIVE 2");
+        assert_eq!(broker.stop(), Some(0));
+        let stored = || database.sql("SELECT * FROM skep.exporter_position, skep.job");
+        let before = stored();
+        first.lose_data();
+        let [_emptied, larger] = [&first, &second].map(|place| {
+            let broker = place.start();
+            deploy(place);
+            create(place, 3);
+            await_listed(place, "another 'schema'");
+            broker
+        });
+        assert_eq!(stored(), before);
+        drop(larger);
+        database.sql("UPDATE skep.exporter_position SET timeline = ''");
+        let active = "SELECT count(*) FROM skep.process_instance WHERE state = 'ACTIVE'";
+        database.await_sql(active, "3");
+    }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_store_can_be_added() {
+    let (database, mut place) = (Postgres::start(), Place::new(1));
+    database.configure(&mut place);
+    for (count, store) in (1..).zip(["NONE", "FILESYSTEM", "NONE"]) {
+        place.set("ZEEBE_BROKER_DATA_BACKUP_STORE", store);
+        let _broker = place.start();
+        deploy(&place);
+        create(&place, 1);
+        database.await_sql(STATES, &format!("ACTIVE {count}"));
+    }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and OpenSearch"]
+fn an_added_partition_has_no_gap_and_opensearch_refuses_a_stranger() {
+    let (search, database, mut old) = (OpenSearch::start(), Postgres::start(), primary(1, 1));
+    let mut new = standby_of(&old, 1, 2);
+    for site in [&mut old, &mut new] {
+        search.configure(&mut site.places[0]);
+        database.configure(&mut site.places[0]);
+    }
+    let _old = old.start();
+    deploy(&old.places[0]);
+    let _new = start_standby(&new);
+    switch_to(&new);
+    let place = &new.places[0];
+    create(place, 4);
+    eventually(|| {
+        let hits = search.documents();
+        let has = |id| hits.iter().any(|hit| hit["_source"]["partitionId"] == id);
+        let both = has(1) && has(2);
+        both.then_some(())
+            .ok_or("a partition is missing".to_owned())
+    });
+    place.insist(&["backup", "take", "--wait"]);
+    let from = "--from=2020-01-01T00:00:00Z";
+    place.skep(&["exporters", "replay", "postgres", from, "--wait"]);
+    let (_, listed) = place.ask("GET", "/actuator/exporters", "");
+    assert!(!listed.contains(r#""gaps":[{"#), "{listed}");
+
+    // A restored copy takes the database.
+    database.sql("UPDATE skep.exporter_position SET timeline = 'c0'");
+    await_listed(place, "another 'schema'");
+
+    // An idle exporter notices that its position is gone.
+    let position = format!("/{}-skep-positions/_doc/2", search.prefix);
+    assert_eq!(search.ask("DELETE", &position, "").0, 200);
+    eventually(|| match search.ask("GET", &position, "") {
+        (200, _) => Ok(()),
+        (_, answer) => Err(answer.to_string()),
+    });
+
+    let mut stranger = Place::new(3);
+    search.configure(&mut stranger);
+    let _stranger = stranger.start();
+    deploy(&stranger);
+    await_listed(&stranger, "another 'index.prefix'");
+    assert!(
+        search
+            .documents()
+            .iter()
+            .all(|hit| hit["_source"]["partitionId"] != 3)
+    );
+}
