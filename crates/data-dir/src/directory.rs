@@ -55,6 +55,11 @@ pub struct DataDir {
 }
 
 impl DataDir {
+    /// Whether it keeps data that an in-place restore has replaced.
+    pub fn keeps_replaced_data(&self) -> bool {
+        self.path().join(crate::switch::KEPT).exists()
+    }
+
     /// Locks the directory, and creates it if it does not exist.
     pub fn open(path: &Path) -> Result<DataDir, OpenError> {
         let shown = path.display();

@@ -66,8 +66,8 @@ pub trait Exporter: Send {
         None
     }
 
-    /// If it has found none: the timeline of partition 1 in the sink.
-    fn sink_owner(&self) -> Option<u64> {
+    /// The timeline and the heartbeat that it has found for partition 1, which every cluster has.
+    fn sink_owner(&self) -> Option<(u64, i64)> {
         None
     }
 

@@ -58,3 +58,9 @@ pub const LOOK_BACK: usize = 64;
 
 /// How often an idle exporter checks that its sink still has the position. It costs two requests.
 pub const SINK_CHECK: Duration = Duration::from_secs(10);
+
+/// How long a sink's owner must be silent before a restored cluster takes over: three heartbeats.
+pub const OWNER_SILENCE: Duration = Duration::from_secs(30);
+
+/// The same once it was seen alive, so that it keeps the sink over a restart or an outage.
+pub const LIVE_OWNER_SILENCE: Duration = Duration::from_hours(1);

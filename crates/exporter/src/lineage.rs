@@ -60,6 +60,11 @@ pub trait Lineage: Send + Sync {
     /// that the partition has reached the position.
     fn relation(&self, timeline: u64, position: Position) -> Result<Relation, String>;
 
+    /// Whether the cluster was restored offline, so that its original may still run.
+    fn may_be_copy(&self) -> Result<bool, String> {
+        Ok(false)
+    }
+
     /// Whether the continuous backup is enabled. The remaining methods require it.
     fn has_archive(&self) -> bool;
 

@@ -168,7 +168,7 @@ impl Exporter for SearchExporter {
         })
     }
 
-    fn sink_owner(&self) -> Option<u64> {
+    fn sink_owner(&self) -> Option<(u64, i64)> {
         self.session.as_ref()?.owner
     }
 

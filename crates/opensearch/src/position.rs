@@ -76,6 +76,11 @@ impl PositionDocument {
         }
     }
 
+    /// A number that changes with every write.
+    pub fn heartbeat(&self) -> Option<i64> {
+        self.revision.map(|(number, ..)| number)
+    }
+
     fn path(&self) -> String {
         format!("{}/_doc/{}", self.index, self.partition.0)
     }

@@ -22,8 +22,8 @@ pub(crate) struct Session {
     partition: PartitionId,
     stored: PositionDocument,
     pub state: State,
-    /// The timeline of partition 1, if this partition has no position.
-    pub owner: Option<u64>,
+    /// The timeline and the heartbeat of partition 1.
+    pub owner: Option<(u64, i64)>,
 }
 
 impl Session {
@@ -33,10 +33,8 @@ impl Session {
         let mut stored = PositionDocument::new(&prefix, partition);
         let found = stored.read(&mut server)?;
         // A larger cluster must not take the partitions that the owner lacks.
-        let first = match found.as_ref().and_then(|state| state.exported) {
-            None => PositionDocument::new(&prefix, PartitionId(1)).read(&mut server)?,
-            Some(_) => None,
-        };
+        let mut of_first = PositionDocument::new(&prefix, PartitionId(1));
+        let first = of_first.read(&mut server)?;
         if let Some(other) = found
             .iter()
             .chain(&first)
@@ -75,7 +73,7 @@ impl Session {
             partition,
             stored,
             state,
-            owner: first.and_then(|first| Some(first.exported?.0)),
+            owner: first.and_then(|first| Some((first.exported?.0, of_first.heartbeat()?))),
         })
     }
 

@@ -10,6 +10,7 @@ use skep_protocol::PartitionId;
 
 use crate::connection::Connection;
 use crate::error::Error;
+use crate::limits::HEARTBEAT;
 use crate::migrations;
 use crate::partition::Partition;
 use crate::retention::Retention;
@@ -21,6 +22,7 @@ pub struct PostgresSink {
     link: Link,
     /// The checkpoint that this sink has last read or written.
     checkpoint: Option<Checkpoint>,
+    written_at: Instant,
     retention: Option<Retention>,
 }
 
@@ -41,6 +43,7 @@ impl PostgresSink {
                 connection: None,
             },
             checkpoint: None,
+            written_at: Instant::now(),
             retention: config.retention.map(Retention::new),
         }
     }
@@ -72,11 +75,14 @@ impl RowSink for PostgresSink {
         Ok(self.checkpoint.clone())
     }
 
-    fn owner(&mut self) -> Result<Option<String>, SinkError> {
-        let sql = "SELECT min(timeline) FROM exporter_position WHERE partition_id = 1";
-        Ok(self
-            .link
-            .transaction(|partition| partition.db.value(sql, &[]))?)
+    fn owner(&mut self) -> Result<Option<(String, i64)>, SinkError> {
+        let sql = "SELECT timeline, extract(epoch FROM updated_at)::bigint \
+                   FROM exporter_position WHERE partition_id = 1";
+        Ok(self.link.transaction(|partition| {
+            let row = partition.db.query(sql, &[])?.pop();
+            row.map(|row| Ok((row.try_get(0)?, row.try_get(1)?)))
+                .transpose()
+        })?)
     }
 
     fn commit(
@@ -107,10 +113,21 @@ impl RowSink for PostgresSink {
             result => result?,
         };
         self.checkpoint = Some(next.clone());
+        self.written_at = Instant::now();
         Ok(losses)
     }
 
     fn maintain(&mut self) -> Result<(), SinkError> {
+        if let Some(checkpoint) = &self.checkpoint
+            && self.link.partition == PartitionId(1)
+            && self.written_at.elapsed() >= HEARTBEAT
+        {
+            self.link.transaction(|partition| {
+                partition.lock_at(Some(checkpoint))?;
+                partition.advance(checkpoint)
+            })?;
+            self.written_at = Instant::now();
+        }
         // Without a checkpoint, the schema may be another cluster's.
         let (Some(retention), Some(checkpoint)) = (&mut self.retention, &self.checkpoint) else {
             return Ok(());

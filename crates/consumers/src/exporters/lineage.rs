@@ -23,6 +23,8 @@ pub struct StoreLineage {
     pub timeline: Arc<Mutex<TimelineName>>,
     pub store: Option<Arc<OwnedStore>>,
     pub identity: Option<Identity>,
+    /// Whether the data comes from the store, other than by an in-place restore.
+    pub is_restored_elsewhere: bool,
     pub is_continuous: bool,
     pub runtime: Handle,
     pub head: Mutex<Head>,
@@ -142,6 +144,18 @@ impl Lineage for StoreLineage {
             Some(agreed) => Relation::Branched(agreed.min(position)),
             None => Relation::Unknown,
         })
+    }
+
+    fn may_be_copy(&self) -> Result<bool, String> {
+        if !self.is_restored_elsewhere || self.store.is_none() {
+            return Ok(self.is_restored_elsewhere);
+        }
+        let Ancestry { history, log, .. } = self.ancestry()?;
+        let cause = history.last_of(&log).map(|one| one.cause);
+        Ok(!matches!(
+            cause,
+            Some(Cause::Promotion | Cause::Switchover | Cause::Undo)
+        ))
     }
 
     fn has_archive(&self) -> bool {

@@ -1,11 +1,11 @@
 //! Relates the checkpoint of a row sink to the partition's timelines.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use skep_config::BrokerConfig;
-use skep_exporter::{Lineage, Relation};
+use skep_exporter::{Lineage, OwnerWatch, Relation};
 use skep_index::export::{Ancestry, Checkpoint, History};
 use skep_protocol::{Index, Position};
 
@@ -26,6 +26,7 @@ pub struct Timelines {
     start: Cell<Start>,
     /// Whether the sink has been on the present timeline since the broker started.
     has_owned: Cell<bool>,
+    owner: RefCell<OwnerWatch>,
 }
 
 /// What a leader knows about the start of its term. If the sink is beyond it, there is a newer
@@ -53,6 +54,7 @@ impl Timelines {
             },
             start: Cell::new(Start::Unknown),
             has_owned: Cell::new(false),
+            owner: RefCell::default(),
         }
     }
 
@@ -112,7 +114,7 @@ impl History for Timelines {
         Ok((self.cluster.clone(), format!("{timeline:016x}")))
     }
 
-    fn check_owner(&self, timeline: &str) -> Result<(), String> {
+    fn check_owner(&self, timeline: &str, heartbeat: i64) -> Result<(), String> {
         let Ok(timeline) = u64::from_str_radix(timeline, 16) else {
             return Ok(());
         };
@@ -125,6 +127,9 @@ impl History for Timelines {
             || self.lineage.relation(timeline, Position(0))? == Relation::Foreign
         {
             return Err(FOREIGN.to_owned());
+        }
+        if timeline != self.timeline()? && !self.has_owned.get() && self.lineage.may_be_copy()? {
+            self.owner.borrow_mut().check(heartbeat, Instant::now())?;
         }
         Ok(())
     }

@@ -14,8 +14,8 @@ use super::Worker;
 use crate::limits::ARCHIVE_TIMEOUT;
 use crate::replicas::Found;
 use crate::{
-    ArchiveReader, ArchivedBatch, ExportError, Gap, Lineage, Mark, Phase, PositionFile, Progress,
-    Relation, Replay, ReplayProgress, SinkPosition,
+    ArchiveReader, ArchivedBatch, ExportError, Gap, Lineage, Mark, OwnerWatch, Phase, PositionFile,
+    Progress, Relation, Replay, ReplayProgress, SinkPosition,
 };
 
 /// Consensus writes the entries before this one, and they may not be archived.
@@ -35,6 +35,7 @@ pub(super) struct Past {
     foreign: Option<SinkPosition>,
     /// Whether this worker has stored its position in the sink.
     pub has_owned: bool,
+    owner: OwnerWatch,
     pub detour: Option<Detour>,
     /// Whether a detour has advanced since the last flush.
     pub is_dirty: bool,
@@ -101,6 +102,7 @@ impl Worker {
         };
         let timeline = lineage.current().map_err(ExportError::Archive)?;
         self.exporter.set_timeline(timeline);
+        self.check_owner(&*lineage, timeline.id)?;
         let (position, time) = self.agreed(&*lineage)?;
         self.past.sink = Some(SinkPosition {
             timeline: timeline.id,
@@ -114,16 +116,34 @@ impl Worker {
         self.begin_detour((position, self.current.position), self.current, false)
     }
 
+    /// Fails unless the partition has the sink already, or may take it.
+    fn check_owner(&mut self, lineage: &dyn Lineage, own: u64) -> Result<(), ExportError> {
+        let is_own = self
+            .exporter
+            .sink_position()
+            .is_some_and(|at| at.timeline == own);
+        let other = self
+            .exporter
+            .sink_owner()
+            .filter(|one| !is_own && one.0 != own);
+        let Some((timeline, heartbeat)) = other else {
+            return Ok(());
+        };
+        let relation = lineage.relation(timeline, Position(0));
+        if relation.map_err(ExportError::Archive)? == Relation::Foreign {
+            return Err(ExportError::Sink(FOREIGN.to_owned()));
+        }
+        if !self.past.has_owned && lineage.may_be_copy().map_err(ExportError::Archive)? {
+            let checked = self.past.owner.check(heartbeat, Instant::now());
+            checked.map_err(ExportError::Sink)?;
+        }
+        Ok(())
+    }
+
     /// The last record of this history that the sink has, and its time if that is known.
     fn agreed(&mut self, lineage: &dyn Lineage) -> Result<(Position, i64), ExportError> {
         let (own, has_exported) = (self.current.position, self.saved.mark.is_some());
         let Some(found) = self.exporter.sink_position() else {
-            if let Some(owner) = self.exporter.sink_owner() {
-                let relation = lineage.relation(owner, Position(0));
-                if relation.map_err(ExportError::Archive)? == Relation::Foreign {
-                    return Err(ExportError::Sink(FOREIGN.to_owned()));
-                }
-            }
             // Only an exporter that was added to a running log starts in the middle. Otherwise the
             // sink was emptied, or the parent timeline has never reached it.
             let inherits = self.current.next <= FIRST_ENTRY && lineage.has_archive();

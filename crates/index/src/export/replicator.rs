@@ -18,8 +18,8 @@ pub trait History {
     /// timeline.
     fn relate(&self, checkpoint: &Checkpoint) -> Result<Ancestry, String>;
 
-    /// Fails if a timeline is another cluster's.
-    fn check_owner(&self, _timeline: &str) -> Result<(), String> {
+    /// Fails if a timeline is another cluster's, or its cluster still exports.
+    fn check_owner(&self, _timeline: &str, _heartbeat: i64) -> Result<(), String> {
         Ok(())
     }
 }
@@ -176,12 +176,15 @@ impl Replicator {
         let (cluster, timeline) = history.present().map_err(ReplicationError::History)?;
         if !self.is_open {
             self.stored = self.sink.open()?;
-            // A larger cluster must not take the partitions that the owner lacks.
-            if self.stored.is_none()
-                && let Some(owner) = self.sink.owner()?
+            // Partition 1 decides, so that a larger cluster takes none that the owner lacks.
+            if self
+                .stored
+                .as_ref()
+                .is_none_or(|one| one.timeline != timeline)
+                && let Some((owner, heartbeat)) = self.sink.owner()?
             {
                 history
-                    .check_owner(&owner)
+                    .check_owner(&owner, heartbeat)
                     .map_err(ReplicationError::History)?;
             }
             self.is_open = true;

@@ -10,8 +10,9 @@ pub trait RowSink: Send {
     /// Connects if necessary, and reads the partition's checkpoint; `None` if there is none.
     fn open(&mut self) -> Result<Option<Checkpoint>, SinkError>;
 
-    /// The timeline in the checkpoint of partition 1, which every cluster has.
-    fn owner(&mut self) -> Result<Option<String>, SinkError> {
+    /// The timeline in the checkpoint of partition 1, which every cluster has, and a number that
+    /// changes while its cluster exports.
+    fn owner(&mut self) -> Result<Option<(String, i64)>, SinkError> {
         Ok(None)
     }
 

@@ -109,3 +109,51 @@ fn an_added_partition_has_no_gap_and_opensearch_refuses_a_stranger() {
             .all(|hit| hit["_source"]["partitionId"] != 3)
     );
 }
+
+#[test]
+#[ignore = "needs PostgreSQL and OpenSearch"]
+fn a_restored_copy_gets_postgres_and_opensearch_only_after_the_original_has_stopped() {
+    const STORE: &str = "ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH";
+    let (search, database) = (OpenSearch::start(), Postgres::start());
+    let (mut original, mut copy) = (Place::new(1), Place::new(1));
+    for place in [&mut original, &mut copy] {
+        search.configure(place);
+        database.configure(place);
+    }
+    let broker = original.start();
+    deploy(&original);
+    create(&original, 1);
+    original.take_backup(1);
+    create(&original, 2);
+    database.await_sql(STATES, "ACTIVE 3");
+    eventually(|| search.documents().pop().ok_or("no documents".to_owned()));
+    let mut cp = std::process::Command::new("cp");
+    cp.arg("-a").arg(format!("{}/.", original.variable(STORE)));
+    assert!(
+        cp.arg(copy.variable(STORE))
+            .status()
+            .is_ok_and(|it| it.success())
+    );
+    copy.skep(&["restore", "--backupId=1"]);
+    let drill = copy.start();
+    eventually(|| {
+        let (_, listed) = copy.ask("GET", "/actuator/exporters", "");
+        let all: Vec<serde_json::Value> = serde_json::from_str(&listed).unwrap_or_default();
+        let refused = all
+            .iter()
+            .filter(|one| one.to_string().contains("another cluster still"));
+        (refused.count() == 2).then_some(()).ok_or(listed)
+    });
+    create(&original, 1);
+    database.await_sql(STATES, "ACTIVE 4");
+
+    drop((broker, drill));
+    let _broker = copy.start();
+    create(&copy, 1);
+    database.await_sql(STATES, "ACTIVE 2");
+    eventually(|| {
+        let mut hits = search.documents().into_iter();
+        hits.find(|hit| hit["_source"]["timeline"] == 2)
+            .ok_or("no new documents".to_owned())
+    });
+}
