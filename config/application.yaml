@@ -239,7 +239,7 @@ zeebe:
       # With the continuous backup: how often an idle primary writes a heartbeat to the store, so that a standby can tell it from a failed one. From 100ms to 1h; 0 for none.
       heartbeatInterval: 10s
     exporting:
-      # What happens when an exporter falls far behind and there is no continuous backup: backpressure keeps its records, and refuses commands once the disk is full; gap releases them and reports the gap.
+      # What happens when an exporter falls far behind and the log archive lacks its log: backpressure keeps its records, and refuses commands once the disk is full; gap releases them and reports the gap.
       whenBehind: backpressure
       # Size of the log that is kept for an exporter with the continuous backup, or with whenBehind set to gap. By default it follows from the size of the disk.
       maxLogSize:
