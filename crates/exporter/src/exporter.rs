@@ -66,6 +66,11 @@ pub trait Exporter: Send {
         None
     }
 
+    /// The timelines that wrote to the sink before that of its position, the latest first.
+    fn earlier_timelines(&self) -> Vec<u64> {
+        Vec::new()
+    }
+
     /// The timeline and the heartbeat that it has found for partition 1, which every cluster has.
     fn sink_owner(&self) -> Option<(u64, i64)> {
         None

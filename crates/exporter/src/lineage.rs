@@ -30,7 +30,10 @@ pub enum Relation {
     Superseded,
     /// It is of another cluster: this one began empty, and has never had that timeline.
     Foreign,
-    /// No common history is known.
+    /// This cluster has no record of that timeline. The sink is another cluster's, unless one of its
+    /// earlier timelines is known.
+    Unrecorded,
+    /// The timeline is known, but not how far it agrees with the present.
     Unknown,
 }
 

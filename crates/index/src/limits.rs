@@ -79,3 +79,6 @@ pub const EXPORTED_ROWS: usize = if cfg!(test) { 5 } else { 20_000 };
 
 /// Bytes after which such a transaction takes no further row: it bounds the exporter's memory.
 pub const EXPORTED_BYTES: usize = if cfg!(test) { 2_000 } else { 8 << 20 };
+
+/// Earlier timelines in a sink's position, which every flush writes. The oldest always stays.
+pub const EARLIER_TIMELINES_MAX: usize = 16;

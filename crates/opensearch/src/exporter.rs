@@ -168,6 +168,11 @@ impl Exporter for SearchExporter {
         })
     }
 
+    fn earlier_timelines(&self) -> Vec<u64> {
+        let session = self.session.as_ref();
+        session.map_or_else(Vec::new, |session| session.state.earlier.clone())
+    }
+
     fn sink_owner(&self) -> Option<(u64, i64)> {
         self.session.as_ref()?.owner
     }

@@ -31,3 +31,6 @@ pub const OMITTED_FIELDS_MAX: usize = 128;
 
 /// Indices whose strict mappings are remembered; several for each value type.
 pub const STRICT_INDICES_MAX: usize = 256;
+
+/// Earlier timelines in a sink's position, which every flush writes. The oldest always stays.
+pub const EARLIER_TIMELINES_MAX: usize = 16;

@@ -9,6 +9,7 @@ use serde_json::value::RawValue;
 use skep_protocol::PartitionId;
 
 use crate::error::{Result, SearchError};
+use crate::limits::EARLIER_TIMELINES_MAX;
 use crate::server::Server;
 
 const FORMAT: &str = "skep-search-position";
@@ -21,6 +22,9 @@ pub(crate) struct State {
     pub cluster: String,
     /// Timeline id, position and timestamp up to which all records are stored.
     pub exported: Option<(u64, i64, i64)>,
+    /// The timelines that `exported` has had before, the latest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier: Vec<u64>,
     pub plain_ids: PlainIds,
     /// Timestamp and position that no record in the sink exceeds.
     pub newest: (i64, i64),
@@ -28,6 +32,19 @@ pub(crate) struct State {
     pub counters: BTreeMap<String, i64>,
     /// Position, fingerprint and counter of the records whose bulk may be incomplete.
     pub reserved: Vec<(i64, u32, i64)>,
+}
+
+impl State {
+    /// Moves the position, and remembers a timeline that it leaves.
+    pub fn advance(&mut self, next: (u64, i64, i64)) {
+        if let Some((left, ..)) = self.exported.replace(next).filter(|at| at.0 != next.0) {
+            self.earlier.retain(|id| *id != next.0);
+            self.earlier.insert(0, left);
+            if self.earlier.len() > EARLIER_TIMELINES_MAX {
+                self.earlier.remove(EARLIER_TIMELINES_MAX - 1);
+            }
+        }
+    }
 }
 
 /// The timeline whose documents have Zeebe's ids, without a suffix.

@@ -114,7 +114,9 @@ impl Session {
         }
         earlier.retain(|(reserved, ..)| position.is_none_or(|at| *reserved > at.position.0));
         self.state.reserved = earlier;
-        self.state.exported = exported.or(self.state.exported);
+        if let Some(exported) = exported {
+            self.state.advance(exported);
+        }
         self.stored.write(&mut self.server, &self.state)
     }
 

@@ -12,7 +12,9 @@ CREATE TABLE exporter_position (
     timeline text NOT NULL,
     position bigint NOT NULL,
     pass text,
-    updated_at timestamptz NOT NULL
+    updated_at timestamptz NOT NULL,
+    earlier_timelines text[] NOT NULL,
+    branch_positions bigint[] NOT NULL
 );
 
 CREATE TABLE process_definition (

@@ -27,16 +27,18 @@ impl Partition<'_> {
     pub fn lock(self) -> Result<Option<Checkpoint>, Error> {
         self.db.lock(self.id)?;
         migrations::check(self.db)?;
-        let sql = "SELECT cluster_name, timeline, position, pass FROM exporter_position \
-                   WHERE partition_id = $1";
+        let sql = "SELECT cluster_name, timeline, position, pass, earlier_timelines, \
+                   branch_positions FROM exporter_position WHERE partition_id = $1";
         let Some(row) = self.db.query(sql, &[(&self.id, Type::INT4)])?.pop() else {
             return Ok(None);
         };
+        let (ids, branches): (Vec<String>, Vec<i64>) = (row.try_get(4)?, row.try_get(5)?);
         Ok(Some(Checkpoint {
             cluster: row.try_get(0)?,
             timeline: row.try_get(1)?,
             position: Position(row.try_get(2)?),
             pass: row.try_get(3)?,
+            earlier: std::iter::zip(ids, branches.into_iter().map(Position)).collect(),
         }))
     }
 
@@ -65,15 +67,23 @@ impl Partition<'_> {
 
     /// Stores the checkpoint.
     pub fn advance(self, next: &Checkpoint) -> Result<(), Error> {
-        let sql = "INSERT INTO exporter_position VALUES ($1, $2, $3, $4, $5, now()) \
+        let sql = "INSERT INTO exporter_position VALUES ($1, $2, $3, $4, $5, now(), $6, $7) \
                    ON CONFLICT (partition_id) DO UPDATE \
-                   SET cluster_name = $2, timeline = $3, position = $4, pass = $5, updated_at = now()";
-        let values: [Parameter; 5] = [
+                   SET cluster_name = $2, timeline = $3, position = $4, pass = $5, updated_at = now(), \
+                   earlier_timelines = $6, branch_positions = $7";
+        let (ids, branches): (Vec<&str>, Vec<i64>) = next
+            .earlier
+            .iter()
+            .map(|(id, at)| (id.as_str(), at.0))
+            .unzip();
+        let values: [Parameter; 7] = [
             (&self.id, Type::INT4),
             (&next.cluster, Type::TEXT),
             (&next.timeline, Type::TEXT),
             (&next.position.0, Type::INT8),
             (&next.pass, Type::TEXT),
+            (&ids, Type::TEXT_ARRAY),
+            (&branches, Type::INT8_ARRAY),
         ];
         self.db.execute(sql, &values).map(drop)
     }

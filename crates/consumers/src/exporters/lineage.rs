@@ -73,13 +73,14 @@ impl StoreLineage {
         Ok(head.history)
     }
 
-    /// The relation to a timeline that no store records, if the cluster began empty.
-    fn unrecorded(&self, timeline: u64) -> Relation {
+    /// The relation to a timeline that no store records.
+    fn unrecorded(&self, timeline: u64, began_empty: bool) -> Relation {
         match &self.identity {
-            Some(own) if timeline != shared_timeline() && !own.timelines.contains(&timeline) => {
-                Relation::Foreign
+            Some(own) if timeline == shared_timeline() || own.timelines.contains(&timeline) => {
+                Relation::Unknown
             }
-            _ => Relation::Unknown,
+            Some(_) if began_empty => Relation::Foreign,
+            _ => Relation::Unrecorded,
         }
     }
 
@@ -116,16 +117,21 @@ impl Lineage for StoreLineage {
             return Ok(Relation::Ancestor);
         }
         if self.store.is_none() {
-            return Ok(self.unrecorded(timeline));
+            return Ok(self.unrecorded(timeline, true));
         }
         let ancestry = self.ancestry()?;
         let mut all = ancestry.history.all().iter();
         let theirs = all.rfind(|one| timeline_name(0, one.log.as_bytes()).id == timeline);
-        let empty_start = ancestry.history.first_of(&ancestry.log).filter(|first| {
+        let mut all = ancestry.history.all().iter();
+        let root = all.find(|one| ancestry.descends_from(&one.log));
+        let empty_start = root.filter(|first| {
             matches!(first.cause, Cause::Start | Cause::EmptyStart) && first.incarnation.is_none()
         });
         match (empty_start, theirs) {
-            (Some(_), None) => return Ok(self.unrecorded(timeline)),
+            (_, None) => {
+                let began_empty = empty_start.is_some_and(|root| root.log == ancestry.log);
+                return Ok(self.unrecorded(timeline, began_empty));
+            }
             (Some(ours), Some(theirs)) if theirs.number < ours.number => {
                 return Ok(Relation::Foreign);
             }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use skep_config::BrokerConfig;
 use skep_exporter::{Lineage, OwnerWatch, Relation};
 use skep_index::export::{Ancestry, Checkpoint, History};
+use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Index, Position};
 
 use crate::exporters::identity::shared_timeline;
@@ -91,6 +92,24 @@ impl Timelines {
         Ok(unique.filter(|_| id == shared_timeline()).unwrap_or(id))
     }
 
+    /// The relation through the latest of the sink's earlier timelines that this cluster knows.
+    fn by_earlier(&self, checkpoint: &Checkpoint) -> Result<Relation, String> {
+        for (id, until) in &checkpoint.earlier {
+            let Ok(id) = u64::from_str_radix(id, 16) else {
+                continue;
+            };
+            match self.lineage.relation(id, *until)? {
+                Relation::Unrecorded => {}
+                Relation::Ancestor if self.check_start(*until)? == Ancestry::Unknown => {
+                    return Ok(Relation::Unknown);
+                }
+                Relation::Ancestor => return Ok(Relation::Branched(*until)),
+                relation => return Ok(relation),
+            }
+        }
+        Ok(Relation::Foreign)
+    }
+
     fn check_start(&self, position: Position) -> Result<Ancestry, String> {
         let since = match self.start.get() {
             Start::At(start) if position > start => Instant::now(),
@@ -123,13 +142,17 @@ impl History for Timelines {
             .identity
             .as_ref()
             .is_some_and(|own| own.unique.is_some());
-        if is_single && timeline == shared_timeline()
-            || self.lineage.relation(timeline, Position(0))? == Relation::Foreign
-        {
+        let relation = self.lineage.relation(timeline, Position(0))?;
+        if is_single && timeline == shared_timeline() || relation == Relation::Foreign {
             return Err(FOREIGN.to_owned());
         }
         if timeline != self.timeline()? && !self.has_owned.get() && self.lineage.may_be_copy()? {
             self.owner.borrow_mut().check(heartbeat, Instant::now())?;
+        }
+        if relation == Relation::Unrecorded && self.lineage.partition != DEPLOYMENT_PARTITION {
+            return Err(format!(
+                "waiting for partition 1; if it is refused, {FOREIGN}"
+            ));
         }
         Ok(())
     }
@@ -150,10 +173,19 @@ impl History for Timelines {
             self.has_owned.set(true);
             return self.check_start(position);
         }
-        match self.lineage.relation(timeline, position)? {
+        let relation = match self.lineage.relation(timeline, position)? {
+            Relation::Unrecorded if !self.has_owned.get() => self.by_earlier(checkpoint)?,
+            // The store may have the timeline without its ancestors.
+            Relation::Unknown if !self.has_owned.get() => match self.by_earlier(checkpoint)? {
+                branched @ Relation::Branched(_) => branched,
+                _ => Relation::Unknown,
+            },
+            relation => relation,
+        };
+        match relation {
             Relation::Ancestor => self.check_start(position),
             Relation::Branched(at) => Ok(Ancestry::Branch(at)),
-            Relation::Foreign => Err(FOREIGN.to_owned()),
+            Relation::Foreign | Relation::Unrecorded => Err(FOREIGN.to_owned()),
             // Two running clusters must not take the database from each other in turn.
             Relation::Unknown if self.has_owned.get() => Err(FOREIGN.to_owned()),
             Relation::Unknown => Ok(Ancestry::Unknown),

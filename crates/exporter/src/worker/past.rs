@@ -129,7 +129,7 @@ impl Worker {
         let Some((timeline, heartbeat)) = other else {
             return Ok(());
         };
-        let relation = lineage.relation(timeline, Position(0));
+        let relation = self.relation(lineage, timeline, Position(0));
         if relation.map_err(ExportError::Archive)? == Relation::Foreign {
             return Err(ExportError::Sink(FOREIGN.to_owned()));
         }
@@ -138,6 +138,27 @@ impl Worker {
             checked.map_err(ExportError::Sink)?;
         }
         Ok(())
+    }
+
+    /// A timeline that is not recorded is foreign, unless the sink has had one of ours before it.
+    fn relation(
+        &self,
+        lineage: &dyn Lineage,
+        timeline: u64,
+        position: Position,
+    ) -> Result<Relation, String> {
+        let relation = lineage.relation(timeline, position)?;
+        if relation != Relation::Unrecorded {
+            return Ok(relation);
+        }
+        for earlier in self.exporter.earlier_timelines() {
+            return Ok(match lineage.relation(earlier, Position(0))? {
+                Relation::Unrecorded => continue,
+                Relation::Ancestor | Relation::Branched(_) => Relation::Unknown,
+                other => other,
+            });
+        }
+        Ok(Relation::Foreign)
     }
 
     /// The last record of this history that the sink has, and its time if that is known.
@@ -156,7 +177,7 @@ impl Worker {
         };
         let relation = match self.past.foreign == Some(found) {
             true => Ok(Relation::Unknown),
-            false => lineage.relation(found.timeline, found.position),
+            false => self.relation(lineage, found.timeline, found.position),
         };
         match relation.map_err(ExportError::Archive)? {
             Relation::Ancestor => Ok((found.position, found.time)),
@@ -167,7 +188,7 @@ impl Worker {
                 "a later timeline of this cluster exports to the sink; see 'skep backup timeline'"
                     .to_owned(),
             )),
-            Relation::Foreign => Err(ExportError::Sink(FOREIGN.to_owned())),
+            Relation::Foreign | Relation::Unrecorded => Err(ExportError::Sink(FOREIGN.to_owned())),
             // Two running clusters must not take the sink from each other in turn.
             Relation::Unknown if self.past.has_owned && self.past.foreign != Some(found) => {
                 Err(ExportError::Sink(FOREIGN.to_owned()))
@@ -180,6 +201,10 @@ impl Worker {
                     "the sink has records of an unknown history; they stay, and the export continues"
                 );
                 self.exporter.diverged();
+                // Nothing shows that the sink has what this log has inherited.
+                if !has_exported {
+                    self.report_gap(Position(0), found.position.min(own));
+                }
                 Ok((found.position.min(own), 0))
             }
         }
@@ -219,6 +244,7 @@ impl Worker {
             .past
             .sink
             .map_or(self.current.position, |sink| sink.position);
+        let mut from = at;
         let resume = match self.replicas.find(next) {
             Ok(Found::Entries(entries)) => return Ok(Some(entries)),
             Ok(Found::Exported(progress)) if self.past.sink.is_none() => {
@@ -226,12 +252,18 @@ impl Worker {
                 return Ok(None);
             }
             Ok(Found::Exported(progress)) => progress,
-            Ok(Found::Lost) => begins,
+            Ok(Found::Lost) => {
+                // No replica has exported anything, so the position may be another cluster's.
+                if self.past.ahead.is_some() && self.current.position <= Position(0) {
+                    from = Position(0);
+                }
+                begins
+            }
             Err(_) if at >= begins.position || self.is_archived(next, begins.next) => begins,
             Err(error) => return Err(error),
         };
         self.past.ahead.take_if(|_| at <= resume.position);
-        self.begin_detour((at, resume.position), resume, false)?;
+        self.begin_detour((from, resume.position), resume, false)?;
         Ok(None)
     }
 

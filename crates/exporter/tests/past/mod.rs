@@ -455,3 +455,41 @@ fn a_leader_that_is_replaced_while_its_sink_hangs_follows_afterwards() {
     assert_eq!(records, [7, 8], "only the call in flight is completed");
     assert_eq!(log.released(), log.end());
 }
+
+#[test]
+fn an_unverified_position_does_not_shorten_a_gap() {
+    let (place, log, mut archive) = written();
+    archive.0.drain(..4);
+    let mut sink = Sink::default();
+    sink.set_position(SinkPosition {
+        timeline: 7,
+        position: Position(4),
+        time: 999,
+    });
+    let source = Source {
+        partition: PartitionId(1),
+        log: Box::new(log.clone()),
+        begin: NOTHING,
+        position: place.directory.path().join("position"),
+    };
+    let mut worker =
+        Worker::new(source, Box::new(sink), Filter::default(), Duration::ZERO).unwrap();
+    let (archive, feed) = (Arc::new(archive), Arc::new(Feed::new(log.end())));
+    worker.set_lineage(archive.clone()).unwrap();
+    let policy = Policy {
+        log_bytes: Some(0),
+        allows_gaps: true,
+        keeps_position: false,
+    };
+    let mut monitor = Monitor::new(
+        Box::new(log.clone()),
+        (feed, worker.status()),
+        archive,
+        policy,
+    );
+    monitor.check().unwrap();
+    log.compact(14);
+    worker.open().unwrap();
+    drain(&mut worker, &log).unwrap();
+    assert_eq!(worker.status().lost(), 8);
+}

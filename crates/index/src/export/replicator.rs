@@ -208,8 +208,9 @@ impl Replicator {
             pass = Pass::full(pass.since.deletions, position, true);
             pass.floor = complete_after;
         }
-        if resync == Some(Resync::Unrelated) && complete_after > Position(0) {
-            self.notes.gap = Some((Position(1), complete_after));
+        if resync == Some(Resync::Unrelated) {
+            // Rows of undone work may stay, and deletions may be missing.
+            self.notes.gap = Some((Position(1), position.max(Position(1))));
         }
         self.notes.resync = resync.or(self.notes.resync);
         let (mut batch, cursor) = changes.portion(self.partition, pass.since, pass.cursor)?;
@@ -219,7 +220,9 @@ impl Replicator {
             Some(cursor) => Some(Pass { cursor, ..pass }),
             None => (pass.target < position).then(|| Pass::delta(pass.target, position)),
         };
+        let stored = self.stored.as_ref();
         let next = Checkpoint {
+            earlier: stored.map_or_else(Vec::new, |one| one.earlier_for(&timeline, resync)),
             cluster,
             timeline,
             position,

@@ -3,6 +3,7 @@
 use skep_protocol::Position;
 
 use super::RowTable;
+use crate::limits::EARLIER_TIMELINES_MAX;
 
 /// A database that holds the rows of one partition. Calls block, for a limited time. After an
 /// error, the next call is [`RowSink::open`].
@@ -55,6 +56,35 @@ pub struct Checkpoint {
     pub position: Position,
     /// Where a transfer of several transactions continues.
     pub pass: Option<String>,
+    /// The timelines that the sink has had before, the latest first, each with the position up to
+    /// which `timeline` agrees with it.
+    pub earlier: Vec<(String, Position)>,
+}
+
+impl Checkpoint {
+    /// The earlier timelines of the checkpoint that follows this one.
+    pub(super) fn earlier_for(
+        &self,
+        timeline: &str,
+        resync: Option<Resync>,
+    ) -> Vec<(String, Position)> {
+        let agreed = match resync {
+            Some(Resync::Unrelated) => return Vec::new(),
+            Some(Resync::Branch(at)) => at,
+            Some(Resync::Gap) | None => self.position,
+        };
+        let mut earlier = vec![(self.timeline.clone(), agreed)];
+        earlier.extend(
+            self.earlier
+                .iter()
+                .map(|(id, at)| (id.clone(), agreed.min(*at))),
+        );
+        earlier.retain(|(id, _)| id != timeline);
+        if earlier.len() > EARLIER_TIMELINES_MAX {
+            earlier.remove(EARLIER_TIMELINES_MAX - 1);
+        }
+        earlier
+    }
 }
 
 /// The content of one transaction, to be applied in the order of the fields. All of it concerns

@@ -324,6 +324,7 @@ fn a_checkpoint_is_checked_before_it_is_continued() {
             timeline: "0".to_owned(),
             position: Position(position),
             pass: Some(pass.to_owned()),
+            earlier: Vec::new(),
         });
         (
             sink.replicator().step(&world.changes(), &world),

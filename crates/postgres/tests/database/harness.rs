@@ -128,6 +128,7 @@ pub fn at(position: i64) -> Checkpoint {
         timeline: "first".into(),
         position: Position(position),
         pass: None,
+        earlier: vec![("root".into(), Position(0))],
     }
 }
 

@@ -3,6 +3,7 @@
 use super::rows::STATES;
 use super::{OpenSearch, Postgres, eventually};
 use crate::common::Place;
+use crate::common::cluster::await_ready;
 use crate::common::orders::{create, deploy};
 use crate::standby::{primary, standby_of, start_standby, switch_to};
 
@@ -11,6 +12,54 @@ fn await_listed(place: &Place, wanted: &str) {
         let (_, listed) = place.ask("GET", "/actuator/exporters", "");
         listed.contains(wanted).then_some(()).ok_or(listed)
     });
+}
+
+fn restore_in_place(place: &Place) {
+    place.skep(&["restore", "--cluster", "--backupId=1", "--yes"]);
+    await_ready(place);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and OpenSearch"]
+fn postgres_and_opensearch_remember_timelines_that_the_store_lacks() {
+    let (search, database) = (OpenSearch::start(), Postgres::start());
+    let (mut place, mut stranger) = (Place::new(1), Place::new(2));
+    search.configure(&mut place);
+    database.configure(&mut place);
+    database.configure(&mut stranger);
+    let add = |place: &Place, states| {
+        let key = create(place, 1).keys[0];
+        database.await_sql(STATES, states);
+        eventually(|| {
+            let mut hits = search.documents().into_iter();
+            hits.find(|hit| hit["_source"]["key"] == key)
+                .ok_or(format!("{key} is missing"))
+        });
+    };
+    let broker = place.start();
+    deploy(&place);
+    add(&place, "ACTIVE 1");
+    place.take_backup(1);
+    restore_in_place(&place);
+    add(&place, "ACTIVE 2");
+    assert_eq!(broker.stop(), Some(0));
+
+    let other = stranger.start();
+    deploy(&stranger);
+    stranger.take_backup(1);
+    restore_in_place(&stranger);
+    await_listed(&stranger, "another 'schema'");
+    drop(other);
+
+    // The encrypted part of a store has a history of its own.
+    let key = "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE=";
+    place.set("ZEEBE_BROKER_DATA_BACKUP_ENCRYPTION_KEY", key);
+    let _broker = place.start();
+    add(&place, "ACTIVE 3");
+    place.skep(&["restore", "undo", "--yes"]);
+    await_ready(&place);
+    database.await_sql(STATES, "ACTIVE 1");
+    add(&place, "ACTIVE 2");
 }
 
 #[test]
@@ -40,6 +89,7 @@ fn the_schema_of_another_cluster_is_refused() {
         database.sql("UPDATE skep.exporter_position SET timeline = ''");
         let active = "SELECT count(*) FROM skep.process_instance WHERE state = 'ACTIVE'";
         database.await_sql(active, "3");
+        await_listed(&first, r#""gaps":[{"#);
     }
 }
 
@@ -101,6 +151,9 @@ fn an_added_partition_has_no_gap_and_opensearch_refuses_a_stranger() {
     search.configure(&mut stranger);
     let _stranger = stranger.start();
     deploy(&stranger);
+    await_listed(&stranger, "another 'index.prefix'");
+    stranger.take_backup(1);
+    restore_in_place(&stranger);
     await_listed(&stranger, "another 'index.prefix'");
     assert!(
         search
