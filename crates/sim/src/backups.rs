@@ -520,6 +520,7 @@ impl World {
         if !self.alive(place, life) {
             return Ok(());
         }
+        let result = result.map_err(|reason| self.backups.stores.repeatable(reason));
         self.handle(
             place,
             Event::BackupEnded {

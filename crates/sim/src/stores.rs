@@ -122,6 +122,16 @@ impl Stores {
         self.runtime.block_on(work)
     }
 
+    /// An error's text without the names of encrypted objects. They derive from a random key, so a
+    /// log that recorded them would differ between two runs of a seed.
+    pub fn repeatable(&self, reason: String) -> String {
+        if self.keys.is_none() {
+            return reason;
+        }
+        let words = reason.split(' ').filter(|word| !word.contains('/'));
+        Vec::from_iter(words).join(" ")
+    }
+
     /// The store without encryption.
     pub fn plain(&self) -> BlobRef {
         self.memory.clone()
