@@ -134,23 +134,37 @@ impl Writer {
             }
         }
         if frames.is_empty() {
-            let Some(next) = state.prepared.take() else {
-                return Next::NoSegment;
-            };
-            assert_eq!(
-                next.number,
-                self.active.number + 1,
-                "segments are used in order"
-            );
-            state.segments.insert(next.number, next.clone());
-            state.wanted = Some(next.number + 1);
-            self.active = next;
-            self.offset = frame::DATA_START;
-            self.shared.keeper_wake.notify_one();
-            return Next::NewSegment;
+            return self.next_segment(&mut state);
         }
         state.is_writing = true;
         Next::Frames(frames)
+    }
+
+    /// Continues in the prepared segment, or has it replaced if the next frame needs a larger one.
+    fn next_segment(&mut self, state: &mut State) -> Next {
+        let Some(next) = state.prepared.take() else {
+            return Next::NoSegment;
+        };
+        assert_eq!(
+            next.number,
+            self.active.number + 1,
+            "segments are used in order"
+        );
+        let frame_bytes = state.queue.front().map_or(0, Pending::bytes);
+        let needed = frame::DATA_START + (frame::BATCH_HEADER + frame_bytes) as u64;
+        if needed > next.bytes {
+            state.wanted = Some(next.number);
+            state.wanted_bytes = Some(needed.next_multiple_of(self.shared.options.segment_bytes));
+            self.shared.keeper_wake.notify_one();
+            return Next::NewSegment;
+        }
+        state.wanted_bytes = None;
+        state.segments.insert(next.number, next.clone());
+        state.wanted = Some(next.number + 1);
+        self.active = next;
+        self.offset = frame::DATA_START;
+        self.shared.keeper_wake.notify_one();
+        Next::NewSegment
     }
 
     fn encode(&mut self, frames: Vec<Pending>) -> Batch {
@@ -489,7 +503,9 @@ impl Writer {
         let state = self.shared.lock();
         match (step, state.stop) {
             (Step::Done, _) => return true,
-            (_, Stop::Abandon) | (Step::Idle, Stop::Close) => return false,
+            (_, Stop::Abandon) => return false,
+            // The log may have been closed after the step looked at the queue.
+            (Step::Idle, Stop::Close) => return !state.queue.is_empty(),
             // There is no space for the remaining frames.
             (Step::Blocked, Stop::Close) if state.full.is_some() => return false,
             _ => {}
@@ -545,7 +561,7 @@ impl Step {
 
 enum Next {
     Frames(Vec<Pending>),
-    /// The next frame did not fit; a new segment was started for it.
+    /// The next frame did not fit; a new segment was started or requested for it.
     NewSegment,
     /// The next frame does not fit, and no other segment is ready yet.
     NoSegment,
@@ -583,14 +599,44 @@ impl Threads {
         Ok(Self { writer, keeper })
     }
 
-    /// Waits for both threads, unless called from one of them (a callback may drop the last
-    /// handle).
+    /// Waits for both threads, unless a callback has dropped the last handle: the writer cannot wait
+    /// for itself, nor for the keeper, which ends after it.
     pub fn join(self) {
-        let here = thread::current().id();
+        if self.writer.thread().id() == thread::current().id() {
+            return;
+        }
         for thread in [self.writer, self.keeper] {
-            if thread.thread().id() != here && thread.join().is_err() {
+            if thread.join().is_err() {
                 tracing::error!("a thread of the log has panicked");
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+    use std::sync::mpsc;
+
+    use super::*;
+    use crate::testkit::MemFiles;
+    use crate::{LogOptions, LogStore};
+
+    #[test]
+    fn callback_may_drop_the_last_handle() {
+        let options = LogOptions {
+            segment_bytes: 64 << 10,
+            ..LogOptions::default()
+        };
+        let opened = LogStore::open(Arc::new(MemFiles::new()), Path::new("/log"), options);
+        let log = opened.unwrap().0.group(GroupId(1));
+        let ((give, given), (finish, finished)) = (mpsc::channel(), mpsc::channel());
+        let done = move |_| {
+            drop(given.recv());
+            finish.send(()).unwrap();
+        };
+        log.append(vec![(0, Bytes::new())], Box::new(done));
+        assert!(give.send(log).is_ok());
+        assert_eq!(finished.recv_timeout(Duration::from_secs(60)), Ok(()));
     }
 }

@@ -88,7 +88,9 @@ struct Host(Arc<Task>);
 
 impl Drop for Host {
     fn drop(&mut self) {
-        *self.0.future() = None;
+        // Dropped without the lock: it may join a thread that is about to poll the task.
+        let future = self.0.future().take();
+        drop(future);
     }
 }
 
@@ -225,6 +227,30 @@ mod tests {
         task.abort();
         assert!(task.await.unwrap_err().is_cancelled());
         assert!(sender.is_canceled());
+    }
+
+    #[tokio::test]
+    async fn dropped_task_may_wait_for_a_thread_that_wakes_it() {
+        /// Like the last handle of the log, which joins the writer.
+        struct Joins(Waker);
+        impl Drop for Joins {
+            fn drop(&mut self) {
+                let (waker, (finish, finished)) = (self.0.clone(), std::sync::mpsc::channel());
+                thread::spawn(move || {
+                    run_woken(|| waker.wake());
+                    finish.send(())
+                });
+                let limit = std::time::Duration::from_secs(60);
+                assert_eq!(finished.recv_timeout(limit), Ok(()));
+            }
+        }
+        let (task, _) = woken_elsewhere(async {
+            let _joins = poll_fn(|context| Poll::Ready(Joins(context.waker().clone()))).await;
+            std::future::pending::<()>().await;
+        })
+        .await;
+        task.abort();
+        assert!(task.await.unwrap_err().is_cancelled());
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
