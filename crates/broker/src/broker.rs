@@ -414,6 +414,16 @@ fn open_fence(router: &Router, data: &DataDir) -> Result<Arc<FenceFile>, BrokerE
     opened.map_err(|error| BrokerError::DataDirectory(error.to_string()))
 }
 
+// Every batch must fit into the log and into a frame, or its partition would propose it for ever.
+// Writes after an evaluation's last record are limited separately, hence twice its limit. The
+// margins are for incompressible data, and for the entries that are sent before this one.
+const _: () = {
+    let batch = skep_partition::limits::BATCH_BYTES_MAX + 2 * skep_state::EVALUATION_BYTES_MAX;
+    let entry = skep_log::limits::ENTRY_BYTES_MAX;
+    assert!(batch + batch / 100 <= entry);
+    assert!(entry + (2 << 20) <= skep_transport::limits::PAYLOAD_BYTES_MAX);
+};
+
 fn open_log(config: &BrokerConfig, data: &DataDir) -> Result<LogStore, BrokerError> {
     let options = LogOptions {
         segment_bytes: config.data.log_segment_bytes,
@@ -421,6 +431,10 @@ fn open_log(config: &BrokerConfig, data: &DataDir) -> Result<LogStore, BrokerErr
         ..LogOptions::default()
     };
     let (log, report) = LogStore::open(Arc::new(RealFiles), &data.log(), options)?;
+    // Otherwise the feature level decides.
+    if config.cluster.size == 1 {
+        log.allow_large_entries();
+    }
     debug!(
         segments = report.segments,
         batches = report.batches,

@@ -29,6 +29,8 @@ pub struct NodeEffects {
     pub runtime: tokio::runtime::Handle,
     /// Writes frozen layers to the store.
     pub write_back: Arc<WriteBack>,
+    /// The node's log.
+    pub log: skep_log::LogStore,
     /// The partition's store.
     pub store: Arc<dyn Compact>,
     /// The node's exporters.
@@ -143,6 +145,9 @@ impl Effects for NodeEffects {
     }
 
     fn feature_level_applied(&mut self, level: FeatureLevel) {
+        if level >= FeatureLevel::TIMELINES {
+            self.log.allow_large_entries();
+        }
         self.router.view.feature_level_applied(level);
     }
 

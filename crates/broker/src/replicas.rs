@@ -153,6 +153,7 @@ async fn start_replica(
     let backups = backups.map(|settings| take_part_in_backups(shared, partition, settings));
     let effects = NodeEffects {
         partition: id,
+        log: shared.log.clone(),
         router: Arc::clone(&shared.router),
         write_back: Arc::clone(&shared.write_back),
         store: Arc::clone(&store) as Arc<dyn Compact>,

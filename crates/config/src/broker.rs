@@ -184,11 +184,7 @@ fn segment_bytes(source: &Source) -> Result<u64, ConfigError> {
     let key = "zeebe.broker.data.logSegmentSize";
     let bytes = source.bytes(key)?;
     if !((8 << 20)..=(1 << 30)).contains(&bytes) {
-        return Err(source.wrong(
-            key,
-            &source.text(key)?,
-            "from 8MB (room for the largest batch) to 1GB",
-        ));
+        return Err(source.wrong(key, &source.text(key)?, "from 8MB to 1GB"));
     }
     Ok(bytes)
 }

@@ -11,6 +11,7 @@ use crate::error::{Damage, LogError};
 use crate::frame::{self, Kind};
 use crate::front::Front;
 use crate::ledger::Position;
+use crate::limits::ENTRY_BYTES_MAX;
 use crate::segments::Segment;
 use crate::store::{Inner, OnDurable, Pending, Shared, State};
 
@@ -55,14 +56,19 @@ impl GroupLog {
         Shared::refusal(&self.inner.shared.lock())
     }
 
+    /// The largest entry that a leader may propose: see [`crate::LogStore::allow_large_entries`].
     pub fn entry_bytes_max(&self) -> usize {
-        self.inner.shared.options.entry_bytes_max()
+        let shared = &self.inner.shared;
+        match shared.allows_large_entries.load(Ordering::Relaxed) {
+            true => ENTRY_BYTES_MAX,
+            false => shared.options.entry_bytes_max().min(ENTRY_BYTES_MAX),
+        }
     }
 
     /// Appends entries, whose indexes must follow the last one without a gap. They can be read
     /// immediately; `on_durable` is called when all of them are durable.
     pub fn append(&self, entries: Vec<(u64, Bytes)>, on_durable: OnDurable) {
-        let bytes_max = self.entry_bytes_max();
+        let bytes_max = ENTRY_BYTES_MAX;
         if let Some((_, large)) = entries.iter().find(|(_, bytes)| bytes.len() > bytes_max) {
             return on_durable(Err(LogError::TooLarge {
                 bytes: large.len(),
@@ -128,7 +134,7 @@ impl GroupLog {
 
     /// Replaces the group's metadata.
     pub fn save_meta(&self, meta: Bytes, on_durable: OnDurable) {
-        let bytes_max = self.entry_bytes_max();
+        let bytes_max = ENTRY_BYTES_MAX;
         if meta.len() > bytes_max {
             return on_durable(Err(LogError::TooLarge {
                 bytes: meta.len(),

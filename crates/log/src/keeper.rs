@@ -20,9 +20,13 @@ impl Keeper {
 
     /// Does one piece of work; returns whether there was any.
     pub fn step(&mut self) -> bool {
-        let (retired, wanted) = {
+        let (retired, wanted, bytes) = {
             let state = self.shared.lock();
-            (state.retired.front().cloned(), state.wanted)
+            (
+                state.retired.front().cloned(),
+                state.wanted,
+                state.wanted_bytes,
+            )
         };
         if let Some(segment) = retired {
             match self.yard.retire(&segment) {
@@ -35,7 +39,8 @@ impl Keeper {
             }
         }
         let Some(number) = wanted else { return false };
-        let prepared = self.yard.prepare(number);
+        let bytes = bytes.unwrap_or(self.yard.segment_bytes);
+        let prepared = self.yard.prepare_sized(number, bytes);
         let mut state = self.shared.lock();
         match prepared {
             Ok(segment) => {

@@ -27,6 +27,7 @@ mod front;
 mod group;
 mod keeper;
 mod ledger;
+pub mod limits;
 mod marks;
 mod options;
 mod recovery;

@@ -18,7 +18,7 @@ pub enum Drive {
 #[derive(Debug, Clone)]
 pub struct LogOptions {
     /// Size of a segment. The start searches the end of the last one, so it should not be too
-    /// large.
+    /// large. An entry that does not fit gets a segment of a multiple of this size.
     pub segment_bytes: u64,
     /// A batch is closed at this size, which limits the duration of a sync.
     pub batch_bytes_max: usize,
@@ -60,7 +60,7 @@ impl Default for LogOptions {
 }
 
 impl LogOptions {
-    /// The largest entry that fits into a segment.
+    /// The largest entry that fits into a segment of the configured size.
     pub(crate) fn entry_bytes_max(&self) -> usize {
         let room = self.segment_bytes - frame::DATA_START;
         (room as usize).saturating_sub(frame::BATCH_HEADER + frame::FRAME_HEADER)

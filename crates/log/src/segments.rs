@@ -82,37 +82,45 @@ impl Yard {
 
     /// Creates a durable, empty segment.
     pub fn prepare(&mut self, number: u64) -> io::Result<Segment> {
+        self.prepare_sized(number, self.segment_bytes)
+    }
+
+    /// The same with any size. Atomically replaces an unused segment with this number.
+    pub fn prepare_sized(&mut self, number: u64, bytes: u64) -> io::Result<Segment> {
+        let is_regular = bytes == self.segment_bytes;
         let (from, file) = match &self.spare {
-            Some((path, file)) => (path.clone(), Arc::clone(file)),
-            None => self.fill(number)?,
+            Some((path, file)) if is_regular => (path.clone(), Arc::clone(file)),
+            _ => self.fill(number, bytes)?,
         };
         let salt = mix(self.salt ^ number);
         let header = SegmentHeader {
             number,
             salt,
-            bytes: self.segment_bytes,
+            bytes,
         };
         file.write_at(0, &frame::encode_segment_header(&header))?;
         file.sync()?;
         let path = self.dir.join(name(number));
         self.files.rename(&from, &path)?;
         // From here on the name may be durable, so the file must not be reused again.
-        self.spare = None;
+        if is_regular {
+            self.spare = None;
+        }
         self.files.sync_dir(&self.dir)?;
         Ok(Segment {
             number,
             salt,
-            bytes: self.segment_bytes,
+            bytes,
             path,
             file,
             cut_to: None,
         })
     }
 
-    fn fill(&mut self, number: u64) -> io::Result<(PathBuf, Arc<dyn File>)> {
+    fn fill(&mut self, number: u64, bytes: u64) -> io::Result<(PathBuf, Arc<dyn File>)> {
         let path = self.dir.join(format!("segment-{number:016x}.tmp"));
         let file = self.files.create(&path)?;
-        let filled = self.fill_file(&*file);
+        let filled = Self::fill_file(&*file, bytes);
         if let Err(error) = filled {
             // Frees the space, which may be needed more urgently elsewhere.
             let _ = self.files.remove(&path);
@@ -121,11 +129,11 @@ impl Yard {
         Ok((path, file))
     }
 
-    fn fill_file(&self, file: &dyn File) -> io::Result<()> {
-        let zeros = vec![0; FILL_BYTES.min(self.segment_bytes as usize)];
+    fn fill_file(file: &dyn File, size: u64) -> io::Result<()> {
+        let zeros = vec![0; FILL_BYTES.min(size as usize)];
         let mut offset = 0;
-        while offset < self.segment_bytes {
-            let bytes = zeros.len().min((self.segment_bytes - offset) as usize);
+        while offset < size {
+            let bytes = zeros.len().min((size - offset) as usize);
             file.write_at(offset, &zeros[..bytes])?;
             file.sync()?;
             offset += bytes as u64;

@@ -112,6 +112,8 @@ pub(crate) struct State {
     pub prepared: Option<Segment>,
     /// The number of the segment to prepare.
     pub wanted: Option<u64>,
+    /// The size that the wanted segment needs, if the configured one is too small.
+    pub wanted_bytes: Option<u64>,
     pub retired: VecDeque<Segment>,
     pub full: Option<String>,
     pub failed: Option<LogError>,
@@ -129,6 +131,7 @@ pub(crate) struct Shared {
     /// The durations of the syncs.
     pub sync_times: Histogram,
     pub full: AtomicBool,
+    pub allows_large_entries: AtomicBool,
     pub writer_wake: Condvar,
     pub keeper_wake: Condvar,
     /// Called when there is work, with [`Drive::Caller`].
@@ -277,6 +280,7 @@ impl LogStore {
             state: Mutex::new(State::recovered(recovered, remembered, active.number)),
             sync_times: Histogram::new(SYNC_TIMES),
             full: AtomicBool::new(false),
+            allows_large_entries: AtomicBool::new(false),
             writer_wake: Condvar::new(),
             keeper_wake: Condvar::new(),
             #[cfg(feature = "testkit")]
@@ -301,6 +305,13 @@ impl LogStore {
             driver: Mutex::new(driver),
         });
         Ok((Self { inner }, report))
+    }
+
+    /// Lets leaders propose entries that exceed the segment size. Appending them always works, but
+    /// a follower of an earlier release would fail.
+    pub fn allow_large_entries(&self) {
+        let shared = &self.inner.shared;
+        shared.allows_large_entries.store(true, Ordering::Relaxed);
     }
 
     pub fn group(&self, group: GroupId) -> GroupLog {
@@ -455,6 +466,7 @@ impl State {
             next_ticket: 1,
             prepared: recovered.prepared,
             wanted,
+            wanted_bytes: None,
             retired: VecDeque::new(),
             full: None,
             failed: None,

@@ -75,7 +75,7 @@ impl Read for Transaction<'_> {
 pub const KEY_BYTES_MAX: usize = (64 << 10) - 1;
 
 /// Largest total of writes and records in one evaluation. Encoded, and together with a batch that
-/// was nearly full before, they fit into one log entry; log segments have 32 MiB.
+/// was nearly full before, they fit into one log entry.
 pub const EVALUATION_BYTES_MAX: usize = 28 << 20;
 
 /// A limit that ended an evaluation. The evaluation has no effect, and the partition continues.

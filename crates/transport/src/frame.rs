@@ -95,7 +95,7 @@ impl Frame {
         let length = HEAD + self.payload.len() + CHECKSUM;
         let mut head = [0; LENGTH + HEAD];
         let mut out = &mut head[..];
-        out.put_u32_le(u32::try_from(length).expect("a payload has at most 16 MiB"));
+        out.put_u32_le(u32::try_from(length).expect("a payload has at most 62 MiB"));
         out.put_u8(self.kind.code());
         out.put_u8(self.channel.0);
         out.put_u64_le(self.id);

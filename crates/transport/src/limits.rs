@@ -5,13 +5,13 @@ use std::time::Duration;
 use skep_rate::Rate;
 use skep_tls::HANDSHAKE_TURN;
 
-/// Largest payload of a frame: the largest log entry (8 MiB, the largest batch) with the entries
+/// Largest payload of a frame: the largest log entry (60 MiB, the largest batch) with the entries
 /// before it, and some room.
-pub const PAYLOAD_BYTES_MAX: usize = 16 << 20;
+pub const PAYLOAD_BYTES_MAX: usize = 62 << 20;
 
 /// Bytes queued for one node on one channel. Enough for a burst of large batches; a node that is
 /// further behind needs everything again anyway.
-pub const OUTBOX_BYTES_MAX: usize = 32 << 20;
+pub const OUTBOX_BYTES_MAX: usize = 64 << 20;
 
 /// Frames queued for one node on one channel: limits the cost of many empty ones.
 pub const OUTBOX_FRAMES_MAX: usize = 16_384;

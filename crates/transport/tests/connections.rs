@@ -348,7 +348,7 @@ async fn a_silent_peer_costs_a_bounded_queue_and_is_given_up() {
         }
     };
     assert_eq!(refused, SendError::Full(NodeId(2)));
-    assert!(queued <= 32, "{queued} MiB are queued");
+    assert!(queued <= 64, "{queued} MiB are queued");
     one.notes
         .until(|seen| seen.contains(&Seen::Disconnected(2)))
         .await;

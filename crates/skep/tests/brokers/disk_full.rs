@@ -33,7 +33,7 @@ fn deploy(place: &Place) {
 }
 
 /// An incompressible text, different on each call.
-fn incompressible(length: usize) -> String {
+pub fn incompressible(length: usize) -> String {
     let seed = std::hash::RandomState::new().hash_one(length);
     let letters = (0..length as u64).map(|at| {
         // SplitMix64, so that no letter can be predicted from the previous ones.

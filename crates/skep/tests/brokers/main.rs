@@ -42,6 +42,7 @@ mod history;
 mod identity_recovery;
 mod in_place;
 mod keeper;
+mod large_entries;
 mod loggers;
 mod lost_backups;
 mod metrics;
