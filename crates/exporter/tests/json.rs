@@ -8,7 +8,9 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 use skep_exporter::Exported;
-use skep_protocol::values::{BpmnElementType, Job, ProcessInstance, Signal, Variable};
+use skep_protocol::values::{
+    BpmnElementType, Job, ProcessInstance, ResourceDeletion, Signal, Variable,
+};
 use skep_protocol::{
     Actor, ActorKind, Batch, BatchHeader, BatchRecords, CheckpointId, Epoch, Hierarchy,
     HierarchyDetails, Intent, JobIntent, Key, LogEntry, Need, OperationReference, PartitionId,
@@ -156,6 +158,14 @@ const FIXED_IN_TYPE: &[&str] = &[
     "GLOBAL_LISTENER.configKey",
     "AGENT_INSTANCE.processDefinitionVersion",
     "AGENT_INSTANCE.processDefinitionVersionTag",
+    "COMMAND_DISTRIBUTION.startTime",
+    "COMMAND_DISTRIBUTION.authInfo",
+    "BATCH_OPERATION_CREATION.followUpCommand",
+    "USER_TASK.listenersConfigKey",
+    "PROCESS_INSTANCE.elementInstanceKey",
+    "PROCESS_INSTANCE_CREATION.elementInstanceKey",
+    "PROCESS_INSTANCE_MODIFICATION.elementInstanceKey",
+    "PROCESS_INSTANCE_MIGRATION.elementInstanceKey",
     "CHECKPOINT.firstLogPosition",
 ];
 
@@ -387,4 +397,20 @@ fn nothing_of_a_record_shows_in_the_next_of_its_type() {
         }
         assert!(records.is_empty());
     }
+}
+
+#[test]
+fn what_an_earlier_release_did_not_record_is_not_guessed() {
+    let flag = |record: Record| json(&record)["value"]["jobToUserTaskMigration"].as_bool();
+    let job = || RecordValue::from(Job::default());
+    assert_eq!(flag(record(JobIntent::Canceled.into(), job())), None);
+    assert_eq!(flag(called(JobIntent::Canceled.into(), job())), Some(false));
+    assert_eq!(flag(record(JobIntent::Created.into(), job())), Some(false));
+    let deletion = ResourceDeletion {
+        decision_history: "{}".to_owned(),
+        ..ResourceDeletion::default()
+    };
+    let intent = skep_protocol::ResourceDeletionIntent::Deleted;
+    let deleted = json(&record(intent.into(), deletion.into()));
+    assert_eq!(deleted["value"].get("batchOperationType"), None);
 }

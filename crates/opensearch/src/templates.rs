@@ -16,6 +16,7 @@ pub(crate) const USERS_JSON: &[&str] = &[
     "commandValue",
     "content",
     "customHeaders",
+    "history",
     "limits",
     "metadata",
     "metrics",
@@ -133,7 +134,8 @@ fn value_mappings() -> Value {
         "dynamic_templates": [
             {"variables": rule("variables", "object", stored_only())},
             {"headers": rule("customHeaders", "object", stored_only())},
-            {"resources": rule("resource", "string", binary)},
+            {"resources": rule("resource", "string", binary.clone())},
+            {"resource_texts": rule("resourceProp", "string", binary)},
             {"messages": rule("*Message", "string", json!({"type": "text"}))},
             {"names": rule("*", "string", keyword)},
         ],

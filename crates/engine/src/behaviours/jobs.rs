@@ -214,6 +214,15 @@ pub(crate) fn change(p: &mut Processing, key: Key, before: &StoredJob, after: &S
 
 /// Writes JOB CANCELED for the job of an element instance that ends.
 pub(crate) fn cancel_of(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
+    cancel(p, instance, false)
+}
+
+/// Writes JOB CANCELED for a job that a migration replaces by a user task.
+pub(crate) fn cancel_for_user_task(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
+    cancel(p, instance, true)
+}
+
+fn cancel(p: &mut Processing, instance: &ElementInstance, is_migration: bool) -> Result<()> {
     let key = instance.job_key;
     if !key.is_some() {
         return Ok(());
@@ -221,7 +230,9 @@ pub(crate) fn cancel_of(p: &mut Processing, instance: &ElementInstance) -> Resul
     if let Some(stored) = jobs::get(p.txn, key)? {
         jobs::delete(p.txn, key, &stored);
         agents::job_ended(p, &stored.job, false)?;
-        p.event(key, JobIntent::Canceled, stored.job);
+        let mut job = stored.job;
+        job.is_user_task_migration = is_migration;
+        p.event(key, JobIntent::Canceled, job);
         incidents::resolve_of(p, key)?;
     }
     p.instances

@@ -2,7 +2,7 @@
 //!
 //! **Invariant**: a report is accepted only under the current lease of its element instance's job.
 
-use skep_protocol::values::{AgentHistory, AgentInstance};
+use skep_protocol::values::{AgentConfiguration, AgentHistory, AgentInstance};
 use skep_protocol::{
     AgentHistoryIntent, AgentInstanceIntent, Command, Intent, Key, RecordValue, Rejection,
 };
@@ -73,19 +73,38 @@ fn report(
         reporter.lease_token.clone_from(&report.job_lease_token);
     }
     agent.element_instance_key = element.key.0;
+    let (status, usage) = (agent.status.clone(), agent.usage);
     if !report.status.is_empty() {
         agent.status.clone_from(&report.status);
     }
     let history = append(p, &mut agent, report)?;
     reporter.pending += history.iter().filter(|item| !item.is_duplicate).count() as u32;
     table.set_reporter(p.txn, element.key.0, &reporter);
-    agents::save(p, event, agent);
+    table.set(p.txn, &agent);
+    if event == AgentInstanceIntent::Updated {
+        let changed = &mut agent.changed_attributes;
+        changed.extend((agent.status != status).then(|| "status".to_owned()));
+        changed.extend((agent.usage != usage).then(|| "metrics".to_owned()));
+        changed.extend(configured(report, &history).attributes());
+    }
+    p.event(Key(agent.agent_instance_key), event, agent);
     let response = AgentInstance {
         history,
         ..AgentInstance::default()
     };
     p.respond(Key(reporter.agent), event, response);
     Ok(Ok(()))
+}
+
+/// The settings in the new items of a report.
+fn configured(report: &AgentInstance, results: &[AgentHistory]) -> AgentConfiguration {
+    let mut all = AgentConfiguration::default();
+    for (item, result) in report.history.iter().zip(results) {
+        if !result.is_duplicate {
+            all.apply(&item.configuration);
+        }
+    }
+    all
 }
 
 fn check_job(

@@ -162,19 +162,21 @@ pub(crate) fn configure(p: &mut Processing, command: &Command) -> Result<()> {
         global_listener_batch_key: key.0,
         ..value.clone()
     };
+    let mut recorded = batch.clone();
     for listener in configured {
         let mut kept = batch.task_listeners.iter();
         if !kept.any(|kept| kept.id == listener.id) {
             behaviour::delete(p, &listener.id);
             let key = Key(listener.global_listener_key);
+            recorded.deleted_keys.push(key.0);
             p.event(key, GlobalListenerIntent::Deleted, listener.clone());
         }
     }
     for listener in &mut batch.task_listeners {
         let known = before.iter().find(|known| known.id == listener.id);
-        let event = match known {
-            Some(_) => GlobalListenerIntent::Updated,
-            None => GlobalListenerIntent::Created,
+        let (event, keys) = match known {
+            Some(_) => (GlobalListenerIntent::Updated, &mut recorded.updated_keys),
+            None => (GlobalListenerIntent::Created, &mut recorded.created_keys),
         };
         if !is_distributed {
             listener.global_listener_key = match known {
@@ -182,10 +184,12 @@ pub(crate) fn configure(p: &mut Processing, command: &Command) -> Result<()> {
                 None => p.next_key()?.0,
             };
         }
+        keys.push(listener.global_listener_key);
         behaviour::set(p, listener);
         p.event(Key(listener.global_listener_key), event, listener.clone());
     }
-    p.event(key, GlobalListenerBatchIntent::Configured, batch.clone());
+    recorded.task_listeners.clone_from(&batch.task_listeners);
+    p.event(key, GlobalListenerBatchIntent::Configured, recorded);
     p.respond(key, GlobalListenerBatchIntent::Configured, batch.clone());
     if is_distributed {
         return distribution::acknowledge(p, command);

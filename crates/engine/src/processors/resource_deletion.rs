@@ -43,10 +43,14 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         true => command.key,
         false => p.next_key()?,
     };
-    p.event(key, ResourceDeletionIntent::Deleting, deletion.clone());
     let is_decision = matches!(deletable, deletions::Deletable::Decisions(_));
+    let event = values::ResourceDeletion {
+        is_decision: (!deletion.decision_history.is_empty()).then_some(is_decision),
+        ..deletion.clone()
+    };
+    p.event(key, ResourceDeletionIntent::Deleting, event.clone());
     deletions::delete(p, deletable, deletion)?;
-    p.event(key, ResourceDeletionIntent::Deleted, deletion.clone());
+    p.event(key, ResourceDeletionIntent::Deleted, event);
     p.respond(key, ResourceDeletionIntent::Deleted, deletion.clone());
     if deletion.is_distributed {
         return distribution::acknowledge(p, command);

@@ -319,7 +319,20 @@ fn decisions_and_forms_are_deleted() {
     assert!(harness.incidents().is_empty());
     let graph = harness.events(DecisionRequirementsIntent::Created)[0].key;
     let form = harness.events(FormIntent::Created)[0].key;
-    delete(&mut harness, graph).unwrap();
+    let deletion = values::ResourceDeletion {
+        resource_key: graph.0,
+        decision_history: "{}".to_owned(),
+        ..Default::default()
+    };
+    harness
+        .ask(Command::new(
+            Key::NONE,
+            ResourceDeletionIntent::Delete,
+            deletion,
+        ))
+        .unwrap();
+    let deleted = &harness.events(ResourceDeletionIntent::Deleted)[0].value;
+    assert!(matches!(deleted, RecordValue::ResourceDeletion(it) if it.is_decision == Some(true)));
     assert_eq!(harness.events(DecisionIntent::Deleted).len(), 1);
     assert_eq!(harness.events(DecisionRequirementsIntent::Deleted).len(), 1);
     harness.create("p", "{}");

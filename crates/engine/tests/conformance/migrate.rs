@@ -500,6 +500,8 @@ fn a_user_task_that_is_a_job_becomes_one_of_the_engine() {
         .unwrap();
     migrate(&mut harness, instance, target, &[("a", "b")]).unwrap();
     assert_eq!(harness.events(JobIntent::Canceled).len(), 1);
+    let canceled = &harness.events(JobIntent::Canceled)[0].value;
+    assert!(matches!(canceled, skep_protocol::RecordValue::Job(job) if job.is_user_task_migration));
     let assigned: Vec<values::UserTask> = values_of(&harness, UserTaskIntent::Assigned);
     let task = &assigned[0];
     assert_eq!((&*task.element_id, &*task.assignee), ("b", "bob"));

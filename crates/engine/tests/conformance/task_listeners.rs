@@ -620,4 +620,15 @@ fn a_configuration_replaces_only_listeners_of_the_one_before() {
     assert_eq!(configure(&["y"]), ("mine y".to_owned(), 2));
     assert_eq!(configure(&["mine"]), ("mine".to_owned(), 3));
     assert_eq!(configure(&[]), (String::new(), 4));
+    let events = harness.events(GlobalListenerBatchIntent::Configured);
+    let (RecordValue::GlobalListenerBatch(first), RecordValue::GlobalListenerBatch(second)) =
+        (&events[0].value, &events[1].value)
+    else {
+        panic!("{events:?}")
+    };
+    assert_eq!(
+        first.created_keys,
+        [second.deleted_keys[0], second.updated_keys[0]]
+    );
+    assert!(second.created_keys.is_empty());
 }

@@ -25,6 +25,8 @@ pub(super) fn instance(object: &mut Object<'_>, value: &AgentInstance) {
         .text("status", &value.status)
         .optional("jobKey", value.job_key)
         .text("jobLeaseToken", &value.job_lease_token)
+        .texts("changedAttributes", &value.changed_attributes)
+        .objects("history", &value.history, history)
         .object("definition", |object| model(object, &value.configuration))
         .object("metrics", |metrics| {
             for (name, count) in value.usage.named() {
@@ -49,6 +51,7 @@ pub(super) fn history(object: &mut Object<'_>, value: &AgentHistory) {
         .document("content", array(&value.content))
         .document("toolCalls", array(&value.tool_calls))
         .document("metrics", &value.metrics)
+        .texts("changedAttributes", &value.configuration.attributes())
         .optional("producedAt", value.produced_at);
     model(object, &value.configuration);
     configuration(object, &value.configuration);

@@ -3,10 +3,10 @@
 use skep_protocol::values::{
     BatchOperationChunk, BatchOperationCreation, BatchOperationError, BatchOperationExecution,
     BatchOperationItem, BatchOperationLifecycleManagement, BatchOperationPartitionLifecycle,
-    HistoryDeletion, Job,
+    HistoryDeletion, Job, MappingInstruction, MoveInstruction,
 };
 
-use super::operations::mapping;
+use super::operations::{carry, mapping};
 use super::writer::Object;
 
 pub(super) fn creation(object: &mut Object<'_>, value: &BatchOperationCreation) {
@@ -22,7 +22,7 @@ pub(super) fn creation(object: &mut Object<'_>, value: &BatchOperationCreation) 
             .objects("mappingInstructions", &value.mapping_instructions, mapping);
         })
         .object("modificationPlan", |plan| {
-            plan.objects("moveInstructions", &value.move_instructions, mapping);
+            plan.objects("moveInstructions", &value.move_instructions, planned_move);
         })
         .object("jobUpdatePlan", |plan| {
             job_changes(plan, value.job_changes.as_deref())
@@ -31,6 +31,17 @@ pub(super) fn creation(object: &mut Object<'_>, value: &BatchOperationCreation) 
             "partitionIds",
             value.partition_ids.iter().map(|id| i64::from(*id)),
         );
+}
+
+/// The instruction that the batch operation executes for each instance.
+fn planned_move(object: &mut Object<'_>, value: &MappingInstruction) {
+    let instruction = MoveInstruction {
+        source_element_id: value.source_element_id.clone(),
+        target_element_id: value.target_element_id.clone(),
+        infer_ancestor_scope_from_source_hierarchy: true,
+        ..MoveInstruction::default()
+    };
+    carry(object, &instruction);
 }
 
 fn job_changes(object: &mut Object<'_>, job: Option<&Job>) {
@@ -47,6 +58,7 @@ fn job_changes(object: &mut Object<'_>, job: Option<&Job>) {
             false => object.document(name, "null"),
         };
     }
+    object.texts("changedAttributes", &job.changed_attributes);
 }
 
 pub(super) fn chunk(object: &mut Object<'_>, value: &BatchOperationChunk) {

@@ -1,7 +1,9 @@
 //! Listeners of all user tasks.
 
+use skep_protocol::ValueType;
 use skep_protocol::values::{GlobalListener, GlobalListenerBatch};
 
+use super::unrecorded;
 use super::writer::Object;
 
 pub(super) fn listener(object: &mut Object<'_>, value: &GlobalListener) {
@@ -20,5 +22,11 @@ pub(super) fn listener(object: &mut Object<'_>, value: &GlobalListener) {
 pub(super) fn batch(object: &mut Object<'_>, value: &GlobalListenerBatch) {
     object
         .number("globalListenerBatchKey", value.global_listener_batch_key)
-        .objects("listeners", value.task_listeners.iter(), listener);
+        .objects("listeners", &value.task_listeners, |object, one| {
+            listener(object, one);
+            unrecorded::put(object, ValueType::GlobalListener);
+        })
+        .numbers("createdListenerKeys", value.created_keys.iter().copied())
+        .numbers("updatedListenerKeys", value.updated_keys.iter().copied())
+        .numbers("deletedListenerKeys", value.deleted_keys.iter().copied());
 }

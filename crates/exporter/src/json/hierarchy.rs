@@ -2,6 +2,7 @@
 
 use skep_protocol::{Record, ValueType as V};
 
+use super::job;
 use super::writer::Object;
 
 pub(super) fn put(object: &mut Object<'_>, record: &Record) {
@@ -21,7 +22,10 @@ pub(super) fn put(object: &mut Object<'_>, record: &Record) {
                 .numbers("processDefinitionPath", definitions)
                 .numbers("callingElementPath", calls.map(i64::from))
         }
-        V::Job => object.text("elementType", element_type),
+        V::Job => {
+            job::migration(object, record);
+            object.text("elementType", element_type)
+        }
         V::Timer => object
             .text("elementType", element_type)
             .text("bpmnProcessId", process_id),

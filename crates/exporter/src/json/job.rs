@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use skep_protocol::values::{Job, JobBatch, JobResult};
-use skep_protocol::{Tenant, ValueType};
+use skep_protocol::{Hierarchy, JobIntent, Record, RecordValue, Tenant, ValueType};
 
 use super::cluster::secret;
 use super::writer::Object;
@@ -42,6 +42,15 @@ pub(super) fn job(object: &mut Object<'_>, value: &Job) {
         });
 }
 
+/// Earlier releases, whose records have no hierarchy, did not record why they canceled a job.
+pub(super) fn migration(object: &mut Object<'_>, record: &Record) {
+    if let RecordValue::Job(job) = &record.value
+        && (record.intent != JobIntent::Canceled.into() || record.hierarchy != Hierarchy::default())
+    {
+        object.boolean("jobToUserTaskMigration", job.is_user_task_migration);
+    }
+}
+
 pub(super) fn batch(object: &mut Object<'_>, value: &JobBatch) {
     let jobs = value
         .jobs
@@ -59,6 +68,7 @@ pub(super) fn batch(object: &mut Object<'_>, value: &JobBatch) {
         .objects("jobs", jobs, |object, (one, root)| {
             object.in_tenant(&tenant_of(one), |object| job(object, one));
             object
+                .boolean("jobToUserTaskMigration", false)
                 .text("elementType", "UNSPECIFIED")
                 .optional("rootProcessInstanceKey", root);
             unrecorded::put(object, ValueType::Job);
@@ -68,7 +78,11 @@ pub(super) fn batch(object: &mut Object<'_>, value: &JobBatch) {
         true => object.tenants(),
         false => object.texts("tenantIds", &tenant_ids),
     };
-    if value.with_lease {
-        object.boolean("withLease", true);
-    }
+    let filter = match value.uses_assigned_tenants {
+        true => "ASSIGNED",
+        false => "PROVIDED",
+    };
+    object
+        .boolean("withLease", value.with_lease)
+        .text("tenantFilter", filter);
 }

@@ -117,6 +117,7 @@ pub(super) fn timer(object: &mut Object<'_>, value: &Timer) {
         .optional("processDefinitionKey", value.process_definition_key)
         .number("dueDate", value.due_date)
         .text("targetElementId", &value.target_element_id)
+        .text("elementId", &value.target_element_id)
         .number("repetitions", value.repetitions)
         .tenant();
 }

@@ -20,6 +20,13 @@ pub(super) fn resource_deletion(object: &mut Object<'_>, value: &ResourceDeletio
         .number("resourceKey", value.resource_key)
         .boolean("deleteHistory", deletes_history)
         .tenant();
+    let batch_type = match value.is_decision {
+        Some(true) => "DELETE_DECISION_INSTANCE",
+        None if deletes_history => return,
+        // Zeebe also writes this when it deletes no history.
+        Some(false) | None => "DELETE_PROCESS_INSTANCE",
+    };
+    object.text("batchOperationType", batch_type);
 }
 
 pub(super) fn modification(object: &mut Object<'_>, value: &ProcessInstanceModification) {
@@ -54,7 +61,7 @@ pub(super) fn modification(object: &mut Object<'_>, value: &ProcessInstanceModif
         .objects("moveInstructions", &value.move_instructions, carry);
 }
 
-fn carry(object: &mut Object<'_>, value: &MoveInstruction) {
+pub(super) fn carry(object: &mut Object<'_>, value: &MoveInstruction) {
     object
         .optional(
             "sourceElementInstanceKey",

@@ -25,6 +25,7 @@ pub(super) fn resource(object: &mut Object<'_>, value: &Resource) {
         .text("resourceName", &value.resource_name)
         .bytes("checksum", &value.checksum)
         .bytes("resource", &value.resource)
+        .text("resourceProp", &String::from_utf8_lossy(&value.resource))
         .boolean("duplicate", false)
         .optional("deploymentKey", value.deployment_key)
         .text("versionTag", &value.version_tag)

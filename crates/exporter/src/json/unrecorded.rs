@@ -21,7 +21,25 @@ pub(super) fn put(object: &mut Object<'_>, value_type: V) {
             .number("messageDeadline", -1)
             .number("messageTtl", -1),
         V::MessageStartCorrelationKeyLockRelease => object.number("requestKey", -1),
-        V::CommandDistribution => object.document("queueId", "null"),
+        V::CommandDistribution => object
+            .document("queueId", "null")
+            .number("startTime", -1)
+            .object("authInfo", |info| {
+                info.text("format", "UNKNOWN")
+                    .object("claims", |_| {})
+                    .text("authData", "");
+            }),
+        V::BatchOperationCreation => object.object("followUpCommand", |command| {
+            command
+                .text("valueType", "NULL_VAL")
+                .text("intent", "UNKNOWN")
+                .document("recordValue", "null");
+        }),
+        V::UserTask => object.number("listenersConfigKey", -1),
+        V::ProcessInstance
+        | V::ProcessInstanceCreation
+        | V::ProcessInstanceModification
+        | V::ProcessInstanceMigration => object.number("elementInstanceKey", -1),
         V::ResourceDeletion => object
             .number("batchOperationKey", -1)
             .text("resourceType", "UNKNOWN")

@@ -28,10 +28,8 @@ pub(super) fn user_task(object: &mut Object<'_>, value: &UserTask) {
         .optional("processDefinitionKey", value.process_definition_key)
         .optional("processInstanceKey", value.process_instance_key)
         .given(&value.tags, &value.business_id)
-        .tenant();
-    if !value.denied_reason.is_empty() {
-        object.text("deniedReason", &value.denied_reason);
-    }
+        .tenant()
+        .text("deniedReason", &value.denied_reason);
 }
 
 /// What a listener has decided about a task, or a worker about an ad-hoc sub-process.

@@ -11,6 +11,7 @@ pub(super) fn variable(object: &mut Object<'_>, value: &Variable) {
         .optional("scopeKey", value.scope_key)
         .optional("processInstanceKey", value.process_instance_key)
         .optional("processDefinitionKey", value.process_definition_key)
+        .optional("elementInstanceKey", value.scope_key)
         .text("bpmnProcessId", &value.bpmn_process_id)
         .tenant();
 }

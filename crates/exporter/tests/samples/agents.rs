@@ -46,6 +46,8 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
             ..AgentUsage::default()
         },
         configuration,
+        changed_attributes: vec![text("status")],
+        history: vec![item.clone()],
         ..AgentInstance::default()
     };
     vec![

@@ -33,6 +33,7 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
     };
     let job = Job {
         secret_references: vec![place],
+        is_user_task_migration: true,
         ..super::instances::job()
     };
     let document = StoredDocument {

@@ -187,6 +187,7 @@ fn work() -> Vec<(Intent, RecordValue)> {
         }],
         truncated: true,
         with_lease: true,
+        uses_assigned_tenants: true,
         ..JobBatch::default()
     };
     let task = task();

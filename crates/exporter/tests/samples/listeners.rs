@@ -57,6 +57,9 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
     };
     let batch = GlobalListenerBatch {
         global_listener_batch_key: 12,
+        created_keys: vec![13],
+        updated_keys: vec![14],
+        deleted_keys: vec![15],
         task_listeners: vec![listener.clone()],
     };
     vec![

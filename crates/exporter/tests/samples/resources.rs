@@ -115,6 +115,7 @@ fn deployed() -> Vec<(Intent, RecordValue)> {
         can_drain: true,
         instance_history: text("{}"),
         decision_history: text("{}"),
+        is_decision: Some(true),
     };
     vec![
         (DeploymentIntent::Created.into(), deployment().into()),

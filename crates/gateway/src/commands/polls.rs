@@ -45,13 +45,14 @@ pub fn activate<J: ClientJob>(
     gateway: &Arc<Gateway>,
     caller: &Caller,
     filter: TenantFilter,
-    wanted: JobBatch,
+    mut wanted: JobBatch,
     request_timeout: i64,
     client_timeout: Option<Duration>,
 ) -> Result<Deliveries<J>, Failure> {
     gateway.brokers.topology().require_primary()?;
     check_name("job type", &wanted.job_type)?;
     let worker = gateway.scopes.admit(caller, &filter)?;
+    wanted.uses_assigned_tenants = filter.is_assigned;
     let outdated = caller.principal().map(|_| {
         let (gateway, worker) = (Arc::clone(gateway), worker.clone());
         async move { gateway.scopes.changed(worker, &filter).await.err() }.boxed()

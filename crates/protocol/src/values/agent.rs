@@ -42,6 +42,9 @@ pub struct AgentInstance {
     /// Its keys before its process instance was restored. Workers keep them in variables.
     #[prost(int64, repeated, tag = "13")]
     pub former_keys: Vec<i64>,
+    /// Only in UPDATED: what the report has set, by Zeebe's names.
+    #[prost(string, repeated, tag = "14")]
+    pub changed_attributes: Vec<String>,
 }
 
 /// How an agent is set up. In a history item, an empty field leaves the setting unchanged.
@@ -144,6 +147,21 @@ pub struct AgentHistory {
 }
 
 impl AgentConfiguration {
+    /// Zeebe's names of the settings that are not empty. The limits are always set together.
+    pub fn attributes(&self) -> Vec<String> {
+        let all = [
+            ("model", &self.model),
+            ("provider", &self.provider),
+            ("systemPrompt", &self.system_prompt),
+            ("tools", &self.tools),
+            ("maxTokens", &self.limits),
+            ("maxModelCalls", &self.limits),
+            ("maxToolCalls", &self.limits),
+        ];
+        let set = all.into_iter().filter(|(_, value)| !value.is_empty());
+        set.map(|(name, _)| name.to_owned()).collect()
+    }
+
     /// Overwrites the settings that `changes` has.
     pub fn apply(&mut self, changes: &AgentConfiguration) {
         for (setting, change) in [

@@ -38,6 +38,15 @@ pub struct GlobalListenerBatch {
     /// The listeners.
     #[prost(message, repeated, tag = "2")]
     pub task_listeners: Vec<GlobalListener>,
+    /// Only in the event: the listeners that it has created.
+    #[prost(int64, repeated, tag = "3")]
+    pub created_keys: Vec<i64>,
+    /// Only in the event: the listeners that it has updated.
+    #[prost(int64, repeated, tag = "4")]
+    pub updated_keys: Vec<i64>,
+    /// Only in the event: the listeners that it has deleted.
+    #[prost(int64, repeated, tag = "5")]
+    pub deleted_keys: Vec<i64>,
 }
 
 /// Where a listener of all user tasks comes from.

@@ -92,6 +92,9 @@ pub struct Job {
     /// Its tenant, in the [stored form](crate::Tenant::stored).
     #[prost(bytes, tag = "28")]
     pub tenant: Name,
+    /// Only in CANCELED: whether a migration replaces the job by a user task.
+    #[prost(bool, tag = "29")]
+    pub is_user_task_migration: bool,
 }
 
 /// Names of a job's attributes that clients can change.
@@ -233,6 +236,9 @@ pub struct JobBatch {
     /// Only in an answer: some processes with waiting jobs that the caller may not activate.
     #[prost(message, repeated, tag = "41")]
     pub skipped: Vec<SkippedProcess>,
+    /// Whether the worker asked for all of its tenants. Only exporters read this.
+    #[prost(bool, tag = "42")]
+    pub uses_assigned_tenants: bool,
 }
 
 /// A process whose jobs an activation has skipped for lack of a permission.

@@ -35,6 +35,9 @@ pub struct ResourceDeletion {
     /// The same for the evaluations of decisions.
     #[prost(string, tag = "5")]
     pub decision_history: String,
+    /// Only in events that delete history: whether the resource holds decisions.
+    #[prost(bool, optional, tag = "6")]
+    pub is_decision: Option<bool>,
 }
 
 /// The modification of a process instance.

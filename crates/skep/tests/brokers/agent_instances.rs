@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use serde_json::{Value, json};
 
+use crate::common::restorable::files_below;
 use crate::common::{PAUSE, Place, Running, TIMEOUT, request};
 
 /// Repeats its task until `done` is true.
@@ -240,4 +241,49 @@ fn agent_continues_after_migration_and_restore() {
     api.call("PATCH", &agent, &update, 200);
     let row = &api.found("/agent-instances", &json!({"status": "THINKING"}), 1)[0];
     assert_eq!(row["processInstanceKey"], job["processInstanceKey"]);
+}
+
+#[test]
+fn exported_records_say_what_the_worker_sent() {
+    let mut place = Place::new(1);
+    let exports = place.directory.path().join("exports");
+    std::fs::create_dir(&exports).unwrap();
+    place.set("ZEEBE_BROKER_EXPORTERS_FILE_CLASSNAME", "JsonLinesExporter");
+    place.set(
+        "ZEEBE_BROKER_EXPORTERS_FILE_ARGS_DIRECTORY",
+        exports.to_str().unwrap(),
+    );
+    let api = Api(place.serve_rest());
+    let _broker = place.start();
+    deploy(&place, MODEL);
+    place.insist(&["start", "advice"]);
+    let wanted = json!({"type": "agent", "timeout": 600_000, "maxJobsToActivate": 1,
+        "withLease": true, "tenantFilter": "ASSIGNED"});
+    let job = api.call("POST", "/jobs/activation", &wanted, 200)["jobs"][0].take();
+    let mut change = item("change", "CONFIGURATION");
+    change["model"] = "large".into();
+    let mut update = report(
+        &job,
+        &[configuration(), change, item("answer", "ASSISTANT")],
+    );
+    update["status"] = "IDLE".into();
+    api.call("PATCH", &api.create(&job), &update, 200);
+
+    let end = Instant::now() + TIMEOUT;
+    let exported = |intent: &str| loop {
+        let files = files_below(&exports).into_iter();
+        let lines = String::from_iter(files.filter_map(|file| std::fs::read_to_string(file).ok()));
+        let mut records = lines.lines().flat_map(serde_json::from_str::<Value>);
+        if let Some(mut record) = records.find(|record| record["intent"] == intent) {
+            break record["value"].take();
+        }
+        assert!(Instant::now() < end, "no {intent}");
+        std::thread::sleep(PAUSE);
+    };
+    assert_eq!(exported("ACTIVATED")["tenantFilter"], "ASSIGNED");
+    assert_eq!(exported("UPDATE")["history"][1]["model"], "large");
+    assert_eq!(
+        exported("UPDATED")["changedAttributes"],
+        json!(["status", "metrics", "model"])
+    );
 }

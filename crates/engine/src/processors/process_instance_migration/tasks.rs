@@ -62,6 +62,6 @@ pub(super) fn convert(
     properties: &Properties,
 ) -> Result<()> {
     let (_, target) = converted(before, after).expect("only such a task has prepared properties");
-    job_behaviour::cancel_of(p, before)?;
+    job_behaviour::cancel_for_user_task(p, before)?;
     user_tasks::create(p, after, target, properties.clone())
 }
