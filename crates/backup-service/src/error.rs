@@ -7,7 +7,7 @@ use thiserror::Error;
 #[derive(Debug, Error)]
 pub enum SetupError {
     /// The other brokers have repeated this broker's restore without it.
-    #[error("the data directory {} is from an earlier attempt of a restore that other brokers have repeated since (timeline {timeline}). Empty it and restore this broker like the others. To continue with the earlier attempt instead, stop those brokers and remove backup-store.json from this directory", .directory.display())]
+    #[error("the data directory {} is from an earlier attempt of a restore that other brokers have repeated since (timeline {timeline}). Move it aside (it may have work that no backup has) and restore this broker like the others. To continue with the earlier attempt instead, stop those brokers and remove backup-store.json from this directory", .directory.display())]
     Superseded {
         /// The data directory.
         directory: std::path::PathBuf,

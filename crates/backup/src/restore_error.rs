@@ -233,7 +233,7 @@ pub enum RestoreError {
     /// Another backup was restored into this directory.
     #[error(
         "data directory {} was already restored from {found}, not from {wanted}; nothing was changed. To restore \
-         {wanted}, stop every broker and empty its directory first", .path.display()
+         {wanted}, stop every broker and move its directory aside first", .path.display()
     )]
     RestoredFromAnother {
         /// The directory.
@@ -246,7 +246,7 @@ pub enum RestoreError {
     /// The data directory was restored from the same backup, with another nonce.
     #[error(
         "data directory {} was already restored from {point}, with another nonce; nothing was changed. To restore it once more, stop \
-         every broker and empty its directory first", .path.display()
+         every broker and move its directory aside first", .path.display()
     )]
     RestoredOtherwise {
         /// The directory.
@@ -255,7 +255,7 @@ pub enum RestoreError {
         point: RestorePoint,
     },
     /// The marker in the data directory cannot be read.
-    #[error("restore marker {} is damaged: {detail}; empty the directory and restore again", .path.display())]
+    #[error("restore marker {} is damaged: {detail}; move the directory aside (it may have work that no backup has) and restore again", .path.display())]
     MarkerDamaged {
         /// The file.
         path: PathBuf,

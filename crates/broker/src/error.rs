@@ -79,7 +79,7 @@ impl BrokerError {
 pub enum PartitionError {
     /// Content of the partition is missing, and no other broker has it.
     #[error(
-        "partition {partition} has lost content: {lost}. Other partitions continue. Put it back as it was, or empty the data directory and restore a backup: skep restore --backupId=N. To accept that the whole partition is lost, remove {}, create the file {} and start the broker again: the partition starts empty", store.display(), accepted.display()
+        "partition {partition} has lost content: {lost}. Other partitions continue. Put it back as it was, or move the data directory aside (it may have work that no backup has) and restore a backup: skep restore. To accept that the whole partition is lost, remove {}, create the file {} and start the broker again: the partition starts empty", store.display(), accepted.display()
     )]
     Lost {
         /// The partition.

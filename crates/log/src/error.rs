@@ -35,7 +35,7 @@ impl std::fmt::Display for Damage {
 pub enum LogError {
     /// Only this group stops; the others continue.
     #[error(
-        "{0}. Other partitions continue. Put the file back if there is a copy; otherwise check the disk, empty the data directory and restore a backup: skep restore --backupId=N"
+        "{0}. Other partitions continue. Put the file back if there is a copy; otherwise check the disk, move the data directory aside (it may have work that no backup has) and restore a backup: skep restore"
     )]
     Corrupt(Box<Damage>),
     /// The store was closed while it waited for space; pending operations are not acknowledged.

@@ -99,8 +99,7 @@ pub(crate) fn open_segments(
     for pair in numbers.windows(2) {
         if pair[1] != pair[0] + 1 && !marked {
             return Err(LogError::Open(format!(
-                "{} is missing in {}; put it back, or empty the data directory and restore a backup: \
-                 skep restore --backupId=N",
+                "{} is missing in {}; put it back, or move the data directory aside (it may have work that no backup has) and restore a backup: skep restore",
                 segments::name(pair[0] + 1),
                 dir.display()
             )));
@@ -119,8 +118,7 @@ pub(crate) fn open_segments(
             }
             Err(unreadable) => {
                 return Err(LogError::Open(format!(
-                    "{unreadable}; put the file back from a copy, or empty the data directory and restore a backup: \
-                     skep restore --backupId=N"
+                    "{unreadable}; put the file back from a copy, or move the data directory aside (it may have work that no backup has) and restore a backup: skep restore"
                 )));
             }
         }

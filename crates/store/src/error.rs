@@ -58,8 +58,7 @@ fn corrupt_place(place: String, reason: String) -> StateError {
     StateError::Corrupt {
         place,
         reason,
-        mend: "Other partitions continue. Check the disk, empty the data directory and restore a backup: skep restore \
-               --backupId=N"
+        mend: "Other partitions continue. Check the disk, move the data directory aside (it may have work that no backup has) and restore a backup: skep restore"
             .to_owned(),
     }
 }

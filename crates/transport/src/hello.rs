@@ -59,7 +59,7 @@ pub(crate) enum Mismatch {
         ours: String,
     },
     #[error(
-        "node {node} has the {theirs}, this one has the {ours}; empty the data directory of the one that was not restored with the others, and restore the same there"
+        "node {node} has the {theirs}, this one has the {ours}. If one belongs to a former primary, keep its data and give each site its own contact points: that site then saves its work and becomes a standby. Otherwise move aside the data directory of the one that was not restored with the others, and restore the same there"
     )]
     Incarnation {
         node: NodeId,

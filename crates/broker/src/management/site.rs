@@ -184,7 +184,7 @@ impl PrimarySite {
         self.look().await;
         self.check_unfenced()?;
         if !self.watch()?.status().active {
-            let text = "This cluster is neither a standby nor the owner of its backup store. A standby starts with empty data directories and zeebe.broker.standby.enabled";
+            let text = "This cluster is neither a standby nor the owner of its backup store. Keep its data, which may have work that no backup has. If another site has taken over from it, run 'skep standby rejoin'. Otherwise, to make it a standby, give it new data directories and set zeebe.broker.standby.enabled";
             return Err(RequestError::Conflict(text.to_owned()));
         }
         Ok(ChangeReport {

@@ -57,7 +57,7 @@ pub fn say(restored: &Restored, config: &BrokerConfig, nonce: &str) {
             info!("{directory} was restored from {point} before; nothing was changed");
             if *has_run {
                 warn!(
-                    "a broker has run on it since. To restore {point} again, empty the data directories of all brokers, and restore each of them with the same new --nonce; a broker that was forgotten then cannot join"
+                    "a broker has run on it since. To restore {point} again, move the data directories of all brokers aside, and restore each of them with the same new --nonce; a broker that was forgotten then cannot join"
                 );
             }
         }

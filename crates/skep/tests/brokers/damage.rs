@@ -73,7 +73,7 @@ fn await_failures(place: &Place, stopped: &[u32]) -> serde_json::Value {
 fn assert_stopped(place: &Place, broker: &mut Running, file: &Path, offset: u64) {
     let said = broker.line("restore a backup");
     let place_named = format!("{} at offset {offset}", file.display());
-    for part in [&place_named, "Other partitions continue"] {
+    for part in [&place_named, "Other partitions continue", "directory aside"] {
         assert!(said.contains(part), "{part}: {said}");
     }
     let partitions = await_failures(place, &[DAMAGED]);
