@@ -24,6 +24,7 @@ use skep_admin::exporters::{
 use skep_admin::{Admin, ChangeExporter, Reply, RequestError, SyncExporters};
 use skep_config::{BrokerConfig, ExporterConfig};
 use skep_consumers::exporters::{Exporters, Seen};
+use skep_exporter::ListedGap;
 use skep_system::clock::now_ms;
 use tokio::sync::{Mutex, watch};
 use tracing::{info, warn};
@@ -99,7 +100,7 @@ impl ExporterControl {
                 .iter()
                 .filter(|seen| seen.id == id && seen.feed.orders().leads);
             let partitions = led
-                .map(|seen| progress(seen, directive.running_replay()))
+                .map(|seen| progress(&self.exporters, seen, directive.running_replay()))
                 .collect();
             Some(ExporterReport {
                 exporter_id: id,
@@ -132,11 +133,10 @@ impl ExporterControl {
         let _changing = self.changing.lock().await;
         let mut known = self.exchange().await;
         let id = ExporterConfig::id_of(&request.id);
-        let status = find(&known.exporters, &id)?.status;
+        let report = find(&known.exporters, &id)?;
         self.check(&id, &request.change)?;
         let all = self.directives();
-        let (change_id, directive) =
-            directives::decide(&all, &id, status, &request.change, now_ms())?;
+        let (change_id, directive) = directives::decide(&all, report, &request.change, now_ms())?;
         if !request.dry_run {
             info!(exporter = id, change = ?request.change, change_id, "changing an exporter");
             self.apply([(id.clone(), directive)].into());
@@ -216,7 +216,9 @@ impl ExporterControl {
                         id: replay.id,
                         from: replay.from_ms.cast_signed(),
                     });
+                self.exporters.set_change(&id, directive.change_id);
                 self.exporters.control(&id, is_enabled, replay);
+                self.exporters.acknowledge(&id, directive.acknowledged_gaps);
             }
         });
     }
@@ -291,24 +293,31 @@ fn find<'a>(all: &'a [ExporterReport], id: &str) -> Reply<&'a ExporterReport> {
     })
 }
 
-fn progress(seen: &Seen, replay: Option<Replay>) -> ExporterProgress {
-    let (status, lag) = (&seen.status, seen.status.lag());
+fn progress(exporters: &Exporters, seen: &Seen, replay: Option<Replay>) -> ExporterProgress {
+    let status = &seen.status;
+    let failure = status.failure();
+    let (lag_records, lag_time) = status.reported_lag();
     let cut = |text: String| text.chars().take(ERROR_CHARS_MAX).collect();
-    let gaps = status.gaps().into_iter().map(|gap| Gap {
-        from: gap.first.0,
-        to: gap.last.0,
-    });
+    let gap = |one: ListedGap| Gap {
+        id: one.id,
+        replay_id: Some(one.replay).filter(|id| *id > 0),
+        from: one.gap.first.0,
+        to: one.gap.last.0,
+    };
     let replayed = status
         .replay()
         .filter(|own| replay.is_some_and(|replay| replay.id == own.id));
+    // Read after the replay, so that one that is done comes with all its gaps.
+    let (gaps, acknowledged) = exporters.gaps(seen);
     ExporterProgress {
         partition_id: seen.partition.0,
         position: status.acknowledged().0,
-        lag_records: lag.records,
-        lag_ms: lag.time.as_millis() as u64,
-        failure: status.failure().map(cut),
+        lag_records,
+        lag_ms: lag_time.as_millis() as u64,
+        failure: failure.map(cut),
         last_error: status.last_error().map(|(text, _)| cut(text)),
-        gaps: gaps.collect(),
+        gaps: gaps.into_iter().map(gap).collect(),
+        acknowledged_gaps: acknowledged.into_iter().map(gap).collect(),
         rejected: status.skipped(),
         replay: replayed.map(|own| ReplayProgress {
             id: own.id,

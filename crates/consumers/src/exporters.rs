@@ -6,8 +6,8 @@ pub(crate) mod identity;
 pub(crate) mod lineage;
 pub mod phase;
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Instant;
 
 use skep_backup_service::store::OwnedStore;
@@ -16,8 +16,8 @@ use skep_data_dir::DataDir;
 use skep_exporter::limits::{FOLLOW, JOIN_TIMEOUT, READ_BYTES, STOP_TIMEOUT};
 use skep_exporter::thread::ExporterThread;
 use skep_exporter::{
-    Feed, Gap, Lineage, Monitor, OtherReplica, Phase, Policy, Progress, Replay, ReplayProgress,
-    Retained, Source, Status,
+    Contest, Feed, Lineage, ListedGap, Monitor, OtherReplica, Phase, Policy, Progress, Replay,
+    ReplayProgress, Retained, RowBacklog, Source, Status,
 };
 use skep_partition::{Bookkeeping, Inspection, LocalPosition, next_after};
 use skep_protocol::node_message::ExporterStatus;
@@ -38,10 +38,15 @@ use crate::log_share::{disk_bytes, held_bytes_max};
 const REPLAY: &str = "/replay";
 /// The same for one of its gaps.
 const GAP: &str = "/gap";
+/// The same for a sink that another cluster was seen to use.
+const CONTESTED: &str = "/contested";
 
 /// All exporters of a node.
 pub struct Exporters {
     configured: Vec<Configured>,
+    contests: BTreeMap<String, Arc<Contest>>,
+    partition_count: u32,
+    has_index: bool,
     phase: Mutex<PhaseFile>,
     running: Mutex<Running>,
     timeline: Arc<Mutex<TimelineName>>,
@@ -51,6 +56,7 @@ pub struct Exporters {
     identity: Option<Identity>,
     is_restored_elsewhere: bool,
     is_continuous: bool,
+    is_index_backed_up: bool,
     runtime: Handle,
     log_bytes: u64,
     when_behind: WhenBehind,
@@ -63,6 +69,8 @@ struct Running {
     threads: Vec<(ExporterThread, std::time::Duration)>,
     /// By id: whether it is enabled, and its replay.
     controls: BTreeMap<String, (bool, Option<Replay>)>,
+    /// By id: the partition, id and last position of its acknowledged gaps.
+    acknowledged: BTreeMap<String, BTreeSet<(u32, u64, i64)>>,
     seen: Vec<Seen>,
 }
 
@@ -81,6 +89,7 @@ pub struct Seen {
     pub lineage: Arc<dyn Lineage>,
     /// The same, with access to the backups.
     pub(crate) store: Arc<StoreLineage>,
+    pub(crate) contest: Arc<Contest>,
     log: Arc<Subscription>,
 }
 
@@ -88,12 +97,14 @@ pub struct Seen {
 pub struct Subscribed(Vec<(Arc<Feed>, Arc<Subscription>)>);
 
 impl Seen {
-    fn monitor(self, policy: Policy) {
+    fn monitor(self, policy: Policy, mut backlog: Option<RowBacklog>, is_index_backed_up: bool) {
         let watched = (Arc::clone(&self.feed), self.status);
         let mut monitor = Monitor::new(Box::new(Log(self.log)), watched, self.lineage, policy);
         let mut was_failing = false;
         while !self.feed.stops_within(FOLLOW) {
-            let checked = monitor.check();
+            let checked = monitor.check().and(self.contest.save());
+            let backlog = backlog.as_mut().filter(|_| self.feed.orders().is_enabled);
+            let checked = checked.and(backlog.map_or(Ok(()), |one| one.check(is_index_backed_up)));
             if let (Err(reason), false) = (&checked, was_failing) {
                 warn!(
                     partition = self.partition.0,
@@ -139,12 +150,18 @@ impl Exporters {
         let disk =
             disk_bytes(data.path()).map_err(StartError::system("measure the disk".to_owned()))?;
         let share = held_bytes_max(disk / here);
+        let configured = Configured::all(config)?;
+        let contest = |one: &Configured| (one.id.clone(), Arc::new(Contest::new(&one.id)));
         Ok(Exporters {
-            configured: Configured::all(config)?,
+            contests: configured.iter().map(contest).collect(),
+            configured,
+            partition_count: config.partitions_count,
+            has_index: config.index.is_some(),
             store,
             identity: Identity::read(config, data),
             is_restored_elsewhere: data.restored().is_some() && !data.keeps_replaced_data(),
             is_continuous: config.backup.continuous.is_some(),
+            is_index_backed_up: config.index.as_ref().is_some_and(|index| index.backup),
             runtime: Handle::current(),
             log_bytes: config.exporting.log_bytes_max.unwrap_or(share),
             when_behind: config.exporting.when_behind,
@@ -202,6 +219,10 @@ impl Exporters {
                 position: data.export_position(partition.0, id),
             };
             let gaps = source.position.with_extension("gaps");
+            let contest = Arc::clone(&self.contests[id]);
+            let contested = source.position.with_extension("contested");
+            let unread = StartError::system(format!("read {}", contested.display()));
+            contest.keep_in(contested).map_err(unread)?;
             let worker = configured.worker(source, Arc::clone(&self.timeline));
             let failed = |source| StartError::Exporter {
                 id: id.clone(),
@@ -213,8 +234,10 @@ impl Exporters {
                 allows_gaps: self.when_behind == WhenBehind::Gap,
                 keeps_position: configured.keeps_position(),
             };
+            let (mut backlog, is_index_backed_up) = (None, self.is_index_backed_up);
             let status = if let Some(mut worker) = worker.transpose().map_err(failed)? {
                 worker.set_replicas(id.clone(), others.to_vec());
+                worker.set_contest(Arc::clone(&contest));
                 worker.set_lineage(Arc::clone(&lineage)).map_err(failed)?;
                 let status = worker.status();
                 status.keep_gaps_in(gaps);
@@ -235,9 +258,14 @@ impl Exporters {
                 status
             } else {
                 let position = Position(0);
-                let status = Status::new(Progress { position, ..begin });
+                let status = Arc::new(Status::new(Progress { position, ..begin }));
+                status.inherit(begin.position);
+                if lineage.has_archive() {
+                    let opened = RowBacklog::open(&gaps, Arc::clone(&status), Arc::clone(&lineage));
+                    backlog = Some(opened.map_err(unstarted())?);
+                }
                 status.keep_gaps_in(gaps);
-                Arc::new(status)
+                status
             };
             let seen = Seen {
                 id: id.clone(),
@@ -246,12 +274,13 @@ impl Exporters {
                 feed,
                 lineage: Arc::clone(&lineage),
                 store: Arc::clone(&store),
+                contest,
                 log,
             };
             self.running().seen.push(seen.clone());
             let thread = std::thread::Builder::new().name(format!("lag-{partition}-{id}"));
             thread
-                .spawn(move || seen.monitor(policy))
+                .spawn(move || seen.monitor(policy, backlog, is_index_backed_up))
                 .map_err(unstarted())?;
         }
         Ok(())
@@ -260,6 +289,11 @@ impl Exporters {
     fn lineage(&self, partition: PartitionId) -> Arc<StoreLineage> {
         Arc::new(StoreLineage {
             partition,
+            partition_count: self.partition_count,
+            index: match self.has_index {
+                true => OnceLock::new(),
+                false => OnceLock::from(None),
+            },
             timeline: Arc::clone(&self.timeline),
             store: self.store.clone(),
             identity: self.identity.clone(),
@@ -277,6 +311,29 @@ impl Exporters {
         running.controls.insert(id.to_owned(), (is_enabled, replay));
         for (_, _, feed) in running.feeds.iter().filter(|(_, of, _)| of == id) {
             feed.control(is_enabled, replay);
+        }
+    }
+
+    /// Sets the partition, id and last position of the gaps that operators have acknowledged.
+    pub fn acknowledge(&self, id: &str, gaps: BTreeSet<(u32, u64, i64)>) {
+        self.running().acknowledged.insert(id.to_owned(), gaps);
+    }
+
+    /// An exporter's unacknowledged gaps, and its acknowledged ones.
+    pub fn gaps(&self, seen: &Seen) -> (Vec<ListedGap>, Vec<ListedGap>) {
+        let running = self.running();
+        let acknowledged = running.acknowledged.get(&seen.id);
+        seen.status.listed_gaps().into_iter().partition(|one| {
+            let key = (seen.partition.0, one.id, one.gap.last.0);
+            acknowledged.is_none_or(|all| !all.contains(&key))
+        })
+    }
+
+    /// Notes the id of the change that has last enabled or disabled an exporter. A new one lets it
+    /// take a sink that another cluster was seen to use.
+    pub fn set_change(&self, id: &str, change_id: u64) {
+        if let Some(contest) = self.contests.get(id) {
+            contest.set_change(change_id);
         }
     }
 
@@ -318,9 +375,17 @@ impl Exporters {
         let running = self.running();
         let exported = running.seen.iter().flat_map(|seen| {
             let replay = seen.status.replay().map(|replay| (REPLAY, replay.pack()));
-            let both = [("", seen.status.durable())].into_iter().chain(replay);
-            let gaps = seen.status.gaps().into_iter().map(|gap| (GAP, gap.pack()));
+            // An exporter of rows has no position until its sink has answered.
+            let is_known = seen.status.has_position() || seen.status.acknowledged() > Position(0);
+            let own = is_known.then(|| ("", seen.status.durable()));
+            let both = own.into_iter().chain(replay);
+            let gaps = seen
+                .status
+                .listed_gaps()
+                .into_iter()
+                .map(|gap| (GAP, gap.pack()));
             let all = gaps.chain(both.filter(|_| is_led(seen.partition)));
+            let all = all.chain(seen.contest.pack().map(|packed| (CONTESTED, packed)));
             all.map(|(suffix, durable)| ExporterStatus {
                 partition: seen.partition,
                 exporter: format!("{}{suffix}", seen.id),
@@ -387,6 +452,10 @@ impl Exporters {
             sequence: told.sequence,
             position: told.position,
         };
+        let contested = told.exporter.strip_suffix(CONTESTED);
+        if let Some(contest) = contested.and_then(|id| self.contests.get(id)) {
+            contest.hear(progress);
+        }
         for seen in running
             .seen
             .iter()
@@ -394,7 +463,7 @@ impl Exporters {
         {
             match told.exporter.strip_prefix(&seen.id) {
                 Some("") => seen.status.hear(progress),
-                Some(GAP) => seen.status.hear_gap(Gap::unpack(progress)),
+                Some(GAP) => seen.status.hear_gap(ListedGap::unpack(progress)),
                 Some(REPLAY) => seen.status.set_replay(ReplayProgress::unpack(progress)),
                 _ => {}
             }

@@ -7,8 +7,6 @@ mod archived;
 mod driver;
 mod history;
 
-use std::sync::Arc;
-
 use skep_config::{BrokerConfig, ExporterKind};
 use skep_index::export::{Changes, Replicator};
 use skep_protocol::{PartitionId, Position};
@@ -45,13 +43,21 @@ pub enum Rebuilt {
     Impossible(String),
 }
 
-/// Starts the row exporters of a partition, after its other exporters and its index.
+/// Starts the row exporters of a partition, after its other exporters and its index, and gives
+/// all of them the epochs of that index.
 pub fn start(
     config: &BrokerConfig,
     partition: PartitionId,
     exporters: &Exporters,
     indexes: &Indexes,
 ) -> Result<(), StartError> {
+    let any = exporters
+        .all()
+        .into_iter()
+        .find(|seen| seen.partition == partition);
+    if let Some((seen, source)) = any.zip(indexes.row_source(partition)) {
+        seen.store.index.get_or_init(|| Some(source));
+    }
     for exporter in &config.exporters {
         let (id, ExporterKind::Postgres(postgres)) = (&exporter.id, &exporter.kind) else {
             continue;
@@ -65,7 +71,7 @@ pub fn start(
         let sink = skep_postgres::PostgresSink::new(postgres, partition);
         let driver = Driver {
             replicator: Replicator::new(partition, Box::new(sink)),
-            history: Timelines::new(config, Arc::clone(&seen.store)),
+            history: Timelines::new(config, &seen),
             archive: archived::open(config, &seen),
             interval: postgres.flush_interval,
             source,

@@ -1,8 +1,10 @@
 //! The interface that every exporter implements.
 
-use skep_protocol::{Intent, Need, PartitionId, Position, Record, RecordType, TimelineName};
+use skep_protocol::{
+    BatchHeader, Intent, Need, PartitionId, Position, Record, RecordType, TimelineName,
+};
 
-use crate::{ExportError, SinkPosition, json};
+use crate::{Epochs, ExportError, Owner, SinkPosition, json};
 
 /// A record to be exported.
 #[derive(Debug, Clone, Copy)]
@@ -44,6 +46,9 @@ pub trait Exporter: Send {
     /// Exports a record, which need not be durable before the next [`Exporter::flush`].
     fn export(&mut self, record: &Exported<'_>) -> Result<(), ExportError>;
 
+    /// A batch of the local log ends at this position. [`Exporter::reached`] follows.
+    fn batch_ended(&mut self, _header: &BatchHeader, _last: Position) {}
+
     /// The exporter has got all records up to this position that it needs.
     fn reached(&mut self, _position: Position) {}
 
@@ -71,8 +76,16 @@ pub trait Exporter: Send {
         Vec::new()
     }
 
-    /// The timeline and the heartbeat that it has found for partition 1, which every cluster has.
-    fn sink_owner(&self) -> Option<(u64, i64)> {
+    /// The epochs and the heartbeat that it has found with the position.
+    fn sink_epochs(&self) -> (Epochs, i64) {
+        Default::default()
+    }
+
+    /// The epochs and the cluster's number of partitions, to be stored with the next position.
+    fn set_origin(&mut self, _epochs: &Epochs, _partition_count: u32) {}
+
+    /// The owner that it has found for partition 1, which every cluster has.
+    fn sink_owner(&self) -> Option<Owner> {
         None
     }
 

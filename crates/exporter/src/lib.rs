@@ -17,6 +17,7 @@
 //! configuration.
 
 mod counts;
+mod epochs;
 mod error;
 mod exporter;
 mod feed;
@@ -31,21 +32,24 @@ mod monitor;
 mod owner;
 mod position;
 mod replicas;
+mod row_backlog;
 mod status;
 pub mod thread;
 mod worker;
 
 pub use counts::Counted;
+pub use epochs::Epochs;
 pub use error::ExportError;
 pub use exporter::{Exported, Exporter, Mark};
 pub use feed::{Feed, Orders, Phase, Replay};
 pub use filter::{Filter, UnknownName};
-pub use gaps::Gap;
+pub use gaps::{Gap, ListedGap};
 pub use lineage::{ArchiveReader, ArchivedBatch, Lineage, Relation, SinkPosition};
 pub use log::CommittedLog;
 pub use monitor::{Monitor, Policy};
-pub use owner::OwnerWatch;
+pub use owner::{Contest, Owner, OwnerWatch};
 pub use position::{PositionFile, Progress};
 pub use replicas::{OtherReplica, Retained};
+pub use row_backlog::RowBacklog;
 pub use status::{Lag, ReplayProgress, Status};
 pub use worker::{Source, Worker};

@@ -62,5 +62,12 @@ pub const SINK_CHECK: Duration = Duration::from_secs(10);
 /// How long a sink's owner must be silent before a restored cluster takes over: three heartbeats.
 pub const OWNER_SILENCE: Duration = Duration::from_secs(30);
 
-/// The same once it was seen alive, so that it keeps the sink over a restart or an outage.
-pub const LIVE_OWNER_SILENCE: Duration = Duration::from_hours(1);
+/// Leader epochs that an index remembers, 40 bytes each: more than any outage of a sink should see.
+pub const EPOCHS_MAX: usize = 1024;
+
+/// The same for a sink, which writes them with every flush.
+pub const SINK_EPOCHS_MAX: usize = 64;
+
+/// Segments of the log archive that are checked each second for an exporter of rows that is behind:
+/// several times as many as are written.
+pub const SEGMENTS_CHECKED: usize = 16;

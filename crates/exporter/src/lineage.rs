@@ -6,7 +6,7 @@
 use bytes::Bytes;
 use skep_protocol::{Index, Position, TimelineName};
 
-use crate::Progress;
+use crate::{Epochs, Progress};
 
 /// How far a sink has the records of a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,6 +62,17 @@ pub trait Lineage: Send + Sync {
     /// Compares a position on the timeline with this id. On the current timeline, it does not check
     /// that the partition has reached the position.
     fn relation(&self, timeline: u64, position: Position) -> Result<Relation, String>;
+
+    /// The epochs of the log and the position up to which they go, which is before `position` only
+    /// if the log ends there. `None` without a working index.
+    fn epochs(&self, _position: Position) -> Result<Option<(Epochs, Position)>, String> {
+        Ok(None)
+    }
+
+    /// The number of partitions of the cluster.
+    fn partition_count(&self) -> u32 {
+        1
+    }
 
     /// Whether the cluster was restored offline, so that its original may still run.
     fn may_be_copy(&self) -> Result<bool, String> {

@@ -81,6 +81,7 @@ impl Worker {
         let current = saved.progress;
         log.release(current.next);
         let status = Arc::new(Status::new(current));
+        status.inherit(begin.position);
         if log.first().map_err(ExportError::Log)? > current.next {
             status.log_begins_after(begin);
         }
@@ -132,7 +133,13 @@ impl Worker {
         self.exporter.open(self.saved.mark)?;
         self.exporter.reached(self.current.position);
         self.status.set_next(self.current.next);
-        self.locate()
+        let located = self.locate();
+        // The sink may have gone back, and then refuse every write.
+        if let Some(sink) = self.past.sink {
+            self.status
+                .sink_is_at(sink.position.min(self.saved.progress.position));
+        }
+        located
     }
 
     /// Continues after what the leader's exporter, on another node, has made durable, if that is
@@ -153,7 +160,7 @@ impl Worker {
             .or(self.exporter.keeps_position().then_some(Mark([0; 3])));
         let saved = Saved { progress, mark };
         self.write_down(saved)?;
-        self.release();
+        self.release(None);
         Ok(())
     }
 
@@ -166,9 +173,11 @@ impl Worker {
         Ok(())
     }
 
-    fn release(&mut self) {
+    fn release(&mut self, sink: Option<Position>) {
         self.log.release(self.saved.progress.next);
-        self.status.acknowledge(self.saved.progress);
+        let durable = self.saved.progress;
+        self.status
+            .acknowledge_at(durable, sink.unwrap_or(durable.position));
     }
 
     /// Exports some committed entries before `end`, and stops early if the exporter is full.
@@ -254,6 +263,7 @@ impl Worker {
         );
         self.current.position = self.export_records(index, header, records)?;
         self.current.sequence = header.sequence;
+        self.exporter.batch_ended(header, self.current.position);
         self.exporter.reached(self.current.position);
         self.status.is_at(self.current.position);
         self.pass_over(index, header)
@@ -287,7 +297,7 @@ impl Worker {
             })?;
         }
         if is_new {
-            self.sink_reaches(position, header.time);
+            self.sink_gets(header, position);
         }
         Ok(position)
     }
@@ -328,9 +338,7 @@ impl Worker {
             // Until the sink's position is found in the log, the records before it may be needed.
             return Ok(());
         }
-        if let Some(position) = self.past.sink {
-            self.exporter.set_position(position);
-        }
+        self.set_sink_position();
         let mark = self.exporter.flush();
         self.status.add_skipped(self.exporter.take_skipped());
         let mark = mark?;
@@ -346,12 +354,9 @@ impl Worker {
         };
         self.write_down(saved)?;
         self.exporter.acknowledged(mark)?;
-        self.release();
+        self.release(self.past.sink.map(|sink| sink.position));
         self.acknowledge_replay()?;
-        if let Some(sink) = self.past.sink {
-            self.past.has_owned = true;
-            self.status.sink_is_at(sink.position);
-        }
+        self.past.has_owned |= self.past.sink.is_some();
         // A sink may accept its position and still refuse records.
         let works = has_advanced || self.past.sink.is_none() || self.status.lag().records == 0;
         if works && self.status.set_failure(None).is_some() {

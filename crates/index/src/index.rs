@@ -7,7 +7,7 @@ use skep_governor::Hurry;
 use skep_protocol::Position;
 use skep_query::{Answer, Question};
 
-use crate::export::Changes;
+use crate::export::{Changes, Epochs};
 use crate::limits::SEARCHES;
 use crate::storage::Shared;
 use crate::{IndexError, search};
@@ -63,6 +63,13 @@ impl Index {
     /// All rows at the end of a batch, for an exporter; `None` if no batch ends in time.
     pub fn changes(&self, timeout: Duration) -> Result<Option<Changes>, IndexError> {
         self.shared.changes(timeout)
+    }
+
+    /// The leader epochs that the index has read, and the position up to which they go.
+    pub fn epochs(&self) -> (Epochs, Position) {
+        let state = self.shared.lock();
+        let position = self.indexed();
+        (state.coverage.epochs.until(position), position)
     }
 
     /// Notes that an exporter has found a damaged file: the index has to begin anew.

@@ -8,7 +8,7 @@ use skep_query::Entity;
 use crate::IndexError;
 use crate::bytes::{Broken, Bytes, put_length, put_text, unpack};
 use crate::dead::{Dead, Mask};
-use crate::export::Coverage;
+use crate::export::{Coverage, Epochs};
 use crate::memory::NULL;
 use crate::part::BLOCK_ROWS;
 
@@ -21,6 +21,7 @@ const MASK_BYTES: usize = BLOCK_ROWS / 8;
 /// these names and leave them out when they write, which is when they become wrong.
 const COMPLETE_AFTER: &str = "#complete-after";
 const ESTIMATE: &str = "#estimate";
+const EPOCHS: &str = "#epochs";
 
 /// A part in a manifest.
 #[derive(Debug, Clone, Default)]
@@ -76,10 +77,12 @@ impl Manifest {
             body.extend_from_slice(&number.to_le_bytes());
         }
         body.extend_from_slice(&self.position.to_le_bytes());
-        let coverage = [
+        let mut coverage = vec![
             (COMPLETE_AFTER, self.coverage.complete_after),
             (ESTIMATE, self.coverage.estimate),
         ];
+        let epochs = self.coverage.epochs.to_numbers();
+        coverage.extend(epochs.into_iter().map(|number| (EPOCHS, Some(number))));
         put_length(&mut body, coverage.len() + Entity::ALL.len());
         for (name, value) in coverage {
             put_text(&mut body, name);
@@ -172,6 +175,8 @@ impl Manifest {
 fn highest(body: &mut Bytes<'_>, coverage: &mut Coverage) -> Result<Vec<i64>, Broken> {
     let mut highest = vec![NULL; Entity::ALL.len()];
     let in_file = body.list(12, |body| Ok((body.text()?, body.i64()?)))?;
+    let epochs = in_file.iter().filter(|(name, _)| *name == EPOCHS);
+    coverage.epochs = Epochs::from_numbers(&Vec::from_iter(epochs.map(|(_, number)| *number)));
     for (name, key) in in_file {
         if let Some(entity) = Entity::of_name(name) {
             highest[entity as usize] = key;

@@ -13,7 +13,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use skep_exporter::Mark;
 use skep_governor::{Awaited, work_for};
-use skep_protocol::Position;
+use skep_protocol::{BatchHeader, Position};
 use skep_query::Entity;
 
 use crate::export::{Changes, Coverage};
@@ -78,7 +78,7 @@ impl State {
         Ok(self.boundary.map(|position| Changes {
             snapshot: self.rows.snapshot(),
             position,
-            coverage: self.coverage,
+            coverage: self.coverage.clone(),
         }))
     }
 }
@@ -251,11 +251,21 @@ impl Storage {
         }
     }
 
+    /// Notes the epoch of a batch that is in the rows. No snapshot is taken before it is reached.
+    pub(crate) fn batch_ended(&mut self, header: &BatchHeader, last: Position) {
+        let mut state = self.shared.lock();
+        state.boundary = None;
+        state.coverage.epochs.note(header, last);
+        // The manifest changes even if no row does.
+        state.rows.set_changed(true);
+    }
+
     /// Notes that the rows begin with the state at a position, and which time their dates have.
     pub(crate) fn seeded(&mut self, position: Position, time: i64) {
         self.shared.lock().coverage = Coverage {
             complete_after: Some(position.0),
             estimate: Some(time),
+            ..Coverage::default()
         };
     }
 
@@ -341,7 +351,7 @@ impl Storage {
             next_part: state.next_part,
             position: self.shared.progress.reached().0,
             highest: state.rows.highest().to_vec(),
-            coverage: state.coverage,
+            coverage: state.coverage.clone(),
             parts: parts.collect(),
         }
     }

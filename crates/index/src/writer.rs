@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 
 use skep_exporter::{ExportError, Exported, Exporter, Mark};
-use skep_protocol::{Intent, LogEntry, Need, PartitionId, Position, RecordType};
+use skep_protocol::{BatchHeader, Intent, LogEntry, Need, PartitionId, Position, RecordType};
 
 use crate::fold::{add_causes, without_cause};
 use crate::limits::COMPLETED_AT_ONCE;
@@ -71,6 +71,7 @@ impl IndexWriter {
             }
             position = position.next();
         }
+        self.batch_ended(&header, Position(position.0 - 1));
         self.reached(Position(position.0 - 1));
         Ok(())
     }
@@ -145,6 +146,10 @@ impl Exporter for IndexWriter {
             .storage
             .change_at(record.position, |rows| folder.apply(rows, record));
         self.checked(applied)
+    }
+
+    fn batch_ended(&mut self, header: &BatchHeader, last: Position) {
+        self.storage.batch_ended(header, last);
     }
 
     fn reached(&mut self, position: Position) {

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use skep_exporter::{ExportError, Exported, Exporter, Mark, SinkPosition};
+use skep_exporter::{Epochs, ExportError, Exported, Exporter, Mark, Owner, SinkPosition};
 use skep_protocol::{Intent, Need, PartitionId, Position, RecordType, TimelineName, ValueType};
 
 use crate::bulk::BulkWriter;
 use crate::document::{Document, Extent, IdForm};
 use crate::limits::BULK_RECORDS_MAX;
-use crate::position::PlainIds;
+use crate::position::{Origin, PlainIds};
 use crate::session::Session;
 use crate::{SearchError, SearchSink, selection, templates};
 
@@ -173,7 +173,27 @@ impl Exporter for SearchExporter {
         session.map_or_else(Vec::new, |session| session.state.earlier.clone())
     }
 
-    fn sink_owner(&self) -> Option<(u64, i64)> {
+    fn sink_epochs(&self) -> (Epochs, i64) {
+        let origin = self
+            .session
+            .as_ref()
+            .and_then(|one| one.state.origin.as_ref());
+        let found = origin.map(|one| (Epochs::from_numbers(&one.epochs), one.heartbeat));
+        found.unwrap_or_default()
+    }
+
+    fn set_origin(&mut self, epochs: &Epochs, partition_count: u32) {
+        if let Some(session) = &mut self.session {
+            let stored = session.state.origin.as_ref();
+            session.next_origin = Some(Origin {
+                epochs: epochs.to_numbers(),
+                partition_count,
+                heartbeat: stored.map_or(1, |one| one.heartbeat.wrapping_add(1)),
+            });
+        }
+    }
+
+    fn sink_owner(&self) -> Option<Owner> {
         self.session.as_ref()?.owner
     }
 

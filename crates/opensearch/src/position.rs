@@ -6,6 +6,7 @@ use http::Method;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::RawValue;
+use skep_exporter::Owner;
 use skep_protocol::PartitionId;
 
 use crate::error::{Result, SearchError};
@@ -25,6 +26,9 @@ pub(crate) struct State {
     /// The timelines that `exported` has had before, the latest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier: Vec<u64>,
+    /// Changes together with `exported`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<Origin>,
     pub plain_ids: PlainIds,
     /// Timestamp and position that no record in the sink exceeds.
     pub newest: (i64, i64),
@@ -34,7 +38,26 @@ pub(crate) struct State {
     pub reserved: Vec<(i64, u32, i64)>,
 }
 
+/// The log from which the records came.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Origin {
+    pub epochs: Vec<i64>,
+    pub partition_count: u32,
+    /// Counts the completed flushes.
+    pub heartbeat: i64,
+}
+
 impl State {
+    pub fn owner(&self) -> Option<Owner> {
+        let origin = self.origin.as_ref();
+        Some(Owner {
+            timeline: self.exported?.0,
+            partition_count: origin.map_or(u32::MAX, |origin| origin.partition_count),
+            heartbeat: origin.map_or(0, |origin| origin.heartbeat),
+        })
+    }
+
     /// Moves the position, and remembers a timeline that it leaves.
     pub fn advance(&mut self, next: (u64, i64, i64)) {
         if let Some((left, ..)) = self.exported.replace(next).filter(|at| at.0 != next.0) {
@@ -91,11 +114,6 @@ impl PositionDocument {
             partition,
             revision: None,
         }
-    }
-
-    /// A number that changes with every write.
-    pub fn heartbeat(&self) -> Option<i64> {
-        self.revision.map(|(number, ..)| number)
     }
 
     fn path(&self) -> String {

@@ -6,13 +6,13 @@
 
 use std::collections::{HashMap, HashSet};
 
-use skep_exporter::SinkPosition;
+use skep_exporter::{Owner, SinkPosition};
 use skep_protocol::{PartitionId, ValueType};
 
 use crate::bulk::BulkWriter;
 use crate::document::{COUNTER_BITS, Document};
 use crate::error::{Result, SearchError};
-use crate::position::{PlainIds, PositionDocument, State};
+use crate::position::{Origin, PlainIds, PositionDocument, State};
 use crate::server::Server;
 use crate::{SearchSink, lookup, templates};
 
@@ -22,8 +22,10 @@ pub(crate) struct Session {
     partition: PartitionId,
     stored: PositionDocument,
     pub state: State,
-    /// The timeline and the heartbeat of partition 1.
-    pub owner: Option<(u64, i64)>,
+    /// The owner of partition 1.
+    pub owner: Option<Owner>,
+    /// What is stored with the next position.
+    pub next_origin: Option<Origin>,
 }
 
 impl Session {
@@ -73,7 +75,8 @@ impl Session {
             partition,
             stored,
             state,
-            owner: first.and_then(|first| Some((first.exported?.0, of_first.heartbeat()?))),
+            owner: first.and_then(|first| first.owner()),
+            next_origin: None,
         })
     }
 
@@ -116,6 +119,7 @@ impl Session {
         self.state.reserved = earlier;
         if let Some(exported) = exported {
             self.state.advance(exported);
+            self.state.origin = self.next_origin.take();
         }
         self.stored.write(&mut self.server, &self.state)
     }

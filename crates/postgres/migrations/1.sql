@@ -14,7 +14,9 @@ CREATE TABLE exporter_position (
     pass text,
     updated_at timestamptz NOT NULL,
     earlier_timelines text[] NOT NULL,
-    branch_positions bigint[] NOT NULL
+    branch_positions bigint[] NOT NULL,
+    epochs bigint[] NOT NULL,
+    partition_count integer NOT NULL
 );
 
 CREATE TABLE process_definition (

@@ -39,5 +39,5 @@ pub const RETENTION_MAX: Duration = Duration::from_secs(3_000 * 365 * 86_400);
 /// Bytes kept of each text of a row that the server has refused; ten fit into a B-tree entry.
 pub const TRUNCATED_TEXT_BYTES: usize = 255;
 
-/// How often an idle partition 1 shows that its cluster is alive. A restored copy waits for 30 s.
+/// How often an idle partition shows that its cluster is alive. A restored copy waits for 30 s.
 pub const HEARTBEAT: Duration = Duration::from_secs(5);

@@ -3,7 +3,7 @@
 //! **Invariant**: a statement touches a bounded number of rows, so that years of history do not
 //! run into the statement timeout.
 
-use skep_index::export::{Checkpoint, Deletion, Resync};
+use skep_index::export::{Checkpoint, Deletion, Epochs, Resync};
 use skep_protocol::{Key, PartitionId, Position};
 use skep_query::Entity;
 use tokio_postgres::types::Type;
@@ -28,7 +28,8 @@ impl Partition<'_> {
         self.db.lock(self.id)?;
         migrations::check(self.db)?;
         let sql = "SELECT cluster_name, timeline, position, pass, earlier_timelines, \
-                   branch_positions FROM exporter_position WHERE partition_id = $1";
+                   branch_positions, epochs, partition_count \
+                   FROM exporter_position WHERE partition_id = $1";
         let Some(row) = self.db.query(sql, &[(&self.id, Type::INT4)])?.pop() else {
             return Ok(None);
         };
@@ -39,6 +40,8 @@ impl Partition<'_> {
             position: Position(row.try_get(2)?),
             pass: row.try_get(3)?,
             earlier: std::iter::zip(ids, branches.into_iter().map(Position)).collect(),
+            epochs: Epochs::from_numbers(&row.try_get::<_, Vec<i64>>(6)?),
+            partition_count: row.try_get::<_, i32>(7)?.cast_unsigned(),
         }))
     }
 
@@ -67,16 +70,16 @@ impl Partition<'_> {
 
     /// Stores the checkpoint.
     pub fn advance(self, next: &Checkpoint) -> Result<(), Error> {
-        let sql = "INSERT INTO exporter_position VALUES ($1, $2, $3, $4, $5, now(), $6, $7) \
+        let sql = "INSERT INTO exporter_position VALUES ($1, $2, $3, $4, $5, now(), $6, $7, $8, $9) \
                    ON CONFLICT (partition_id) DO UPDATE \
                    SET cluster_name = $2, timeline = $3, position = $4, pass = $5, updated_at = now(), \
-                   earlier_timelines = $6, branch_positions = $7";
+                   earlier_timelines = $6, branch_positions = $7, epochs = $8, partition_count = $9";
         let (ids, branches): (Vec<&str>, Vec<i64>) = next
             .earlier
             .iter()
             .map(|(id, at)| (id.as_str(), at.0))
             .unzip();
-        let values: [Parameter; 7] = [
+        let values: [Parameter; 9] = [
             (&self.id, Type::INT4),
             (&next.cluster, Type::TEXT),
             (&next.timeline, Type::TEXT),
@@ -84,6 +87,8 @@ impl Partition<'_> {
             (&next.pass, Type::TEXT),
             (&ids, Type::TEXT_ARRAY),
             (&branches, Type::INT8_ARRAY),
+            (&next.epochs.to_numbers(), Type::INT8_ARRAY),
+            (&next.partition_count.cast_signed(), Type::INT4),
         ];
         self.db.execute(sql, &values).map(drop)
     }

@@ -5,8 +5,9 @@
 use std::time::Instant;
 
 use skep_config::postgres::PostgresConfig;
-use skep_index::export::{Checkpoint, RowBatch, RowSink, SinkError};
+use skep_index::export::{Checkpoint, Owner, RowBatch, RowSink, SinkError};
 use skep_protocol::PartitionId;
+use tokio_postgres::types::Type;
 
 use crate::connection::Connection;
 use crate::error::Error;
@@ -75,13 +76,22 @@ impl RowSink for PostgresSink {
         Ok(self.checkpoint.clone())
     }
 
-    fn owner(&mut self) -> Result<Option<(String, i64)>, SinkError> {
-        let sql = "SELECT timeline, extract(epoch FROM updated_at)::bigint \
-                   FROM exporter_position WHERE partition_id = 1";
-        Ok(self.link.transaction(|partition| {
-            let row = partition.db.query(sql, &[])?.pop();
-            row.map(|row| Ok((row.try_get(0)?, row.try_get(1)?)))
-                .transpose()
+    fn owner(&mut self, of: PartitionId) -> Result<Option<Owner>, SinkError> {
+        let sql = "SELECT timeline, partition_count, extract(epoch FROM updated_at)::bigint \
+                   FROM exporter_position WHERE partition_id = $1";
+        Ok(self.link.transaction(|Partition { db, .. }| {
+            let Some(row) = db.query(sql, &[(&of.0.cast_signed(), Type::INT4)])?.pop() else {
+                return Ok(None);
+            };
+            // An operator gives the schema away by clearing the timeline.
+            let Ok(timeline) = u64::from_str_radix(row.try_get(0)?, 16) else {
+                return Ok(None);
+            };
+            Ok(Some(Owner {
+                timeline,
+                partition_count: row.try_get::<_, i32>(1)?.cast_unsigned(),
+                heartbeat: row.try_get(2)?,
+            }))
         })?)
     }
 
@@ -119,7 +129,6 @@ impl RowSink for PostgresSink {
 
     fn maintain(&mut self) -> Result<(), SinkError> {
         if let Some(checkpoint) = &self.checkpoint
-            && self.link.partition == PartitionId(1)
             && self.written_at.elapsed() >= HEARTBEAT
         {
             self.link.transaction(|partition| {

@@ -1,4 +1,5 @@
-//! Tells clusters apart that began empty and were never restored. Their names are usually equal.
+//! Tells clusters apart that began empty and were never restored. Their names are usually equal,
+//! and their epochs do not go back to the beginning after an upgrade or the loss of an index.
 
 use skep_backup_service::store::timeline_name;
 use skep_config::BrokerConfig;

@@ -1,7 +1,8 @@
-//! Answers an exporter's questions about a partition's past from the backup store.
+//! Answers an exporter's questions about a partition's past from the backup store and the index.
 
 use std::fmt::Display;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
 
 use skep_backup::history::{
     Ancestry, AncestryReader, Cause, Head, History, Recorded, hold_archive,
@@ -9,17 +10,26 @@ use skep_backup::history::{
 use skep_backup::{RestoreError, RetryPolicy};
 use skep_backup_service::store::{OwnedStore, timeline_name};
 use skep_exporter::limits::ARCHIVE_TIMEOUT;
-use skep_exporter::{ArchiveReader, ArchivedBatch, Lineage, Progress, Relation};
+use skep_exporter::{ArchiveReader, ArchivedBatch, Epochs, Lineage, Progress, Relation};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Index, PartitionId, Position, TimelineName};
 use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
 
 use super::identity::{Identity, shared_timeline};
+use crate::index::RowSource;
+
+/// How long an exporter waits for the index before it reports that.
+const INDEX_TIMEOUT: Duration = Duration::from_secs(30);
+/// How often it looks meanwhile.
+const INDEX_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The lineage of one partition. Its methods must be called outside of the runtime.
 pub struct StoreLineage {
     pub partition: PartitionId,
+    pub partition_count: u32,
+    /// The index, which starts after the exporters; `None` if it is disabled.
+    pub(crate) index: OnceLock<Option<RowSource>>,
     pub timeline: Arc<Mutex<TimelineName>>,
     pub store: Option<Arc<OwnedStore>>,
     pub identity: Option<Identity>,
@@ -150,6 +160,38 @@ impl Lineage for StoreLineage {
             Some(agreed) => Relation::Branched(agreed.min(position)),
             None => Relation::Unknown,
         })
+    }
+
+    fn epochs(&self, position: Position) -> Result<Option<(Epochs, Position)>, String> {
+        let (begun, mut end) = (Instant::now(), None);
+        while begun.elapsed() < INDEX_TIMEOUT {
+            if let Some(source) = self.index.get() {
+                let Some(RowSource { shown, log, .. }) = source else {
+                    return Ok(None);
+                };
+                if let Some((index, next)) = shown.progress() {
+                    let known = index.epochs();
+                    if known.1 >= position || end.is_some_and(|end| next >= end) {
+                        return Ok(Some(known));
+                    }
+                    let now = log.appended_end();
+                    end.get_or_insert(
+                        now.map_err(|error| format!("the log cannot be read: {error}"))?,
+                    );
+                }
+                if shown.failure().is_some() {
+                    return Ok(None);
+                }
+            }
+            std::thread::sleep(INDEX_INTERVAL);
+        }
+        Err(format!(
+            "waiting for the index to reach position {position}"
+        ))
+    }
+
+    fn partition_count(&self) -> u32 {
+        self.partition_count
     }
 
     fn may_be_copy(&self) -> Result<bool, String> {

@@ -18,7 +18,8 @@ use skep_index::given::OtherIndexes;
 use skep_index::{Index, IndexWriter, Settings, given};
 use skep_partition::{Bookkeeping, Event, FrozenContent, Inbox, next_after};
 use skep_protocol::{
-    CheckpointId, CheckpointIntent, Intent, Need, PartitionId, Position, RecordType, RecordValue,
+    BatchHeader, CheckpointId, CheckpointIntent, Intent, Need, PartitionId, Position, RecordType,
+    RecordValue,
 };
 use skep_raft::Subscription;
 use skep_state::View;
@@ -390,6 +391,10 @@ impl Exporter for Indexer {
             return Ok(());
         }
         self.writer.export(exported)
+    }
+
+    fn batch_ended(&mut self, header: &BatchHeader, last: Position) {
+        self.writer.batch_ended(header, last);
     }
 
     fn reached(&mut self, position: Position) {

@@ -70,7 +70,6 @@ impl Driver {
 
     fn follow(&mut self) -> Duration {
         self.replicator.reopen();
-        self.history.follow();
         self.release();
         if let Some(heard) = self.seen.status.heard() {
             self.acknowledge(heard.position);
@@ -81,9 +80,7 @@ impl Driver {
     /// Sends what the index has now, and returns the time until the next round.
     fn lead(&mut self) -> Result<Duration, String> {
         let begun = Instant::now();
-        let has_begun = self.history.has_begun(&self.source);
-        let has_begun = has_begun.map_err(|error| format!("the log cannot be read: {error}"))?;
-        let Some(index) = self.source.shown.index().filter(|_| has_begun) else {
+        let Some(index) = self.source.shown.index() else {
             let failure = self.source.shown.failure();
             return failure.map_or(Ok(RETRY_MIN), |why| {
                 Err(format!("the index has failed: {why}"))
@@ -153,14 +150,12 @@ impl Driver {
                 false => self.replicator.step(changes, &self.history),
             };
             let notes = self.replicator.take_notes();
-            if notes.has_written {
-                self.history.written(step.is_ok());
-            }
             self.report(&notes);
-            let step = step?;
+            // Also after a failure: the sink may have been found empty.
             if let Some(position) = self.replicator.exported() {
                 self.acknowledge(position.min(changes.position()));
             }
+            let step = step?;
             if step != Step::More || !exports(self.seen.feed.orders()) {
                 return Ok(step);
             }
@@ -191,9 +186,10 @@ impl Driver {
             position => position,
         };
         let is_enabled = self.seen.feed.orders().is_enabled;
+        let archived = self.seen.status.archived();
         self.source
             .hold
-            .set(&self.seen.id, is_enabled.then_some(after));
+            .set_archived(&self.seen.id, is_enabled.then_some(after), archived);
     }
 
     fn report(&self, notes: &Notes) {

@@ -1,21 +1,18 @@
-//! Relates the checkpoint of a row sink to the partition's timelines.
+//! Relates the checkpoint of a row sink to the partition's timelines and epochs.
 
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use skep_config::BrokerConfig;
-use skep_exporter::{Lineage, OwnerWatch, Relation};
+use skep_exporter::{Lineage, Owner, OwnerWatch, Relation};
 use skep_index::export::{Ancestry, Checkpoint, History};
+use skep_protocol::Position;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
-use skep_protocol::{Index, Position};
 
+use crate::exporters::Seen;
 use crate::exporters::identity::shared_timeline;
 use crate::exporters::lineage::StoreLineage;
-use crate::index::RowSource;
-
-/// Time in which a former leader learns that it has been replaced.
-const STEP_DOWN_TIME: Duration = Duration::from_secs(30);
 
 const FOREIGN: &str = "the database has the history of another cluster or of a restored copy, which this one would overwrite; give one of them another 'schema' (see 'Recovery' in docs/guides/postgresql.md)";
 
@@ -23,65 +20,18 @@ const FOREIGN: &str = "the database has the history of another cluster or of a r
 pub struct Timelines {
     cluster: String,
     lineage: Arc<StoreLineage>,
-    step_down_time: Duration,
-    start: Cell<Start>,
     /// Whether the sink has been on the present timeline since the broker started.
     has_owned: Cell<bool>,
     owner: RefCell<OwnerWatch>,
 }
 
-/// What a leader knows about the start of its term. If the sink is beyond it, there is a newer
-/// leader, or the data directory was replaced by an older copy, which begins no timeline.
-#[derive(Clone, Copy)]
-enum Start {
-    Unknown,
-    /// The end of the log.
-    Entry(Index),
-    /// The position of the index when it had read that far.
-    At(Position),
-    /// Since when the sink is known to be at a later position.
-    Exceeded(Position, Instant),
-    Checked,
-}
-
 impl Timelines {
-    pub fn new(config: &BrokerConfig, lineage: Arc<StoreLineage>) -> Timelines {
+    pub fn new(config: &BrokerConfig, seen: &Seen) -> Timelines {
         Timelines {
             cluster: config.cluster_name.clone(),
-            lineage,
-            step_down_time: match config.cluster.replication_factor {
-                1 => Duration::ZERO,
-                _ => STEP_DOWN_TIME,
-            },
-            start: Cell::new(Start::Unknown),
+            lineage: Arc::clone(&seen.store),
             has_owned: Cell::new(false),
-            owner: RefCell::default(),
-        }
-    }
-
-    /// Notes that this replica does not export.
-    pub fn follow(&self) {
-        self.start.set(Start::Unknown);
-    }
-
-    /// Whether the index has reached the start of this leader's term.
-    pub fn has_begun(&self, source: &RowSource) -> std::io::Result<bool> {
-        let end = match self.start.get() {
-            Start::Unknown => source.log.appended_end()?,
-            Start::Entry(end) => end,
-            _ => return Ok(true),
-        };
-        let reached = source.shown.progress().filter(|(_, next)| *next >= end);
-        let position = reached.map(|(index, _)| index.indexed());
-        self.start
-            .set(position.map_or(Start::Entry(end), Start::At));
-        Ok(position.is_some())
-    }
-
-    /// Notes that this leader has tried to commit, so that a later position may be its own.
-    pub fn written(&self, is_confirmed: bool) {
-        if is_confirmed || matches!(self.start.get(), Start::At(_)) {
-            self.start.set(Start::Checked);
+            owner: OwnerWatch::new(Arc::clone(&seen.contest)).into(),
         }
     }
 
@@ -100,30 +50,11 @@ impl Timelines {
             };
             match self.lineage.relation(id, *until)? {
                 Relation::Unrecorded => {}
-                Relation::Ancestor if self.check_start(*until)? == Ancestry::Unknown => {
-                    return Ok(Relation::Unknown);
-                }
                 Relation::Ancestor => return Ok(Relation::Branched(*until)),
                 relation => return Ok(relation),
             }
         }
         Ok(Relation::Foreign)
-    }
-
-    fn check_start(&self, position: Position) -> Result<Ancestry, String> {
-        let since = match self.start.get() {
-            Start::At(start) if position > start => Instant::now(),
-            Start::Exceeded(known, since) if known == position => since,
-            _ => return Ok(Ancestry::Ancestor),
-        };
-        self.start.set(Start::Exceeded(position, since));
-        if since.elapsed() >= self.step_down_time {
-            return Ok(Ancestry::Unknown);
-        }
-        Err(format!(
-            "the database is at position {}, ahead of this leader; waiting to see whether there is a newer leader",
-            position.0
-        ))
     }
 }
 
@@ -133,10 +64,18 @@ impl History for Timelines {
         Ok((self.cluster.clone(), format!("{timeline:016x}")))
     }
 
-    fn check_owner(&self, timeline: &str, heartbeat: i64) -> Result<(), String> {
-        let Ok(timeline) = u64::from_str_radix(timeline, 16) else {
-            return Ok(());
-        };
+    fn partition_count(&self) -> u32 {
+        self.lineage.partition_count
+    }
+
+    fn check_owner(&self, owner: Owner) -> Result<(), String> {
+        let timeline = owner.timeline;
+        if timeline == self.timeline()? {
+            return match self.lineage.partition.0 > owner.partition_count {
+                true => Err(FOREIGN.to_owned()),
+                false => Ok(()),
+            };
+        }
         let is_single = self
             .lineage
             .identity
@@ -146,8 +85,10 @@ impl History for Timelines {
         if is_single && timeline == shared_timeline() || relation == Relation::Foreign {
             return Err(FOREIGN.to_owned());
         }
-        if timeline != self.timeline()? && !self.has_owned.get() && self.lineage.may_be_copy()? {
-            self.owner.borrow_mut().check(heartbeat, Instant::now())?;
+        if !self.has_owned.get() && self.lineage.may_be_copy()? {
+            self.owner
+                .borrow_mut()
+                .check(owner.heartbeat, Instant::now())?;
         }
         if relation == Relation::Unrecorded && self.lineage.partition != DEPLOYMENT_PARTITION {
             return Err(format!(
@@ -157,37 +98,37 @@ impl History for Timelines {
         Ok(())
     }
 
-    fn relate(&self, checkpoint: &Checkpoint) -> Result<Ancestry, String> {
+    fn relate(&self, checkpoint: &Checkpoint, heartbeat: i64) -> Result<Ancestry, String> {
         let position = checkpoint.position;
         let Ok(timeline) = u64::from_str_radix(&checkpoint.timeline, 16) else {
             return Ok(Ancestry::Unknown);
         };
-        // On the shared timeline, only the position tells clusters of several brokers apart.
-        if timeline == shared_timeline()
-            && let Some(own) = &self.lineage.identity
-            && (own.unique.is_some() || self.check_start(position)? == Ancestry::Unknown)
-        {
-            return Err(FOREIGN.to_owned());
-        }
-        if timeline == self.timeline()? {
+        let relation = if timeline == self.timeline()? {
             self.has_owned.set(true);
-            return self.check_start(position);
-        }
-        let relation = match self.lineage.relation(timeline, position)? {
+            Relation::Ancestor
+        } else {
+            self.lineage.relation(timeline, position)?
+        };
+        let relation = match relation {
+            // Two running clusters must not take the database from each other in turn.
+            Relation::Unknown if self.has_owned.get() => Relation::Foreign,
             Relation::Unrecorded if !self.has_owned.get() => self.by_earlier(checkpoint)?,
             // The store may have the timeline without its ancestors.
-            Relation::Unknown if !self.has_owned.get() => match self.by_earlier(checkpoint)? {
+            Relation::Unknown => match self.by_earlier(checkpoint)? {
                 branched @ Relation::Branched(_) => branched,
                 _ => Relation::Unknown,
             },
             relation => relation,
         };
-        match relation {
-            Relation::Ancestor => self.check_start(position),
+        let (ours, end) = self
+            .lineage
+            .epochs(position)?
+            .ok_or("the index has failed")?;
+        let (theirs, mut owner) = ((&checkpoint.epochs, position), self.owner.borrow_mut());
+        match owner.verify(relation, (&ours, end), theirs, (heartbeat, Instant::now()))? {
+            Relation::Ancestor => Ok(Ancestry::Ancestor),
             Relation::Branched(at) => Ok(Ancestry::Branch(at)),
             Relation::Foreign | Relation::Unrecorded => Err(FOREIGN.to_owned()),
-            // Two running clusters must not take the database from each other in turn.
-            Relation::Unknown if self.has_owned.get() => Err(FOREIGN.to_owned()),
             Relation::Unknown => Ok(Ancestry::Unknown),
             Relation::Superseded => Err(format!(
                 "the database follows the later timeline {timeline:016x}, so this cluster must not write to it"

@@ -14,8 +14,8 @@ use super::Worker;
 use crate::limits::ARCHIVE_TIMEOUT;
 use crate::replicas::Found;
 use crate::{
-    ArchiveReader, ArchivedBatch, ExportError, Gap, Lineage, Mark, OwnerWatch, Phase, PositionFile,
-    Progress, Relation, Replay, ReplayProgress, SinkPosition,
+    ArchiveReader, ArchivedBatch, Contest, Epochs, ExportError, Gap, Lineage, Mark, OwnerWatch,
+    Phase, PositionFile, Progress, Relation, Replay, ReplayProgress, SinkPosition,
 };
 
 /// Consensus writes the entries before this one, and they may not be archived.
@@ -28,6 +28,8 @@ pub(super) struct Past {
     lineage: Option<Arc<dyn Lineage>>,
     /// The position that the sink has after the next flush.
     pub sink: Option<SinkPosition>,
+    /// The epochs up to there.
+    epochs: Epochs,
     /// While the worker passes over records that the sink has: the end of the log at the time when
     /// the sink was asked. They must all be before it.
     pub ahead: Option<Index>,
@@ -71,6 +73,11 @@ impl Worker {
         Ok(())
     }
 
+    /// Shares the knowledge that another cluster uses the sink.
+    pub fn set_contest(&mut self, contest: Arc<Contest>) {
+        self.past.owner = OwnerWatch::new(contest);
+    }
+
     /// Whether records from the log archive come before the next entry of the log.
     pub const fn reads_archive(&self) -> bool {
         self.past.detour.is_some()
@@ -103,7 +110,12 @@ impl Worker {
         let timeline = lineage.current().map_err(ExportError::Archive)?;
         self.exporter.set_timeline(timeline);
         self.check_owner(&*lineage, timeline.id)?;
-        let (position, time) = self.agreed(&*lineage)?;
+        let found = self.exporter.sink_position();
+        let ours = lineage.epochs(found.map_or(self.current.position, |at| at.position));
+        let ours = ours.map_err(ExportError::Sink)?;
+        let (position, time) = self.agreed(&*lineage, ours.as_ref())?;
+        let ours = ours.map(|ours| ours.0.until(position)).unwrap_or_default();
+        self.past.epochs = ours.after(&self.past.epochs.until(position));
         self.past.sink = Some(SinkPosition {
             timeline: timeline.id,
             position,
@@ -122,19 +134,21 @@ impl Worker {
             .exporter
             .sink_position()
             .is_some_and(|at| at.timeline == own);
-        let other = self
-            .exporter
-            .sink_owner()
-            .filter(|one| !is_own && one.0 != own);
-        let Some((timeline, heartbeat)) = other else {
+        let Some(owner) = self.exporter.sink_owner().filter(|_| !is_own) else {
             return Ok(());
         };
-        let relation = self.relation(lineage, timeline, Position(0));
+        if owner.timeline == own {
+            return match self.partition.0 > owner.partition_count {
+                true => Err(ExportError::Sink(FOREIGN.to_owned())),
+                false => Ok(()),
+            };
+        }
+        let relation = self.relation(lineage, owner.timeline, Position(0));
         if relation.map_err(ExportError::Archive)? == Relation::Foreign {
             return Err(ExportError::Sink(FOREIGN.to_owned()));
         }
         if !self.past.has_owned && lineage.may_be_copy().map_err(ExportError::Archive)? {
-            let checked = self.past.owner.check(heartbeat, Instant::now());
+            let checked = self.past.owner.check(owner.heartbeat, Instant::now());
             checked.map_err(ExportError::Sink)?;
         }
         Ok(())
@@ -162,7 +176,13 @@ impl Worker {
     }
 
     /// The last record of this history that the sink has, and its time if that is known.
-    fn agreed(&mut self, lineage: &dyn Lineage) -> Result<(Position, i64), ExportError> {
+    fn agreed(
+        &mut self,
+        lineage: &dyn Lineage,
+        ours: Option<&(Epochs, Position)>,
+    ) -> Result<(Position, i64), ExportError> {
+        let heartbeat;
+        (self.past.epochs, heartbeat) = self.exporter.sink_epochs();
         let (own, has_exported) = (self.current.position, self.saved.mark.is_some());
         let Some(found) = self.exporter.sink_position() else {
             // Only an exporter that was added to a running log starts in the middle. Otherwise the
@@ -175,24 +195,42 @@ impl Worker {
             };
             return Ok((start.min(own), 0));
         };
-        let relation = match self.past.foreign == Some(found) {
-            true => Ok(Relation::Unknown),
-            false => self.relation(lineage, found.timeline, found.position),
+        let by_timeline = self.relation(lineage, found.timeline, found.position);
+        let by_timeline = by_timeline.map_err(ExportError::Archive)?;
+        let mut relation = match (by_timeline, ours) {
+            // Two running clusters must not take the sink from each other in turn.
+            (Relation::Unknown, _) if self.past.has_owned => Relation::Foreign,
+            (_, Some((ours, end))) => {
+                let (theirs, heartbeat) = (
+                    (&self.past.epochs, found.position),
+                    (heartbeat, Instant::now()),
+                );
+                let verified = self
+                    .past
+                    .owner
+                    .verify(by_timeline, (ours, *end), theirs, heartbeat);
+                verified.map_err(ExportError::Sink)?
+            }
+            (_, None) => by_timeline,
         };
-        match relation.map_err(ExportError::Archive)? {
+        if self.past.foreign == Some(found)
+            && matches!(relation, Relation::Ancestor | Relation::Branched(_))
+        {
+            relation = Relation::Unknown;
+        }
+        match relation {
             Relation::Ancestor => Ok((found.position, found.time)),
             // An undo: the sink got this log's records before the restore.
-            Relation::Branched(_) if has_exported && !lineage.has_archive() => Ok((own, 0)),
+            Relation::Branched(agreed) if has_exported && !lineage.has_archive() => {
+                self.past.epochs = self.past.epochs.until(agreed);
+                Ok((own, 0))
+            }
             Relation::Branched(agreed) => Ok((agreed, 0)),
             Relation::Superseded => Err(ExportError::Sink(
                 "a later timeline of this cluster exports to the sink; see 'skep backup timeline'"
                     .to_owned(),
             )),
             Relation::Foreign | Relation::Unrecorded => Err(ExportError::Sink(FOREIGN.to_owned())),
-            // Two running clusters must not take the sink from each other in turn.
-            Relation::Unknown if self.past.has_owned && self.past.foreign != Some(found) => {
-                Err(ExportError::Sink(FOREIGN.to_owned()))
-            }
             Relation::Unknown => {
                 warn!(
                     partition = self.partition.0,
@@ -201,6 +239,7 @@ impl Worker {
                     "the sink has records of an unknown history; they stay, and the export continues"
                 );
                 self.exporter.diverged();
+                self.past.epochs = Epochs::default();
                 // Nothing shows that the sink has what this log has inherited.
                 if !has_exported {
                     self.report_gap(Position(0), found.position.min(own));
@@ -438,7 +477,24 @@ impl Worker {
         ))
     }
 
-    pub(super) fn sink_reaches(&mut self, position: Position, time: i64) {
+    /// Tells the exporter what its next flush stores.
+    pub(super) fn set_sink_position(&mut self) {
+        if let Some((position, lineage)) = self.past.sink.zip(self.past.lineage.as_ref()) {
+            self.exporter.set_position(position);
+            let epochs = self.past.epochs.after(&Epochs::default());
+            self.exporter.set_origin(&epochs, lineage.partition_count());
+        }
+    }
+
+    /// Notes that a batch was exported.
+    pub(super) fn sink_gets(&mut self, header: &BatchHeader, last: Position) {
+        if self.past.sink.is_some() {
+            self.past.epochs.note(header, last);
+        }
+        self.sink_reaches(last, header.time);
+    }
+
+    fn sink_reaches(&mut self, position: Position, time: i64) {
         if let Some(sink) = self
             .past
             .sink

@@ -5,6 +5,7 @@
 
 use std::collections::BinaryHeap;
 
+use skep_exporter::Epochs;
 use skep_protocol::{PartitionId, Position};
 use skep_query::{Column, Entity, TombstoneColumn};
 
@@ -15,8 +16,10 @@ use crate::memory::NULL;
 use crate::snapshot::Snapshot;
 
 /// What an index knows about its own past.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Coverage {
+    /// The leader epochs of the batches that it has read.
+    pub epochs: Epochs,
     /// The index has every change after this position; `None` until it knows where it begins.
     pub complete_after: Option<i64>,
     /// The time that stands for unknown dates, if the index began with a state.

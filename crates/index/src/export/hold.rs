@@ -8,7 +8,8 @@ use skep_protocol::Position;
 /// The positions after which the exporters of a partition need all changes.
 #[derive(Debug, Default)]
 pub struct Hold {
-    positions: Mutex<BTreeMap<String, Position>>,
+    /// Against the age limit, and against the size limit.
+    positions: Mutex<BTreeMap<String, (Position, Position)>>,
     yields_to_size: bool,
 }
 
@@ -23,12 +24,17 @@ impl Hold {
 
     /// Keeps what has changed after a position, or nothing. [`Position::NONE`] keeps all rows.
     pub fn set(&self, exporter: &str, after: Option<Position>) {
+        self.set_archived(exporter, after, Position::NONE);
+    }
+
+    /// The same, but changes up to `archived` expire when the index exceeds its size limit.
+    pub fn set_archived(&self, exporter: &str, after: Option<Position>, archived: Position) {
         let mut positions = self
             .positions
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
         match after {
-            Some(after) => positions.insert(exporter.to_owned(), after),
+            Some(after) => positions.insert(exporter.to_owned(), (after, after.max(archived))),
             None => positions.remove(exporter),
         };
     }
@@ -39,7 +45,8 @@ impl Hold {
             .positions
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        let least = positions.values().min().copied();
-        (least, least.filter(|_| !self.yields_to_size))
+        let age = positions.values().map(|one| one.0).min();
+        let size = positions.values().map(|one| one.1).min();
+        (age, size.filter(|_| !self.yields_to_size))
     }
 }

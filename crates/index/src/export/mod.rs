@@ -14,6 +14,7 @@ pub use changes::{Changes, Cursor, Since};
 pub use hold::Hold;
 pub use replicator::{Ancestry, History, Notes, ReplicationError, Replicator, Step};
 pub use sink::{Checkpoint, Deletion, Resync, RowBatch, RowSink, SinkError};
+pub use skep_exporter::{Epochs, Owner};
 pub use table::{Cell, RowRef, RowTable};
 
 /// The entities that are exported, in this order. Their last column is the position of the last

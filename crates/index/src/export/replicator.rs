@@ -6,7 +6,7 @@
 use skep_protocol::{PartitionId, Position};
 
 use super::pass::Pass;
-use super::{Changes, Checkpoint, Resync, RowBatch, RowSink, Since, SinkError};
+use super::{Changes, Checkpoint, Owner, Resync, RowBatch, RowSink, Since, SinkError};
 use crate::IndexError;
 
 /// Where a partition comes from. Errors are temporary, and in words for the operator.
@@ -15,11 +15,16 @@ pub trait History {
     fn present(&self) -> Result<(String, String), String>;
 
     /// How a checkpoint of this cluster relates to the present. Fails if the sink follows a later
-    /// timeline.
-    fn relate(&self, checkpoint: &Checkpoint) -> Result<Ancestry, String>;
+    /// timeline, or another history whose heartbeat has not stopped.
+    fn relate(&self, checkpoint: &Checkpoint, heartbeat: i64) -> Result<Ancestry, String>;
 
-    /// Fails if a timeline is another cluster's, or its cluster still exports.
-    fn check_owner(&self, _timeline: &str, _heartbeat: i64) -> Result<(), String> {
+    /// The number of partitions of the cluster.
+    fn partition_count(&self) -> u32 {
+        1
+    }
+
+    /// Fails if the owner of partition 1 is another cluster, or an original that still exports.
+    fn check_owner(&self, _owner: Owner) -> Result<(), String> {
         Ok(())
     }
 }
@@ -80,8 +85,6 @@ pub enum Step {
 /// What the operator has to learn about.
 #[derive(Debug, Default)]
 pub struct Notes {
-    /// Whether a commit was attempted.
-    pub has_written: bool,
     /// Rows that were sent.
     pub rows: u64,
     /// Rows that the sink has reduced or left out.
@@ -99,6 +102,8 @@ pub struct Replicator {
     /// Whether `stored` is known to be what the sink has.
     is_open: bool,
     stored: Option<Checkpoint>,
+    /// The heartbeat that was read with it.
+    heartbeat: i64,
     /// The changes that the sink still needs.
     needed: Option<Since>,
     notes: Notes,
@@ -112,6 +117,7 @@ impl Replicator {
             sink,
             is_open: false,
             stored: None,
+            heartbeat: 0,
             needed: None,
             notes: Notes::default(),
         }
@@ -175,16 +181,21 @@ impl Replicator {
     ) -> Result<Step, ReplicationError> {
         let (cluster, timeline) = history.present().map_err(ReplicationError::History)?;
         if !self.is_open {
+            // In this order, so that a newer leader's heartbeat never goes with an older checkpoint.
+            self.heartbeat = self
+                .sink
+                .owner(self.partition)?
+                .map_or(0, |one| one.heartbeat);
             self.stored = self.sink.open()?;
             // Partition 1 decides, so that a larger cluster takes none that the owner lacks.
             if self
                 .stored
                 .as_ref()
                 .is_none_or(|one| one.timeline != timeline)
-                && let Some((owner, heartbeat)) = self.sink.owner()?
+                && let Some(owner) = self.sink.owner(PartitionId(1))?
             {
                 history
-                    .check_owner(&owner, heartbeat)
+                    .check_owner(owner)
                     .map_err(ReplicationError::History)?;
             }
             self.is_open = true;
@@ -221,7 +232,10 @@ impl Replicator {
             None => (pass.target < position).then(|| Pass::delta(pass.target, position)),
         };
         let stored = self.stored.as_ref();
+        let kept = stored.map(|one| one.epochs_for(resync)).unwrap_or_default();
         let next = Checkpoint {
+            epochs: changes.coverage.epochs.after(&kept),
+            partition_count: history.partition_count(),
             earlier: stored.map_or_else(Vec::new, |one| one.earlier_for(&timeline, resync)),
             cluster,
             timeline,
@@ -253,7 +267,10 @@ impl Replicator {
             None => Pass::delta(stored.position, position),
         };
         Ok(
-            match history.relate(stored).map_err(ReplicationError::History)? {
+            match history
+                .relate(stored, self.heartbeat)
+                .map_err(ReplicationError::History)?
+            {
                 Ancestry::Ancestor => (pass, None, stored.position),
                 Ancestry::Branch(at) => {
                     let again = Pass::full(pass.since.deletions.min(at), position, true);
@@ -269,7 +286,6 @@ impl Replicator {
     }
 
     fn commit(&mut self, next: Checkpoint, batch: &RowBatch) -> Result<(), ReplicationError> {
-        self.notes.has_written = true;
         let committed = self.sink.commit(self.stored.as_ref(), &next, batch);
         self.notes.rejected += committed.inspect_err(|_| self.is_open = false)?;
         let rows = batch.tables.iter().map(|table| table.rows().len() as u64);

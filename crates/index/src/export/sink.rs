@@ -1,19 +1,18 @@
 //! What a database has to do to hold a copy of the rows.
 
-use skep_protocol::Position;
+use skep_protocol::{PartitionId, Position};
 
-use super::RowTable;
+use super::{Epochs, Owner, RowTable};
 use crate::limits::EARLIER_TIMELINES_MAX;
 
 /// A database that holds the rows of one partition. Calls block, for a limited time. After an
-/// error, the next call is [`RowSink::open`].
+/// error, nothing is written before the next [`RowSink::open`].
 pub trait RowSink: Send {
     /// Connects if necessary, and reads the partition's checkpoint; `None` if there is none.
     fn open(&mut self) -> Result<Option<Checkpoint>, SinkError>;
 
-    /// The timeline in the checkpoint of partition 1, which every cluster has, and a number that
-    /// changes while its cluster exports.
-    fn owner(&mut self) -> Result<Option<(String, i64)>, SinkError> {
+    /// Who has written the checkpoint of any partition.
+    fn owner(&mut self, _of: PartitionId) -> Result<Option<Owner>, SinkError> {
         Ok(None)
     }
 
@@ -59,9 +58,22 @@ pub struct Checkpoint {
     /// The timelines that the sink has had before, the latest first, each with the position up to
     /// which `timeline` agrees with it.
     pub earlier: Vec<(String, Position)>,
+    /// The leader epochs up to `position`.
+    pub epochs: Epochs,
+    /// Number of partitions of the cluster.
+    pub partition_count: u32,
 }
 
 impl Checkpoint {
+    /// The epochs that stay valid.
+    pub(super) fn epochs_for(&self, resync: Option<Resync>) -> Epochs {
+        self.epochs.until(match resync {
+            Some(Resync::Unrelated) => Position(0),
+            Some(Resync::Branch(at)) => at,
+            Some(Resync::Gap) | None => self.position,
+        })
+    }
+
     /// The earlier timelines of the checkpoint that follows this one.
     pub(super) fn earlier_for(
         &self,

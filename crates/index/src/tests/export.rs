@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use proptest::prelude::*;
-use skep_protocol::{PartitionId, Position};
+use skep_protocol::{BatchHeader, CheckpointId, Epoch, PartitionId, Position, Sequence};
 use skep_query::{Entity, ProcessInstanceColumn as Instance, SearchRequest, TombstoneColumn};
 
 use super::new;
@@ -87,7 +87,7 @@ impl History for World {
         Ok(("ours".to_owned(), self.earlier.len().to_string()))
     }
 
-    fn relate(&self, checkpoint: &Checkpoint) -> Result<Ancestry, String> {
+    fn relate(&self, checkpoint: &Checkpoint, _: i64) -> Result<Ancestry, String> {
         let Some(log) = self
             .earlier
             .get(checkpoint.timeline.parse::<usize>().unwrap())
@@ -251,6 +251,19 @@ fn expiry_waits_for_the_exporter_and_does_not_reach_the_sink() {
 }
 
 #[test]
+fn only_archived_rows_expire_at_the_size_limit() {
+    let mut settings = Settings::default();
+    settings.retention.bytes = 1;
+    let hold = Arc::clone(&settings.hold);
+    let mut world = World::new(settings);
+    (1..=2).for_each(|key| world.write(key, Some("ended")));
+    for (archived, is_empty) in [(0, false), (1, false), (2, true)] {
+        hold.set_archived("a", Some(Position(0)), Position(archived));
+        assert_eq!(world.expire() == 0, is_empty);
+    }
+}
+
+#[test]
 fn rows_that_yield_to_the_size_limit_are_a_gap() {
     for yields in [false, true] {
         let hold = Arc::new(Hold::new(yields));
@@ -314,6 +327,25 @@ fn an_index_that_began_anew_remembers_where_and_when() {
 }
 
 #[test]
+fn epochs_are_stored_even_if_no_row_has_changed() {
+    let (_directory, mut storage) = new(Settings::default());
+    for position in 1..=2 {
+        let header = BatchHeader {
+            epoch: Epoch(7),
+            sequence: Sequence(position as u64),
+            time: position * 100,
+            first_position: Position(position),
+            checkpoint: CheckpointId::NONE,
+        };
+        storage.batch_ended(&header, Position(position));
+        storage.reached(Position(position));
+        let mark = storage.flush().unwrap();
+        storage.open(Some(mark)).unwrap();
+    }
+    assert_eq!(storage.index().epochs().0.to_numbers(), [7, 1, 2, 100, 200]);
+}
+
+#[test]
 fn a_checkpoint_is_checked_before_it_is_continued() {
     let mut world = World::new(Settings::default());
     (1..=2).for_each(|key| world.write(key, Some("x")));
@@ -325,6 +357,8 @@ fn a_checkpoint_is_checked_before_it_is_continued() {
             position: Position(position),
             pass: Some(pass.to_owned()),
             earlier: Vec::new(),
+            epochs: Epochs::default(),
+            partition_count: 1,
         });
         (
             sink.replicator().step(&world.changes(), &world),

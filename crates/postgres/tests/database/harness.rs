@@ -129,6 +129,8 @@ pub fn at(position: i64) -> Checkpoint {
         position: Position(position),
         pass: None,
         earlier: vec![("root".into(), Position(0))],
+        epochs: skep_index::export::Epochs::from_numbers(&[1, 1, position, 1_000, 2_000]),
+        partition_count: 2,
     }
 }
 

@@ -14,6 +14,16 @@ fn await_listed(place: &Place, wanted: &str) {
     });
 }
 
+/// Waits until two exporters report this.
+pub fn await_both(place: &Place, wanted: &str) {
+    eventually(|| {
+        let (_, listed) = place.ask("GET", "/actuator/exporters", "");
+        let all: Vec<serde_json::Value> = serde_json::from_str(&listed).unwrap_or_default();
+        let refused = all.iter().filter(|one| one.to_string().contains(wanted));
+        (refused.count() == 2).then_some(()).ok_or(listed)
+    });
+}
+
 fn restore_in_place(place: &Place) {
     place.skep(&["restore", "--cluster", "--backupId=1", "--yes"]);
     await_ready(place);
@@ -165,7 +175,7 @@ fn an_added_partition_has_no_gap_and_opensearch_refuses_a_stranger() {
 
 #[test]
 #[ignore = "needs PostgreSQL and OpenSearch"]
-fn a_restored_copy_gets_postgres_and_opensearch_only_after_the_original_has_stopped() {
+fn a_restored_copy_gets_postgres_and_opensearch_of_a_live_original_only_by_command() {
     const STORE: &str = "ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH";
     let (search, database) = (OpenSearch::start(), Postgres::start());
     let (mut original, mut copy) = (Place::new(1), Place::new(1));
@@ -189,19 +199,17 @@ fn a_restored_copy_gets_postgres_and_opensearch_only_after_the_original_has_stop
     );
     copy.skep(&["restore", "--backupId=1"]);
     let drill = copy.start();
-    eventually(|| {
-        let (_, listed) = copy.ask("GET", "/actuator/exporters", "");
-        let all: Vec<serde_json::Value> = serde_json::from_str(&listed).unwrap_or_default();
-        let refused = all
-            .iter()
-            .filter(|one| one.to_string().contains("another cluster still"));
-        (refused.count() == 2).then_some(()).ok_or(listed)
-    });
+    await_both(&copy, "another cluster");
     create(&original, 1);
     database.await_sql(STATES, "ACTIVE 4");
 
     drop((broker, drill));
     let _broker = copy.start();
+    await_both(&copy, "another cluster");
+    assert_eq!(database.sql(STATES), "ACTIVE 4");
+    for id in ["postgres", "opensearch"] {
+        copy.skep(&["exporters", "enable", id]);
+    }
     create(&copy, 1);
     database.await_sql(STATES, "ACTIVE 2");
     eventually(|| {

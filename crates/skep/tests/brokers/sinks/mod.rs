@@ -2,6 +2,7 @@
 
 mod archived;
 mod control;
+mod epochs;
 mod lineage;
 mod opensearch;
 mod opensearch_sites;

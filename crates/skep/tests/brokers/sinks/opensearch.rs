@@ -10,7 +10,7 @@ use crate::common::cluster::await_ready;
 use crate::common::orders::{create, deploy};
 
 /// The documents that begin process instances, in order of sequence, once there are this many.
-fn await_instances(search: &OpenSearch, count: usize) -> Vec<Value> {
+pub fn await_instances(search: &OpenSearch, count: usize) -> Vec<Value> {
     eventually(|| {
         let mut hits = search.documents();
         hits.retain(|hit| hit["_source"]["value"]["bpmnElementType"] == "PROCESS");
