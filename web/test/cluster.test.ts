@@ -74,7 +74,10 @@ test("gaps and rejected records of an exporter are problems", () => {
     rejected: 0,
     replayRemainingRecords: null,
   };
-  const partitions = [well, { ...well, partitionId: 2, gaps: [{ from: 3, to: 9 }], rejected: 1 }];
+  const partitions = [
+    well,
+    { ...well, partitionId: 2, gaps: [{ id: 1, from: 3, to: 9 }], rejected: 1 },
+  ];
   assert.deepEqual(losses([{ exporterId: "pg", status: "ENABLED", partitions }]), [
     "Exporter pg, partition 2: positions 3 to 9 were not exported.",
     "Exporter pg, partition 2: 1 record rejected or reduced.",

@@ -1,6 +1,6 @@
 //! The status of exporters, and the changes that operators make to them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -52,9 +52,10 @@ pub struct ExporterProgress {
     pub partition_id: u32,
     /// The position up to which the sink's data is durable.
     pub position: i64,
-    /// The number of committed records after that position.
-    pub lag_records: u64,
-    /// The age of the oldest of them.
+    /// The number of committed records after that position; `None` if there are none, but the sink
+    /// does not confirm the position.
+    pub lag_records: Option<u64>,
+    /// The age of the oldest of them, or the time for which their number has been unknown.
     pub lag_ms: u64,
     /// Why it cannot continue. The text may come from the sink.
     pub failure: Option<String>,
@@ -62,6 +63,8 @@ pub struct ExporterProgress {
     pub last_error: Option<String>,
     /// The latest ranges of records that were not exported.
     pub gaps: Vec<Gap>,
+    /// Further ones, which an operator has acknowledged.
+    pub acknowledged_gaps: Vec<Gap>,
     /// Records or rows that the sink has rejected or stored in a reduced form.
     pub rejected: u64,
     /// The progress of its replay.
@@ -70,8 +73,13 @@ pub struct ExporterProgress {
 
 /// A range of positions that was not exported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Gap {
-    /// The first one.
+    /// It changes whenever the gap is found again.
+    pub id: u64,
+    /// The replay that has last found it.
+    pub replay_id: Option<u64>,
+    /// The first position.
     pub from: i64,
     /// The last one.
     pub to: i64,
@@ -127,6 +135,8 @@ pub enum ExporterChange {
     Replay { from_ms: u64 },
     /// Stop its replay.
     CancelReplay,
+    /// Stop reporting these gaps as a problem.
+    AcknowledgeGaps { ids: Vec<u64> },
 }
 
 /// A change that at least one broker has stored.
@@ -142,7 +152,7 @@ pub struct ExporterChanged {
 }
 
 /// What operators have decided for one exporter.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Directive {
     /// The change that set `state`; 0 if there was none.
@@ -151,6 +161,8 @@ pub struct Directive {
     pub state: DesiredState,
     /// The latest replay.
     pub replay: Option<Replay>,
+    /// The partition, id and last position of each acknowledged gap.
+    pub acknowledged_gaps: BTreeSet<(u32, u64, i64)>,
 }
 
 impl Directive {

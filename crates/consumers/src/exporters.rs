@@ -17,7 +17,7 @@ use skep_exporter::limits::{FOLLOW, JOIN_TIMEOUT, READ_BYTES, STOP_TIMEOUT};
 use skep_exporter::thread::ExporterThread;
 use skep_exporter::{
     Contest, Feed, Lineage, ListedGap, Monitor, OtherReplica, Phase, Policy, Progress, Replay,
-    ReplayProgress, Retained, RowBacklog, Source, Status,
+    ReplayProgress, Retained, RowBacklog, Source, Status, Worker,
 };
 use skep_partition::{Bookkeeping, Inspection, LocalPosition, next_after};
 use skep_protocol::node_message::ExporterStatus;
@@ -241,20 +241,8 @@ impl Exporters {
                 worker.set_lineage(Arc::clone(&lineage)).map_err(failed)?;
                 let status = worker.status();
                 status.keep_gaps_in(gaps);
-                info!(
-                    partition = partition.0,
-                    exporter = id,
-                    position = status.acknowledged().0,
-                    "exporting the records after this position"
-                );
-                let name = format!("export-{partition}-{id}");
-                let thread = ExporterThread::spawn(name, worker, Arc::clone(&feed));
-                let thread = thread.map_err(unstarted())?;
-                let patience = match policy.keeps_position {
-                    true => JOIN_TIMEOUT,
-                    false => STOP_TIMEOUT + JOIN_TIMEOUT,
-                };
-                self.running().threads.push((thread, patience));
+                self.spawn(partition, configured, worker, &feed)
+                    .map_err(unstarted())?;
                 status
             } else {
                 let position = Position(0);
@@ -283,6 +271,30 @@ impl Exporters {
                 .spawn(move || seen.monitor(policy, backlog, is_index_backed_up))
                 .map_err(unstarted())?;
         }
+        Ok(())
+    }
+
+    fn spawn(
+        &self,
+        partition: PartitionId,
+        configured: &Configured,
+        worker: Worker,
+        feed: &Arc<Feed>,
+    ) -> std::io::Result<()> {
+        let id = &configured.id;
+        info!(
+            partition = partition.0,
+            exporter = id,
+            position = worker.status().acknowledged().0,
+            "exporting the records after this position"
+        );
+        let name = format!("export-{partition}-{id}");
+        let thread = ExporterThread::spawn(name, worker, Arc::clone(feed))?;
+        let patience = match configured.keeps_position() {
+            true => JOIN_TIMEOUT,
+            false => STOP_TIMEOUT + JOIN_TIMEOUT,
+        };
+        self.running().threads.push((thread, patience));
         Ok(())
     }
 

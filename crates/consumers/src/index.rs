@@ -362,7 +362,7 @@ impl Indexes {
 /// The hold of one index, which keeps all rows until the exporters know what they need.
 fn initial_hold(config: &BrokerConfig) -> Arc<Hold> {
     let allows_gap = config.exporting.when_behind == WhenBehind::Gap;
-    let hold = Hold::new(allows_gap || config.backup.continuous.is_some());
+    let hold = Hold::new(allows_gap);
     for exporter in &config.exporters {
         if matches!(exporter.kind, ExporterKind::Postgres(_)) {
             hold.set(&exporter.id, Some(Position::NONE));

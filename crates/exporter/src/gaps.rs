@@ -12,9 +12,10 @@ use tracing::error;
 use crate::Progress;
 use crate::limits::GAPS_SHOWN;
 
-/// The magic bytes and version 1.
-const HEADER: &[u8; 12] = b"SKEPGAP\n\x01\0\0\0";
-const FILE_BYTES_MAX: usize = HEADER.len() + 16 * GAPS_SHOWN + 4;
+/// The magic bytes and the version.
+const HEADER: &[u8; 12] = b"SKEPGAP\n\x02\0\0\0";
+const HEADER_V1: &[u8; 12] = b"SKEPGAP\n\x01\0\0\0";
+const FILE_BYTES_MAX: usize = HEADER.len() + 32 * GAPS_SHOWN + 4;
 
 /// Records that were not exported, because nothing had them any more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,42 +26,62 @@ pub struct Gap {
     pub last: Position,
 }
 
-impl Gap {
+/// A gap, and when it was last found.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ListedGap {
+    /// The positions.
+    pub gap: Gap,
+    /// The time in epoch milliseconds, or one more than the highest id in the list.
+    pub id: u64,
+    /// The id of the latest replay that has found it, or 0.
+    pub replay: u64,
+}
+
+impl ListedGap {
     /// Its form in node messages.
     pub const fn pack(&self) -> Progress {
         Progress {
-            next: Index(self.first.0.cast_unsigned()),
-            epoch: Epoch(0),
-            sequence: Sequence(0),
-            position: self.last,
+            next: Index(self.gap.first.0.cast_unsigned()),
+            epoch: Epoch(self.id),
+            sequence: Sequence(self.replay),
+            position: self.gap.last,
         }
     }
 
-    /// The inverse of [`Gap::pack`].
-    pub const fn unpack(packed: Progress) -> Gap {
-        Gap {
-            first: Position(packed.next.0.cast_signed()),
-            last: packed.position,
+    /// The inverse of [`ListedGap::pack`].
+    pub const fn unpack(packed: Progress) -> ListedGap {
+        ListedGap {
+            gap: Gap {
+                first: Position(packed.next.0.cast_signed()),
+                last: packed.position,
+            },
+            id: packed.epoch.0,
+            replay: packed.sequence.0,
         }
     }
 
-    /// Adds it to a sorted list, which keeps the last ones. Returns how many records are new.
-    pub(crate) fn merge_into(self, gaps: &mut Vec<Gap>) -> u64 {
-        let known = match gaps.binary_search_by_key(&self.first, |one| one.first) {
+    /// Adds it to a sorted list, which keeps the latest ones. Returns how many records are new.
+    pub(crate) fn merge_into(self, gaps: &mut Vec<ListedGap>) -> u64 {
+        let Gap { first, last } = self.gap;
+        let known = match gaps.binary_search_by_key(&first, |one| one.gap.first) {
             Ok(at) => {
-                let known = gaps[at].last;
-                gaps[at].last = known.max(self.last);
-                known.0
+                let known = gaps[at];
+                gaps[at].gap.last = known.gap.last.max(last);
+                gaps[at].id = known.id.max(self.id);
+                gaps[at].replay = known.replay.max(self.replay);
+                known.gap.last.0
             }
             Err(at) => {
                 gaps.insert(at, self);
-                self.first.0.saturating_sub(1)
+                first.0.saturating_sub(1)
             }
         };
-        if gaps.len() > GAPS_SHOWN {
-            gaps.remove(0);
+        if gaps.len() > GAPS_SHOWN
+            && let Some(oldest) = (0..gaps.len()).min_by_key(|at| gaps[*at].id)
+        {
+            gaps.remove(oldest);
         }
-        u64::try_from(self.last.0.saturating_sub(known)).unwrap_or(0)
+        u64::try_from(last.0.saturating_sub(known)).unwrap_or(0)
     }
 }
 
@@ -68,7 +89,7 @@ impl Gap {
 #[derive(Debug)]
 pub(crate) struct GapFile {
     path: PathBuf,
-    pub stored: Vec<Gap>,
+    pub stored: Vec<ListedGap>,
 }
 
 impl GapFile {
@@ -84,7 +105,7 @@ impl GapFile {
     }
 
     /// Replaces the list durably, unless it is stored already.
-    pub fn store(&mut self, gaps: Vec<Gap>) -> Result<(), String> {
+    pub fn store(&mut self, gaps: Vec<ListedGap>) -> Result<(), String> {
         if gaps != self.stored {
             write(&self.path, &gaps)
                 .map_err(|error| format!("write {}: {error}", self.path.display()))?;
@@ -94,29 +115,41 @@ impl GapFile {
     }
 }
 
-fn read(path: &Path) -> io::Result<Vec<Gap>> {
+fn read(path: &Path) -> io::Result<Vec<ListedGap>> {
     let mut bytes = Vec::new();
     File::open(path)?
         .take(FILE_BYTES_MAX as u64)
         .read_to_end(&mut bytes)?;
-    let numbers = bytes
+    let (numbers, width) = bytes
         .split_last_chunk()
         .filter(|(content, checksum)| crc32c::crc32c(content) == u32::from_le_bytes(**checksum))
-        .and_then(|(content, _)| content.strip_prefix(HEADER))
+        .and_then(|(content, _)| {
+            let earlier = content.strip_prefix(HEADER_V1).zip(Some(2));
+            content.strip_prefix(HEADER).zip(Some(4)).or(earlier)
+        })
         .ok_or_else(|| io::Error::other("the file is damaged or of a later version"))?;
-    let (pairs, _) = numbers.as_chunks::<8>().0.as_chunks::<2>();
-    let gaps = pairs.iter().map(|&[first, last]| Gap {
-        first: Position(i64::from_le_bytes(first)),
-        last: Position(i64::from_le_bytes(last)),
-    });
+    let gaps = numbers
+        .as_chunks::<8>()
+        .0
+        .chunks_exact(width)
+        .map(|one| ListedGap {
+            gap: Gap {
+                first: Position(i64::from_le_bytes(one[0])),
+                last: Position(i64::from_le_bytes(one[1])),
+            },
+            id: u64::from_le_bytes(*one.get(2).unwrap_or(&one[0])),
+            replay: one.get(3).copied().map_or(0, u64::from_le_bytes),
+        });
     Ok(gaps.collect())
 }
 
-fn write(path: &Path, gaps: &[Gap]) -> io::Result<()> {
+fn write(path: &Path, gaps: &[ListedGap]) -> io::Result<()> {
     let mut bytes = HEADER.to_vec();
-    for gap in gaps {
+    for ListedGap { gap, id, replay } in gaps {
         bytes.extend(gap.first.0.to_le_bytes());
         bytes.extend(gap.last.0.to_le_bytes());
+        bytes.extend(id.to_le_bytes());
+        bytes.extend(replay.to_le_bytes());
     }
     bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
     skep_system::durable::write(path, &bytes)

@@ -3,14 +3,14 @@
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use skep_protocol::{Epoch, Index, Position, Sequence, ValueType};
 
 use crate::counts::Counts;
 use crate::gaps::GapFile;
 use crate::limits::LAG_SAMPLES;
-use crate::{Counted, Gap, Progress};
+use crate::{Counted, Gap, ListedGap, Progress};
 
 /// How far the durable output is behind the partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -63,13 +63,22 @@ impl ReplayProgress {
 
 #[derive(Debug, Default)]
 struct Details {
-    gaps: Vec<Gap>,
+    gaps: Vec<ListedGap>,
     skipped: u64,
     last_error: Option<(String, SystemTime)>,
     replay: Option<ReplayProgress>,
     /// Samples of committed positions that are not acknowledged, with their timestamps.
     pending: Vec<(Position, i64)>,
+    /// The position of the state that the replica began with or fetched, and when. The log may have
+    /// no batch from which to sample it.
+    inherited: Option<(Position, Instant)>,
+    /// Since when the exporter has been failing, or waiting for the first answer of its sink.
+    unconfirmed_since: Option<Instant>,
     is_handed_over: bool,
+    /// Whether a sink or a leader has reported a position since the start.
+    has_position: bool,
+    /// The archive has all records after the first position, up to the second.
+    archived: Option<(Position, Position)>,
 }
 
 /// Status of one exporter of one partition since the start. Its thread writes it, others read it.
@@ -104,7 +113,11 @@ impl Status {
             next: AtomicU64::new(0),
             lost: AtomicU64::new(0),
             counts: Counts::new(),
-            details: Mutex::default(),
+            details: Mutex::new(Details {
+                inherited: Some((position, Instant::now())),
+                unconfirmed_since: Some(Instant::now()),
+                ..Details::default()
+            }),
             gap_file: Mutex::default(),
             failure: Mutex::new(None),
             durable: Mutex::new(durable),
@@ -149,14 +162,20 @@ impl Status {
 
     /// Counts a gap, which the caller logs. A retry that finds it again counts only what is new.
     pub fn add_gap(&self, gap: Gap) {
-        let records = gap.merge_into(&mut self.details().gaps);
+        let mut details = self.details();
+        let ids = details.gaps.iter().map(|one| one.id.saturating_add(1));
+        let id = ids.fold(time_since(0).as_millis() as u64, u64::max);
+        let running = details.replay.filter(|replay| !replay.is_done());
+        let replay = running.map_or(0, |replay| replay.id);
+        let records = ListedGap { gap, id, replay }.merge_into(&mut details.gaps);
+        drop(details);
         self.lost.fetch_add(records, Ordering::Relaxed);
         // A full disk must not stop the export. The monitor tries again and logs the failure.
         let _ = self.store_gaps();
     }
 
     /// Lists a gap that was counted elsewhere. It does not wait for the disk.
-    pub fn hear_gap(&self, gap: Gap) {
+    pub fn hear_gap(&self, gap: ListedGap) {
         gap.merge_into(&mut self.details().gaps);
     }
 
@@ -169,11 +188,17 @@ impl Status {
 
     pub(crate) fn store_gaps(&self) -> Result<(), String> {
         let mut file = self.gap_file.lock().unwrap_or_else(PoisonError::into_inner);
-        file.as_mut().map_or(Ok(()), |file| file.store(self.gaps()))
+        file.as_mut()
+            .map_or(Ok(()), |file| file.store(self.listed_gaps()))
     }
 
-    /// The gaps with the highest positions, also from before the start and from other replicas.
+    /// The positions of [`Status::listed_gaps`].
     pub fn gaps(&self) -> Vec<Gap> {
+        self.details().gaps.iter().map(|one| one.gap).collect()
+    }
+
+    /// The latest gaps, also from before the start and from other replicas.
+    pub fn listed_gaps(&self) -> Vec<ListedGap> {
         self.details().gaps.clone()
     }
 
@@ -218,15 +243,56 @@ impl Status {
         }
     }
 
-    /// The lag, as of about a second ago.
+    /// Notes that the replica's state includes the records up to this position.
+    pub fn inherit(&self, position: Position) {
+        let inherited = &mut self.details().inherited;
+        if inherited.is_none_or(|known| known.0 < position) {
+            *inherited = Some((position, Instant::now()));
+        }
+    }
+
+    /// The lag behind the last known position of the sink, as of about a second ago.
     pub fn lag(&self) -> Lag {
-        let (pending, durable) = (&self.details().pending, self.acknowledged());
-        let oldest = pending.iter().find(|one| one.0 > durable);
-        let lag = oldest.zip(pending.last()).map(|(oldest, newest)| Lag {
-            records: newest.0.0.abs_diff(durable.0),
-            time: time_since(oldest.1),
-        });
-        lag.unwrap_or_default()
+        let (details, durable) = (self.details(), self.acknowledged());
+        let oldest = details.pending.iter().find(|one| one.0 > durable);
+        let sampled = oldest
+            .zip(details.pending.last())
+            .map(|(oldest, newest)| (newest.0, time_since(oldest.1)));
+        let inherited = details.inherited.filter(|one| one.0 > durable);
+        let inherited = inherited.map(|(position, since)| (position, since.elapsed()));
+        let both = sampled.into_iter().chain(inherited);
+        both.fold(Lag::default(), |lag, (position, time)| Lag {
+            records: lag.records.max(position.0.abs_diff(durable.0)),
+            time: lag.time.max(time),
+        })
+    }
+
+    /// The lag for operators. Only a working sink shows that it is 0; otherwise the number of records
+    /// is unknown, and the time says for how long.
+    pub fn reported_lag(&self) -> (Option<u64>, Duration) {
+        let lag = self.lag();
+        match self.details().unconfirmed_since {
+            Some(since) if lag.records == 0 => (None, since.elapsed()),
+            _ => (Some(lag.records), lag.time),
+        }
+    }
+
+    /// Whether a sink or a leader has reported a position since the start.
+    pub fn has_position(&self) -> bool {
+        self.details().has_position
+    }
+
+    pub(crate) fn set_archived(&self, range: Option<(Position, Position)>) {
+        self.details().archived = range;
+    }
+
+    /// The position up to which the log archive has all that the sink lacks, or [`Position::NONE`].
+    pub fn archived(&self) -> Position {
+        let details = self.details();
+        match details.archived {
+            Some((after, until)) if !details.has_position || after <= self.acknowledged() => until,
+            _ => Position::NONE,
+        }
     }
 
     /// Leaves the remaining records to the site that has taken over.
@@ -280,6 +346,7 @@ impl Status {
 
     /// Notes that a snapshot has replaced the replica's state: the log now starts after `progress`.
     pub fn log_begins_after(&self, progress: Progress) {
+        self.inherit(progress.position);
         let mut begins = self
             .log_begins
             .lock()
@@ -306,10 +373,18 @@ impl Status {
 
     /// Notes how far the output is durable.
     pub fn acknowledge(&self, durable: Progress) {
+        self.acknowledge_at(durable, durable.position);
+    }
+
+    /// The same, for a sink whose position may be before the local one.
+    pub(crate) fn acknowledge_at(&self, durable: Progress, sink: Position) {
         *self.durable.lock().unwrap_or_else(PoisonError::into_inner) = durable;
-        self.acknowledged
-            .store(durable.position.0, Ordering::Relaxed);
+        self.sink_is_at(sink);
         self.released.store(durable.next.0, Ordering::Relaxed);
+        let works = self.failure().is_none();
+        let mut details = self.details();
+        details.has_position = true;
+        details.unconfirmed_since.take_if(|_| works);
     }
 
     /// Notes the position of a sink, which may be before the local one.
@@ -320,7 +395,11 @@ impl Status {
     /// Sets or clears the failure, and returns the previous one.
     pub fn set_failure(&self, failure: Option<String>) -> Option<String> {
         if let Some(reason) = &failure {
-            self.details().last_error = Some((reason.clone(), SystemTime::now()));
+            let mut details = self.details();
+            details.last_error = Some((reason.clone(), SystemTime::now()));
+            details.unconfirmed_since.get_or_insert_with(Instant::now);
+        } else if self.failure().is_some() {
+            self.details().unconfirmed_since = None;
         }
         let mut current = self.failure.lock().unwrap_or_else(PoisonError::into_inner);
         std::mem::replace(&mut current, failure)

@@ -256,7 +256,7 @@ impl Sample {
         let read = |partition: &Value| {
             let [id, position, lag] =
                 ["partitionId", "position", "lagRecords"].map(|name| partition[name].as_i64());
-            Some([id?, position?, position? + lag?])
+            Some([id?, position?, position? + lag.unwrap_or(0)])
         };
         let partitions = match serde_json::from_str::<Vec<Value>>(&body).as_deref() {
             Ok([]) => Some(Vec::new()),

@@ -36,6 +36,12 @@ struct ReplayBody {
     from: String,
 }
 
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct AcknowledgeBody {
+    gap_ids: Vec<u64>,
+}
+
 /// `GET /actuator/exporters`.
 pub async fn list(State(admin): State<Arc<dyn Admin>>) -> Response {
     ok(admin.call(ListExporters {}).await)
@@ -67,6 +73,9 @@ fn parse(method: &Method, path: &str, query: Option<&str>, body: &[u8]) -> Reply
         ("POST", "disable") => plain(ExporterChange::Disable)?,
         ("DELETE", "") => plain(ExporterChange::Delete)?,
         ("DELETE", "replay") => plain(ExporterChange::CancelReplay)?,
+        ("POST", "acknowledge") => ExporterChange::AcknowledgeGaps {
+            ids: read::<AcknowledgeBody>(body)?.gap_ids,
+        },
         ("POST", "enable") => {
             let other = read::<EnableBody>(body)?.initialize_from;
             ExporterChange::Enable {
@@ -85,7 +94,7 @@ fn parse(method: &Method, path: &str, query: Option<&str>, body: &[u8]) -> Reply
             }
         }
         _ => {
-            let text = "Expected POST {id}/disable, {id}/enable or {id}/replay, or DELETE {id} or {id}/replay";
+            let text = "Expected POST {id}/disable, {id}/enable, {id}/acknowledge or {id}/replay, or DELETE {id} or {id}/replay";
             return Err(RequestError::NotFound(text.to_owned()));
         }
     };
@@ -115,6 +124,7 @@ async fn execute(admin: &dyn Admin, request: ChangeExporter) -> Reply<Value> {
         ExporterChange::Enable { .. } => ("PARTITION_ENABLE_EXPORTER", Some(DesiredState::Enabled)),
         ExporterChange::Delete => ("PARTITION_DELETE_EXPORTER", Some(DesiredState::Deleted)),
         ExporterChange::Replay { .. } => ("PARTITION_REPLAY_EXPORTER", None),
+        ExporterChange::AcknowledgeGaps { .. } => ("PARTITION_ACKNOWLEDGE_GAPS", None),
         ExporterChange::CancelReplay => ("PARTITION_CANCEL_REPLAY", None),
     };
     let brokers = admin.call(GetCluster {}).await?;

@@ -27,7 +27,7 @@ Examples:
   skep exporters replay search --cancel
 
 A replay needs the continuous backup. It runs in the brokers and survives their restarts.
-With --wait, the exit code is 6 if it was cancelled, or if the exporter reports a gap afterwards.";
+With --wait, the exit code is 6 if it was cancelled or has found a gap.";
 
 /// `skep exporters`.
 #[derive(Debug, Args)]
@@ -64,6 +64,12 @@ enum ExportersCommand {
     },
     /// Forget an exporter that was removed from the configuration. Its data stays.
     Delete {
+        /// The exporter's id
+        #[arg(value_parser = exporter_id)]
+        id: String,
+    },
+    /// Stop reporting the gaps that an exporter lists now. Later gaps are reported.
+    Acknowledge {
         /// The exporter's id
         #[arg(value_parser = exporter_id)]
         id: String,
@@ -108,6 +114,7 @@ pub async fn run(arguments: ExportersArguments) -> Result<(), Failure> {
         false => output::print_line(format_args!("{text}")),
     };
     let command = arguments.command.as_ref().unwrap_or(&C::List);
+    let acknowledged;
     let (method, id, path, body, outcome) = match command {
         C::List => {
             let all = list(&api).await?;
@@ -132,13 +139,16 @@ pub async fn run(arguments: ExportersArguments) -> Result<(), Failure> {
             }
             (Method::POST, id, "/disable", None, "disabled.")
         }
-        C::Enable { id } => (
-            Method::POST,
-            id,
-            "/enable",
-            None,
-            "enabled. It continues after its last position; 'skep exporters' shows any gap.",
-        ),
+        C::Enable { id } => {
+            let text =
+                "enabled. It continues after its last position; 'skep exporters' shows any gap.";
+            (Method::POST, id, "/enable", None, text)
+        }
+        C::Acknowledge { id } => {
+            let (body, text) = acknowledgement(&report_of(&api, id).await?);
+            acknowledged = text;
+            (Method::POST, id, "/acknowledge", Some(body), &*acknowledged)
+        }
         C::Delete { id } => (Method::DELETE, id, "", None, "deleted."),
         C::Replay { id, from: None, .. } => {
             (Method::DELETE, id, "/replay", None, "replay cancelled.")
@@ -149,13 +159,8 @@ pub async fn run(arguments: ExportersArguments) -> Result<(), Failure> {
             ..
         } => {
             let body = json!({"from": from.to_string()}).to_string();
-            (
-                Method::POST,
-                id,
-                "/replay",
-                Some(body),
-                "replay started. 'skep exporters' shows its progress.",
-            )
+            let text = "replay started. 'skep exporters' shows its progress.";
+            (Method::POST, id, "/replay", Some(body), text)
         }
     };
     let mut changed: ExporterChanged = call(&api, method, &format!("/{id}{path}"), body).await?;
@@ -168,17 +173,37 @@ pub async fn run(arguments: ExportersArguments) -> Result<(), Failure> {
     if let C::Replay { wait: true, .. } = command {
         let report = await_replay(&api, &changed).await?;
         print(&json!(report), &describe(&report).join("\n"))?;
-        return require_no_gaps(&report);
+        return require_no_gaps(&report, changed.change_id);
     }
     print(&json!(changed), &format!("Exporter {id}: {outcome}"))
 }
 
-/// Earlier gaps count too: a repeated replay finds the same ones again.
-fn require_no_gaps(report: &ExporterReport) -> Result<(), Failure> {
-    if report.partitions.iter().all(|one| one.gaps.is_empty()) {
+/// The request that acknowledges the listed gaps, and a text that names them.
+fn acknowledgement(report: &ExporterReport) -> (String, String) {
+    let (mut ids, mut lines) = (Vec::new(), String::new());
+    for one in &report.partitions {
+        for gap in &one.gaps {
+            ids.push(gap.id);
+            lines += &format!(
+                "\n  partition {}: positions {} to {}",
+                one.partition_id, gap.from, gap.to
+            );
+        }
+    }
+    let text = format!("{} acknowledged.{lines}", counted(ids.len() as u64, "gap"));
+    (json!({"gapIds": ids}).to_string(), text)
+}
+
+/// A gap that this replay has found counts even if it is acknowledged.
+fn require_no_gaps(report: &ExporterReport, replay: u64) -> Result<(), Failure> {
+    let mut gaps = report
+        .partitions
+        .iter()
+        .flat_map(|one| one.gaps.iter().chain(&one.acknowledged_gaps));
+    if gaps.all(|gap| gap.replay_id != Some(replay)) {
         return Ok(());
     }
-    let text = "the replay has ended, but the exporter reports gaps. 'skep backup timeline' shows what the log archive covers";
+    let text = "the replay has ended, but has found gaps. 'skep backup timeline' shows what the log archive covers";
     Err(Failure::new(Code::Refused, text))
 }
 
@@ -187,19 +212,19 @@ async fn await_replay(
     started: &ExporterChanged,
 ) -> Result<ExporterReport, Failure> {
     eprintln!("Waiting for the replay, which continues if this command ends.");
-    let mut shown = None;
+    let (mut shown, mut has_completed) = (None, false);
     loop {
-        let report = list(api)
-            .await?
-            .into_iter()
-            .find(|one| one.exporter_id == started.exporter_id);
-        let report = report.unwrap_or_default();
+        let report = report_of(api, &started.exporter_id).await?;
         let replay = report
             .replay
             .filter(|replay| replay.id == started.change_id);
         match replay.map(|replay| replay.state) {
-            Some(ReplayState::Completed) => return Ok(report),
-            Some(ReplayState::InProgress) => {}
+            // The first such report may lack gaps: some leaders answered before the end.
+            Some(ReplayState::Completed) if !has_completed => has_completed = true,
+            Some(ReplayState::Completed) if report.unreported_partitions.is_empty() => {
+                return Ok(report);
+            }
+            Some(ReplayState::InProgress | ReplayState::Completed) => {}
             _ => {
                 return Err(Failure::new(
                     Code::Refused,
@@ -224,6 +249,12 @@ pub async fn status_lines(api: &Management) -> Vec<String> {
         .flatten()
         .flat_map(describe)
         .collect()
+}
+
+/// An empty report if there is no such exporter.
+async fn report_of(api: &Management, id: &str) -> Result<ExporterReport, Failure> {
+    let mut all = list(api).await?.into_iter();
+    Ok(all.find(|one| one.exporter_id == id).unwrap_or_default())
 }
 
 async fn list(api: &Management) -> Result<Vec<ExporterReport>, Failure> {
@@ -260,10 +291,16 @@ fn describe(report: &ExporterReport) -> Vec<String> {
     if let Some(lag_ms) = partitions.iter().map(|one| one.lag_ms).max() {
         let records = partitions
             .iter()
-            .map(|one| one.lag_records)
+            .filter_map(|one| one.lag_records)
             .fold(0, u64::saturating_add);
         let time = SignedDuration::from_secs((lag_ms / 1000).cast_signed());
-        heading += &format!(", lag {} ({time:#})", counted(records, "record"));
+        let is_known = report.unreported_partitions.is_empty()
+            && partitions.iter().all(|one| one.lag_records.is_some());
+        heading += &match (is_known, records) {
+            (true, _) => format!(", lag {} ({time:#})", counted(records, "record")),
+            (false, 0) => ", lag unknown".to_owned(),
+            (false, _) => format!(", lag at least {} ({time:#})", counted(records, "record")),
+        };
     }
     let mut lines = vec![heading];
     if let Some(replay) = report.replay {
@@ -318,14 +355,19 @@ mod tests {
 
     #[test]
     fn lag_gaps_and_escaped_errors_are_shown() {
-        let report = ExporterReport {
+        let mut report = ExporterReport {
             exporter_id: "pg".to_owned(),
             partitions: vec![ExporterProgress {
                 partition_id: 1,
-                lag_records: 7,
+                lag_records: Some(7),
                 lag_ms: 61_500,
                 failure: Some("down\n\u{1b}[2J".to_owned()),
-                gaps: vec![Gap { from: 3, to: 9 }],
+                gaps: vec![Gap {
+                    id: 1,
+                    replay_id: Some(5),
+                    from: 3,
+                    to: 9,
+                }],
                 ..ExporterProgress::default()
             }],
             ..ExporterReport::default()
@@ -336,6 +378,9 @@ mod tests {
             "  partition 1: gap: positions 3 to 9 were not exported",
         ];
         assert_eq!(describe(&report), expected);
-        assert!(require_no_gaps(&report).is_err());
+        assert!(require_no_gaps(&report, 5).is_err());
+        assert!(require_no_gaps(&report, 6).is_ok());
+        report.partitions[0].lag_records = None;
+        assert_eq!(describe(&report)[0], "Exporter pg: ENABLED, lag unknown");
     }
 }

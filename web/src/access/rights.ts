@@ -18,7 +18,7 @@ interface Permissions
     | `${InstanceAction}_PROCESS_INSTANCE`
     | `${TaskAction}_USER_TASK`;
   RESOURCE: "CREATE";
-  SYSTEM: "READ";
+  SYSTEM: "READ" | "UPDATE";
   USER_TASK: TaskAction;
 }
 

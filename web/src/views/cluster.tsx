@@ -85,7 +85,7 @@ export function troubles(brokers: Broker[]): string[] {
 }
 
 const Cluster: View = () => {
-  const { data, error } = useLoaded(
+  const { data, error, reload } = useLoaded(
     (signal) => call<{ items: Broker[]; exporters?: Exporter[] }>("GET", "/brokers", { signal }),
     [],
     { every: EVERY },
@@ -117,7 +117,7 @@ const Cluster: View = () => {
         </ul>
       )}
       {!error && <BackupProblems problems={problems} hasLink />}
-      <Exporters exporters={exporters} />
+      <Exporters exporters={exporters} reload={reload} />
       {brokers.map((broker) => (
         <BrokerPanel key={broker.nodeId} broker={broker} />
       ))}

@@ -1,7 +1,10 @@
 // The exporters of the cluster: status, lag, errors and gaps.
 
+import { useState } from "preact/hooks";
+import { may } from "../access/rights.ts";
+import { call } from "../api/client.ts";
 import { Head } from "../ui/head.tsx";
-import { counted } from "../ui/parts.tsx";
+import { counted, Dialog } from "../ui/parts.tsx";
 import { State } from "../ui/state.tsx";
 import { duration } from "../ui/time.tsx";
 
@@ -14,11 +17,11 @@ export interface Exporter {
 
 interface Progress {
   partitionId: number;
-  lagRecords: number;
+  lagRecords: number | null;
   lagMs: number;
   failure: string | null;
   lastError: string | null;
-  gaps: { from: number; to: number }[];
+  gaps: { id: number; from: number; to: number }[];
   rejected: number;
   replayRemainingRecords: number | null;
 }
@@ -34,12 +37,21 @@ export function losses(exporters: Exporter[]): string[] {
   );
 }
 
-export function Exporters({ exporters }: { exporters: Exporter[] }) {
+export function Exporters({ exporters, reload }: { exporters: Exporter[]; reload: () => void }) {
+  // A copy, so that the dialog acknowledges only the gaps that it has shown.
+  const [chosen, choose] = useState<Exporter>();
   if (exporters.length === 0) return null;
   return (
     <section class="panel" aria-labelledby="exporters">
       <header>
         <h2 id="exporters">Exporters</h2>
+        {exporters
+          .filter((one) => may("SYSTEM", "UPDATE", "*") && gapsOf(one).length > 0)
+          .map((one) => (
+            <button key={one.exporterId} type="button" onClick={() => choose(one)}>
+              Acknowledge gaps of {one.exporterId}…
+            </button>
+          ))}
       </header>
       <table class="cards">
         <Head
@@ -55,9 +67,7 @@ export function Exporters({ exporters }: { exporters: Exporter[] }) {
                   <Status status={status} progress={progress} />
                 </td>
                 <td class="number" data-label="Lag">
-                  {progress
-                    ? `${counted(progress.lagRecords, "record")}, ${duration(progress.lagMs)}`
-                    : "–"}
+                  {progress ? lag(progress) : "–"}
                 </td>
                 <td data-label="Last error">
                   {progress?.lastError ? <code>{progress.lastError}</code> : "–"}
@@ -67,7 +77,40 @@ export function Exporters({ exporters }: { exporters: Exporter[] }) {
           )}
         </tbody>
       </table>
+      {chosen && <Acknowledge exporter={chosen} close={() => choose(undefined)} done={reload} />}
     </section>
+  );
+}
+
+const lag = ({ lagRecords, lagMs }: Progress) =>
+  lagRecords === null ? "Unknown" : `${counted(lagRecords, "record")}, ${duration(lagMs)}`;
+
+const gapsOf = ({ partitions }: Exporter) =>
+  partitions.flatMap(({ partitionId, gaps }) => gaps.map((gap) => ({ partitionId, ...gap })));
+
+function Acknowledge(props: { exporter: Exporter; close: () => void; done: () => void }) {
+  const gaps = gapsOf(props.exporter);
+  const submit = async () => {
+    const path = `/exporters/${encodeURIComponent(props.exporter.exporterId)}/acknowledgement`;
+    await call("POST", path, { body: { gapIds: gaps.map((gap) => gap.id) } });
+    props.done();
+  };
+  return (
+    <Dialog
+      title={`Acknowledge gaps of ${props.exporter.exporterId}`}
+      action="Acknowledge"
+      submit={submit}
+      close={props.close}
+    >
+      <p>These records stay missing, but are no longer reported. Later gaps are reported.</p>
+      <ul>
+        {gaps.map(({ partitionId, id, from, to }) => (
+          <li key={`${partitionId}/${id}`}>
+            Partition {partitionId}: positions {from} to {to}
+          </li>
+        ))}
+      </ul>
+    </Dialog>
   );
 }
 

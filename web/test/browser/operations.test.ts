@@ -22,3 +22,36 @@ test("the cluster tells how it is", async () => {
     assert.equal(await page.getByText(":26501").count(), 0, "nothing listens on this port");
   });
 });
+
+test("exporters show lag and errors, and only the shown gaps are acknowledged", async () => {
+  await withPage("/deploy", async (page) => {
+    // Scripted, since the other tests need this broker to be healthy.
+    const failure = "<b>refused</b>";
+    const gaps = [{ id: 7, from: 3, to: 9 }];
+    const partitions = [
+      { partitionId: 1, lagRecords: null, lagMs: 0, failure, lastError: failure, gaps },
+      { partitionId: 2, lagRecords: 4, lagMs: 20, gaps: [] },
+    ];
+    const json = { items: [], exporters: [{ exporterId: "pg", status: "ENABLED", partitions }] };
+    let sent: unknown;
+    await page.route("**/v2/brokers", (route) => route.fulfill({ json }));
+    await page.route("**/v2/exporters/pg/acknowledgement", (route) => {
+      sent = route.request().postDataJSON();
+      gaps.shift();
+      return route.fulfill({ status: 204 });
+    });
+    await page.goto("/cluster");
+    const panel = page.getByRole("region", { name: "Exporters" });
+    await panel.getByRole("row", { name: /Failing.*Unknown.*<b>refused<\/b>/ }).waitFor();
+    await panel.getByRole("row", { name: /Enabled.*4 records/ }).waitFor();
+    await panel.getByRole("button", { name: "Acknowledge gaps of pg" }).click();
+    const dialog = page.getByRole("dialog");
+    await dialog.getByText("Partition 1: positions 3 to 9").waitFor();
+    gaps.push({ id: 8, from: 20, to: 21 });
+    await page.getByText("positions 20 to 21 were not exported").waitFor();
+    await picture(page, "exporters");
+    await dialog.getByRole("button", { name: "Acknowledge" }).click();
+    await page.getByText("positions 3 to 9 were not exported").waitFor({ state: "detached" });
+    assert.deepEqual(sent, { gapIds: [7] });
+  });
+});

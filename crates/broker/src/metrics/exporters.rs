@@ -1,7 +1,7 @@
 //! Metrics of exporters, with Zeebe's names if the meaning is the same.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
@@ -9,7 +9,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use skep_consumers::exporters::{Exporters, Seen};
-use skep_exporter::{Counted, Lag, Phase};
+use skep_exporter::{Counted, Phase};
 
 use crate::metrics::histogram::HistogramMetric;
 use crate::metrics::labels::{OfPartition, register, store};
@@ -56,6 +56,7 @@ struct SinkMetrics {
     lag_records: Family<Label, Gauge>,
     lag_seconds: Family<Label, Gauge<f64, AtomicU64>>,
     last_error: Family<Label, Gauge>,
+    gaps: Family<Label, Gauge>,
     rejected: Family<Label, Counter>,
     replay: Family<Label, Gauge>,
 }
@@ -83,6 +84,11 @@ impl SinkMetrics {
                 "skep_exporter_last_error_timestamp_seconds",
                 "Time of the last error; /actuator/exporters has its text",
             ),
+            gaps: register(
+                registry,
+                "skep_exporter_unacknowledged_gaps",
+                "Gaps that no operator has acknowledged",
+            ),
             rejected: register(
                 registry,
                 "skep_exporter_rejected_records",
@@ -96,19 +102,23 @@ impl SinkMetrics {
         }
     }
 
-    fn set(&self, label: &Label, seen: &Seen) {
+    fn set(&self, label: &Label, seen: &Seen, gaps: usize) {
         let (status, orders) = (&seen.status, seen.feed.orders());
         let set = |family: &Family<Label, Gauge>, value| family.get_or_create(label).set(value);
         set(&self.enabled, orders.is_enabled.into());
-        let lag = if orders.leads {
-            status.lag()
-        } else {
-            Lag::default()
+        set(&self.gaps, if orders.leads { gaps as i64 } else { 0 });
+        let (records, time) = match orders.leads {
+            true => status.reported_lag(),
+            false => (Some(0), Duration::ZERO),
         };
-        set(&self.lag_records, lag.records.cast_signed());
+        if let Some(records) = records {
+            set(&self.lag_records, records.cast_signed());
+        } else {
+            self.lag_records.remove(label);
+        }
         self.lag_seconds
             .get_or_create(label)
-            .set(lag.time.as_secs_f64());
+            .set(time.as_secs_f64());
         let failed = status
             .last_error()
             .and_then(|(_, at)| at.duration_since(UNIX_EPOCH).ok());
@@ -194,7 +204,7 @@ impl ExporterMetrics {
         let phase = exporters.phase();
         let mut behind = Vec::new();
         for seen in exporters.all() {
-            behind.extend(self.set_one(&seen));
+            behind.extend(self.set_one(&seen, exporters.gaps(&seen).0.len()));
             let partition = seen.partition.0;
             let state = self.state.get_or_create(&OfPartition { partition });
             state.set(match phase {
@@ -207,12 +217,12 @@ impl ExporterMetrics {
     }
 
     /// Updates the metrics of one exporter, and returns the delays of its records.
-    fn set_one(&self, seen: &Seen) -> Vec<(OfType, skep_histogram::Seen)> {
+    fn set_one(&self, seen: &Seen, gaps: usize) -> Vec<(OfType, skep_histogram::Seen)> {
         let label = Label {
             exporter: seen.id.clone(),
             partition: seen.partition.0,
         };
-        self.sinks.set(&label, seen);
+        self.sinks.set(&label, seen, gaps);
         let status = &seen.status;
         let set =
             |family: &Family<Label, Gauge>, value: i64| family.get_or_create(&label).set(value);

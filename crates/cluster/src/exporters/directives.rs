@@ -1,15 +1,18 @@
 //! How directives for exporters are decided, merged and stored:
 //! `docs/internals/formats/exporter-directives.md`.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 use skep_admin::exporters::{
-    DesiredState, Directive, Directives, ExporterChange, ExporterStatus, Replay, ReplayState,
+    DesiredState, Directive, Directives, ExporterChange, ExporterReport, ExporterStatus, Replay,
+    ReplayState,
 };
 use skep_admin::{Reply, RequestError};
 use skep_backup::document::{self, Format};
+use skep_exporter::limits::GAPS_SHOWN;
 use tracing::error;
 
 const FORMAT: Format = Format {
@@ -80,18 +83,29 @@ pub fn register<'a>(all: &mut Directives, ids: impl Iterator<Item = &'a String>)
     }
 }
 
-/// Keeps the later state and the later replay of each exporter. Returns what has changed.
+/// Keeps the later state and replay of each exporter, and the acknowledgements of both. Returns what
+/// has changed.
 pub fn merge(all: &mut Directives, incoming: Directives) -> Directives {
     let merged = incoming.into_iter().filter_map(|(id, other)| {
-        let own = all.get(&id).copied().unwrap_or_default();
+        let own = all.get(&id).cloned().unwrap_or_default();
         let (change_id, state) = (own.change_id, own.state).max((other.change_id, other.state));
         let replay = own.replay.max(other.replay);
+        let gaps = Vec::from_iter(
+            own.acknowledged_gaps
+                .union(&other.acknowledged_gaps)
+                .copied(),
+        );
+        // A partition lists only its latest gaps, but one may have been acknowledged repeatedly.
+        let latest = gaps
+            .chunk_by(|a, b| a.0 == b.0)
+            .flat_map(|gaps| gaps.iter().rev().take(4 * GAPS_SHOWN));
         let merged = Directive {
+            acknowledged_gaps: latest.copied().collect(),
             change_id,
             state,
             replay,
         };
-        (all.insert(id.clone(), merged) != Some(merged)).then_some((id, merged))
+        (all.insert(id.clone(), merged.clone()).as_ref() != Some(&merged)).then_some((id, merged))
     });
     merged.collect()
 }
@@ -99,15 +113,15 @@ pub fn merge(all: &mut Directives, incoming: Directives) -> Directives {
 /// The id of a change, and the directive that makes it.
 pub fn decide(
     all: &Directives,
-    id: &str,
-    status: ExporterStatus,
+    report: &ExporterReport,
     change: &ExporterChange,
     now_ms: u64,
 ) -> Reply<(u64, Directive)> {
     use {ExporterChange as C, ExporterStatus as S};
+    let id = &report.exporter_id;
     let latest = all.values().map(Directive::last_change_id).max();
     let change_id = now_ms.max(latest.unwrap_or(0).saturating_add(1));
-    let own = all.get(id).copied().unwrap_or_default();
+    let own = all.get(id).cloned().unwrap_or_default();
     let cancelled = own.running_replay().map(|replay| Replay {
         state: ReplayState::Cancelled,
         ..replay
@@ -119,6 +133,7 @@ pub fn decide(
                 change_id,
                 state,
                 replay,
+                ..Directive::default()
             },
         ))
     };
@@ -132,7 +147,8 @@ pub fn decide(
             "The exporter '{id}' {reason}"
         )))
     };
-    match (change, status) {
+    match (change, report.status) {
+        (C::AcknowledgeGaps { ids }, _) => Ok((change_id, acknowledge(report, ids)?)),
         (C::Disable, _) => set(DesiredState::Disabled, cancelled),
         (C::Delete, S::ConfigNotFound) => set(DesiredState::Deleted, cancelled),
         (C::Delete, _) => invalid(
@@ -170,6 +186,27 @@ pub fn decide(
     }
 }
 
+fn acknowledge(report: &ExporterReport, ids: &[u64]) -> Reply<Directive> {
+    let mut directive = Directive::default();
+    let found = &mut directive.acknowledged_gaps;
+    let mut missing = BTreeSet::from_iter(ids);
+    for one in &report.partitions {
+        let listed = one.gaps.iter().chain(&one.acknowledged_gaps);
+        let chosen = listed.filter(|gap| missing.contains(&gap.id));
+        found.extend(chosen.map(|gap| (one.partition_id, gap.id, gap.to)));
+    }
+    for (_, id, _) in &*found {
+        missing.remove(id);
+    }
+    match missing.first() {
+        None => Ok(directive),
+        Some(id) => Err(RequestError::Conflict(format!(
+            "The exporter '{}' lists no gap with the id {id}; it may have been found again. Nothing was acknowledged: list the gaps again",
+            report.exporter_id
+        ))),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test may panic")]
@@ -188,7 +225,12 @@ mod tests {
             Delete => ExporterStatus::ConfigNotFound,
             _ => ExporterStatus::Enabled,
         };
-        let (_, directive) = decide(all, "a", status, change, now_ms)?;
+        let report = ExporterReport {
+            exporter_id: "a".to_owned(),
+            status,
+            ..ExporterReport::default()
+        };
+        let (_, directive) = decide(all, &report, change, now_ms)?;
         Ok(merged(all, &[("a".to_owned(), directive)].into()))
     }
 

@@ -1,5 +1,7 @@
 //! Sinks that keep their position, catch-up from the log archive, and replay.
 
+mod status;
+
 use std::sync::{Arc, Barrier, Mutex};
 use std::time::{Duration, Instant};
 
@@ -335,7 +337,7 @@ fn allowed_gaps_release_what_the_archive_cannot_confirm() {
 }
 
 #[test]
-fn gaps_are_stored_in_version_1_merged_and_bounded() {
+fn gaps_are_stored_merged_and_bounded() {
     let (place, log, archive) = written();
     let path = place.directory.path().join("1.file.gaps");
     let start = || {
@@ -349,13 +351,25 @@ fn gaps_are_stored_in_version_1_merged_and_bounded() {
     }
     assert_eq!(status.lost(), 9);
     let mut golden = *include_bytes!("../../../../testdata/golden/export-gaps-v1.bin");
-    assert_eq!(std::fs::read(&path).unwrap(), golden);
+    assert_eq!(start().listed_gaps(), status.listed_gaps());
+    std::fs::write(
+        &path,
+        include_bytes!("../../../../testdata/golden/export-gaps-v2.bin"),
+    )
+    .unwrap();
+    let listed = |gap| ListedGap {
+        gap,
+        id: 1000,
+        replay: 5,
+    };
+    assert_eq!(start().listed_gaps(), [listed(gap(3, 9))]);
+    std::fs::write(&path, golden).unwrap();
     let status = start();
     assert_eq!(status.gaps(), [gap(3, 9), gap(20, 21)]);
 
     let heard = Vec::from_iter((10..50).map(|at| gap(10 * at, 10 * at + 1)));
     for one in heard.iter().rev() {
-        status.hear_gap(Gap::unpack(one.pack()));
+        status.hear_gap(ListedGap::unpack(listed(*one).pack()));
     }
     assert_eq!(status.lost(), 0);
     monitor(

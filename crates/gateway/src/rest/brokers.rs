@@ -7,21 +7,30 @@ use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
 use futures::future::join_all;
-use skep_admin::exporters::{ExporterReport, combine};
+use skep_admin::exporters::{ExporterChange, ExporterReport, combine};
 use skep_admin::{
-    BrokerReport, ChangeExporting, ExportingChange, GetBroker, ReplicaReport, RequestError,
+    BrokerReport, ChangeExporter, ChangeExporting, ExportingChange, GetBroker, ReplicaReport,
+    RequestError,
 };
 use skep_protocol::NodeId;
 use skep_query::shown_instant;
 use tokio::time::timeout;
 
-use super::admin::call_on;
+use super::admin::{call, call_on};
 use super::asked::{Asked, Json};
 use super::cluster::{Partition, partition};
 use super::problem::Problem;
-use super::shape::answers;
+use super::shape::{answers, requests};
 use crate::brokers::{BrokerInfo, PartitionInfo, Role};
 use crate::limits::BROKER_REPORT_TIMEOUT;
+
+requests! {
+    /// Gaps that are no longer to be reported as a problem.
+    GapAcknowledgement {
+        /// Their ids, from `GET /v2/brokers`.
+        gap_ids: Option<Vec<u64>>,
+    }
+}
 
 answers! {
     /// Whether the brokers export records.
@@ -45,15 +54,15 @@ answers! {
     /// The progress of an exporter on one partition.
     ExportNumbers {
         partition_id: u32,
-        /// Committed records that are not durably exported.
-        lag_records: u64,
-        /// The age of the oldest of them.
+        /// Committed records that are not durably exported; null if unknown.
+        lag_records: Option<u64>,
+        /// The age of the oldest of them, or the time for which their number has been unknown.
         lag_ms: u64,
         /// Why it cannot continue.
         failure: Option<String>,
         /// Its last error, even if it has recovered.
         last_error: Option<String>,
-        /// The latest ranges of positions that were not exported.
+        /// The latest ranges of positions that were not exported, unless acknowledged.
         gaps: Vec<ExportGap>,
         /// Records or rows that the sink has rejected or stored in a reduced form.
         rejected: u64,
@@ -62,6 +71,7 @@ answers! {
     }
     /// The first and last position of a gap.
     ExportGap {
+        id: u64,
         from: i64,
         to: i64,
     }
@@ -152,6 +162,7 @@ fn exporter(report: ExporterReport) -> ExporterNumbers {
         failure: one.failure,
         last_error: one.last_error,
         gaps: Vec::from_iter(one.gaps.iter().map(|gap| ExportGap {
+            id: gap.id,
             from: gap.from,
             to: gap.to,
         })),
@@ -163,6 +174,19 @@ fn exporter(report: ExporterReport) -> ExporterNumbers {
         status: report.status.name(),
         partitions: partitions.collect(),
     }
+}
+
+/// Acknowledges gaps of an exporter on all brokers.
+pub async fn acknowledge_gaps(asked: Asked, request: GapAcknowledgement) -> Result<(), Problem> {
+    let ids = request.gap_ids.ok_or_else(|| {
+        Problem::invalid_argument("No gapIds provided; GET /v2/brokers lists them.")
+    })?;
+    let change = ChangeExporter {
+        id: asked.parameter(0).to_owned(),
+        change: ExporterChange::AcknowledgeGaps { ids },
+        dry_run: false,
+    };
+    call(&asked, change).await.map(drop)
 }
 
 /// Gets the exporting status. Every broker has its own, so all have to answer.
@@ -301,7 +325,8 @@ fn replica_numbers(
         index_records_behind: behind(report.indexed_position),
         index_milliseconds_behind: report.index_delay_ms,
         exported_position: report.exported_position,
-        exporter_records_behind: behind(report.exported_position),
+        exporter_records_behind: behind(report.exported_position)
+            .filter(|records| *records > 0 || report.exporter_failure.is_none()),
         exporter_failure: report.exporter_failure,
     }
 }

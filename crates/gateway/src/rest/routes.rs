@@ -260,6 +260,7 @@ fn commands() -> Vec<Route> {
         Route::new(GET, "/backups/timelines", All(R::Backup, P::Read), "Get the timelines, restorable ranges and gaps", backup_history::timelines).queried(&["sinceMs"]),
         Route::new(GET, "/backups/restore-preview", All(R::Backup, P::Read), "Preview a restore of the cluster", backup_history::preview).queried(&["backupId", "to", "timeline"]),
         Route::new(GET, "/brokers", All(R::System, P::Read), "How the brokers are, in numbers", brokers::list),
+        Route::new(POST, "/exporters/{exporterId}/acknowledgement", All(R::System, P::Update), "Acknowledge gaps of an exporter", brokers::acknowledge_gaps),
         Route::new(GET, "/exporting", All(R::Exporter, P::Pause), "Whether exporting is paused", brokers::exporting),
         Route::new(GET, "/cluster/v2/exporting", All(R::Exporter, P::Pause), "The same as `/v2/exporting`", brokers::exporting),
         Route::new(POST, "/exporting/pause", All(R::Exporter, P::Pause), "Pause exporting on all brokers", brokers::pause_exporting).queried(&["soft"]),

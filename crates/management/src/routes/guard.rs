@@ -32,12 +32,13 @@ const OF_PROCESS: [(&str, Endpoint); 7] = [
 ];
 
 /// Paths of the REST API that offer the operations of an endpoint.
-const OF_REST: [(&str, Endpoint); 6] = [
+const OF_REST: [(&str, Endpoint); 7] = [
     ("/cluster/v2/backups", Endpoint::Backups),
     ("/cluster/v2/exporting", Endpoint::Exporting),
     ("/cluster/v2/rebalance", Endpoint::Rebalance),
     ("/v2/backups", Endpoint::Backups),
     ("/v2/clock", Endpoint::Clock),
+    ("/v2/exporters", Endpoint::Exporters),
     ("/v2/exporting", Endpoint::Exporting),
 ];
 

@@ -1,4 +1,4 @@
-//! Operators disable, enable, delete and replay exporters.
+//! Operators disable, enable, delete and replay exporters, and acknowledge their gaps.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
@@ -7,13 +7,31 @@ use std::time::Instant;
 
 use serde_json::{Value, json};
 
+use super::eventually;
+use crate::commits::gateway_of;
 use crate::common::cluster::{Cluster, begin};
 use crate::common::restorable::files_below;
-use crate::common::{PAUSE, Place, TIMEOUT, orders, request};
+use crate::common::{PAUSE, Place, Running, SKEP, TIMEOUT, orders, request};
 
 const LIST: &str = "/actuator/exporters";
+const GAPS: &str = "partitions/1.file.gaps";
 const CLASS: &str = "ZEEBE_BROKER_EXPORTERS_FILE_CLASSNAME";
 const DIRECTORY: &str = "ZEEBE_BROKER_EXPORTERS_FILE_ARGS_DIRECTORY";
+
+/// Stores the gaps 3 to 9 and 20 to 21, whose ids are their first positions.
+fn write_gaps(place: &Place) {
+    let gaps = include_bytes!("../../../../../testdata/golden/export-gaps-v1.bin");
+    std::fs::write(place.data().join(GAPS), gaps).unwrap();
+}
+
+/// Waits until this many gaps are unacknowledged and acknowledged.
+#[track_caller]
+fn await_gaps(place: &Place, counts: [usize; 2]) {
+    await_json(place, LIST, |it| {
+        let count = |name| it[0]["partitions"][0][name].as_array().map(Vec::len);
+        ["gaps", "acknowledgedGaps"].map(count) == counts.map(Some)
+    });
+}
 
 fn export_files(place: &mut Place) {
     let directory = place.directory.path().join("exports");
@@ -69,9 +87,7 @@ fn disable_needs_no_quorum_and_reaches_stopped_brokers() {
     brokers.pop().unwrap().kill();
 
     // A gap that one replica has stored reaches the other, and is listed whichever leads.
-    let gaps = include_bytes!("../../../../../testdata/golden/export-gaps-v1.bin");
-    let file = |place: &Place| place.data().join("partitions/1.file.gaps");
-    std::fs::write(file(second), gaps).unwrap();
+    write_gaps(second);
 
     let _brokers = [begin(first), begin(second)];
     let seen = await_json(second, "/actuator/cluster", |it| {
@@ -86,14 +102,29 @@ fn disable_needs_no_quorum_and_reaches_stopped_brokers() {
             .iter()
             .all(|one| one.get("/metrics").1.contains(disabled))
     );
-    second.skep(&["exporters", "enable", "file"]);
-    for place in &cluster.places {
-        await_json(place, LIST, |it| it[0]["partitions"][0]["partitionId"] == 1);
-        await_json(place, LIST, |it| {
-            it[0]["partitions"][0]["gaps"][0] == json!({"from": 3, "to": 9})
-                && std::fs::read(file(place)).is_ok_and(|stored| stored == gaps)
-        });
+
+    // A standalone gateway passes the requests on. Leaders may still change, so they are repeated.
+    let (front, rest) = gateway_of(&cluster);
+    let _gateway =
+        Running::spawn_until(front.command(SKEP).arg("gateway"), "the gateway is running");
+    let expect = |status, (found, text): (u16, String)| (found == status).then_some(()).ok_or(text);
+    eventually(|| expect(202, front.ask("POST", &format!("{LIST}/file/enable"), "")));
+    await_gaps(&front, [2, 0]);
+    await_json(first, LIST, |_| first.data().join(GAPS).exists());
+    let path = "/v2/exporters/file/acknowledgement";
+    for (body, status) in [
+        ("{}", 400),
+        (r#"{"gapIds":[20,4]}"#, 409),
+        (r#"{"gapIds":[3]}"#, 204),
+    ] {
+        eventually(|| expect(status, request(rest, "POST", path, body)));
     }
+    await_gaps(&front, [1, 1]);
+    eventually(|| {
+        let (_, text) = request(rest, "GET", "/v2/brokers", "");
+        let is_listed = text.contains(r#""gaps":[{"id":20,"from":20,"to":21}]"#);
+        is_listed.then_some(()).ok_or(text)
+    });
 }
 
 #[test]
@@ -115,6 +146,8 @@ fn exporter_is_disabled_enabled_replayed_and_deleted() {
     assert_eq!(broker.stop(), Some(0));
     assert!(!exported_positions(&place).contains(&last));
 
+    // Earlier gaps do not fail a replay.
+    write_gaps(&place);
     let broker = place.start();
     place.skep(&["exporters", "enable", "file"]);
     await_json(&place, LIST, |it| {
@@ -123,6 +156,20 @@ fn exporter_is_disabled_enabled_replayed_and_deleted() {
     assert!(exported_positions(&place).starts_with(&Vec::from_iter(1..=last)));
     let text = place.skep(&["exporters", "replay", "file", "--from", &from, "--wait"]);
     assert!(text.contains(": completed"), "{text}");
+    let has_alarms = |count| {
+        let metric = r#"skep_exporter_unacknowledged_gaps{exporter="file",partition="1"}"#;
+        place
+            .get("/metrics")
+            .1
+            .contains(&format!("{metric} {count}"))
+    };
+    assert!(has_alarms(2));
+    let text = place.skep(&["exporters", "acknowledge", "file"]);
+    assert!(text.contains("2 gaps acknowledged"), "{text}");
+    assert!(has_alarms(0));
+    broker.kill();
+    let broker = place.start();
+    await_gaps(&place, [0, 2]);
     assert_eq!(broker.stop(), Some(0));
     assert_eq!(
         exported_positions(&place)
@@ -165,6 +212,10 @@ fn hanging_sink_is_shown_and_only_valid_requests_disable_it() {
         place.set(&format!("CAMUNDA_DATA_EXPORTERS_ES_{name}"), value);
     }
     let _broker = place.start();
+    let listed = await_json(&place, LIST, |it| it[0]["partitions"][0].is_object());
+    assert_ne!(listed[0]["partitions"][0]["lagRecords"], 0);
+    let no_lag = r#"skep_exporter_lag_records{exporter="es",partition="1"} 0"#;
+    assert!(!place.get("/metrics").1.contains(no_lag));
     orders::deploy(&place);
     for (method, path, body, status) in [
         ("POST", "es/disable?dryRun=true", "", 202),
