@@ -12,8 +12,9 @@ export const address = process.env.SKEP_CONSOLE ?? "http://127.0.0.1:8080";
 /** A folder for pictures of the pages, if somebody wants to look at them. */
 const pictures = process.env.SKEP_PICTURES;
 
-const program =
-  process.env.CHROMIUM ?? execFileSync("sh", ["-c", "command -v chromium"]).toString().trim();
+// The headless shell is faster, since it builds no browser window for each page.
+const find = "command -v chromium-headless-shell || command -v chromium";
+const program = process.env.CHROMIUM ?? execFileSync("sh", ["-c", find]).toString().trim();
 const axe = await readFile(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 let browser: Browser;
@@ -25,6 +26,8 @@ before(async () => {
     "--disable-sync",
     "--disable-quic",
     "--no-first-run",
+    // An emulated GPU costs more than software compositing.
+    "--disable-gpu",
   ];
   browser = await chromium.launch({ executablePath: program, args });
 });
