@@ -205,6 +205,12 @@ impl Exporter for SearchExporter {
         self.timeline = timeline;
     }
 
+    fn set_replaying(&mut self, is_replaying: bool) {
+        if let Some(session) = &mut self.session {
+            session.is_replaying = is_replaying;
+        }
+    }
+
     fn diverged(&mut self) {
         if let Some(session) = &mut self.session {
             session.state.plain_ids = PlainIds::Foreign;

@@ -14,6 +14,9 @@ pub const BULK_RECORDS_MAX: usize = 10_000;
 /// Records in a lookup, which keeps the request below the usual limit of proxies, 1 MB.
 pub const LOOKUP_RECORDS_MAX: usize = 500;
 
+/// The server's default limit, which leaves room for 20 histories at each position of a lookup.
+pub const SEARCH_HITS_MAX: usize = 10_000;
+
 /// A smaller request does not fail for its size, unless the server says so.
 pub const REQUEST_BYTES_MIN: usize = 256 << 10;
 

@@ -1,5 +1,7 @@
 //! Finds out what the indices contain already.
 
+use std::collections::{BTreeMap, HashSet};
+
 use http::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -7,9 +9,10 @@ use skep_protocol::PartitionId;
 
 use crate::document::{Document, IdForm};
 use crate::error::{Result, SearchError};
-use crate::limits::LOOKUP_RECORDS_MAX;
+use crate::limits::{LOOKUP_RECORDS_MAX, SEARCH_HITS_MAX};
 use crate::server::{Cause, Server};
 
+const SEARCH: &str = "_search?allow_partial_search_results=false";
 const MULTI_GET: &str = "_mget?_source_includes=timestamp,key,intent,timelineId&filter_path=docs.found,docs._source,docs.error.type,docs.error.reason";
 
 /// The identifying fields of a stored record.
@@ -18,6 +21,7 @@ const MULTI_GET: &str = "_mget?_source_includes=timestamp,key,intent,timelineId&
 pub(crate) struct Header {
     pub timestamp: i64,
     pub sequence: i64,
+    position: i64,
     key: i64,
     intent: String,
     timeline_id: Option<String>,
@@ -63,17 +67,60 @@ pub(crate) fn greatest(
         "query": {"term": {"partitionId": partition.0}},
         "sort": [{field: {"order": "desc", "unmapped_type": kind}}],
     });
-    let answer = server.post(
-        &format!("{indices}/_search?allow_partial_search_results=false"),
-        &query,
-    )?;
+    Ok(search(server, &format!("{indices}/{SEARCH}"), &query)?.pop())
+}
+
+fn search(server: &mut Server, path: &str, query: &Value) -> Result<Vec<Header>> {
+    let answer = server.post(path, query)?;
     let found: Value = answer.json()?;
     let hits = found["hits"]["hits"]
         .as_array()
         .ok_or_else(|| answer.unexpected())?;
-    hits.first()
+    hits.iter()
         .map(|hit| Header::deserialize(&hit["_source"]).map_err(|_| answer.unexpected()))
-        .transpose()
+        .collect()
+}
+
+/// Those of the documents that are not stored under any timeline. An older data directory archives
+/// its log again under a new one, so the `_id` of a stored record cannot always be computed.
+pub(crate) fn missing_in_all_timelines(
+    server: &mut Server,
+    mut documents: Vec<Document>,
+) -> Result<Vec<Document>> {
+    let mut by_index = BTreeMap::<_, Vec<_>>::new();
+    for one in &documents {
+        by_index
+            .entry((&*one.index, one.partition.0))
+            .or_default()
+            .push(one.position);
+    }
+    let mut stored = HashSet::new();
+    for ((index, partition), positions) in by_index {
+        server.send(&Method::POST, &format!("{index}/_refresh"), Vec::new())?;
+        let path = format!("{index}/{SEARCH}&ignore_unavailable=true");
+        for part in positions.chunks(LOOKUP_RECORDS_MAX) {
+            let query = json!({
+                "size": SEARCH_HITS_MAX,
+                "track_total_hits": false,
+                "_source": ["position", "timestamp", "key", "intent"],
+                "query": {"bool": {"filter": [
+                    {"term": {"partitionId": partition}},
+                    {"terms": {"position": part}},
+                ]}},
+            });
+            let found = search(server, &path, &query)?.into_iter();
+            stored.extend(found.map(|one| (one.position, one.timestamp, one.key, one.intent)));
+        }
+    }
+    documents.retain(|one| {
+        !stored.contains(&(
+            one.position,
+            one.timestamp,
+            one.key,
+            one.intent.name().to_owned(),
+        ))
+    });
+    Ok(documents)
 }
 
 /// Those of the documents that are not stored under any of their ids.

@@ -16,6 +16,9 @@ use crate::position::{Origin, PlainIds, PositionDocument, State};
 use crate::server::Server;
 use crate::{SearchSink, lookup, templates};
 
+/// The position of the newest record, if that was stored before the position document existed.
+const UNKNOWN_POSITION: i64 = i64::MAX;
+
 pub(crate) struct Session {
     server: Server,
     prefix: String,
@@ -26,6 +29,7 @@ pub(crate) struct Session {
     pub owner: Option<Owner>,
     /// What is stored with the next position.
     pub next_origin: Option<Origin>,
+    pub is_replaying: bool,
 }
 
 impl Session {
@@ -64,7 +68,7 @@ impl Session {
                 "date",
             )? {
                 state.plain_ids = PlainIds::Foreign;
-                state.newest = (newest.timestamp, i64::MAX);
+                state.newest = (newest.timestamp, UNKNOWN_POSITION);
             }
             stored.write(&mut server, &state)?;
             state
@@ -77,6 +81,7 @@ impl Session {
             state,
             owner: first.and_then(|first| first.owner()),
             next_origin: None,
+            is_replaying: false,
         })
     }
 
@@ -108,6 +113,9 @@ impl Session {
             .any(|one| (one.timestamp, one.position) <= self.state.newest)
         {
             documents = lookup::missing(&mut self.server, documents)?;
+            if self.is_replaying || self.state.newest.1 == UNKNOWN_POSITION {
+                documents = lookup::missing_in_all_timelines(&mut self.server, documents)?;
+            }
         }
         if !documents.is_empty() {
             self.state.reserved.clone_from(&earlier);

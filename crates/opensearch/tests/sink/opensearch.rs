@@ -11,6 +11,7 @@ use crate::*;
 fn real_server_stores_every_record_once() {
     let server = Server::start();
     histories_never_replace_each_other(&server.indices());
+    record_is_recognised_under_another_timeline(&server.indices());
     strict_indices_of_zeebe_are_continued(&server.indices());
     blocked_index_loses_nothing(&server.indices());
     awkward_values_are_stored(&server.indices());
@@ -77,6 +78,29 @@ fn histories_never_replace_each_other(indices: &Indices) {
     assert_eq!(reopen(&mut exporter), None);
     export(&mut exporter, 3, &variables(2)).unwrap();
     assert_eq!(numbered(indices)[6..], ["1-4-000000000000000b 7"]);
+}
+
+fn record_is_recognised_under_another_timeline(indices: &Indices) {
+    let mut exporter = indices.open("");
+    export(&mut exporter, 1, &variables(1)).unwrap();
+    exporter.set_timeline(TimelineName { number: 2, id: 0xb });
+    export(&mut exporter, 2, &variables(2)).unwrap();
+    let mut records = variables(3);
+    records[2].key = Key(8);
+    exporter.set_timeline(TimelineName { number: 3, id: 0xc });
+    exporter.set_replaying(true);
+    export(&mut exporter, 1, &records).unwrap();
+    assert_eq!(numbered(indices)[3..], ["1-3-000000000000000c 4"]);
+
+    indices.ask("DELETE", "PREFIX-skep-positions", "");
+    assert_eq!(reopen(&mut exporter), None);
+    export(&mut exporter, 1, &records).unwrap();
+    assert_eq!(numbered(indices).len(), 4);
+
+    indices.ask("DELETE", "PREFIX_variable_8.10.0_2023-11-14", "");
+    exporter.set_replaying(true);
+    export(&mut exporter, 1, &records).unwrap();
+    assert_eq!(numbered(indices).len(), 3);
 }
 
 fn strict_indices_of_zeebe_are_continued(indices: &Indices) {
