@@ -37,10 +37,11 @@ pub fn open(
         .map_err(BrokerError::system("read the state of exporters"))
 }
 
-/// Exchanges that state with the other brokers until `stopped`.
+/// Exchanges that state with the other brokers and the backup store until `stopped`.
 pub fn start(control: &Arc<ExporterControl>, stopped: &watch::Receiver<bool>) -> JoinHandle<()> {
-    tokio::spawn(unless(
-        requested(stopped.clone()),
-        Arc::clone(control).run(),
-    ))
+    let with_brokers = unless(requested(stopped.clone()), Arc::clone(control).run());
+    let with_store = Arc::clone(control).store_gaps(requested(stopped.clone()));
+    tokio::spawn(async {
+        tokio::join!(with_brokers, with_store);
+    })
 }

@@ -8,6 +8,7 @@
 //! **Absent on purpose**: what an exporter does when it is disabled, enabled or replayed.
 
 mod directives;
+mod stored_gaps;
 
 use std::io;
 use std::mem::discriminant;

@@ -501,6 +501,11 @@ impl Exporters {
             .get()
     }
 
+    /// The backup store, if one is configured.
+    pub fn store(&self) -> Option<&OwnedStore> {
+        self.store.as_deref()
+    }
+
     /// All exporters of all partitions.
     pub fn all(&self) -> Vec<Seen> {
         self.running().seen.clone()

@@ -9,6 +9,7 @@
 
 mod ancestry;
 mod bases;
+pub mod export_gaps;
 mod fencing;
 mod holds;
 mod key_floors;

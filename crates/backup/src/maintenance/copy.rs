@@ -33,7 +33,7 @@ use crate::format::layout::{BackupObject, CHUNKS, ChunkName, MARKS};
 use crate::format::manifest::{ClusterManifest, PartitionManifest};
 use crate::format::marker::{Started, is_deleted, mark_started};
 use crate::history::{
-    HEARTBEAT_PATH, History, Recorded, Timeline, highest_key_floor, publish_key_floor,
+    HEARTBEAT_PATH, History, Recorded, Timeline, export_gaps, highest_key_floor, publish_key_floor,
 };
 use crate::ids::{BackupId, PartitionId};
 use crate::inventory::complete::complete_backup;
@@ -290,7 +290,19 @@ impl Copy<'_> {
         publish_key_floor(to, floor, retry)
             .await
             .map_err(CopyError::Target)?;
+        self.export_gaps().await?;
         Ok(ours.history)
+    }
+
+    async fn export_gaps(&self) -> Result<(), CopyError> {
+        let (from, to, retry) = (self.from.as_ref(), self.to.as_ref(), &self.options.retry);
+        // Damage here must not keep a backup from being copied; the brokers report it.
+        let gaps = export_gaps::read(from, retry, drop)
+            .await
+            .map_err(CopyError::Source)?;
+        export_gaps::add(to, gaps, retry)
+            .await
+            .map_err(CopyError::Target)
     }
 
     async fn have_a_backup_in_common(&self) -> Result<bool, CopyError> {

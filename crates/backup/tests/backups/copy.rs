@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use skep_backup::history::{Cause, HEARTBEAT_PATH, Timeline};
+use skep_backup::history::{Cause, HEARTBEAT_PATH, Timeline, export_gaps};
 use skep_backup::*;
 use skep_blob::testkit::{Fault, FaultyBlobStore, Plan, RecordingBlobStore};
 use skep_blob::{BlobErrorKind, BlobRef, MemoryBlobStore};
@@ -193,4 +193,27 @@ async fn copies_of_two_clusters_are_kept_apart() {
         copy(&from, &to, 3).await,
         Err(CopyError::Source(_))
     ));
+}
+
+#[tokio::test]
+async fn export_gaps_of_version_1_are_added_to_the_copy() {
+    let ((from, _), retry) = (with_backup().await, RetryPolicy::never());
+    begin(&from, Timeline::new(Cause::Start, "one", 1)).await;
+    let to: BlobRef = Arc::new(MemoryBlobStore::new());
+    let mut own = export_gaps::ExporterGaps::default();
+    own.gaps.insert(1, [(30, 31, 40)].into());
+    export_gaps::write(&*to, &[("file".to_owned(), own)].into(), &retry)
+        .await
+        .unwrap();
+    let golden = include_str!("../../../../testdata/golden/export-gaps-v1.json");
+    for text in [golden.replace("[20,21,", "[20,22,"), golden.to_owned()] {
+        from.put("export-gaps.json", text.into()).await.unwrap();
+        copy(&from, &to, 1).await.unwrap();
+    }
+    let all = export_gaps::read(&*to, &retry, drop).await.unwrap();
+    assert_eq!(
+        all["file"].gaps[&1],
+        [(3, 9, 3), (20, 21, 20), (30, 31, 40)].into()
+    );
+    assert_eq!(all["file"].acknowledged, [(1, 3, 9)].into());
 }

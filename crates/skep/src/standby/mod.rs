@@ -29,6 +29,9 @@ use crate::{output, table, text};
 /// The management route of the status; the others are below it.
 const STANDBY: &str = "/actuator/standby";
 
+/// Each site has its own directives: a sink that one cannot reach may work for the other.
+const EXPORTERS: &str = "Exporters are enabled and disabled separately on each site; if you use any, check 'skep exporters list' afterwards.";
+
 /// Runs a subcommand.
 pub async fn run(arguments: StandbyArguments) -> Result<(), Failure> {
     let site = Site {
@@ -163,7 +166,7 @@ impl Site {
             return self.print(&plan, text);
         }
         let text = format!(
-            "{heading}\n{}",
+            "{heading}\n{}{EXPORTERS}\n",
             report::change(&plan, &ChangeReport::default())
         );
         if confirmation.dry_run {

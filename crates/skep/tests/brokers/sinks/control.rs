@@ -19,21 +19,21 @@ const CLASS: &str = "ZEEBE_BROKER_EXPORTERS_FILE_CLASSNAME";
 const DIRECTORY: &str = "ZEEBE_BROKER_EXPORTERS_FILE_ARGS_DIRECTORY";
 
 /// Stores the gaps 3 to 9 and 20 to 21, whose ids are their first positions.
-fn write_gaps(place: &Place) {
+pub fn write_gaps(place: &Place) {
     let gaps = include_bytes!("../../../../../testdata/golden/export-gaps-v1.bin");
     std::fs::write(place.data().join(GAPS), gaps).unwrap();
 }
 
 /// Waits until this many gaps are unacknowledged and acknowledged.
 #[track_caller]
-fn await_gaps(place: &Place, counts: [usize; 2]) {
+pub fn await_gaps(place: &Place, counts: [usize; 2]) {
     await_json(place, LIST, |it| {
         let count = |name| it[0]["partitions"][0][name].as_array().map(Vec::len);
         ["gaps", "acknowledgedGaps"].map(count) == counts.map(Some)
     });
 }
 
-fn export_files(place: &mut Place) {
+pub fn export_files(place: &mut Place) {
     let directory = place.directory.path().join("exports");
     place.set(CLASS, "JsonLinesExporter");
     place.set(DIRECTORY, directory.to_str().unwrap());
