@@ -17,13 +17,26 @@ pub(crate) struct Banned {
 impl Banned {
     /// Whether a process instance is banned.
     pub fn contains(&mut self, state: &dyn Read, process_instance: Key) -> Result<bool> {
-        if self.known.is_none() {
-            self.known = Some(banned::all(state)?);
+        Ok(self.known(state)?.contains(&process_instance))
+    }
+
+    /// Whether no instance is banned.
+    pub fn is_empty(&mut self, state: &dyn Read) -> Result<bool> {
+        Ok(self.known(state)?.is_empty())
+    }
+
+    fn known(&mut self, state: &dyn Read) -> Result<&BTreeSet<Key>> {
+        Ok(match &mut self.known {
+            Some(known) => known,
+            unknown => unknown.insert(banned::all(state)?),
+        })
+    }
+
+    /// Removes one whose ban has just been lifted.
+    pub fn remove(&mut self, process_instance: Key) {
+        if let Some(known) = &mut self.known {
+            known.remove(&process_instance);
         }
-        Ok(self
-            .known
-            .as_ref()
-            .is_some_and(|known| known.contains(&process_instance)))
     }
 
     /// Adds one that has just been banned.

@@ -2,6 +2,7 @@
 
 mod dry_run;
 mod ends;
+mod oversized;
 mod unknown;
 
 use std::borrow::Cow;
@@ -23,7 +24,7 @@ use crate::processors::channel::Received;
 use crate::remembered::Remembered;
 use crate::subject::{Subject, Unwatched, Watch};
 use crate::tables::{continuations, jobs, processes, tenants, timers};
-use crate::{Context, EngineConfig, Outcome, limits};
+use crate::{Context, EngineConfig, Outcome};
 
 pub use dry_run::Tried;
 pub use ends::{BeforeEnd, before_ends};
@@ -201,7 +202,7 @@ impl Engine {
     /// If a step panicked, its process instance is banned, so that the step is not repeated. A
     /// client's own command bans nothing, but is rejected. If an input only met such an instance on
     /// the way, it is evaluated again without it. Exceeding a limit with a client's command bans
-    /// nothing.
+    /// nothing; with another input it raises an incident where that is possible.
     ///
     /// # Errors
     /// If the state cannot be read.
@@ -212,19 +213,11 @@ impl Engine {
         context: &Context,
         failure: &Failure,
     ) -> std::result::Result<Failed, StateError> {
-        // Data in memory may be inconsistent after a panic.
-        self.definitions = Definitions::default();
-        self.banned = Banned::default();
-        self.remembered = Remembered::default();
+        self.clear_caches();
         let culprit = self.subject.take().map_or_else(
             || own_command(&input).and_then(Subject::culprit_of_own),
             |subject| subject.culprit(),
         );
-        let (mut p, _) = self.begin(txn, context);
-        let culprit = match culprit {
-            Some(instance) if banned::can_be_banned(&mut p, instance)? => Some(instance),
-            _ => None,
-        };
         let is_client = matches!(input, Input::Client { .. });
         let message = failure.message();
         // A batch operation does what a client would do, and is answered like one.
@@ -232,6 +225,19 @@ impl Engine {
             own_command(&input).map(|command| &command.value),
             Some(RecordValue::BatchOperationExecution(_))
         );
+        if let (false, Failure::Limit(limit)) = (is_client || is_batch_item, failure)
+            && let Some(outcome) = self.retry_oversized(&input, txn, context, *limit)?
+        {
+            return Ok(Failed {
+                outcome,
+                again: None,
+            });
+        }
+        let (mut p, _) = self.begin(txn, context);
+        let culprit = match culprit {
+            Some(instance) if banned::can_be_banned(&mut p, instance)? => Some(instance),
+            _ => None,
+        };
         if let (false, Some(instance)) = (is_client || is_batch_item, culprit) {
             banned::ban(&mut p, instance, Position::NONE, &message)?;
             return Ok(Failed {
@@ -319,6 +325,13 @@ impl Engine {
         }
         let due = self.due(state, now)?;
         Ok(due.commands.into_iter().next().map(Input::Internal))
+    }
+
+    /// Data in memory may be inconsistent after an evaluation that did not finish.
+    fn clear_caches(&mut self) {
+        self.definitions = Definitions::default();
+        self.banned = Banned::default();
+        self.remembered = Remembered::default();
     }
 
     fn begin<'a>(
@@ -448,16 +461,19 @@ fn evaluate(
         p.reject(&first.command, rejection);
         return Ok(());
     }
+    banned::lift_for_cancellation(p, &first.command)?;
     step(p, &first.command, subject, watched)?;
     // What a process does by itself needs no permission.
     p.rights = None;
-    for evaluated in 1.. {
-        if evaluated > limits::FOLLOW_UPS_MAX || p.is_long() {
+    p.retry = None;
+    loop {
+        if p.follow_ups_left == 0 || p.is_long() {
             p.leave_follow_ups();
         }
         let Some(next) = &p.follow_ups.pop_front() else {
             break;
         };
+        p.follow_ups_left -= 1;
         p.source = next.position;
         p.tenant.clone_from(&next.command.tenant);
         subject = subject.of_follow_up(&next.command, p);

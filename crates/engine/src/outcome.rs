@@ -1,6 +1,8 @@
 //! The results of an evaluation besides the writes in the transaction.
 
-use skep_protocol::{CheckpointId, Command, Name, PartitionId, Position, Record, Response, Tenant};
+use skep_protocol::{
+    CheckpointId, Command, Key, Name, PartitionId, Position, Record, Response, Tenant,
+};
 
 /// Records, answers and messages of an evaluated command.
 #[derive(Debug, Default, Clone, PartialEq)]
@@ -28,6 +30,8 @@ pub struct Outcome {
     pub sets_clock: bool,
     /// Whether a purge has deleted state: queued continuations and due commands are void.
     pub purges: bool,
+    /// The process instance that was banned, and the reason.
+    pub banned: Option<Box<(Key, String)>>,
 }
 
 /// A numbered command for another partition.

@@ -54,6 +54,15 @@ impl Buffers {
     }
 }
 
+/// How the first step is evaluated again after an evaluation has exceeded a limit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Retry {
+    /// Mappings whose result does not fit raise an incident.
+    CheckMappings,
+    /// Elements raise an incident instead of doing their work.
+    RaiseIncident(LimitExceeded),
+}
+
 /// The current evaluation.
 pub(crate) struct Processing<'a> {
     /// The state, for reading and writing.
@@ -80,6 +89,10 @@ pub(crate) struct Processing<'a> {
     pub outcome: Outcome,
     /// Follow-up commands that are not evaluated yet.
     pub follow_ups: VecDeque<FollowUp>,
+    /// How many more of them this evaluation may begin.
+    pub follow_ups_left: usize,
+    /// Set during the first step of a repeated evaluation.
+    pub retry: Option<Retry>,
     /// Position of the command being evaluated.
     pub source: Position,
     /// The client's reference for the operation to which the current command belongs.
@@ -119,6 +132,8 @@ impl<'a> Processing<'a> {
             keys_given_before: 0,
             outcome: Outcome::default(),
             follow_ups: VecDeque::new(),
+            follow_ups_left: limits::FOLLOW_UPS_MAX,
+            retry: None,
             source: Position::NONE,
             operation_reference: OperationReference::NONE,
             actor: None,

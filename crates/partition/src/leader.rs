@@ -5,8 +5,8 @@ use std::time::Instant;
 
 use skep_protocol::Position;
 use skep_protocol::{
-    CheckpointId, Epoch, EpochEntry, FeatureLevel, Fence, LogEntry, Name, PartitionId, RequestId,
-    Response, Sequence, Tenant,
+    CheckpointId, Epoch, EpochEntry, FeatureLevel, Fence, LogEntry, Name, PartitionId,
+    ProcessInstanceIntent, RequestId, Response, Sequence, Tenant,
 };
 use tracing::{error, info};
 
@@ -257,7 +257,13 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.to_refuse.clear();
         for subject in self.crash_marker.crash_loops() {
             match subject.owner(&self.overlay.applied())? {
-                Some(instance) => self.to_ban.push(instance),
+                Some(instance) => {
+                    self.to_ban.push(instance);
+                    // A cancellation would lift the ban.
+                    if subject.intent == ProcessInstanceIntent::Cancel.into() {
+                        self.to_refuse.push(subject);
+                    }
+                }
                 None => {
                     error!(
                         intent = subject.intent.name(),

@@ -390,6 +390,14 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let begun = Instant::now();
         let (mut outcome, writes) = self.evaluate_safely(&input, &context)?;
         let elapsed = begun.elapsed();
+        if let Some((instance, reason)) = outcome.banned.as_deref() {
+            error!(
+                process_instance_key = instance.0,
+                reason,
+                "a process instance is banned and will not continue. To remove it, cancel it, or \
+                 its root process instance if it was called. Please report this"
+            );
+        }
         if let Some(command) = input.command() {
             self.metrics.evaluated(command.intent, elapsed);
         }
@@ -564,7 +572,7 @@ fn into_wire(op: &Op) -> WriteOp<&Bytes> {
 pub fn failure_of(panic: &(dyn std::any::Any + Send), consequence: &str) -> Failure {
     match LimitExceeded::from_panic(panic) {
         Some(limit) => {
-            warn!(%limit, "a command exceeds a limit and is rejected");
+            warn!(%limit, "a command exceeds a limit; a client's command is rejected, a later step raises an incident");
             Failure::Limit(limit)
         }
         None => {

@@ -5,6 +5,7 @@
 //! - The partition's own commands about it do nothing, and its timers are removed from the queue.
 //! - A message sent to it is returned, so that another instance of the process may get it.
 //! - Its jobs are no longer activated.
+//! - A client's cancellation lifts the ban. If its evaluation fails, the ban stays.
 
 use skep_protocol::{
     Command, ErrorIntent, Intent, Key, MessageSubscriptionIntent, PartitionId, Position,
@@ -13,6 +14,7 @@ use skep_protocol::{
 
 use crate::behaviours::{batch_operations, channel, messages, suspension};
 use crate::processing::{Processing, Result};
+use crate::tables::element_instances::ElementState;
 use crate::tables::{banned, element_instances, jobs, processes, timers};
 
 /// The process instance that a command names. A client's command about a job, an incident or a
@@ -73,7 +75,67 @@ pub(crate) fn ban(
     {
         p.tenant = tenant;
     }
+    record_start(p, process_instance)?;
+    p.outcome.banned = Some(Box::new((process_instance, reason.to_owned())));
     write_error(p, process_instance, position, reason)
+}
+
+/// Writes ELEMENT_ACTIVATING if the instance has had no step yet, so that searches find it.
+fn record_start(p: &mut Processing, key: Key) -> Result<()> {
+    let stored = element_instances::get(p.txn, key)?;
+    if let Some(mut stored) = stored.filter(|it| it.state() == ElementState::Created) {
+        let definition = Key(stored.process_definition_key);
+        stored.set_state(ElementState::Activating);
+        element_instances::update(p.txn, key, &stored, definition);
+        let value = stored.into_value(processes::get(p.txn, definition)?.as_ref());
+        p.event(key, ProcessInstanceIntent::ElementActivating, value);
+    }
+    Ok(())
+}
+
+/// If the command cancels a root instance, lifts its ban and those of the instances it has called.
+pub(crate) fn lift_for_cancellation(p: &mut Processing, command: &Command) -> Result<()> {
+    if command.intent != ProcessInstanceIntent::Cancel.into() || p.banned.is_empty(p.txn)? {
+        return Ok(());
+    }
+    for instance in banned::all(p.txn)? {
+        if active_root(p, instance)? == Some(command.key) && !has_termination(p, instance)? {
+            banned::lift(p.txn, instance);
+            p.banned.remove(instance);
+        }
+    }
+    Ok(())
+}
+
+/// The root of an instance's chain of calls; `None` if anything up to it is being terminated.
+fn active_root(p: &Processing, mut key: Key) -> Result<Option<Key>> {
+    while let Some(stored) = element_instances::get(p.txn, key)?
+        && stored.state() != ElementState::Terminating
+    {
+        key = match (stored.flow_scope_key, stored.parent_element_instance_key) {
+            (scope @ 1.., _) => Key(scope),
+            (_, caller @ 1..) => Key(caller),
+            _ => return Ok(Some(key)),
+        };
+    }
+    Ok(None)
+}
+
+/// Whether an element of the instance is being terminated. The ban may have dropped the commands
+/// that continue this, so a cancellation would wait for ever.
+fn has_termination(p: &Processing, process_instance: Key) -> Result<bool> {
+    let mut left = vec![process_instance];
+    while let Some(key) = left.pop() {
+        match element_instances::get(p.txn, key)? {
+            Some(stored) if stored.state() == ElementState::Terminating => return Ok(true),
+            Some(stored) if stored.children > 0 => {
+                let count = stored.children as usize;
+                left.extend(element_instances::children(p.txn, key, Key(0), count)?);
+            }
+            _ => {}
+        }
+    }
+    Ok(false)
 }
 
 /// Writes ERROR CREATED for a failure, with or without a process instance.
@@ -94,9 +156,11 @@ pub(crate) fn write_error(
     Ok(())
 }
 
-fn reason(process_instance: i64) -> String {
+/// Why a command about a banned instance is refused.
+pub(crate) fn reason(process_instance: i64) -> String {
     format!(
-        "The process instance '{process_instance}' is banned after an unexpected failure: its commands are not processed"
+        "The process instance '{process_instance}' is banned after an unexpected failure: its commands are not processed. \
+         Cancelling its root process instance by key removes it, unless it was banned during a termination"
     )
 }
 

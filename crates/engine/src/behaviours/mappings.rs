@@ -7,6 +7,7 @@ use skep_bpmn::model::Text;
 use skep_feel::{Expression, Value};
 use skep_protocol::Key;
 use skep_protocol::values::IncidentErrorType;
+use skep_state::EVALUATION_BYTES_MAX;
 
 use crate::behaviours::expressions;
 use crate::behaviours::host_names::Secrets;
@@ -14,7 +15,7 @@ use crate::behaviours::incidents::{Failure, Step, Stop};
 use crate::behaviours::variables;
 use crate::instances::ElementInstance;
 use crate::json::Document;
-use crate::processing::Processing;
+use crate::processing::{Processing, Retry};
 
 type Entries = Vec<(Arc<str>, Value)>;
 
@@ -50,7 +51,8 @@ pub(crate) fn inputs(p: &mut Processing, instance: &ElementInstance) -> Step<()>
             Nested::Create,
         )?;
     }
-    variables::merge_local(p, instance.key, into_document(entries))?;
+    let document = checked(p, into_document(entries))?;
+    variables::merge_local(p, instance.key, document)?;
     Ok(())
 }
 
@@ -73,7 +75,8 @@ pub(crate) fn outputs(p: &mut Processing, instance: &ElementInstance) -> Step<bo
             Nested::Merge,
         )?;
     }
-    variables::propagate(p, output_scope(instance), into_document(entries))?;
+    let document = checked(p, into_document(entries))?;
+    variables::propagate(p, output_scope(instance), document)?;
     Ok(true)
 }
 
@@ -166,6 +169,31 @@ fn nest(before: Option<Value>, path: &[Arc<str>], value: Value) -> Step<Value> {
         })?;
     }
     Ok(value)
+}
+
+/// Stops at a result that does not fit into the evaluation. This is checked only after a failure,
+/// since variables that keep their values take no room.
+fn checked(p: &mut Processing, document: Document) -> Step<Document> {
+    if p.retry != Some(Retry::CheckMappings) {
+        return Ok(document);
+    }
+    let entries = document.entries.iter();
+    let bytes: usize = entries.map(|(name, value)| name.len() + value.len()).sum();
+    // Each variable is written to the state and to an event.
+    let room = EVALUATION_BYTES_MAX.saturating_sub(p.bytes()) / 2;
+    if bytes <= room {
+        return Ok(document);
+    }
+    // A retry is not covered by the crash marker, so it must not reach further steps.
+    p.follow_ups_left = 0;
+    let message = format!(
+        "Expected the result of the variable mappings to have at most {room} bytes, but it has {bytes}. \
+         Map fewer or smaller variables"
+    );
+    Err(Stop::Incident(Failure::new(
+        IncidentErrorType::IoMappingError,
+        message,
+    )))
 }
 
 fn into_document(entries: Entries) -> Document {

@@ -51,11 +51,12 @@ use crate::behaviours::{
     ad_hoc, events, lifecycle, listeners, mappings, repetitions, subscriptions, variables,
 };
 use crate::instances::ElementInstance;
-use crate::processing::Processing;
+use crate::processing::{Processing, Retry};
 
 /// Executes the step from ACTIVATING to ACTIVATED, and schedules the completion if there is nothing
 /// to wait for.
 pub(crate) fn activate(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
+    stop_if_oversized(p)?;
     if let Some(model) = &instance.element().multi_instance {
         if instance.is_body() {
             return multi_instance::activate(p, instance, model);
@@ -108,6 +109,7 @@ pub(crate) fn activate(p: &mut Processing, instance: &ElementInstance) -> Step<(
 
 /// Executes the step from COMPLETING to COMPLETED, and continues with the next elements.
 pub(crate) fn complete(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
+    stop_if_oversized(p)?;
     if listeners::at_beginning(instance) {
         bring_out(p, instance)?;
     }
@@ -115,6 +117,17 @@ pub(crate) fn complete(p: &mut Processing, instance: &ElementInstance) -> Step<(
         return Ok(());
     }
     leave(p, instance)
+}
+
+fn stop_if_oversized(p: &Processing) -> Step<()> {
+    let Some(Retry::RaiseIncident(limit)) = p.retry else {
+        return Ok(());
+    };
+    let message = format!("Expected to execute the element, but it exceeds a limit: {limit}");
+    Err(Stop::Incident(Failure::new(
+        IncidentErrorType::Unknown,
+        message,
+    )))
 }
 
 /// Propagates the results of an element.

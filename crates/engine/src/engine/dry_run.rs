@@ -24,6 +24,7 @@ use skep_state::{StateError, Txn};
 
 use super::{Engine, Failure, Input, Watched, accept, evaluate, unknown};
 use crate::access::{self, Refusal};
+use crate::behaviours::banned;
 use crate::definitions::Definitions;
 use crate::past::PastInstance;
 use crate::processing::Processing;
@@ -93,7 +94,7 @@ impl Engine {
         }
         let command = match &command.value {
             RecordValue::BatchOperationCreation(creation) => {
-                match batch_operation_execution::command_for(&mut p, creation, command.key)? {
+                match item_command(&mut p, creation, command.key)? {
                     Ok(of_item) => of_item.limited_to(command.rights.clone()),
                     Err(rejection) => return Ok(Err(rejection)),
                 }
@@ -219,4 +220,20 @@ fn is_repair(command: &Command) -> bool {
                 | Intent::VariableDocument(VariableDocumentIntent::Update)
         ),
     }
+}
+
+/// The command of a batch operation's item. Unlike a client, it cannot cancel a banned instance.
+fn item_command(
+    p: &mut Processing,
+    creation: &skep_protocol::values::BatchOperationCreation,
+    item: skep_protocol::Key,
+) -> std::result::Result<std::result::Result<Command, Rejection>, StateError> {
+    Ok(
+        match batch_operation_execution::command_for(p, creation, item)? {
+            Ok(command) if banned::is_of_banned(p, &command)? => {
+                Err(Rejection::invalid_state(banned::reason(item.0)))
+            }
+            other => other,
+        },
+    )
 }

@@ -1,6 +1,6 @@
 //! Element instances and what belongs to them.
 
-use skep_protocol::values::{self, ActivatedJob, BpmnEventType, JobBatch, JobListenerEventType};
+use skep_protocol::values::{self, ActivatedJob, JobBatch, JobListenerEventType};
 use skep_protocol::{
     AgentInstanceIntent, ConditionalSubscriptionIntent, IncidentIntent, JobBatchIntent, JobIntent,
     Key, ProcessInstanceIntent, ProcessMessageSubscriptionIntent, Record, SignalSubscriptionIntent,
@@ -31,24 +31,7 @@ pub(super) fn element(
     if known.as_ref().map(|known| known.process_definition_key) != Some(definition) {
         *known = processes::get(state, Key(definition))?;
     }
-    let process = known.as_ref();
-    let given = instance.given.unwrap_or_default();
-    let value = values::ProcessInstance {
-        bpmn_process_id: process
-            .map_or_else(String::new, |it| it.bpmn_process_id.clone())
-            .into(),
-        version: process.map_or(0, |process| process.version),
-        process_definition_key: definition,
-        process_instance_key: instance.process_instance_key,
-        flow_scope_key: instance.flow_scope_key,
-        element_type: instance.element_type,
-        event_type: BpmnEventType::Unspecified.into(),
-        parent_process_instance_key: instance.parent_process_instance_key,
-        parent_element_instance_key: instance.parent_element_instance_key,
-        element_id: instance.element_id,
-        tags: given.tags,
-        business_id: given.business_id,
-    };
+    let value = instance.into_value(known.as_ref());
     let key = Key(KeyReader::new(&entry.key).i64());
     records.push(event(key, ProcessInstanceIntent::ElementActivating, value));
     Ok(())

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use skep_protocol::Key;
 use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
 
-use super::{prefix, scan};
+use super::{delete, prefix, scan};
 
 fn key(process_instance: Key) -> TableKey {
     TableKey::new(prefix::BANNED_INSTANCES).i64(process_instance.0)
@@ -20,6 +20,11 @@ pub fn all(state: &dyn Read) -> Result<BTreeSet<Key>, StateError> {
         Ok(Visit::Next)
     })?;
     Ok(banned)
+}
+
+/// Lifts the ban of a process instance.
+pub(crate) fn lift(txn: &mut dyn Txn, process_instance: Key) {
+    delete(txn, &key(process_instance));
 }
 
 /// Bans a process instance, if it is not banned already.

@@ -11,7 +11,7 @@
 //! Elements are stored by id, since their indexes may change with the compiler.
 
 use prost::Message;
-use skep_protocol::values::BpmnElementType;
+use skep_protocol::values::{self, BpmnElementType, BpmnEventType};
 use skep_protocol::{Key, Name};
 use skep_state::{KeyRange, KeyReader, Read, StateError, TableKey, Txn, Visit};
 
@@ -171,6 +171,29 @@ pub struct Repetition {
     /// Number of terminated repetitions.
     #[prost(uint32, tag = "4")]
     pub terminated: u32,
+}
+
+impl StoredElementInstance {
+    /// The value of its records without the event type, which needs the compiled process.
+    pub(crate) fn into_value(self, process: Option<&values::Process>) -> values::ProcessInstance {
+        let given = self.given.unwrap_or_default();
+        values::ProcessInstance {
+            bpmn_process_id: process
+                .map_or_else(String::new, |it| it.bpmn_process_id.clone())
+                .into(),
+            version: process.map_or(0, |process| process.version),
+            process_definition_key: self.process_definition_key,
+            process_instance_key: self.process_instance_key,
+            flow_scope_key: self.flow_scope_key,
+            element_type: self.element_type,
+            event_type: BpmnEventType::Unspecified.into(),
+            parent_process_instance_key: self.parent_process_instance_key,
+            parent_element_instance_key: self.parent_element_instance_key,
+            element_id: self.element_id,
+            tags: given.tags,
+            business_id: given.business_id,
+        }
+    }
 }
 
 fn by_key(key: Key) -> TableKey {

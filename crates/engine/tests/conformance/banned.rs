@@ -86,7 +86,6 @@ fn commands_for_a_banned_instance_are_rejected_with_the_reason() {
     };
     let mut answers = vec![
         harness.resolve(incident),
-        harness.cancel(instance),
         harness.set_variables(instance, r#"{"x":1}"#, true),
     ];
     for intent in [
@@ -112,6 +111,42 @@ fn commands_for_a_banned_instance_are_rejected_with_the_reason() {
         content,
         "its state stays as it is"
     );
+}
+
+#[test]
+fn cancelling_the_root_removes_a_banned_called_instance() {
+    let mut harness = Harness::with(&waiting_in_a_sub_process());
+    let caller = ProcessBuilder::new("root")
+        .start()
+        .element("callActivity", "call", "")
+        .extension(r#"<zeebe:calledElement processId="p"/>"#);
+    harness.deploy(&caller.end().xml());
+    let root = harness.create("root", "{}");
+    let called = harness.key_of("p");
+    ban(&mut harness, called);
+    harness.ask(publish(1_000)).unwrap();
+    harness.cancel(called).unwrap_err();
+    harness
+        .set_variables(called, r#"{"x":1}"#, true)
+        .unwrap_err();
+    harness.cancel(root).unwrap();
+    harness.advance(600_000);
+    harness.assert_clean();
+}
+
+#[test]
+fn failed_cancellation_keeps_the_ban() {
+    let mut harness = Harness::with(&waiting_in_a_sub_process());
+    let instance = harness.create("p", "{}");
+    lose_sub_process(&mut harness);
+    ban(&mut harness, instance);
+    let cancel = skep_protocol::ProcessInstanceIntent::Cancel;
+    harness.process_safely(Input::Client {
+        command: Command::new(instance, cancel, values::ProcessInstance::default()),
+        request: None,
+    });
+    let answer = harness.set_variables(instance, r#"{"x":1}"#, true);
+    assert!(answer.unwrap_err().reason.contains("banned"));
 }
 
 #[test]

@@ -53,6 +53,7 @@ mod names;
 mod nested_combinations;
 mod outside_values;
 mod overdue_timers;
+mod oversized;
 mod random;
 mod references;
 mod returns;

@@ -117,10 +117,10 @@ fn instance_failing_on_its_own_command_is_banned() {
         harness.due().commands.is_empty(),
         "what is banned is not due again"
     );
-    let rejection = harness.cancel(banned).unwrap_err();
-    assert_eq!(rejection.rejection_type, RejectionType::InvalidState);
     harness.cancel(other).unwrap();
     assert_eq!(harness.active(), ["p", "wait"]);
+    harness.cancel(banned).unwrap();
+    harness.assert_clean();
 }
 
 #[test]
