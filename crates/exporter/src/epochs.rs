@@ -3,7 +3,7 @@
 //! **Invariant**: one leader writes an epoch, so logs that share a batch of it are equal up to where
 //! the epoch ends in either.
 
-use skep_protocol::{BatchHeader, Position, Sequence};
+use skep_protocol::{BatchHeader, Epoch, Position, Sequence};
 
 use crate::limits::{EPOCHS_MAX, SINK_EPOCHS_MAX};
 
@@ -37,9 +37,19 @@ impl Span {
     }
 }
 
-/// The oldest and the latest known epochs of a log, in order.
+/// The log entry that begins an epoch. It identifies a leader that has written no records, too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Election {
+    /// The epoch.
+    pub epoch: Epoch,
+    /// The random number of the entry.
+    pub nonce: u64,
+}
+
+/// The oldest and the latest known epochs of a log that have records, and its latest elections,
+/// both in order.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Epochs(Vec<Span>);
+pub struct Epochs(Vec<Span>, Vec<Election>);
 
 /// What epochs show about the content of a sink.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,8 +67,8 @@ pub(crate) enum Agreement {
 }
 
 impl Epochs {
-    /// Adds a batch that ends at `last`, unless it is known.
-    pub fn note(&mut self, header: &BatchHeader, last: Position) {
+    /// Adds a batch that ends at `last`, unless it is known. Returns whether it begins an epoch.
+    pub fn note(&mut self, header: &BatchHeader, last: Position) -> bool {
         let (epoch, first) = (header.epoch.0.cast_signed(), header.first_position.0);
         let continues = |span: &Span| {
             (span.epoch, span.last) == (epoch, first - 1) && header.sequence > Sequence(1)
@@ -78,8 +88,56 @@ impl Epochs {
                     ended: header.time,
                 });
                 self.limit(EPOCHS_MAX);
+                return true;
             }
         }
+        false
+    }
+
+    /// Extends the epoch that ends at `from` by batches whose times are unknown.
+    pub fn extend(&mut self, from: Position, to: Position) {
+        if let Some(span) = self
+            .0
+            .last_mut()
+            .filter(|span| span.last == from.0 && from < to)
+        {
+            (span.last, span.ended) = (to.0, i64::MAX);
+        }
+    }
+
+    /// Adds an election, unless it is known.
+    pub fn note_election(&mut self, election: Election) {
+        if !self.1.contains(&election) {
+            self.1.retain(|one| one.epoch < election.epoch);
+            self.1.push(election);
+            self.1.drain(..self.1.len().saturating_sub(SINK_EPOCHS_MAX));
+        }
+    }
+
+    /// The latest election; in a sink, that of its last writer.
+    pub fn election(&self) -> Option<Election> {
+        self.1.last().copied()
+    }
+
+    /// The same epochs with only this election.
+    #[must_use]
+    pub fn written_by(self, election: Option<Election>) -> Epochs {
+        Epochs(self.0, Vec::from_iter(election))
+    }
+
+    /// Whether the elections that are known all precede this one.
+    pub fn precedes(&self, election: Option<Election>) -> bool {
+        let both = self.election().zip(election);
+        both.is_some_and(|(ours, theirs)| ours.epoch < theirs.epoch)
+    }
+
+    /// Whether another leader has begun that epoch in this log.
+    pub(crate) fn contradicts(&self, election: Option<Election>) -> bool {
+        election.is_some_and(|theirs| {
+            self.1
+                .iter()
+                .any(|ours| ours.epoch == theirs.epoch && *ours != theirs)
+        })
     }
 
     fn limit(&mut self, count: usize) {
@@ -99,6 +157,7 @@ impl Epochs {
                     ..*span
                 })
                 .collect(),
+            self.1.clone(),
         )
     }
 
@@ -112,7 +171,7 @@ impl Epochs {
         let mut all = stored.until(Position(before));
         all.0.extend(&self.0);
         all.limit(SINK_EPOCHS_MAX);
-        all
+        all.written_by(self.election())
     }
 
     /// Compares a log that has reached `end` with a sink up to `position`.
@@ -148,15 +207,22 @@ impl Epochs {
         }
     }
 
-    /// The stored form: five numbers for each epoch.
+    /// The stored form: five numbers for each epoch, and for each election with positions of 0.
     pub fn to_numbers(&self) -> Vec<i64> {
         let numbers = |span: &Span| [span.epoch, span.first, span.last, span.began, span.ended];
-        self.0.iter().flat_map(numbers).collect()
+        let election =
+            |one: &Election| [one.epoch.0.cast_signed(), 0, 0, one.nonce.cast_signed(), 0];
+        let spans = self.0.iter().flat_map(numbers);
+        spans.chain(self.1.iter().flat_map(election)).collect()
     }
 
     /// The inverse of [`Epochs::to_numbers`].
     pub fn from_numbers(numbers: &[i64]) -> Epochs {
-        let spans = numbers.as_chunks().0.iter().take(EPOCHS_MAX);
+        let all = numbers
+            .as_chunks()
+            .0
+            .iter()
+            .take(EPOCHS_MAX + SINK_EPOCHS_MAX);
         let span = |&[epoch, first, last, began, ended]: &[i64; 5]| Span {
             epoch,
             first,
@@ -164,13 +230,18 @@ impl Epochs {
             began,
             ended,
         };
-        Epochs(spans.map(span).collect())
+        let (elections, spans): (Vec<_>, _) = all.map(span).partition(|span| span.first == 0);
+        let election = |span: &Span| Election {
+            epoch: Epoch(span.epoch.cast_unsigned()),
+            nonce: span.began.cast_unsigned(),
+        };
+        Epochs(spans, elections.iter().map(election).collect())
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use skep_protocol::{CheckpointId, Epoch};
+    use skep_protocol::CheckpointId;
 
     use super::Agreement::*;
     use super::*;

@@ -4,7 +4,7 @@ use skep_protocol::{
     BatchHeader, Intent, Need, PartitionId, Position, Record, RecordType, TimelineName,
 };
 
-use crate::{Epochs, ExportError, Owner, SinkPosition, json};
+use crate::{Election, Epochs, ExportError, Owner, SinkPosition, json};
 
 /// A record to be exported.
 #[derive(Debug, Clone, Copy)]
@@ -45,6 +45,9 @@ pub trait Exporter: Send {
 
     /// Exports a record, which need not be durable before the next [`Exporter::flush`].
     fn export(&mut self, record: &Exported<'_>) -> Result<(), ExportError>;
+
+    /// A leader has begun an epoch of the local log.
+    fn epoch_began(&mut self, _election: Election) {}
 
     /// A batch of the local log ends at this position. [`Exporter::reached`] follows.
     fn batch_ended(&mut self, _header: &BatchHeader, _last: Position) {}

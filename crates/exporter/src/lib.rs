@@ -38,13 +38,15 @@ pub mod thread;
 mod worker;
 
 pub use counts::Counted;
-pub use epochs::Epochs;
+pub use epochs::{Election, Epochs};
 pub use error::ExportError;
 pub use exporter::{Exported, Exporter, Mark};
 pub use feed::{Feed, Orders, Phase, Replay};
 pub use filter::{Filter, UnknownName};
 pub use gaps::{Gap, ListedGap};
-pub use lineage::{ArchiveReader, ArchivedBatch, Lineage, Relation, SinkPosition};
+pub use lineage::{
+    ArchiveReader, ArchivedBatch, Descent, Lineage, Relation, SUPERSEDED, SinkPosition,
+};
 pub use log::CommittedLog;
 pub use monitor::{Monitor, Policy};
 pub use owner::{Contest, Owner, OwnerWatch};

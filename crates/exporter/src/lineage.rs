@@ -6,7 +6,10 @@
 use bytes::Bytes;
 use skep_protocol::{Index, Position, TimelineName};
 
-use crate::{Epochs, Progress};
+use crate::{Election, Epochs, Progress};
+
+/// The error for [`Relation::Superseded`].
+pub const SUPERSEDED: &str = "the sink follows a later timeline of the backup store, so this cluster must not write to it; see 'skep backup timeline'. If this data is the one to keep, stop the other cluster and take over the store (see 'Store ownership' in docs/reference/management-api.md). A site that a promotion or a switchover has replaced can only return as a standby";
 
 /// How far a sink has the records of a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,6 +40,24 @@ pub enum Relation {
     Unknown,
 }
 
+/// How a cluster has come to its current timeline.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Descent {
+    /// It has stopped or fenced the writer of the previous one.
+    Successor,
+    /// It knows of no previous one, though its log may have had other ids.
+    First,
+    /// The writer of the previous one may still run.
+    Copy,
+}
+
+impl Descent {
+    /// Whether the owner of a sink on another timeline must be silent before it loses the sink.
+    pub fn awaits_owner(self, relation: Relation) -> bool {
+        self == Descent::Copy || self == Descent::First && relation == Relation::Unrecorded
+    }
+}
+
 /// An applied batch from the log archive.
 #[derive(Debug, Clone)]
 pub struct ArchivedBatch {
@@ -63,9 +84,13 @@ pub trait Lineage: Send + Sync {
     /// that the partition has reached the position.
     fn relation(&self, timeline: u64, position: Position) -> Result<Relation, String>;
 
-    /// The epochs of the log and the position up to which they go, which is before `position` only
-    /// if the log ends there. `None` without a working index.
-    fn epochs(&self, _position: Position) -> Result<Option<(Epochs, Position)>, String> {
+    /// The epochs of the log and the position up to which they go. They end before `position` or
+    /// `election` only if the log does. `None` without a working index.
+    fn epochs(
+        &self,
+        _position: Position,
+        _election: Option<Election>,
+    ) -> Result<Option<(Epochs, Position)>, String> {
         Ok(None)
     }
 
@@ -74,9 +99,23 @@ pub trait Lineage: Send + Sync {
         1
     }
 
-    /// Whether the cluster was restored offline, so that its original may still run.
-    fn may_be_copy(&self) -> Result<bool, String> {
-        Ok(false)
+    /// How the current timeline began.
+    fn descent(&self) -> Result<Descent, String> {
+        Ok(Descent::Successor)
+    }
+
+    /// Whether a sink on another timeline can only be of this very log, or of a copy of it.
+    fn is_renamed(&self, relation: Relation) -> Result<bool, String> {
+        Ok(relation == Relation::Unknown && self.descent()? == Descent::First)
+    }
+
+    /// Whether no timeline that this cluster knows has a better right to a sink than it has.
+    fn may_reclaim_from(&self, timeline: u64) -> Result<bool, String> {
+        let relation = self.relation(timeline, Position(0))?;
+        Ok(
+            matches!(relation, Relation::Foreign | Relation::Unrecorded)
+                && !self.is_superseded()?,
+        )
     }
 
     /// Whether the continuous backup is enabled. The remaining methods require it.

@@ -101,6 +101,8 @@ pub struct OwnerWatch {
     contest: Arc<Contest>,
     of_first: Heard,
     of_partition: Heard,
+    /// The change of the exporter under which the sink was found to be taken away.
+    lost_under: Option<u64>,
 }
 
 impl OwnerWatch {
@@ -117,11 +119,27 @@ impl OwnerWatch {
         await_silence(&self.contest, &mut self.of_first, (heartbeat, now), true)
     }
 
+    /// Notes that the sink is on this cluster's timeline.
+    pub const fn owns(&mut self) {
+        (self.of_first, self.lost_under) = (None, None);
+    }
+
+    /// For a sink that a copy has taken: whether the operator has enabled the exporter since. It then
+    /// fails until the partition's heartbeat has stopped.
+    pub fn reclaims(&mut self, heartbeat: i64, now: Instant) -> Result<bool, String> {
+        let change = self.contest.change.load(SeqCst);
+        if *self.lost_under.get_or_insert(change) == change {
+            return Ok(false);
+        }
+        self.check(heartbeat, now).map(|()| true)
+    }
+
     /// Corrects what the timelines say about a sink by the epochs and positions of both sides. If no
     /// timeline explains a difference, it fails until the partition's heartbeat there has stopped.
+    /// A sink that should be of the same log must also have been written by one of its leaders.
     pub fn verify(
         &mut self,
-        relation: Relation,
+        (relation, is_same_log): (Relation, bool),
         (ours, end): (&Epochs, Position),
         (theirs, position): (&Epochs, Position),
         heartbeat: (i64, Instant),
@@ -132,19 +150,25 @@ impl OwnerWatch {
             refused => return Ok(refused),
         };
         let heard = self.of_partition.take();
-        let (agreed, is_other) = match ours.compare(end, theirs, position) {
-            Agreement::Contained => return Ok(if_contained),
-            Agreement::Undecided => return Ok(relation),
+        let branch =
+            |agreed: Option<Position>| agreed.map_or(Relation::Unknown, Relation::Branched);
+        let (verified, differs, is_other) = match ours.compare(end, theirs, position) {
+            Agreement::Contained => (if_contained, false, false),
+            Agreement::Undecided => (relation, false, false),
             Agreement::Foreign => return Ok(Relation::Foreign),
             // A former leader sees the same.
-            Agreement::Ahead(agreed) => (agreed, false),
-            Agreement::Diverged(agreed) => (agreed, true),
+            Agreement::Ahead(agreed) => (branch(agreed), true, false),
+            Agreement::Diverged(agreed) => (branch(agreed), true, true),
         };
-        if relation == Relation::Ancestor {
+        let writer = theirs.election().filter(|_| is_same_log);
+        let is_other = is_other || ours.contradicts(writer);
+        if (differs || is_other || ours.precedes(writer))
+            && (is_same_log || relation == Relation::Ancestor)
+        {
             self.of_partition = heard;
             await_silence(&self.contest, &mut self.of_partition, heartbeat, is_other)?;
         }
-        Ok(agreed.map_or(Relation::Unknown, Relation::Branched))
+        Ok(verified)
     }
 }
 
@@ -170,7 +194,7 @@ fn await_silence(
     if now.duration_since(since) < OWNER_SILENCE {
         let seconds = OWNER_SILENCE.as_secs();
         return Err(format!(
-            "waiting {seconds} s to see whether a newer leader or the original of this cluster still exports to the sink"
+            "waiting {seconds} s to see whether a newer leader, or the original or a copy of this cluster, still exports to the sink; if this lasts, stop the copy"
         ));
     }
     Ok(())
@@ -208,6 +232,58 @@ mod tests {
     }
 
     #[test]
+    fn elections_tell_a_copy_of_an_idle_cluster_from_a_restart() {
+        let log = |leaders: &str| {
+            let mut epochs = Epochs::from_numbers(&[1, 1, 9, 0, 0]);
+            for (nonce, epoch) in leaders.bytes().map(u64::from).zip((1..).map(Epoch)) {
+                epochs.note_election(crate::Election { epoch, nonce });
+            }
+            Epochs::from_numbers(&epochs.to_numbers())
+        };
+        // At once, after a heartbeat, and after silence.
+        for (ours, theirs, expected) in [
+            ("abc", "ab", [true; 3]),
+            ("", "ab", [true; 3]),
+            ("ab", "", [true; 3]),
+            ("ax", "ab", [false; 3]),
+            ("axy", "ab", [false; 3]),
+            ("a", "ab", [false, false, true]),
+        ] {
+            let (mut watch, start, at) = (OwnerWatch::default(), Instant::now(), Position(9));
+            let sink = log(theirs).after(&Epochs::default());
+            let found = [(1, 0), (2, 1), (2, 2)].map(|(heartbeat, round)| {
+                let heartbeat = (heartbeat, start + OWNER_SILENCE * round);
+                watch
+                    .verify(
+                        (Relation::Ancestor, true),
+                        (&log(ours), at),
+                        (&sink, at),
+                        heartbeat,
+                    )
+                    .is_ok()
+            });
+            assert_eq!(found, expected, "{ours} {theirs}");
+        }
+    }
+
+    #[test]
+    fn a_lost_sink_returns_only_by_command_and_after_silence() {
+        let (mut watch, start) = (OwnerWatch::default(), Instant::now());
+        let at = |round| start + OWNER_SILENCE * round;
+        assert_eq!(watch.reclaims(1, at(0)), Ok(false));
+        assert_eq!(watch.reclaims(1, at(1)), Ok(false));
+        watch.contest.set_change(1);
+        for (heartbeat, round) in [(1, 2), (2, 3), (2, 4)] {
+            assert!(watch.reclaims(heartbeat, at(round)).is_err());
+        }
+        watch.contest.set_change(2);
+        assert!(watch.reclaims(2, at(5)).is_err());
+        assert_eq!(watch.reclaims(2, at(6)), Ok(true));
+        watch.owns();
+        assert_eq!(watch.reclaims(2, at(7)), Ok(false));
+    }
+
+    #[test]
     fn a_diverged_copy_contests_the_sink_but_a_former_leader_does_not() {
         let theirs = Epochs::from_numbers(&[1, 1, 9, 0, 0]);
         let ours = Epochs::from_numbers(&[1, 1, 4, 0, 0, 2, 5, 6, 1, 1]);
@@ -217,7 +293,12 @@ mod tests {
             let found = [(1, 0), (2, 1), (2, 2)].map(|(heartbeat, round)| {
                 let heartbeat = (heartbeat, start + OWNER_SILENCE * round);
                 watch
-                    .verify(Relation::Ancestor, ours, (&theirs, Position(9)), heartbeat)
+                    .verify(
+                        (Relation::Ancestor, true),
+                        ours,
+                        (&theirs, Position(9)),
+                        heartbeat,
+                    )
                     .ok()
             });
             assert_eq!(found, [None, None, expected]);

@@ -17,7 +17,8 @@ use crate::position::Saved;
 use crate::replicas::{OtherReplica, Replicas};
 use crate::status::time_since;
 use crate::{
-    CommittedLog, ExportError, Exported, Exporter, Filter, Mark, PositionFile, Progress, Status,
+    CommittedLog, Election, ExportError, Exported, Exporter, Filter, Mark, PositionFile, Progress,
+    Status,
 };
 
 /// Source of the records.
@@ -240,9 +241,15 @@ impl Worker {
             // A batch of an earlier leader is fenced: it has no effect.
             Some(_) => Ok(()),
             None => match LogEntry::decode(entry).map_err(unreadable)? {
-                LogEntry::Epoch(_) => {
+                LogEntry::Epoch(entry) => {
                     self.current.epoch = self.current.epoch.next();
                     self.current.sequence = Sequence(0);
+                    let election = Election {
+                        epoch: self.current.epoch,
+                        nonce: entry.nonce,
+                    };
+                    self.exporter.epoch_began(election);
+                    self.past.epochs.note_election(election);
                     Ok(())
                 }
                 LogEntry::Batch(_) => unreachable!("an entry without a batch header is no batch"),
@@ -316,9 +323,8 @@ impl Worker {
         if is_due {
             return Some(self.flush_interval.saturating_sub(since));
         }
-        // Only a flush notices that a sink was restored or emptied.
-        let checks =
-            phase == Phase::Exporting && self.past.sink.is_some() && self.past.ahead.is_none();
+        // Only a flush notices that a sink was restored or emptied. It is also the heartbeat.
+        let checks = self.past.sink.is_some() && self.past.ahead.is_none();
         checks.then(|| crate::limits::SINK_CHECK.saturating_sub(since))
     }
 
@@ -338,10 +344,14 @@ impl Worker {
             // Until the sink's position is found in the log, the records before it may be needed.
             return Ok(());
         }
+        if phase == Phase::Paused {
+            self.learn_election();
+        }
         self.set_sink_position();
         let mark = self.exporter.flush();
         self.status.add_skipped(self.exporter.take_skipped());
         let mark = mark?;
+        self.past.owner.owns();
         let has_advanced = std::mem::take(&mut self.past.is_dirty) || self.flushed != self.current;
         self.flushed = self.current;
         self.flushed_at = Some(Instant::now());
@@ -359,7 +369,7 @@ impl Worker {
         self.past.has_owned |= self.past.sink.is_some();
         // A sink may accept its position and still refuse records.
         let works = has_advanced || self.past.sink.is_none() || self.status.lag().records == 0;
-        if works && self.status.set_failure(None).is_some() {
+        if (works || phase == Phase::Paused) && self.status.set_failure(None).is_some() {
             info!("the exporter continues");
         }
         Ok(())

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use skep_exporter::Mark;
+use skep_exporter::{Election, Mark};
 use skep_governor::{Awaited, work_for};
 use skep_protocol::{BatchHeader, Position};
 use skep_query::Entity;
@@ -243,7 +243,10 @@ impl Storage {
         self.shared.progress.set(position);
         let mut state = self.shared.lock();
         state.coverage.complete_after.get_or_insert(position.0);
-        state.boundary = Some(position);
+        // An opened manifest lacks the batches that changed no row and began no epoch.
+        if let Some(stored) = state.boundary.replace(position) {
+            state.coverage.epochs.extend(stored, position);
+        }
         if state.waiting > 0 && state.offered.is_none() {
             // The exporter meets the same error when it wakes up.
             state.offered = state.changes().ok().flatten();
@@ -251,13 +254,21 @@ impl Storage {
         }
     }
 
+    /// Notes that a leader has begun an epoch.
+    pub(crate) fn epoch_began(&mut self, election: Election) {
+        let mut state = self.shared.lock();
+        state.coverage.epochs.note_election(election);
+        state.rows.set_changed(true);
+    }
+
     /// Notes the epoch of a batch that is in the rows. No snapshot is taken before it is reached.
     pub(crate) fn batch_ended(&mut self, header: &BatchHeader, last: Position) {
         let mut state = self.shared.lock();
         state.boundary = None;
-        state.coverage.epochs.note(header, last);
-        // The manifest changes even if no row does.
-        state.rows.set_changed(true);
+        // Otherwise the backups of an idle cluster share the manifest, and one repairs the other.
+        if state.coverage.epochs.note(header, last) {
+            state.rows.set_changed(true);
+        }
     }
 
     /// Notes that the rows begin with the state at a position, and which time their dates have.

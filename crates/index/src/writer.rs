@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use skep_exporter::{ExportError, Exported, Exporter, Mark};
+use skep_exporter::{Election, ExportError, Exported, Exporter, Mark};
 use skep_protocol::{BatchHeader, Intent, LogEntry, Need, PartitionId, Position, RecordType};
 
 use crate::fold::{add_causes, without_cause};
@@ -146,6 +146,10 @@ impl Exporter for IndexWriter {
             .storage
             .change_at(record.position, |rows| folder.apply(rows, record));
         self.checked(applied)
+    }
+
+    fn epoch_began(&mut self, election: Election) {
+        self.storage.epoch_began(election);
     }
 
     fn batch_ended(&mut self, header: &BatchHeader, last: Position) {

@@ -10,7 +10,9 @@ use skep_backup::history::{
 use skep_backup::{RestoreError, RetryPolicy};
 use skep_backup_service::store::{OwnedStore, timeline_name};
 use skep_exporter::limits::ARCHIVE_TIMEOUT;
-use skep_exporter::{ArchiveReader, ArchivedBatch, Epochs, Lineage, Progress, Relation};
+use skep_exporter::{
+    ArchiveReader, ArchivedBatch, Descent, Election, Epochs, Lineage, Progress, Relation,
+};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Index, PartitionId, Position, TimelineName};
 use skep_system::clock::now_ms;
@@ -162,7 +164,11 @@ impl Lineage for StoreLineage {
         })
     }
 
-    fn epochs(&self, position: Position) -> Result<Option<(Epochs, Position)>, String> {
+    fn epochs(
+        &self,
+        position: Position,
+        election: Option<Election>,
+    ) -> Result<Option<(Epochs, Position)>, String> {
         let (begun, mut end) = (Instant::now(), None);
         while begun.elapsed() < INDEX_TIMEOUT {
             if let Some(source) = self.index.get() {
@@ -171,7 +177,8 @@ impl Lineage for StoreLineage {
                 };
                 if let Some((index, next)) = shown.progress() {
                     let known = index.epochs();
-                    if known.1 >= position || end.is_some_and(|end| next >= end) {
+                    let has_reached = known.1 >= position && !known.0.precedes(election);
+                    if has_reached || end.is_some_and(|end| next >= end) {
                         return Ok(Some(known));
                     }
                     let now = log.appended_end();
@@ -194,16 +201,19 @@ impl Lineage for StoreLineage {
         self.partition_count
     }
 
-    fn may_be_copy(&self) -> Result<bool, String> {
-        if !self.is_restored_elsewhere || self.store.is_none() {
-            return Ok(self.is_restored_elsewhere);
+    fn descent(&self) -> Result<Descent, String> {
+        let mut cause = None;
+        if self.store.is_some() {
+            let Ancestry { history, log, .. } = self.ancestry()?;
+            cause = history.last_of(&log).map(|one| one.cause);
         }
-        let Ancestry { history, log, .. } = self.ancestry()?;
-        let cause = history.last_of(&log).map(|one| one.cause);
-        Ok(!matches!(
-            cause,
-            Some(Cause::Promotion | Cause::Switchover | Cause::Undo)
-        ))
+        Ok(match cause {
+            Some(Cause::Promotion | Cause::Switchover | Cause::Undo) => Descent::Successor,
+            _ if self.is_restored_elsewhere => Descent::Copy,
+            Some(Cause::TakeOver) => Descent::Copy,
+            Some(Cause::Restore) => Descent::Successor,
+            Some(Cause::Start | Cause::EmptyStart) | None => Descent::First,
+        })
     }
 
     fn has_archive(&self) -> bool {
@@ -276,7 +286,7 @@ impl Lineage for StoreLineage {
     }
 
     fn is_superseded(&self) -> Result<bool, String> {
-        Ok(self.history()?.successor_of(&self.settled()?.1).is_some())
+        Ok(self.store.is_some() && self.history()?.successor_of(&self.settled()?.1).is_some())
     }
 }
 

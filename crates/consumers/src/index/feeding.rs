@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use skep_engine::Inventory;
 use skep_exporter::thread::export_until_failure;
 use skep_exporter::{
-    ExportError, Exported, Exporter, Filter, Mark, PositionFile, Progress, Source, Worker,
+    Election, ExportError, Exported, Exporter, Filter, Mark, PositionFile, Progress, Source, Worker,
 };
 use skep_index::given::OtherIndexes;
 use skep_index::{Index, IndexWriter, Settings, given};
@@ -391,6 +391,10 @@ impl Exporter for Indexer {
             return Ok(());
         }
         self.writer.export(exported)
+    }
+
+    fn epoch_began(&mut self, election: Election) {
+        self.writer.epoch_began(election);
     }
 
     fn batch_ended(&mut self, header: &BatchHeader, last: Position) {

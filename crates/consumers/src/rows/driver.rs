@@ -7,7 +7,7 @@ use skep_exporter::{Gap, Orders, Phase, Progress};
 use skep_index::IndexError;
 use skep_index::export::{Changes, Notes, ReplicationError, Replicator, Step};
 use skep_protocol::Position;
-use tracing::{error, info, warn};
+use tracing::{debug, error, info, warn};
 
 use super::history::Timelines;
 use super::{Archive, Rebuilt};
@@ -48,14 +48,15 @@ impl Driver {
         let (mut retry, mut checked) = (RETRY_MIN, Instant::now());
         let mut orders = self.seen.feed.orders();
         while !orders.stopping {
-            if checked.elapsed() >= CHECK_INTERVAL {
+            let checks = checked.elapsed() >= CHECK_INTERVAL;
+            if checks {
                 self.replicator.reopen();
                 checked = Instant::now();
             }
             self.hold();
             let round = catch_unwind(AssertUnwindSafe(|| match exports(orders) {
                 true => self.lead(),
-                false => Ok(self.follow()),
+                false => Ok(self.follow(checks && orders.leads)),
             }));
             let round = round.unwrap_or_else(|_| {
                 self.replicator.reopen();
@@ -68,7 +69,11 @@ impl Driver {
         }
     }
 
-    fn follow(&mut self) -> Duration {
+    fn follow(&mut self, keeps_alive: bool) -> Duration {
+        // The database may be down for the very maintenance that the pause is for.
+        if keeps_alive && let Err(error) = self.replicator.keep_alive(&self.history) {
+            debug!(%error, "a paused exporter cannot renew its heartbeat");
+        }
         self.replicator.reopen();
         self.release();
         if let Some(heard) = self.seen.status.heard() {

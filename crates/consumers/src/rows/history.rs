@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use skep_config::BrokerConfig;
-use skep_exporter::{Lineage, Owner, OwnerWatch, Relation};
+use skep_exporter::{Election, Lineage, Owner, OwnerWatch, Relation, SUPERSEDED};
 use skep_index::export::{Ancestry, Checkpoint, History};
 use skep_protocol::Position;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
@@ -14,7 +14,7 @@ use crate::exporters::Seen;
 use crate::exporters::identity::shared_timeline;
 use crate::exporters::lineage::StoreLineage;
 
-const FOREIGN: &str = "the database has the history of another cluster or of a restored copy, which this one would overwrite; give one of them another 'schema' (see 'Recovery' in docs/guides/postgresql.md)";
+const FOREIGN: &str = "the database has the history of another cluster or of a restored copy, which this one would overwrite; give one of them another 'schema'. If a copy has taken it from this cluster, stop the copy and run 'skep exporters enable' (see 'Recovery' in docs/guides/postgresql.md)";
 
 /// The timelines of one partition.
 pub struct Timelines {
@@ -22,6 +22,7 @@ pub struct Timelines {
     lineage: Arc<StoreLineage>,
     /// Whether the sink has been on the present timeline since the broker started.
     has_owned: Cell<bool>,
+    election: Cell<Option<Election>>,
     owner: RefCell<OwnerWatch>,
 }
 
@@ -31,6 +32,7 @@ impl Timelines {
             cluster: config.cluster_name.clone(),
             lineage: Arc::clone(&seen.store),
             has_owned: Cell::new(false),
+            election: Cell::new(None),
             owner: OwnerWatch::new(Arc::clone(&seen.contest)).into(),
         }
     }
@@ -40,6 +42,16 @@ impl Timelines {
         let id = self.lineage.current()?.id;
         let unique = self.lineage.identity.as_ref().and_then(|own| own.unique);
         Ok(unique.filter(|_| id == shared_timeline()).unwrap_or(id))
+    }
+
+    /// If the sink has left the present timeline: up to where it agrees with it.
+    fn own_until(&self, checkpoint: &Checkpoint) -> Result<Option<Position>, String> {
+        let own = self.present()?.1;
+        Ok(checkpoint
+            .earlier
+            .iter()
+            .find(|one| one.0 == own)
+            .map(|one| one.1))
     }
 
     /// The relation through the latest of the sink's earlier timelines that this cluster knows.
@@ -68,6 +80,22 @@ impl History for Timelines {
         self.lineage.partition_count
     }
 
+    fn election(&self) -> Option<Election> {
+        self.election.get()
+    }
+
+    fn reclaims(&self, checkpoint: &Checkpoint, heartbeat: i64) -> Result<bool, String> {
+        let Ok(timeline) = u64::from_str_radix(&checkpoint.timeline, 16) else {
+            return Ok(false);
+        };
+        Ok(self.own_until(checkpoint)?.is_some()
+            && self.lineage.may_reclaim_from(timeline)?
+            && self
+                .owner
+                .borrow_mut()
+                .reclaims(heartbeat, Instant::now())?)
+    }
+
     fn check_owner(&self, owner: Owner) -> Result<(), String> {
         let timeline = owner.timeline;
         if timeline == self.timeline()? {
@@ -85,7 +113,10 @@ impl History for Timelines {
         if is_single && timeline == shared_timeline() || relation == Relation::Foreign {
             return Err(FOREIGN.to_owned());
         }
-        if !self.has_owned.get() && self.lineage.may_be_copy()? {
+        if relation == Relation::Superseded {
+            return Err(SUPERSEDED.to_owned());
+        }
+        if self.lineage.descent()?.awaits_owner(relation) {
             self.owner
                 .borrow_mut()
                 .check(owner.heartbeat, Instant::now())?;
@@ -103,9 +134,15 @@ impl History for Timelines {
         let Ok(timeline) = u64::from_str_radix(&checkpoint.timeline, 16) else {
             return Ok(Ancestry::Unknown);
         };
-        let relation = if timeline == self.timeline()? {
+        let is_own = timeline == self.timeline()?;
+        let relation = if is_own {
             self.has_owned.set(true);
+            self.owner.borrow_mut().owns();
             Relation::Ancestor
+        } else if let Some(until) = self.own_until(checkpoint)?
+            && self.reclaims(checkpoint, heartbeat)?
+        {
+            Relation::Branched(until)
         } else {
             self.lineage.relation(timeline, position)?
         };
@@ -122,17 +159,22 @@ impl History for Timelines {
         };
         let (ours, end) = self
             .lineage
-            .epochs(position)?
+            .epochs(position, checkpoint.epochs.election())?
             .ok_or("the index has failed")?;
+        self.election.set(ours.election());
+        let is_same_log = is_own || self.lineage.is_renamed(relation)?;
         let (theirs, mut owner) = ((&checkpoint.epochs, position), self.owner.borrow_mut());
-        match owner.verify(relation, (&ours, end), theirs, (heartbeat, Instant::now()))? {
+        match owner.verify(
+            (relation, is_same_log),
+            (&ours, end),
+            theirs,
+            (heartbeat, Instant::now()),
+        )? {
             Relation::Ancestor => Ok(Ancestry::Ancestor),
             Relation::Branched(at) => Ok(Ancestry::Branch(at)),
             Relation::Foreign | Relation::Unrecorded => Err(FOREIGN.to_owned()),
             Relation::Unknown => Ok(Ancestry::Unknown),
-            Relation::Superseded => Err(format!(
-                "the database follows the later timeline {timeline:016x}, so this cluster must not write to it"
-            )),
+            Relation::Superseded => Err(SUPERSEDED.to_owned()),
         }
     }
 }

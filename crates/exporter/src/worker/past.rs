@@ -15,13 +15,13 @@ use crate::limits::ARCHIVE_TIMEOUT;
 use crate::replicas::Found;
 use crate::{
     ArchiveReader, ArchivedBatch, Contest, Epochs, ExportError, Gap, Lineage, Mark, OwnerWatch,
-    Phase, PositionFile, Progress, Relation, Replay, ReplayProgress, SinkPosition,
+    Phase, PositionFile, Progress, Relation, Replay, ReplayProgress, SUPERSEDED, SinkPosition,
 };
 
 /// Consensus writes the entries before this one, and they may not be archived.
 const FIRST_ENTRY: Index = Index(2);
 
-const FOREIGN: &str = "the sink has the records of another cluster or of a restored copy; give one of them another 'index.prefix' (see 'Recovery' in docs/guides/exporters.md)";
+const FOREIGN: &str = "the sink has the records of another cluster or of a restored copy; give one of them another 'index.prefix'. If a copy has taken it from this cluster, stop the copy and run 'skep exporters enable' (see 'Recovery' in docs/guides/exporters.md)";
 
 #[derive(Default)]
 pub(super) struct Past {
@@ -29,7 +29,7 @@ pub(super) struct Past {
     /// The position that the sink has after the next flush.
     pub sink: Option<SinkPosition>,
     /// The epochs up to there.
-    epochs: Epochs,
+    pub epochs: Epochs,
     /// While the worker passes over records that the sink has: the end of the log at the time when
     /// the sink was asked. They must all be before it.
     pub ahead: Option<Index>,
@@ -37,7 +37,7 @@ pub(super) struct Past {
     foreign: Option<SinkPosition>,
     /// Whether this worker has stored its position in the sink.
     pub has_owned: bool,
-    owner: OwnerWatch,
+    pub owner: OwnerWatch,
     pub detour: Option<Detour>,
     /// Whether a detour has advanced since the last flush.
     pub is_dirty: bool,
@@ -109,11 +109,20 @@ impl Worker {
         };
         let timeline = lineage.current().map_err(ExportError::Archive)?;
         self.exporter.set_timeline(timeline);
-        self.check_owner(&*lineage, timeline.id)?;
+        let reclaims = self
+            .reclaims(&*lineage, timeline.id)
+            .map_err(ExportError::Sink)?;
+        if !reclaims {
+            self.check_owner(&*lineage, timeline.id)?;
+        }
+        let writer = self.exporter.sink_epochs().0.election();
         let found = self.exporter.sink_position();
-        let ours = lineage.epochs(found.map_or(self.current.position, |at| at.position));
+        let ours = lineage.epochs(
+            found.map_or(self.current.position, |at| at.position),
+            writer,
+        );
         let ours = ours.map_err(ExportError::Sink)?;
-        let (position, time) = self.agreed(&*lineage, ours.as_ref())?;
+        let (position, time) = self.agreed(&*lineage, ours.as_ref(), reclaims)?;
         let ours = ours.map(|ours| ours.0.until(position)).unwrap_or_default();
         self.past.epochs = ours.after(&self.past.epochs.until(position));
         self.past.sink = Some(SinkPosition {
@@ -126,6 +135,27 @@ impl Worker {
             return Ok(());
         }
         self.begin_detour((position, self.current.position), self.current, false)
+    }
+
+    /// Whether the partition takes back a sink that it has lost to a copy.
+    fn reclaims(&mut self, lineage: &dyn Lineage, own: u64) -> Result<bool, String> {
+        let Some(found) = self.exporter.sink_position() else {
+            return Ok(false);
+        };
+        let heartbeat = self.exporter.sink_epochs().1;
+        Ok(self.exporter.earlier_timelines().contains(&own)
+            && lineage.may_reclaim_from(found.timeline)?
+            && self.past.owner.reclaims(heartbeat, Instant::now())?)
+    }
+
+    /// A paused worker reads no entries, so the index tells it which leader it belongs to.
+    pub(super) fn learn_election(&mut self) {
+        if let Some(lineage) = self.past.sink.and(self.past.lineage.as_ref())
+            && let Ok(Some((ours, _))) = lineage.epochs(Position(0), None)
+            && let Some(election) = ours.election()
+        {
+            self.past.epochs.note_election(election);
+        }
     }
 
     /// Fails unless the partition has the sink already, or may take it.
@@ -144,10 +174,19 @@ impl Worker {
             };
         }
         let relation = self.relation(lineage, owner.timeline, Position(0));
-        if relation.map_err(ExportError::Archive)? == Relation::Foreign {
-            return Err(ExportError::Sink(FOREIGN.to_owned()));
+        match relation.map_err(ExportError::Archive)? {
+            Relation::Foreign => return Err(ExportError::Sink(FOREIGN.to_owned())),
+            Relation::Superseded => return Err(ExportError::Sink(SUPERSEDED.to_owned())),
+            _ => {}
         }
-        if !self.past.has_owned && lineage.may_be_copy().map_err(ExportError::Archive)? {
+        let recorded = lineage
+            .relation(owner.timeline, Position(0))
+            .map_err(ExportError::Archive)?;
+        if lineage
+            .descent()
+            .map_err(ExportError::Archive)?
+            .awaits_owner(recorded)
+        {
             let checked = self.past.owner.check(owner.heartbeat, Instant::now());
             checked.map_err(ExportError::Sink)?;
         }
@@ -175,40 +214,58 @@ impl Worker {
         Ok(Relation::Foreign)
     }
 
+    fn start_of_empty_sink(&self, lineage: &dyn Lineage) -> Result<Position, ExportError> {
+        let (own, has_exported) = (self.current.position, self.saved.mark.is_some());
+        // Only an exporter that was added to a running log starts in the middle. Otherwise the
+        // sink was emptied, or the parent timeline has never reached it.
+        let inherits = self.current.next <= FIRST_ENTRY && lineage.has_archive();
+        let start = match (has_exported || inherits, lineage.has_archive()) {
+            (true, true) => lineage.beginning().map_err(ExportError::Archive)?,
+            (true, false) => Position(0),
+            (false, _) => own,
+        };
+        Ok(start.min(own))
+    }
+
     /// The last record of this history that the sink has, and its time if that is known.
     fn agreed(
         &mut self,
         lineage: &dyn Lineage,
         ours: Option<&(Epochs, Position)>,
+        reclaims: bool,
     ) -> Result<(Position, i64), ExportError> {
         let heartbeat;
         (self.past.epochs, heartbeat) = self.exporter.sink_epochs();
         let (own, has_exported) = (self.current.position, self.saved.mark.is_some());
         let Some(found) = self.exporter.sink_position() else {
-            // Only an exporter that was added to a running log starts in the middle. Otherwise the
-            // sink was emptied, or the parent timeline has never reached it.
-            let inherits = self.current.next <= FIRST_ENTRY && lineage.has_archive();
-            let start = match (has_exported || inherits, lineage.has_archive()) {
-                (true, true) => lineage.beginning().map_err(ExportError::Archive)?,
-                (true, false) => Position(0),
-                (false, _) => own,
-            };
-            return Ok((start.min(own), 0));
+            return Ok((self.start_of_empty_sink(lineage)?, 0));
         };
         let by_timeline = self.relation(lineage, found.timeline, found.position);
         let by_timeline = by_timeline.map_err(ExportError::Archive)?;
+        let is_same_log = found.timeline == lineage.current().map_err(ExportError::Archive)?.id
+            || !reclaims
+                && lineage
+                    .is_renamed(by_timeline)
+                    .map_err(ExportError::Archive)?;
+        let by_timeline = if reclaims {
+            Relation::Unknown
+        } else {
+            by_timeline
+        };
         let mut relation = match (by_timeline, ours) {
             // Two running clusters must not take the sink from each other in turn.
-            (Relation::Unknown, _) if self.past.has_owned => Relation::Foreign,
+            (Relation::Unknown, _) if self.past.has_owned && !reclaims => Relation::Foreign,
             (_, Some((ours, end))) => {
                 let (theirs, heartbeat) = (
                     (&self.past.epochs, found.position),
                     (heartbeat, Instant::now()),
                 );
-                let verified = self
-                    .past
-                    .owner
-                    .verify(by_timeline, (ours, *end), theirs, heartbeat);
+                let verified = self.past.owner.verify(
+                    (by_timeline, is_same_log),
+                    (ours, *end),
+                    theirs,
+                    heartbeat,
+                );
                 verified.map_err(ExportError::Sink)?
             }
             (_, None) => by_timeline,
@@ -226,10 +283,7 @@ impl Worker {
                 Ok((own, 0))
             }
             Relation::Branched(agreed) => Ok((agreed, 0)),
-            Relation::Superseded => Err(ExportError::Sink(
-                "a later timeline of this cluster exports to the sink; see 'skep backup timeline'"
-                    .to_owned(),
-            )),
+            Relation::Superseded => Err(ExportError::Sink(SUPERSEDED.to_owned())),
             Relation::Foreign | Relation::Unrecorded => Err(ExportError::Sink(FOREIGN.to_owned())),
             Relation::Unknown => {
                 warn!(

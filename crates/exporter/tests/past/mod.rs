@@ -184,6 +184,19 @@ fn export_continues_at_the_position_of_the_sink() {
 }
 
 #[test]
+fn a_paused_exporter_keeps_its_heartbeat() {
+    let (place, log, archive) = written();
+    let (mut worker, sink) = with_sink(&place, &log, archive, (7, 6, 0));
+    worker.open().unwrap();
+    for phase in [Phase::Paused, Phase::SoftPaused] {
+        let before = sink.0.lock().unwrap().position.take();
+        worker.flush(phase).unwrap();
+        assert_eq!(sink.sink_position(), before);
+        assert!(worker.flush_in(phase).is_some());
+    }
+}
+
+#[test]
 fn a_superseded_site_leaves_the_sink_alone() {
     let (place, log, archive) = written();
     let error = with_sink(&place, &log, archive, (8, 2, 0))

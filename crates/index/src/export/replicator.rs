@@ -3,6 +3,7 @@
 //! **Invariant**: the decision follows from the sink's checkpoint and the index alone, so the
 //! export can be interrupted after any transaction.
 
+use skep_exporter::Election;
 use skep_protocol::{PartitionId, Position};
 
 use super::pass::Pass;
@@ -21,6 +22,16 @@ pub trait History {
     /// The number of partitions of the cluster.
     fn partition_count(&self) -> u32 {
         1
+    }
+
+    /// The latest election, as of the last [`History::relate`].
+    fn election(&self) -> Option<Election> {
+        None
+    }
+
+    /// Whether the partition takes back a sink that it has lost to a copy.
+    fn reclaims(&self, _checkpoint: &Checkpoint, _heartbeat: i64) -> Result<bool, String> {
+        Ok(false)
     }
 
     /// Fails if the owner of partition 1 is another cluster, or an original that still exports.
@@ -173,6 +184,55 @@ impl Replicator {
         Ok(self.sink.maintain().inspect_err(|_| self.is_open = false)?)
     }
 
+    /// Keeps the heartbeat of a paused exporter, if the sink is its own. It changes no rows.
+    pub fn keep_alive(&mut self, history: &dyn History) -> Result<(), ReplicationError> {
+        let (cluster, timeline) = history.present().map_err(ReplicationError::History)?;
+        self.reopen();
+        self.read()?;
+        let is_own = |one: &Checkpoint| one.cluster == cluster && one.timeline == timeline;
+        let Some(mut next) = self.stored.clone().filter(is_own) else {
+            return Ok(());
+        };
+        let ancestry = history.relate(&next, self.heartbeat);
+        if ancestry.map_err(ReplicationError::History)? != Ancestry::Ancestor {
+            return Ok(());
+        }
+        next.epochs = next.epochs.written_by(history.election());
+        self.commit(next, &RowBatch::default())
+    }
+
+    fn read(&mut self) -> Result<(), SinkError> {
+        // In this order, so that a newer leader's heartbeat never goes with an older checkpoint.
+        self.heartbeat = self
+            .sink
+            .owner(self.partition)?
+            .map_or(0, |one| one.heartbeat);
+        self.stored = self.sink.open()?;
+        Ok(())
+    }
+
+    fn open(&mut self, history: &dyn History, timeline: &str) -> Result<(), ReplicationError> {
+        self.read()?;
+        let reclaims = self
+            .stored
+            .as_ref()
+            .map_or(Ok(false), |one| history.reclaims(one, self.heartbeat));
+        // Partition 1 decides, so that a larger cluster takes none that the owner lacks.
+        if self
+            .stored
+            .as_ref()
+            .is_none_or(|one| one.timeline != timeline)
+            && !reclaims.map_err(ReplicationError::History)?
+            && let Some(owner) = self.sink.owner(PartitionId(1))?
+        {
+            history
+                .check_owner(owner)
+                .map_err(ReplicationError::History)?;
+        }
+        self.is_open = true;
+        Ok(())
+    }
+
     fn advance(
         &mut self,
         changes: &Changes,
@@ -181,24 +241,7 @@ impl Replicator {
     ) -> Result<Step, ReplicationError> {
         let (cluster, timeline) = history.present().map_err(ReplicationError::History)?;
         if !self.is_open {
-            // In this order, so that a newer leader's heartbeat never goes with an older checkpoint.
-            self.heartbeat = self
-                .sink
-                .owner(self.partition)?
-                .map_or(0, |one| one.heartbeat);
-            self.stored = self.sink.open()?;
-            // Partition 1 decides, so that a larger cluster takes none that the owner lacks.
-            if self
-                .stored
-                .as_ref()
-                .is_none_or(|one| one.timeline != timeline)
-                && let Some(owner) = self.sink.owner(PartitionId(1))?
-            {
-                history
-                    .check_owner(owner)
-                    .map_err(ReplicationError::History)?;
-            }
-            self.is_open = true;
+            self.open(history, &timeline)?;
         }
         let (position, complete_after) = (changes.position(), changes.complete_after());
         let (mut pass, mut resync, reached) = self.plan(&cluster, position, history)?;
@@ -234,7 +277,11 @@ impl Replicator {
         let stored = self.stored.as_ref();
         let kept = stored.map(|one| one.epochs_for(resync)).unwrap_or_default();
         let next = Checkpoint {
-            epochs: changes.coverage.epochs.after(&kept),
+            epochs: changes
+                .coverage
+                .epochs
+                .after(&kept)
+                .written_by(history.election()),
             partition_count: history.partition_count(),
             earlier: stored.map_or_else(Vec::new, |one| one.earlier_for(&timeline, resync)),
             cluster,

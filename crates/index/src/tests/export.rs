@@ -328,6 +328,7 @@ fn an_index_that_began_anew_remembers_where_and_when() {
 
 #[test]
 fn epochs_are_stored_even_if_no_row_has_changed() {
+    let mut first = None;
     let (_directory, mut storage) = new(Settings::default());
     for position in 1..=2 {
         let header = BatchHeader {
@@ -341,8 +342,13 @@ fn epochs_are_stored_even_if_no_row_has_changed() {
         storage.reached(Position(position));
         let mark = storage.flush().unwrap();
         storage.open(Some(mark)).unwrap();
+        storage.reached(Position(position));
+        assert_eq!(*first.get_or_insert(mark), mark);
     }
-    assert_eq!(storage.index().epochs().0.to_numbers(), [7, 1, 2, 100, 200]);
+    assert_eq!(
+        storage.index().epochs().0.to_numbers(),
+        [7, 1, 2, 100, i64::MAX]
+    );
 }
 
 #[test]

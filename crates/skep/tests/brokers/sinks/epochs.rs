@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
+use std::path::PathBuf;
 use std::process::Command;
 
 use super::lineage::await_both;
@@ -11,6 +12,49 @@ use super::{OpenSearch, Postgres};
 use crate::common::Place;
 use crate::common::cluster::Cluster;
 use crate::common::orders::{create, deploy};
+
+#[test]
+#[ignore = "needs PostgreSQL and OpenSearch"]
+fn postgres_and_opensearch_stay_with_a_paused_original_when_a_copy_takes_over_its_own_store() {
+    const STORE: &str = "ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH";
+    let (search, database) = (OpenSearch::start(), Postgres::start());
+    let (mut original, mut copy) = (Place::new(1), Place::new(1));
+    for place in [&mut original, &mut copy] {
+        search.configure(place);
+        database.configure(place);
+    }
+    let copy_all = |from: PathBuf, to: PathBuf| {
+        assert!(
+            Command::new("cp")
+                .arg("-aT")
+                .args([from, to])
+                .status()
+                .unwrap()
+                .success()
+        );
+    };
+    let broker = original.start();
+    deploy(&original);
+    original.take_backup(1);
+    assert_eq!(broker.stop(), Some(0));
+    copy_all(original.data(), copy.data());
+    let broker = original.start();
+    create(&original, 8);
+    original.take_backup(2);
+    await_instances(&search, 8);
+    assert_eq!(broker.stop(), Some(0));
+    copy_all(original.variable(STORE).into(), copy.variable(STORE).into());
+
+    let _original = original.start();
+    create(&original, 1);
+    database.await_sql(STATES, "ACTIVE 9");
+    await_instances(&search, 9);
+    let (status, _) = original.ask("POST", "/actuator/exporting/pause", "");
+    assert_eq!(status / 100, 2);
+    let _copy = copy.start();
+    await_both(&copy, "another cluster was seen");
+    assert_eq!(database.sql(STATES), "ACTIVE 9");
+}
 
 #[test]
 #[ignore = "needs PostgreSQL and OpenSearch"]
