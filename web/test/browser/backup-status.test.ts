@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
 import type { Recovery } from "../../src/views/backups/data.ts";
-import { withPage } from "./page.ts";
+import { healthy, withPage } from "./page.ts";
 
 const HOUR = 3_600_000;
 const now = Date.now();
@@ -100,7 +100,7 @@ test("a healthy verdict is withdrawn when the broker is unreachable", async () =
   await withPage("/deploy", async (page) => {
     await script(page, {});
     await page.goto("/cluster");
-    const verdict = page.getByText("Cluster is healthy");
+    const verdict = page.locator(healthy);
     await verdict.waitFor();
     await page.route("**/v2/**", (route) => route.abort());
     await verdict.waitFor({ state: "detached" });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { picture, withPage } from "./page.ts";
+import { healthy, picture, withPage } from "./page.ts";
 
 test("a backup is taken, and tells how to go back to it", async () => {
   await withPage("/backups", async (page) => {
@@ -17,7 +17,7 @@ test("a backup is taken, and tells how to go back to it", async () => {
 
 test("the cluster tells how it is", async () => {
   await withPage("/cluster", async (page) => {
-    await page.getByText("Cluster is healthy").waitFor();
+    await page.locator(healthy).waitFor();
     await page.getByRole("region", { name: "Broker 0" }).getByText("leader").first().waitFor();
     assert.equal(await page.getByText(":26501").count(), 0, "nothing listens on this port");
   });

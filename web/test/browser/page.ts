@@ -33,6 +33,10 @@ before(async () => {
 });
 after(() => browser?.close());
 
+/** Selects the verdict on a healthy cluster, whose machine may have a nearly full disk. */
+export const healthy =
+  ':text("Cluster is healthy"), [aria-label="Cluster problems"] > :only-child:text("nearly full")';
+
 export interface Options {
   colours?: "light" | "dark";
   width?: number;

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import type { Page } from "playwright-core";
-import { fitsScreen, isAccessible, picture, withPage } from "./page.ts";
+import { fitsScreen, healthy, isAccessible, picture, withPage } from "./page.ts";
 import { api, deploy, failJobs, process, start } from "./world.ts";
 
 const run = `seen-${Date.now()}`;
@@ -78,7 +78,7 @@ test("every view is accessible and fits a phone", async () => {
     ["/operations", "td"],
     [`/operations/${keys.operation}`, "text=failed again"],
     ["/backups", "text=Work at risk"],
-    ["/cluster", "text=Cluster is healthy"],
+    ["/cluster", healthy],
     ["/identity/roles", "td"],
     ["/deploy", "text=Drop files here"],
     [`/search?q=${run}`, "text=Variables with this value"],
