@@ -31,18 +31,7 @@ static HELD: Mutex<Vec<File>> = Mutex::new(Vec::new());
 
 /// Reserves a free port.
 pub fn free_port() -> Result<u16> {
-    let locks = locks()?;
-    for port in PORTS {
-        let lock = locks.join(port.to_string());
-        let lock = File::open(&lock).or_else(|_| File::create(&lock))?;
-        if lock.try_lock().is_ok() && is_free(port) {
-            let mut held = HELD.lock().unwrap_or_else(PoisonError::into_inner);
-            held.push(lock);
-            return Ok(port);
-        }
-    }
-    let text = format!("no port is free in {PORTS:?}");
-    Err(Error::new(ErrorKind::AddrInUse, text))
+    free_port_block(1)
 }
 
 /// Whether nothing listens on the port. This connects instead of binding: if another thread started
@@ -55,15 +44,26 @@ fn is_free(port: u16) -> bool {
 
 /// Reserves `count` consecutive free ports, and returns the first.
 pub fn free_port_block(count: u16) -> Result<u16> {
-    'next: loop {
-        let first = free_port()?;
-        for next in 1..count {
-            if free_port()? != first + next {
-                continue 'next;
-            }
+    let (locks, mut block) = (locks()?, Vec::new());
+    // Concurrent searches would keep taking ports from each other's blocks.
+    let search = File::open(&locks)?;
+    search.lock()?;
+    for port in PORTS {
+        let lock = locks.join(port.to_string());
+        let lock = File::open(&lock).or_else(|_| File::create(&lock))?;
+        if lock.try_lock().is_err() || !is_free(port) {
+            block.clear();
+            continue;
         }
-        return Ok(first);
+        block.push(lock);
+        if block.len() == usize::from(count) {
+            let mut held = HELD.lock().unwrap_or_else(PoisonError::into_inner);
+            held.append(&mut block);
+            return Ok(port + 1 - count);
+        }
     }
+    let text = format!("no block of {count} ports is free in {PORTS:?}");
+    Err(Error::new(ErrorKind::AddrInUse, text))
 }
 
 fn locks() -> Result<PathBuf> {
@@ -95,6 +95,16 @@ mod tests {
         let listener = std::net::TcpListener::bind((Ipv4Addr::UNSPECIFIED, port));
         assert!(!is_free(port));
         drop(listener.expect("it is free"));
+    }
+
+    #[test]
+    fn concurrent_blocks_do_not_exhaust_the_ports() {
+        let threads = [(); 4].map(|()| std::thread::spawn(|| free_port_block(50)));
+        let mut firsts = threads.map(|one| one.join().unwrap().unwrap());
+        firsts.sort_unstable();
+        assert!(firsts.windows(2).all(|pair| pair[0] + 50 <= pair[1]));
+        // The other tests of this module reserve fewer than 50.
+        assert!(HELD.lock().unwrap().len() < 5 * 50);
     }
 
     #[test]
