@@ -80,6 +80,12 @@ pub trait Lineage: Send + Sync {
     /// The current timeline. Fails until all replicas name it alike.
     fn current(&self) -> Result<TimelineName, String>;
 
+    /// Fails while the replicas have yet to agree on the current timeline. Unlike
+    /// [`Lineage::current`], it succeeds if the store refuses the cluster, so that they cannot.
+    fn await_agreement(&self) -> Result<(), String> {
+        self.current().map(drop)
+    }
+
     /// Compares a position on the timeline with this id. On the current timeline, it does not check
     /// that the partition has reached the position.
     fn relation(&self, timeline: u64, position: Position) -> Result<Relation, String>;

@@ -221,6 +221,12 @@ impl OwnedStore {
         Arc::clone(&self.timeline)
     }
 
+    /// Whether the other brokers may still name the timeline differently. A single broker's token
+    /// becomes the key of its log.
+    pub fn is_timeline_provisional(&self) -> bool {
+        self.cluster_size > 1 && self.key().is_none()
+    }
+
     fn name_timeline(&self, number: u32, log: &str) {
         let mut name = self.timeline.lock().unwrap_or_else(PoisonError::into_inner);
         *name = timeline_name(number, log.as_bytes());

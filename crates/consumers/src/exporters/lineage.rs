@@ -17,6 +17,7 @@ use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Index, PartitionId, Position, TimelineName};
 use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
+use tracing::warn;
 
 use super::identity::{Identity, shared_timeline};
 use crate::index::RowSource;
@@ -122,6 +123,28 @@ impl Lineage for StoreLineage {
             self.settled()?;
         }
         Ok(*self.timeline.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    fn await_agreement(&self) -> Result<(), String> {
+        let store = self.store.as_ref();
+        let Some(store) = store.filter(|store| store.is_timeline_provisional()) else {
+            return Ok(());
+        };
+        let asked = Arc::clone(store);
+        let checked = ask(&self.runtime, async move {
+            match asked.checked_for_archive().await {
+                Err(error) if error.is_transient() => Err(error),
+                _ => Ok(()),
+            }
+        });
+        checked.map_err(|why| format!("the brokers have not agreed on their timeline: {why}"))?;
+        if store.is_timeline_provisional() {
+            warn!(
+                partition = self.partition.0,
+                "the backup store refuses this cluster, so each broker exports its own timelineId; see 'skep backup status'"
+            );
+        }
+        Ok(())
     }
 
     fn relation(&self, timeline: u64, position: Position) -> Result<Relation, String> {

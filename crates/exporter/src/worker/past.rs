@@ -100,13 +100,13 @@ impl Worker {
         let past = &mut self.past;
         (past.sink, past.ahead, past.detour, past.replay) = (None, None, None, None);
         past.is_dirty = false;
-        let Some(lineage) = past
-            .lineage
-            .clone()
-            .filter(|_| self.exporter.keeps_position())
-        else {
+        let Some(lineage) = past.lineage.clone() else {
             return Ok(());
         };
+        if !self.exporter.keeps_position() {
+            // Readers recognize a record that two brokers have exported by its timeline.
+            return lineage.await_agreement().map_err(ExportError::Archive);
+        }
         let timeline = lineage.current().map_err(ExportError::Archive)?;
         self.exporter.set_timeline(timeline);
         let reclaims = self

@@ -3,6 +3,7 @@
 mod archived;
 mod control;
 mod epochs;
+mod files;
 mod gaps;
 mod lineage;
 mod opensearch;
