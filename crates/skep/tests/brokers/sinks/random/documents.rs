@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 
+use super::PARTITIONS;
 use crate::sinks::{OpenSearch, eventually};
 
 /// Records by partition, timeline and position.
@@ -24,9 +25,18 @@ fn identity(record: &Value) -> [i64; 3] {
 }
 
 impl Documents {
-    /// Waits for all records that the files have now; returns the number of documents.
-    pub fn compare(&mut self, search: &OpenSearch) -> usize {
-        let files = self.read_files();
+    /// Waits for all records that the files have once they have reached the timeline; returns the
+    /// number of documents.
+    pub fn compare(&mut self, search: &OpenSearch, timeline: u64) -> usize {
+        // Until then, abandoned work would count as required.
+        let files = eventually(|| {
+            let files = self.read_files();
+            let current = files.keys().filter(|id| id[1] == timeline.cast_signed());
+            match BTreeSet::from_iter(current.map(|id| id[0])) {
+                all if all.len() == PARTITIONS as usize => Ok(files),
+                some => Err(format!("only {some:?} have reached timeline {timeline}")),
+            }
+        });
         let required = ancestry(&files);
         assert!(!required.is_empty());
         let documents = eventually(|| {

@@ -88,12 +88,12 @@ impl Sinks {
         self.proxy.set(Mode::Pass);
     }
 
-    fn assert_agree(&mut self, place: &Place, stage: &str) {
+    fn assert_agree(&mut self, place: &Place, timeline: u64, stage: &str) {
         println!("comparing after {stage}");
         let rows = eventually(|| {
             rows::compare(&self.postgres, place).inspect_err(|error| println!("not yet: {error}"))
         });
-        let documents = self.documents.compare(&self.search);
+        let documents = self.documents.compare(&self.search, timeline);
         let reports: Vec<Value> =
             serde_json::from_str(&place.get("/actuator/exporters").1).unwrap();
         for progress in reports
@@ -165,9 +165,9 @@ fn sinks_agree_after_faults_a_restore_and_a_promotion() {
     let mut brokers = site.start();
     let place = &site.places[0];
     work.fill_every_table(place);
-    sinks.assert_agree(place, "the start");
+    sinks.assert_agree(place, 1, "the start");
 
-    for _ in 0..rounds {
+    for round in 1..=rounds {
         let mut faults = vec![
             Fault::Leader,
             Fault::AllBrokers,
@@ -181,11 +181,11 @@ fn sinks_agree_after_faults_a_restore_and_a_promotion() {
             let fault = faults.swap_remove(work.below(faults.len()));
             inject(fault, &site, &mut brokers, &mut sinks, &mut work);
         }
-        sinks.assert_agree(place, "the faults");
+        sinks.assert_agree(place, round, "the faults");
         place.skep(&["restore", "cluster", "--to", &moment, "--yes"]);
         site.places.iter().for_each(await_ready);
         work.run(place);
-        sinks.assert_agree(place, "the restore");
+        sinks.assert_agree(place, round + 1, "the restore");
     }
 
     let _promoted = start_standby(&standby);
@@ -201,6 +201,6 @@ fn sinks_agree_after_faults_a_restore_and_a_promotion() {
     await_active(&standby);
     work.run(&standby.places[0]);
     sinks.restart();
-    sinks.assert_agree(&standby.places[0], "the promotion");
+    sinks.assert_agree(&standby.places[0], rounds + 2, "the promotion");
     assert_eq!(sinks.documents.timelines() as u64, rounds + 2);
 }
