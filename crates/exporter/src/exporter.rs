@@ -33,8 +33,8 @@ pub struct Mark(pub [u64; 3]);
 
 /// An exporter, which receives the records of one partition in order.
 pub trait Exporter: Send {
-    /// Goes back to `mark` and drops all later output; without a mark, starts new output. Called at
-    /// the start and after every failure.
+    /// Goes back to `mark`, after which records are repeated; without a mark, starts new output.
+    /// Called at the start and after every failure.
     fn open(&mut self, mark: Option<Mark>) -> Result<(), ExportError>;
 
     /// How much of records with this type and intent the exporter needs. It gets no others, and the

@@ -4,6 +4,7 @@
 
 mod past;
 mod support;
+mod tail;
 
 use std::fs;
 use std::io::Write as _;
@@ -45,7 +46,7 @@ fn recovery_after_a_crash_exports_every_record_exactly_once() {
     let flushed = fs::read(&place.files()[0]).unwrap();
     drop(worker);
     log.batch(4);
-    // What a crash may leave after the flushed part: nothing, complete lines, a torn line, zeros.
+    // What a crash may leave after the flushed part: nothing, garbage, a torn line, zeros.
     for left in [
         "",
         "{\"position\":6}\n",
@@ -111,7 +112,7 @@ fn files_are_rotated_by_size_and_the_oldest_go() {
             "a batch more at most"
         );
     }
-    // Several files after the one of the mark are removed when the exporter goes back.
+    // Several files after the one of the mark are kept when the exporter goes back.
     drop(worker);
     place.files_max = None;
     let mut worker = place.worker(&log, NOTHING);
@@ -123,7 +124,11 @@ fn files_are_rotated_by_size_and_the_oldest_go() {
     }
     assert!(place.files().len() > 4);
     worker.open().unwrap();
-    assert_eq!(place.positions(), (first..=200).collect::<Vec<_>>());
+    assert_eq!(place.positions(), (first..=400).collect::<Vec<_>>());
+    log.batch(1);
+    export_all(&mut worker, &log);
+    worker.flush(Phase::Exporting).unwrap();
+    assert_eq!(place.positions(), (first..=401).collect::<Vec<_>>());
 }
 
 #[test]
@@ -147,9 +152,9 @@ fn a_finished_file_is_never_touched_again() {
     // A crash: the second file was not flushed.
     let mut worker = place.worker(&log, NOTHING);
     worker.open().unwrap();
-    assert_eq!(place.files().len(), 1);
     export_all(&mut worker, &log);
     worker.flush(Phase::Exporting).unwrap();
+    assert_eq!(place.files().len(), 2);
     assert_eq!(fs::read(&place.files()[0]).unwrap(), finished);
     assert_eq!(place.positions(), (1..=51).collect::<Vec<_>>());
 }

@@ -1,26 +1,28 @@
 //! The file exporter, which writes JSON lines: `docs/guides/exporters.md`.
 //!
 //! **Invariants**
-//! - Up to the stored mark, a file holds complete lines. Anything after it is dropped when the
-//!   exporter is opened, and written again.
+//! - Up to the stored mark, a file holds complete lines. Intact lines after it are kept, and
+//!   not written again; if the log has other records there, a new series begins.
 //! - A full file is flushed, and the next record starts a new file: a finished file is not changed
-//!   any more, unless exporting is soft-paused.
+//!   any more.
 //! - Files of another series are never changed. A series belongs to one lifetime of the partition's
 //!   data in this directory.
 
 mod series;
+mod tail;
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use skep_protocol::TimelineName;
+use skep_protocol::{Position, TimelineName};
 use tracing::warn;
 
 use crate::limits::{UNSYNCED_BYTES, WRITE_BYTES};
 use crate::{ExportError, Exported, Exporter, Mark};
 use series::FileName;
+use tail::{Found, Tail};
 
 /// Where and how the files are written.
 #[derive(Debug, Clone)]
@@ -43,6 +45,8 @@ pub struct FileOptions {
 pub struct FileExporter {
     options: FileOptions,
     open: Option<OpenFile>,
+    /// Lines that the files have already, and that the exporter has not reached yet.
+    tail: Option<Tail>,
     lines: Vec<u8>,
     /// The timeline of records from the log archive.
     timeline: Option<TimelineName>,
@@ -87,6 +91,7 @@ impl FileExporter {
         FileExporter {
             options,
             open: None,
+            tail: None,
             lines: Vec::new(),
             timeline: None,
             is_finished: false,
@@ -94,38 +99,94 @@ impl FileExporter {
         }
     }
 
-    /// Continues the file of the mark, if it still has the length that the mark says.
-    fn resume(&self, mark: Mark) -> Result<Option<OpenFile>, ExportError> {
+    /// Continues the series of the mark, if its file still has the length that the mark says.
+    fn resume(&mut self, mark: Mark) -> Result<Option<OpenFile>, ExportError> {
         let Mark([series, number, length]) = mark;
         let name = FileName { series, number };
-        let path = self.options.directory.join(name.to_string());
-        let file = match OpenOptions::new().append(true).open(&path) {
+        let directory = &self.options.directory;
+        let path = directory.join(name.to_string());
+        let found = match fs::metadata(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            opened => Some(opened.map_err(ExportError::file("open", &path))?),
+            found => Some(found.map_err(ExportError::file("look at", &path))?),
         };
-        let found = file.as_ref().map(File::metadata).transpose();
-        let found = found.map_err(ExportError::file("look at", &path))?;
-        let is_whole = found.is_some_and(|found| found.len() >= length);
-        let Some(file) = file.filter(|_| is_whole) else {
+        if found.is_none_or(|found| found.len() < length) {
             warn!(path = %path.display(), "the exporter's last file is missing or was shortened; starting a new series of files");
             return Ok(None);
-        };
-        let cut = file.set_len(length).and_then(|()| file.sync_all());
-        cut.map_err(ExportError::file("drop what was not flushed of", &path))?;
-        for later in self
-            .files()?
-            .into_iter()
-            .filter(|file| file.is_later_in_series(&name))
-        {
-            self.remove(&later)?;
         }
-        Ok(Some(OpenFile {
+        let mut later = self.files()?;
+        later.retain(|file| file.is_later_in_series(&name));
+        later.sort_unstable();
+        let open = match later.last() {
+            Some(last) => self.repair(*last, 0)?,
+            None => self.repair(name, length)?,
+        };
+        if (open.name, open.length) != (name, length) {
+            self.tail = Some(Tail::new(directory, name, length, later)?);
+        }
+        Ok(Some(open))
+    }
+
+    /// Opens the last file of a series, and drops what a crash has damaged after `synced` bytes.
+    fn repair(&self, name: FileName, synced: u64) -> Result<OpenFile, ExportError> {
+        let path = self.options.directory.join(name.to_string());
+        let length = tail::intact_length(&path, synced);
+        let length = length.map_err(ExportError::file("read", &path))?;
+        let file = OpenOptions::new().append(true).open(&path);
+        let file = file.map_err(ExportError::file("open", &path))?;
+        let cut = file.set_len(length).and_then(|()| file.sync_all());
+        cut.map_err(ExportError::file("repair", &path))?;
+        sync_directory(&self.options.directory)?;
+        Ok(OpenFile {
             name,
             path,
             file,
             length,
             unsynced: 0,
-        }))
+        })
+    }
+
+    fn start(&mut self, mark: Option<Mark>) -> Result<(), ExportError> {
+        self.tail = None;
+        let resumed = match mark {
+            Some(mark) => self.resume(mark)?,
+            None => None,
+        };
+        let open = match resumed {
+            Some(open) => open,
+            None => self.begin_series()?,
+        };
+        self.is_finished = open.length >= self.options.file_bytes_max;
+        self.open = Some(open);
+        Ok(())
+    }
+
+    /// Whether the files have the pending line. If they contradict it, another series begins.
+    fn is_written(&mut self, position: Position) -> Result<bool, ExportError> {
+        while let Some(tail) = &mut self.tail {
+            match tail.find(position, &self.lines)? {
+                Found::Same => return Ok(true),
+                Found::End => self.tail = None,
+                Found::Other => {
+                    let directory = self.options.directory.display();
+                    warn!(%directory, position = position.0, "the exported files differ from the log; keeping them and starting a new series of files");
+                    self.start(self.interrupted_series()?)?;
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    /// The series that a failed attempt has begun for the pending line, so that retries add none.
+    fn interrupted_series(&self) -> Result<Option<Mark>, ExportError> {
+        let current = self.open.as_ref().expect("opened first").name.series;
+        let firsts = self.files()?.into_iter().filter(|file| file.number == 1);
+        let Some(newest) = firsts.max().filter(|file| file.series > current) else {
+            return Ok(None);
+        };
+        let path = self.options.directory.join(newest.to_string());
+        let is_ours = tail::may_begin_with(&path, &self.lines);
+        let is_ours = is_ours.map_err(ExportError::file("read", &path))?;
+        Ok(is_ours.then_some(Mark([newest.series, 1, 0])))
     }
 
     fn files(&self) -> Result<Vec<FileName>, ExportError> {
@@ -219,29 +280,23 @@ impl Exporter for FileExporter {
         {
             sync_directory(above)?;
         }
-        let resumed = match mark {
-            Some(mark) => self.resume(mark)?,
-            None => None,
-        };
-        let open = match resumed {
-            Some(open) => open,
-            None => self.begin_series()?,
-        };
         self.acknowledged = None;
-        self.open = Some(open);
-        self.is_finished = self.is_full();
-        Ok(())
+        self.start(mark)
     }
 
     fn export(&mut self, record: &Exported<'_>) -> Result<(), ExportError> {
-        if self.is_finished {
-            self.rotate()?;
-        }
         let timeline = self.options.timeline.lock();
         let timeline = *timeline.unwrap_or_else(PoisonError::into_inner);
         let timeline = self.timeline.unwrap_or(timeline);
         record.put_json(&mut self.lines, self.options.broker_version, timeline);
         self.lines.push(b'\n');
+        if self.is_written(record.position)? {
+            self.lines.clear();
+            return Ok(());
+        }
+        if self.is_finished {
+            self.rotate()?;
+        }
         if self.lines.len() >= WRITE_BYTES {
             self.write()?;
         }
@@ -254,10 +309,13 @@ impl Exporter for FileExporter {
 
     fn is_full(&self) -> bool {
         let written = self.open.as_ref().map_or(0, |open| open.length);
-        written + self.lines.len() as u64 >= self.options.file_bytes_max
+        self.tail.is_none() && written + self.lines.len() as u64 >= self.options.file_bytes_max
     }
 
     fn flush(&mut self) -> Result<Mark, ExportError> {
+        if let Some(tail) = &self.tail {
+            return Ok(tail.mark());
+        }
         self.write()?;
         self.is_finished = self.is_full();
         let open = self.open.as_mut().expect("opened first");
