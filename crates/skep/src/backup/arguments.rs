@@ -168,7 +168,7 @@ pub enum BackupCommand {
     /// Show one backup, partition by partition.
     #[command(after_help = "Examples:\n  skep backup show 1\n  skep backup show latest")]
     Show {
-        /// Id of the backup, or latest
+        /// Id of the backup, or latest for the highest id on any timeline
         #[arg(value_parser = backup_reference)]
         id: BackupReference,
     },
@@ -218,7 +218,7 @@ pub enum BackupCommand {
     /// Delete a backup.
     #[command(after_help = "Example:\n  skep backup delete 1")]
     Delete {
-        /// Id of the backup, or latest
+        /// Id of the backup, or latest for the highest id on any timeline
         #[arg(value_parser = backup_reference)]
         id: BackupReference,
     },
@@ -235,7 +235,7 @@ pub enum BackupCommand {
     /// Wait until a backup is completed or has failed.
     #[command(after_help = "Example:\n  skep backup wait latest --timeout 10m")]
     Wait {
-        /// Id of the backup, or latest
+        /// Id of the backup, or latest for the highest id on any timeline
         #[arg(value_parser = backup_reference)]
         id: BackupReference,
         /// How long to wait

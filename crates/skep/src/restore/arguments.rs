@@ -70,7 +70,7 @@ pub enum RestoreCommand {
         /// Read this timeline, by default at its end; 'skep backup timeline' lists them
         #[arg(long, value_name = "N")]
         timeline: Option<u32>,
-        /// Print what would be done, without reading the content or changing anything
+        /// Print what would be done, without changing anything
         #[arg(long)]
         dry_run: bool,
         #[command(flatten)]
