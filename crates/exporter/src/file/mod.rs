@@ -47,6 +47,8 @@ pub struct FileExporter {
     open: Option<OpenFile>,
     /// Lines that the files have already, and that the exporter has not reached yet.
     tail: Option<Tail>,
+    /// Whether a later series exists, as after an undo. New lines belong in the last file by name.
+    is_superseded: bool,
     lines: Vec<u8>,
     /// The timeline of records from the log archive.
     timeline: Option<TimelineName>,
@@ -92,6 +94,7 @@ impl FileExporter {
             options,
             open: None,
             tail: None,
+            is_superseded: false,
             lines: Vec::new(),
             timeline: None,
             is_finished: false,
@@ -155,6 +158,7 @@ impl FileExporter {
             Some(open) => open,
             None => self.begin_series()?,
         };
+        self.is_superseded = self.files()?.iter().any(|file| *file > open.name);
         self.is_finished = open.length >= self.options.file_bytes_max;
         self.open = Some(open);
         Ok(())
@@ -162,7 +166,11 @@ impl FileExporter {
 
     /// Whether the files have the pending line. If they contradict it, another series begins.
     fn is_written(&mut self, position: Position) -> Result<bool, ExportError> {
-        while let Some(tail) = &mut self.tail {
+        while self.tail.is_some() || self.is_superseded {
+            let Some(tail) = &mut self.tail else {
+                self.start(self.interrupted_series()?)?;
+                continue;
+            };
             match tail.find(position, &self.lines)? {
                 Found::Same => return Ok(true),
                 Found::End => self.tail = None,
@@ -320,6 +328,12 @@ impl Exporter for FileExporter {
         self.is_finished = self.is_full();
         let open = self.open.as_mut().expect("opened first");
         open.sync()?;
+        // Writes to a removed or replaced file succeed, and are lost.
+        let found = fs::metadata(&open.path).map_err(ExportError::file("find", &open.path))?;
+        if found.len() < open.length {
+            let error = io::Error::other("the file was replaced or shortened");
+            return Err(ExportError::file("continue", &open.path)(error));
+        }
         Ok(Mark([open.name.series, open.name.number, open.length]))
     }
 

@@ -88,3 +88,34 @@ fn a_returning_leader_continues_its_series() {
     assert_eq!(place.positions(), [1, 2, 3, 4, 7]);
     assert_eq!(place.files().len(), 1);
 }
+
+#[test]
+fn records_after_an_undo_are_in_the_last_file() {
+    let place = Place::new();
+    let position = place.directory.path().join("position");
+    run(&place, &[3], Phase::Exporting);
+    let original = fs::read(&position).unwrap();
+    fs::remove_file(&position).unwrap();
+    run(&place, &[1, 1], Phase::Exporting);
+    fs::write(&position, original).unwrap();
+    for phase in [Phase::SoftPaused, Phase::Exporting] {
+        run(&place, &[3, 1], phase);
+        assert_eq!(place.positions(), [1, 2, 3, 1, 2, 4]);
+        assert_eq!(place.files().len(), 3);
+    }
+}
+
+#[test]
+fn records_written_to_a_removed_file_are_exported_again() {
+    let (place, log) = (Place::new(), log(&[2, 2]));
+    run(&place, &[2], Phase::Exporting);
+    let mut worker = place.worker(&log, NOTHING);
+    worker.open().unwrap();
+    fs::remove_file(&place.files()[0]).unwrap();
+    export_all(&mut worker, &log);
+    assert!(worker.flush(Phase::Exporting).is_err());
+    worker.open().unwrap();
+    export_all(&mut worker, &log);
+    worker.flush(Phase::Exporting).unwrap();
+    assert_eq!(place.positions(), [3, 4]);
+}
