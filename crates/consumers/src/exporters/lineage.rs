@@ -141,7 +141,7 @@ impl Lineage for StoreLineage {
         if store.is_timeline_provisional() {
             warn!(
                 partition = self.partition.0,
-                "the backup store refuses this cluster, so each broker exports its own timelineId; see 'skep backup status'"
+                "the backup store refuses this cluster, so each broker exports its own timelineId; see 'skep backup list'"
             );
         }
         Ok(())

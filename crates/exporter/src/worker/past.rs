@@ -420,7 +420,7 @@ impl Worker {
                 > ARCHIVE_TIMEOUT
             {
                 return Err(ExportError::Archive(format!(
-                    "position {} is not archived yet; see 'skep backup status'",
+                    "position {} is not archived yet; see 'skep backup list'",
                     detour.at.next()
                 )));
             }
