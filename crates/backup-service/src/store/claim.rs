@@ -160,6 +160,19 @@ impl Claim<'_> {
         Err(ClaimError::Undecided)
     }
 
+    /// Whether older data may begin a timeline: it is the owner's, or has replaced the owner's in
+    /// the same place. A cluster that has lost the store to another must not get it back this way.
+    pub async fn may_branch(&self, recorded: &Recorded) -> bool {
+        let Some(owner) = &recorded.owner else {
+            return false;
+        };
+        owner.key == self.log()
+            || self.is_place_unique
+                && owner.place == self.place
+                && self.check_successor(recorded, &[]).is_ok()
+                && self.check_other_part().await.is_ok()
+    }
+
     /// Fails if a promotion or a switchover has ended the log of this broker's cluster.
     fn check_successor(&self, recorded: &Recorded, answers: &[String]) -> Result<(), ClaimError> {
         let history = &recorded.history;

@@ -201,9 +201,8 @@ impl OwnedStore {
             save(&activation, &self.directory);
             activation.key_floor
         };
-        // A cluster that has lost the store must not get it back this way.
-        if recorded.owner.is_some_and(|owner| owner.key == key) {
-            let mut claim = self.claim();
+        let mut claim = self.claim();
+        if claim.may_branch(&recorded).await {
             (claim.key, claim.restored) = (Some(claim.token.clone()), None);
             let begun = match claim.take_over(Cause::TakeOver).await {
                 Ok(settled) => self.keep(settled).await,
