@@ -12,7 +12,7 @@
 
 mod control;
 mod lag;
-mod log;
+pub mod log;
 mod read_back;
 mod shown;
 #[cfg(test)]

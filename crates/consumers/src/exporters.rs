@@ -5,8 +5,11 @@ mod configured;
 pub(crate) mod identity;
 pub(crate) mod lineage;
 pub mod phase;
+mod positions;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::AtomicBool;
+use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Instant;
 
@@ -16,8 +19,8 @@ use skep_data_dir::DataDir;
 use skep_exporter::limits::{FOLLOW, JOIN_TIMEOUT, READ_BYTES, STOP_TIMEOUT};
 use skep_exporter::thread::ExporterThread;
 use skep_exporter::{
-    Contest, Feed, Lineage, ListedGap, Monitor, OtherReplica, Phase, Policy, Progress, Replay,
-    ReplayProgress, Retained, RowBacklog, Source, Status, Worker,
+    Contest, Feed, Lineage, ListedGap, Monitor, OtherReplica, Phase, Policy, Progress, Publisher,
+    Replay, ReplayProgress, Retained, RowBacklog, Source, Status, Worker,
 };
 use skep_partition::{Bookkeeping, Inspection, LocalPosition, next_after};
 use skep_protocol::node_message::ExporterStatus;
@@ -32,6 +35,7 @@ use crate::exporters::configured::Configured;
 use crate::exporters::identity::Identity;
 use crate::exporters::lineage::StoreLineage;
 use crate::exporters::phase::PhaseFile;
+use crate::exporters::positions::Positions;
 use crate::log_share::{disk_bytes, held_bytes_max};
 
 /// Follows an exporter's id in a node message that has the progress of its replay.
@@ -55,6 +59,8 @@ pub struct Exporters {
     store: Option<Arc<OwnedStore>>,
     identity: Option<Identity>,
     is_restored_elsewhere: bool,
+    /// The key of the log from which the data was restored.
+    parent: Option<String>,
     is_continuous: bool,
     is_index_backed_up: bool,
     runtime: Handle,
@@ -67,6 +73,8 @@ struct Running {
     feeds: Vec<(PartitionId, String, Arc<Feed>)>,
     /// Each with how long a stop waits for it.
     threads: Vec<(ExporterThread, std::time::Duration)>,
+    /// Each ends when its sender is dropped.
+    publishers: Vec<(ExporterThread, Sender<()>)>,
     /// By id: whether it is enabled, and its replay.
     controls: BTreeMap<String, (bool, Option<Replay>)>,
     /// By id: the partition, id and last position of its acknowledged gaps.
@@ -160,6 +168,7 @@ impl Exporters {
             store,
             identity: Identity::read(config, data),
             is_restored_elsewhere: data.restored().is_some() && !data.keeps_replaced_data(),
+            parent: data.restored().and_then(|marker| marker.timeline.clone()),
             is_continuous: config.backup.continuous.is_some(),
             is_index_backed_up: config.index.as_ref().is_some_and(|index| index.backup),
             runtime: Handle::current(),
@@ -208,7 +217,10 @@ impl Exporters {
         opened: &Inspection<'_>,
     ) -> Result<(), StartError> {
         let begin = progress(opened.bookkeeping, opened.log_id);
-        let store = self.lineage(partition);
+        let Some((_, log)) = subscribed.0.first() else {
+            return Ok(());
+        };
+        let store = self.lineage(partition, Arc::clone(log));
         let lineage: Arc<dyn Lineage> = Arc::<StoreLineage>::clone(&store);
         for (configured, (feed, log)) in self.configured.iter().zip(subscribed.0) {
             let id = &configured.id;
@@ -241,7 +253,7 @@ impl Exporters {
                 worker.set_lineage(Arc::clone(&lineage)).map_err(failed)?;
                 let status = worker.status();
                 status.keep_gaps_in(gaps);
-                self.spawn(partition, configured, worker, &feed)
+                self.spawn(&store, configured, worker, &feed)
                     .map_err(unstarted())?;
                 status
             } else {
@@ -276,12 +288,22 @@ impl Exporters {
 
     fn spawn(
         &self,
-        partition: PartitionId,
+        lineage: &Arc<StoreLineage>,
         configured: &Configured,
-        worker: Worker,
+        mut worker: Worker,
         feed: &Arc<Feed>,
     ) -> std::io::Result<()> {
-        let id = &configured.id;
+        let (id, partition) = (&configured.id, lineage.partition);
+        if !configured.keeps_position() {
+            let positions = Arc::new(Positions::new(Arc::clone(lineage), id, self.parent.clone()));
+            worker.set_positions(Arc::<Positions>::clone(&positions));
+            if self.store.is_some() {
+                let publisher = Publisher::new(positions, Arc::clone(feed), worker.status());
+                let (name, (running, stop)) = (format!("publish-{partition}-{id}"), channel());
+                let thread = ExporterThread::run(name, move || publisher.run(&stop))?;
+                self.running().publishers.push((thread, running));
+            }
+        }
         info!(
             partition = partition.0,
             exporter = id,
@@ -298,7 +320,7 @@ impl Exporters {
         Ok(())
     }
 
-    fn lineage(&self, partition: PartitionId) -> Arc<StoreLineage> {
+    fn lineage(&self, partition: PartitionId, log: Arc<Subscription>) -> Arc<StoreLineage> {
         Arc::new(StoreLineage {
             partition,
             partition_count: self.partition_count,
@@ -313,6 +335,8 @@ impl Exporters {
             is_continuous: self.is_continuous,
             runtime: self.runtime.clone(),
             head: Mutex::default(),
+            log,
+            is_verified: AtomicBool::new(false),
         })
     }
 
@@ -363,6 +387,13 @@ impl Exporters {
         let now = Instant::now();
         for (thread, patience) in threads {
             thread.join_until(now + patience);
+        }
+        let publishers = std::mem::take(&mut self.running().publishers);
+        let (threads, running): (Vec<_>, Vec<_>) = publishers.into_iter().unzip();
+        drop(running);
+        let deadline = Instant::now() + JOIN_TIMEOUT;
+        for thread in threads {
+            thread.join_until(deadline);
         }
     }
 

@@ -69,6 +69,11 @@ pub trait Exporter: Send {
         false
     }
 
+    /// The timeline id and position of the last record in a sink that does not keep the position.
+    fn last_record(&self) -> Result<Option<(u64, Position)>, ExportError> {
+        Ok(None)
+    }
+
     /// The position that [`Exporter::open`] has found in the sink.
     fn sink_position(&self) -> Option<SinkPosition> {
         None

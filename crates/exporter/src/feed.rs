@@ -159,6 +159,11 @@ impl Feed {
         self.changed.notify_all();
     }
 
+    /// Whether this node leads the partition, even if the exporter is disabled.
+    pub(crate) fn leads_partition(&self) -> bool {
+        self.pause(Duration::ZERO).leads
+    }
+
     /// Enables or disables the exporter, and sets the latest replay.
     pub fn control(&self, is_enabled: bool, replay: Option<Replay>) {
         let mut state = self.lock();

@@ -24,6 +24,7 @@ mod feed;
 pub mod file;
 mod filter;
 mod gaps;
+mod inheritance;
 mod json;
 pub mod limits;
 mod lineage;
@@ -44,6 +45,7 @@ pub use exporter::{Exported, Exporter, Mark};
 pub use feed::{Feed, Orders, Phase, Replay};
 pub use filter::{Filter, UnknownName};
 pub use gaps::{Gap, ListedGap};
+pub use inheritance::{Publisher, StoredPositions};
 pub use lineage::{
     ArchiveReader, ArchivedBatch, Descent, Lineage, Relation, SUPERSEDED, SinkPosition,
 };

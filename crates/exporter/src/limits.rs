@@ -71,3 +71,9 @@ pub const SINK_EPOCHS_MAX: usize = 64;
 /// Segments of the log archive that are checked each second for an exporter of rows that is behind:
 /// several times as many as are written.
 pub const SEGMENTS_CHECKED: usize = 16;
+
+/// How often a file exporter's position is written to the backup store. After the loss of a broker
+/// with its files, the records of this time are exported again.
+pub const PUBLISH_INTERVAL: Duration = Duration::from_secs(10);
+/// How soon it is written once it has passed a backup, so that a restore reports no false gap.
+pub const PUBLISH_CHECK: Duration = Duration::from_millis(250);

@@ -23,6 +23,9 @@ const SLOT_BYTES: usize = 512;
 /// Used bytes of a slot, before the checksum.
 const CONTENT_BYTES: usize = 80;
 
+/// Consensus writes the entries before this one, and they may not be archived.
+pub(crate) const FIRST_ENTRY: Index = Index(2);
+
 /// How far a partition's log has been exported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
@@ -34,6 +37,13 @@ pub struct Progress {
     pub sequence: Sequence,
     /// Position of the last record.
     pub position: Position,
+}
+
+impl Progress {
+    /// Whether this is the beginning of a log that continues restored data.
+    pub(crate) fn is_inherited(&self) -> bool {
+        self.next <= FIRST_ENTRY && self.position > Position(0)
+    }
 }
 
 /// The stored position, with the mark of the exporter's output.

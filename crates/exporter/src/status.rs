@@ -86,6 +86,7 @@ struct Details {
 pub struct Status {
     exported: AtomicI64,
     acknowledged: AtomicI64,
+    checkpoint: AtomicI64,
     released: AtomicU64,
     next: AtomicU64,
     lost: AtomicU64,
@@ -109,6 +110,7 @@ impl Status {
         Status {
             exported: AtomicI64::new(position.0),
             acknowledged: AtomicI64::new(position.0),
+            checkpoint: AtomicI64::new(0),
             released: AtomicU64::new(next.0),
             next: AtomicU64::new(0),
             lost: AtomicU64::new(0),
@@ -134,6 +136,15 @@ impl Status {
     /// Position up to which the output is durable.
     pub fn acknowledged(&self) -> Position {
         Position(self.acknowledged.load(Ordering::Relaxed))
+    }
+
+    /// Position of the last checkpoint that was exported since the start.
+    pub(crate) fn checkpoint(&self) -> Position {
+        Position(self.checkpoint.load(Ordering::Relaxed))
+    }
+
+    pub(crate) fn set_checkpoint(&self, position: Position) {
+        self.checkpoint.store(position.0, Ordering::Relaxed);
     }
 
     /// Index of the next log entry: all before it are exported, durable or not. It is 0 until the

@@ -28,14 +28,24 @@ impl ExporterThread {
         feed: Arc<Feed>,
     ) -> std::io::Result<ExporterThread> {
         let status = worker.status();
-        let (running, ended) = channel();
-        let handle = std::thread::Builder::new().name(name).spawn(move || {
-            let _running = running;
+        Self::run(name, move || {
             if catch_unwind(AssertUnwindSafe(|| run(&mut worker, &feed))).is_err() {
                 let reason = "an internal check has failed, which the log of the broker shows; restart the broker";
                 error!("an exporter has ended: {reason}");
                 status.set_failure(Some(reason.to_owned()));
             }
+        })
+    }
+
+    /// Runs other work of an exporter for which a stop waits.
+    pub fn run(
+        name: String,
+        work: impl FnOnce() + Send + 'static,
+    ) -> std::io::Result<ExporterThread> {
+        let (running, ended) = channel();
+        let handle = std::thread::Builder::new().name(name).spawn(move || {
+            let _running = running;
+            work();
         })?;
         Ok(ExporterThread { handle, ended })
     }

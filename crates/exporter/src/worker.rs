@@ -7,7 +7,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use skep_protocol::{BatchHeader, BatchRecords, Index, LogEntry, PartitionId, Position, Sequence};
+use skep_protocol::{
+    BatchHeader, BatchRecords, CheckpointId, Index, LogEntry, PartitionId, Position, Sequence,
+};
 use tracing::{info, warn};
 
 use crate::feed::Phase;
@@ -136,9 +138,9 @@ impl Worker {
         self.status.set_next(self.current.next);
         let located = self.locate();
         // The sink may have gone back, and then refuse every write.
-        if let Some(sink) = self.past.sink {
+        if let Some(position) = self.position_of_sink() {
             self.status
-                .sink_is_at(sink.position.min(self.saved.progress.position));
+                .sink_is_at(position.min(self.saved.progress.position));
         }
         located
     }
@@ -268,7 +270,11 @@ impl Worker {
             self.current.position.next(),
             "positions follow one another; log entry {index}"
         );
-        self.current.position = self.export_records(index, header, records)?;
+        self.current.position =
+            self.export_records(index, header, records, self.current.position)?;
+        if header.checkpoint != CheckpointId::NONE {
+            self.status.set_checkpoint(self.current.position);
+        }
         self.current.sequence = header.sequence;
         self.exporter.batch_ended(header, self.current.position);
         self.exporter.reached(self.current.position);
@@ -276,12 +282,13 @@ impl Worker {
         self.pass_over(index, header)
     }
 
-    /// Returns the position of the batch's last record.
+    /// Exports a batch's records after a position, and returns that of its last one.
     fn export_records(
         &mut self,
         index: Index,
         header: &BatchHeader,
         records: &mut BatchRecords,
+        after: Position,
     ) -> Result<Position, ExportError> {
         let unreadable = |source| ExportError::Entry { index, source };
         let behind = self.counts_records.then(|| time_since(header.time));
@@ -293,7 +300,7 @@ impl Worker {
             if self.counts_records && is_new {
                 self.status.count(intent.value_type(), record.and(behind));
             }
-            let Some(record) = record.filter(|_| is_new) else {
+            let Some(record) = record.filter(|_| is_new && position > after) else {
                 continue;
             };
             self.exporter.export(&Exported {
@@ -364,7 +371,7 @@ impl Worker {
         };
         self.write_down(saved)?;
         self.exporter.acknowledged(mark)?;
-        self.release(self.past.sink.map(|sink| sink.position));
+        self.release(self.position_of_sink());
         self.acknowledge_replay()?;
         self.past.has_owned |= self.past.sink.is_some();
         // A sink may accept its position and still refuse records.

@@ -19,6 +19,7 @@ use crate::journal::names::{JournalName, SegmentName, cover};
 use crate::journal::place::{Effect, LogPlace};
 use crate::journal::segment::{self, Segment};
 use crate::journal::survey::FIRST_OF_RESTORED;
+use crate::journal::{JournalEnd, find_end};
 use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;
 
@@ -228,6 +229,12 @@ impl Ancestry {
         Ok(cover(&names, from.0)
             .last()
             .map_or(from, |name| Index(name.last + 1)))
+    }
+
+    /// The end of this log's archive, which is expected near an index.
+    pub async fn end(&self, near: Index) -> Result<Option<JournalEnd>, RestoreError> {
+        let journal = self.journal(&self.log).await?;
+        Ok(find_end(&*self.store, &journal, near, &RetryPolicy::never()).await?)
     }
 
     /// Starts to read the batches after a position.

@@ -10,6 +10,7 @@
 mod ancestry;
 mod bases;
 pub mod export_gaps;
+pub mod export_positions;
 mod fencing;
 mod holds;
 mod key_floors;

@@ -48,4 +48,4 @@ pub use recent::RecentSegments;
 pub use segment::{AddError, FinishedSegment, SegmentDraft, append};
 pub use step::{Cursor, Step};
 pub use survey::FIRST_OF_RESTORED;
-pub use writer::{CommittedLog, ContinueError, Continued, JournalWriter, NextPart};
+pub use writer::{CommittedLog, ContinueError, Continued, JournalWriter, NextPart, compare_end};

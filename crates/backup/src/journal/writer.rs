@@ -111,7 +111,7 @@ impl JournalWriter {
             return Ok((writer, Continued::Whole));
         };
         let next = end.place().next;
-        let continued = match compare(&end, first, log)? {
+        let continued = match compare_end(&end, first, log)? {
             Compared::Different => {
                 writer.journal = writer.journal.next();
                 Continued::Beside
@@ -271,7 +271,8 @@ fn lacks(next: Index) -> String {
     format!("the log no longer has entry {next}")
 }
 
-fn compare(
+/// Compares the end of a journal with a log that begins at `first`.
+pub fn compare_end(
     end: &JournalEnd,
     first: Index,
     log: &dyn CommittedLog,

@@ -33,7 +33,8 @@ use crate::format::layout::{BackupObject, CHUNKS, ChunkName, MARKS};
 use crate::format::manifest::{ClusterManifest, PartitionManifest};
 use crate::format::marker::{Started, is_deleted, mark_started};
 use crate::history::{
-    HEARTBEAT_PATH, History, Recorded, Timeline, export_gaps, highest_key_floor, publish_key_floor,
+    HEARTBEAT_PATH, History, Recorded, Timeline, export_gaps, export_positions, highest_key_floor,
+    publish_key_floor,
 };
 use crate::ids::{BackupId, PartitionId};
 use crate::inventory::complete::complete_backup;
@@ -291,6 +292,7 @@ impl Copy<'_> {
             .await
             .map_err(CopyError::Target)?;
         self.export_gaps().await?;
+        self.export_positions().await?;
         Ok(ours.history)
     }
 
@@ -303,6 +305,19 @@ impl Copy<'_> {
         export_gaps::add(to, gaps, retry)
             .await
             .map_err(CopyError::Target)
+    }
+
+    async fn export_positions(&self) -> Result<(), CopyError> {
+        let (from, to, retry) = (self.from.as_ref(), self.to.as_ref(), &self.options.retry);
+        let paths = export_positions::list(from, retry).await;
+        for path in paths.map_err(CopyError::Source)? {
+            let read = export_positions::read(from, &path, retry).await;
+            if let Some(position) = read.map_err(CopyError::Source)? {
+                let raised = export_positions::raise(to, &path, position, retry).await;
+                raised.map_err(CopyError::Target)?;
+            }
+        }
+        Ok(())
     }
 
     async fn have_a_backup_in_common(&self) -> Result<bool, CopyError> {

@@ -3,10 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use skep_backup::history::export_positions::ExportPositions;
 use skep_backup::history::{Cause, HEARTBEAT_PATH, Timeline, export_gaps};
 use skep_backup::*;
 use skep_blob::testkit::{Fault, FaultyBlobStore, Plan, RecordingBlobStore};
 use skep_blob::{BlobErrorKind, BlobRef, MemoryBlobStore};
+use skep_protocol::Position;
 
 use crate::history::begin;
 use crate::support::*;
@@ -216,4 +218,24 @@ async fn export_gaps_of_version_1_are_added_to_the_copy() {
         [(3, 9, 3), (20, 21, 20), (30, 31, 40)].into()
     );
     assert_eq!(all["file"].acknowledged, [(1, 3, 9)].into());
+}
+
+#[tokio::test(start_paused = true)]
+async fn export_positions_of_version_1_are_raised_in_the_copy() {
+    let (from, _) = with_backup().await;
+    begin(&from, Timeline::new(Cause::Start, "one", 1)).await;
+    let to: BlobRef = Arc::new(MemoryBlobStore::new());
+    let positions = ExportPositions::new("file", PartitionId(1));
+    let golden = include_str!("../../../../testdata/golden/export-position-v1.json");
+    let damaged = golden.replace(":42}", ":43}");
+    for (text, expected) in [(&*damaged, 0), (golden, 42), (&*damaged, 42)] {
+        let path = "export-positions/file/1/00000000000000ab.json";
+        from.put(path, text.to_owned().into()).await.unwrap();
+        copy(&from, &to, 1).await.unwrap();
+        let read = positions.read(&*to, 0xab).await.unwrap();
+        assert_eq!(read, Some(Position(expected)));
+    }
+    let other = ExportPositions::new("file", PartitionId(10));
+    other.write(&*to, 1, Position(1)).await.unwrap();
+    assert_eq!(positions.timelines(&*to).await.unwrap(), [0xab]);
 }

@@ -1,13 +1,16 @@
 //! Answers an exporter's questions about a partition's past from the backup store and the index.
 
 use std::fmt::Display;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use skep_backup::history::{
     Ancestry, AncestryReader, Cause, Head, History, Recorded, hold_archive,
 };
-use skep_backup::{RestoreError, RetryPolicy};
+use skep_backup::journal::{Compared, compare_end};
+use skep_backup::{BackupError, RestoreError, RetryPolicy};
+use skep_backup_service::archive::log::Log;
 use skep_backup_service::store::{OwnedStore, timeline_name};
 use skep_exporter::limits::ARCHIVE_TIMEOUT;
 use skep_exporter::{
@@ -15,6 +18,7 @@ use skep_exporter::{
 };
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Index, PartitionId, Position, TimelineName};
+use skep_raft::Subscription;
 use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
 use tracing::warn;
@@ -26,6 +30,10 @@ use crate::index::RowSource;
 const INDEX_TIMEOUT: Duration = Duration::from_secs(30);
 /// How often it looks meanwhile.
 const INDEX_INTERVAL: Duration = Duration::from_millis(20);
+/// How long it waits for a replica that has just started to commit its log.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+
+const OTHER_HISTORY: &str = "the log archive has entries that this broker's log lacks, as after a rollback of the data directory; waiting until the log is archived. See 'skep backup list'";
 
 /// The lineage of one partition. Its methods must be called outside of the runtime.
 pub struct StoreLineage {
@@ -41,6 +49,9 @@ pub struct StoreLineage {
     pub is_continuous: bool,
     pub runtime: Handle,
     pub head: Mutex<Head>,
+    pub log: Arc<Subscription>,
+    /// Whether the archive was found to be that of this log.
+    pub is_verified: AtomicBool,
 }
 
 /// Runs a question as a task, so that a runtime that stops meanwhile only cancels it.
@@ -71,7 +82,7 @@ impl StoreLineage {
     }
 
     /// The recorded history; one request if it has not changed.
-    fn history(&self) -> Result<History, String> {
+    pub(super) fn history(&self) -> Result<History, String> {
         let store = self.settled()?.0.unguarded();
         let cached = || self.head.lock().unwrap_or_else(PoisonError::into_inner);
         let known = cached().clone();
@@ -102,11 +113,59 @@ impl StoreLineage {
         Ok(Ancestry {
             log: log.to_owned(),
             partition: skep_backup::PartitionId(partition.0),
-            ..self.ancestry()?
+            ..self.recorded()?
         })
     }
 
+    /// Whether a store accepts the cluster. Fails if that cannot be told for now.
+    pub(super) fn is_admitted(&self) -> Result<bool, String> {
+        let Some(store) = self.store.clone() else {
+            return Ok(false);
+        };
+        ask(&self.runtime, async move {
+            match store.checked_for_archive().await {
+                Err(error) if error.is_transient() => Err(error),
+                checked => Ok(checked.is_ok() && store.key().is_some()),
+            }
+        })
+    }
+
+    /// The archive, for reading records. An older copy of a data directory may keep the key of its
+    /// log, under which the abandoned history is archived, so the two are compared first.
     pub fn ancestry(&self) -> Result<Ancestry, String> {
+        if let Some(store) = self.store.clone()
+            && !self.is_verified.load(Ordering::Relaxed)
+        {
+            let unreadable = |error| format!("the log cannot be read: {error}");
+            let (archive, appended) = (
+                self.recorded()?,
+                self.log.appended_end().map_err(unreadable)?,
+            );
+            let end = ask(&self.runtime, async move {
+                store
+                    .checked_for_archive()
+                    .await
+                    .map_err(BackupError::from)?;
+                archive.end(appended).await
+            })?;
+            if let Some(end) = end {
+                let (begun, needed) = (Instant::now(), end.place().next.min(appended));
+                while self.log.end() < needed && begun.elapsed() < COMMIT_TIMEOUT {
+                    std::thread::sleep(INDEX_INTERVAL);
+                }
+                let first = self.log.first().map_err(unreadable)?;
+                let compared = compare_end(&end, first, &Log(Arc::clone(&self.log)));
+                if compared.map_err(|error| error.to_string())? == Compared::Different {
+                    return Err(OTHER_HISTORY.to_owned());
+                }
+            }
+            self.is_verified.store(true, Ordering::Relaxed);
+        }
+        self.recorded()
+    }
+
+    /// The archive, for questions about timelines.
+    fn recorded(&self) -> Result<Ancestry, String> {
         let (store, log) = self.settled()?;
         Ok(Ancestry {
             store: store.unguarded(),
@@ -130,13 +189,7 @@ impl Lineage for StoreLineage {
         let Some(store) = store.filter(|store| store.is_timeline_provisional()) else {
             return Ok(());
         };
-        let asked = Arc::clone(store);
-        let checked = ask(&self.runtime, async move {
-            match asked.checked_for_archive().await {
-                Err(error) if error.is_transient() => Err(error),
-                _ => Ok(()),
-            }
-        });
+        let checked = self.is_admitted();
         checked.map_err(|why| format!("the brokers have not agreed on their timeline: {why}"))?;
         if store.is_timeline_provisional() {
             warn!(
@@ -154,7 +207,7 @@ impl Lineage for StoreLineage {
         if self.store.is_none() {
             return Ok(self.unrecorded(timeline, true));
         }
-        let ancestry = self.ancestry()?;
+        let ancestry = self.recorded()?;
         let mut all = ancestry.history.all().iter();
         let theirs = all.rfind(|one| timeline_name(0, one.log.as_bytes()).id == timeline);
         let mut all = ancestry.history.all().iter();
@@ -227,7 +280,7 @@ impl Lineage for StoreLineage {
     fn descent(&self) -> Result<Descent, String> {
         let mut cause = None;
         if self.store.is_some() {
-            let Ancestry { history, log, .. } = self.ancestry()?;
+            let Ancestry { history, log, .. } = self.recorded()?;
             cause = history.last_of(&log).map(|one| one.cause);
         }
         Ok(match cause {
@@ -247,7 +300,7 @@ impl Lineage for StoreLineage {
         if self.partition == DEPLOYMENT_PARTITION {
             return Ok(Position(0));
         }
-        let Ancestry { history, log, .. } = self.ancestry()?;
+        let Ancestry { history, log, .. } = self.recorded()?;
         let mut log = &log;
         while let Some(parent) = history
             .first_of(log)

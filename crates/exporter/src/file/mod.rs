@@ -311,6 +311,19 @@ impl Exporter for FileExporter {
         Ok(())
     }
 
+    fn last_record(&self) -> Result<Option<(u64, Position)>, ExportError> {
+        let mut files = self.files()?;
+        files.sort_unstable();
+        for name in files.iter().rev() {
+            let path = self.options.directory.join(name.to_string());
+            let line = tail::last_line(&path).map_err(ExportError::file("read", &path))?;
+            if !line.is_empty() {
+                return Ok(tail::identity_of(&line));
+            }
+        }
+        Ok(None)
+    }
+
     fn set_timeline(&mut self, timeline: TimelineName) {
         self.timeline = Some(timeline);
     }

@@ -95,6 +95,24 @@ pub(super) fn intact_length(path: &Path, mut offset: u64) -> io::Result<u64> {
     }
 }
 
+/// The last line of a file before any damage; empty if there is none. It is durable afterwards.
+pub(super) fn last_line(path: &Path) -> io::Result<Vec<u8>> {
+    let (mut reader, mut last, mut line) = (reader(path, 0)?, Vec::new(), Vec::new());
+    reader.get_ref().sync_data()?;
+    while reader.read_until(b'\n', &mut line)? > 0 && position_of(&line).is_some() {
+        std::mem::swap(&mut last, &mut line);
+        line.clear();
+    }
+    Ok(last)
+}
+
+/// The timeline id and position of a line. The id precedes the value, which has users' names.
+pub(super) fn identity_of(line: &[u8]) -> Option<(u64, Position)> {
+    let (header, _) = str::from_utf8(line).ok()?.split_once(",\"value\":")?;
+    let id = header.split_once(",\"timelineId\":\"")?.1.get(..16)?;
+    u64::from_str_radix(id, 16).ok().zip(position_of(line))
+}
+
 /// Whether a file begins with this line, or holds only a part of it.
 pub(super) fn may_begin_with(path: &Path, line: &[u8]) -> io::Result<bool> {
     let mut first = Vec::new();

@@ -12,20 +12,20 @@ use tracing::{error, info, warn};
 
 use super::Worker;
 use crate::limits::ARCHIVE_TIMEOUT;
+use crate::position::FIRST_ENTRY;
 use crate::replicas::Found;
 use crate::{
     ArchiveReader, ArchivedBatch, Contest, Epochs, ExportError, Gap, Lineage, Mark, OwnerWatch,
     Phase, PositionFile, Progress, Relation, Replay, ReplayProgress, SUPERSEDED, SinkPosition,
+    StoredPositions,
 };
-
-/// Consensus writes the entries before this one, and they may not be archived.
-const FIRST_ENTRY: Index = Index(2);
 
 const FOREIGN: &str = "the sink has the records of another cluster or of a restored copy; give one of them another 'index.prefix'. If a copy has taken it from this cluster, stop the copy and run 'skep exporters enable' (see 'Recovery' in docs/guides/exporters.md)";
 
 #[derive(Default)]
 pub(super) struct Past {
     lineage: Option<Arc<dyn Lineage>>,
+    positions: Option<Arc<dyn StoredPositions>>,
     /// The position that the sink has after the next flush.
     pub sink: Option<SinkPosition>,
     /// The epochs up to there.
@@ -73,6 +73,18 @@ impl Worker {
         Ok(())
     }
 
+    /// Lets an exporter whose sink does not keep the position continue after a restore.
+    pub fn set_positions(&mut self, positions: Arc<dyn StoredPositions>) {
+        self.past.positions = Some(positions);
+    }
+
+    /// The position that the sink has after the next flush, if it may differ from the worker's.
+    pub(super) fn position_of_sink(&self) -> Option<Position> {
+        let catch_up = self.past.detour.as_ref().filter(|one| !one.is_replay);
+        let kept = self.past.sink.map(|sink| sink.position);
+        kept.or(catch_up.map(|detour| detour.at))
+    }
+
     /// Shares the knowledge that another cluster uses the sink.
     pub fn set_contest(&mut self, contest: Arc<Contest>) {
         self.past.owner = OwnerWatch::new(contest);
@@ -105,7 +117,8 @@ impl Worker {
         };
         if !self.exporter.keeps_position() {
             // Readers recognize a record that two brokers have exported by its timeline.
-            return lineage.await_agreement().map_err(ExportError::Archive);
+            lineage.await_agreement().map_err(ExportError::Archive)?;
+            return self.inherit();
         }
         let timeline = lineage.current().map_err(ExportError::Archive)?;
         self.exporter.set_timeline(timeline);
@@ -135,6 +148,31 @@ impl Worker {
             return Ok(());
         }
         self.begin_detour((position, self.current.position), self.current, false)
+    }
+
+    /// Begins with the records that a restored log has inherited unexported. The worker's position
+    /// stays at the beginning meanwhile, so that a restart or another leader comes here again.
+    fn inherit(&mut self) -> Result<(), ExportError> {
+        let positions = self.past.positions.clone();
+        let Some(positions) = positions.filter(|_| self.current.is_inherited()) else {
+            return Ok(());
+        };
+        let until = self.current.position;
+        let found = positions.inherited(self.exporter.last_record()?);
+        let Some(mut at) = found
+            .map_err(ExportError::Archive)?
+            .filter(|at| *at < until)
+        else {
+            return Ok(());
+        };
+        if !positions.is_admitted().map_err(ExportError::Archive)? {
+            self.report_gap(at, until);
+            return Ok(());
+        }
+        if let Some(archive) = self.archive() {
+            at = at.max(archive.beginning().map_err(ExportError::Archive)?);
+        }
+        self.begin_detour((at, until), self.current, false)
     }
 
     /// Whether the partition takes back a sink that it has lost to a copy.
@@ -342,7 +380,7 @@ impl Worker {
             Ok(Found::Entries(entries)) => return Ok(Some(entries)),
             Ok(Found::Exported(progress)) if self.past.sink.is_none() => {
                 self.skip_to(progress);
-                return Ok(None);
+                return self.inherit().map(|()| None);
             }
             Ok(Found::Exported(progress)) => progress,
             Ok(Found::Lost) => {
@@ -440,7 +478,7 @@ impl Worker {
             let mut records = BatchRecords::default();
             records.load(&batch.entry).map_err(unreadable)?;
             self.exporter.set_timeline(batch.timeline);
-            self.export_records(index, &header, &mut records)?;
+            self.export_records(index, &header, &mut records, detour.at)?;
             if batch.timeline.id == timeline.id
                 && !detour.is_replay
                 && batch.after.next > self.current.next
@@ -568,7 +606,7 @@ impl Worker {
                 exporter = self.replicas.exporter,
                 first_position = first.0,
                 last_position = last.0,
-                "no replica has the exporter's next records any more, for example because the exporter was not configured for a while; it skips them, since the log archive lacks them too"
+                "no replica has the exporter's next records any more, for example after a restore or because the exporter was not configured for a while; it skips them, since the log archive lacks them too"
             );
         }
     }

@@ -1,5 +1,6 @@
 //! Sinks that keep their position, catch-up from the log archive, and replay.
 
+mod inheritance;
 mod status;
 
 use std::sync::{Arc, Barrier, Mutex};

@@ -39,19 +39,21 @@ pub fn export_files(place: &mut Place) {
     place.set(DIRECTORY, directory.to_str().unwrap());
 }
 
+/// The complete lines of partition 1, in the order in which they were written.
+pub fn exported_records(place: &Place) -> Vec<Value> {
+    let mut files = files_below(&place.directory.path().join("exports"));
+    files.retain(|file| file.parent().unwrap().ends_with("partition-1"));
+    files.sort();
+    let text = String::from_iter(files.iter().flat_map(std::fs::read_to_string));
+    let lines = text.rsplit_once('\n').unwrap_or_default().0.lines();
+    lines
+        .map(|line| serde_json::from_str(line).unwrap())
+        .collect()
+}
+
 fn exported_positions(place: &Place) -> Vec<i64> {
-    let files = files_below(&place.directory.path().join("exports/partition-1"));
-    let text = String::from_iter(
-        files
-            .iter()
-            .map(|file| std::fs::read_to_string(file).unwrap()),
-    );
-    let position = |line| {
-        serde_json::from_str::<Value>(line).unwrap()["position"]
-            .as_i64()
-            .unwrap()
-    };
-    let mut positions = Vec::from_iter(text.lines().map(position));
+    let records = exported_records(place).into_iter();
+    let mut positions = Vec::from_iter(records.map(|one| one["position"].as_i64().unwrap()));
     positions.sort_unstable();
     positions
 }

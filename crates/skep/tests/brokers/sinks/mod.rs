@@ -3,6 +3,7 @@
 mod archived;
 mod control;
 mod epochs;
+mod file_recovery;
 mod files;
 mod gaps;
 mod lineage;
@@ -13,4 +14,6 @@ mod random;
 mod rows;
 mod servers;
 
-use servers::{OpenSearch, Postgres, eventually};
+pub use control::{export_files, exported_records};
+pub use servers::eventually;
+use servers::{OpenSearch, Postgres};

@@ -1,0 +1,96 @@
+//! The objects with the positions of file exporters: `docs/internals/formats/export-position.md`.
+
+use skep_blob::{BlobStore, list_sorted};
+use skep_protocol::Position;
+
+use crate::error::BackupError;
+use crate::format::document::{self, Format};
+use crate::ids::PartitionId;
+use crate::limits::TIMELINES_MAX;
+use crate::retry::RetryPolicy;
+
+const DIRECTORY: &str = "export-positions";
+const FORMAT: Format = Format {
+    name: "skep-export-position",
+    version: 1,
+};
+/// Bounds the memory of a listing.
+const OBJECTS_MAX: usize = 100 * TIMELINES_MAX;
+
+/// The positions of one exporter of one partition, by timeline id.
+#[derive(Debug, Clone)]
+pub struct ExportPositions(String);
+
+impl ExportPositions {
+    /// For the exporter with this id.
+    pub fn new(exporter: &str, partition: PartitionId) -> ExportPositions {
+        ExportPositions(format!("{DIRECTORY}/{exporter}/{}", partition.0))
+    }
+
+    fn path(&self, timeline: u64) -> String {
+        format!("{}/{timeline:016x}.json", self.0)
+    }
+
+    /// The timelines that have a position.
+    pub async fn timelines(&self, store: &dyn BlobStore) -> Result<Vec<u64>, BackupError> {
+        let listed = list_sorted(store, &self.0, TIMELINES_MAX).await?;
+        let names = listed.iter().filter_map(|one| one.path.rsplit('/').next());
+        let id = |name: &str| u64::from_str_radix(name.strip_suffix(".json")?, 16).ok();
+        Ok(names.filter_map(id).collect())
+    }
+
+    /// The position on a timeline.
+    pub async fn read(
+        &self,
+        store: &dyn BlobStore,
+        timeline: u64,
+    ) -> Result<Option<Position>, BackupError> {
+        read(store, &self.path(timeline), &RetryPolicy::never()).await
+    }
+
+    /// Replaces it.
+    pub async fn write(
+        &self,
+        store: &dyn BlobStore,
+        timeline: u64,
+        position: Position,
+    ) -> Result<(), BackupError> {
+        let bytes = document::encode(FORMAT, &position.0);
+        Ok(store.put(&self.path(timeline), bytes).await?)
+    }
+}
+
+/// A damaged object shows that the exporter has existed, but not that it has exported anything.
+pub(crate) async fn read(
+    store: &dyn BlobStore,
+    path: &str,
+    retry: &RetryPolicy,
+) -> Result<Option<Position>, BackupError> {
+    match document::read(store, path, FORMAT, retry).await {
+        Err(BackupError::Damaged { .. }) => Ok(Some(Position(0))),
+        read => Ok(read?.map(|(position, _)| Position(position))),
+    }
+}
+
+/// The paths of all objects.
+pub(crate) async fn list(
+    store: &dyn BlobStore,
+    retry: &RetryPolicy,
+) -> Result<Vec<String>, BackupError> {
+    let listed = retry.run(|| list_sorted(store, DIRECTORY, OBJECTS_MAX));
+    Ok(listed.await?.into_iter().map(|one| one.path).collect())
+}
+
+/// Stores a position from another store, unless this one has a later one.
+pub(crate) async fn raise(
+    store: &dyn BlobStore,
+    path: &str,
+    position: Position,
+    retry: &RetryPolicy,
+) -> Result<(), BackupError> {
+    if read(store, path, retry).await? < Some(position) {
+        let put = || store.put(path, document::encode(FORMAT, &position.0));
+        retry.run(put).await?;
+    }
+    Ok(())
+}

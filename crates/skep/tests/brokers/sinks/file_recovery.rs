@@ -1,0 +1,209 @@
+//! After a recovery, the files have all surviving records or a reported gap, and no abandoned ones
+//! are added.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::process::Command;
+
+use serde_json::Value;
+
+use super::control::{await_gaps, export_files, exported_records};
+use super::eventually;
+use crate::common::cluster::await_ready;
+use crate::common::orders::{create, deploy};
+use crate::common::restorable::files_below;
+use crate::common::{Place, Running};
+use crate::standby::{await_active, await_caught_up, primary, standby_of, start_standby};
+
+fn instances(place: &Place) -> BTreeSet<i64> {
+    let records = exported_records(place).into_iter();
+    let processes = records.filter(|one| one["value"]["bpmnElementType"] == "PROCESS");
+    processes.filter_map(|one| one["key"].as_i64()).collect()
+}
+
+/// Creates an instance and waits until one of the brokers has exported it.
+#[track_caller]
+fn export_one(places: &[Place]) -> i64 {
+    let key = create(&places[0], 1).keys[0];
+    eventually(
+        || match places.iter().any(|it| instances(it).contains(&key)) {
+            true => Ok(key),
+            false => Err(places[0].get("/actuator/exporters").1),
+        },
+    )
+}
+
+fn positions(place: &Place) -> Vec<i64> {
+    let records = exported_records(place).into_iter();
+    records.filter_map(|one| one["position"].as_i64()).collect()
+}
+
+fn exporting(place: &Place, verb: &str) {
+    let (status, text) = place.ask("POST", &format!("/actuator/exporting/{verb}"), "");
+    assert!(status < 300, "{text}");
+}
+
+fn remove_files(place: &Place) {
+    fs::remove_dir_all(place.directory.path().join("exports")).unwrap();
+}
+
+#[test]
+fn backlog_is_exported_once_after_two_restores_in_place() {
+    let mut site = primary(1, 1);
+    export_files(&mut site.places[0]);
+    let (_brokers, place) = (site.start(), &site.places[0]);
+    deploy(place);
+    export_one(&site.places);
+    place.skep(&["exporters", "disable", "file", "--yes"]);
+    for _ in 0..2 {
+        create(place, 3);
+        place.insist(&["backup", "take", "--wait"]);
+        create(place, 5);
+        place.skep(&["restore", "cluster", "--backupId=latest", "--yes"]);
+        await_ready(place);
+    }
+    place.skep(&["exporters", "enable", "file"]);
+    export_one(&site.places);
+    assert_eq!(instances(place).len(), 8);
+    let positions = positions(place);
+    assert_eq!(positions, Vec::from_iter((1..).take(positions.len())));
+    await_gaps(place, [0, 0]);
+}
+
+#[test]
+fn promoted_site_exports_the_backlog_of_a_lost_one() {
+    let mut old = primary(1, 1);
+    let mut new = standby_of(&old, 3, 1);
+    let all = old.places.iter_mut().chain(&mut new.places);
+    all.for_each(export_files);
+    let (brokers, place) = (old.start(), &old.places[0]);
+    deploy(place);
+    export_one(&old.places);
+    exporting(place, "pause");
+    create(place, 3);
+    let _new = start_standby(&new);
+    await_caught_up(&new);
+    let store = place.variable("ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH");
+    eventually(|| {
+        let mut objects = files_below(store.as_ref()).into_iter();
+        let found = objects.find(|path| path.to_string_lossy().contains("export-positions"));
+        found.ok_or("no position is stored".to_owned())
+    });
+    brokers.into_iter().for_each(Running::kill);
+    new.places[0].skep(&["standby", "promote", "--yes", "--force"]);
+    await_active(&new);
+    export_one(&new.places);
+    let all = BTreeSet::from_iter(old.places.iter().chain(&new.places).flat_map(positions));
+    assert_eq!(all, BTreeSet::from_iter((1..).take(all.len())));
+}
+
+#[test]
+fn without_an_archive_only_a_backlog_is_a_gap() {
+    for is_behind in [false, true] {
+        let mut places = [Place::new(1)];
+        export_files(&mut places[0]);
+        let (broker, place) = (places[0].start(), &places[0]);
+        deploy(place);
+        export_one(&places);
+        if is_behind {
+            exporting(place, "pause");
+        }
+        create(place, 3);
+        place.take_backup(1);
+        assert_eq!(broker.stop(), Some(0));
+        let last = positions(place).pop().unwrap();
+        remove_files(place);
+        place.lose_data();
+        place.skep(&["restore", "--backupId=1"]);
+        let _broker = place.start();
+        export_one(&places);
+        let listed = place.skep(&["exporters", "list"]);
+        let gap = format!("{} to {}", last + 1, positions(place)[0] - 1);
+        assert_eq!(listed.contains(&gap), is_behind, "{gap}: {listed}");
+        await_gaps(place, [usize::from(is_behind), 0]);
+    }
+}
+
+/// Runs a broker three times from the same data, and returns the instance of the first run.
+fn roll_back_twice(places: &mut [Place], moves: bool) -> (Running, i64) {
+    export_files(&mut places[0]);
+    let broker = places[0].start();
+    deploy(&places[0]);
+    assert_eq!(broker.stop(), Some(0));
+    let (data, copy) = (places[0].data(), places[0].data().with_extension("copy"));
+    let cp = |paths| {
+        let status = Command::new("cp").arg("-a").args(paths).status();
+        assert!(status.unwrap().success());
+    };
+    cp([&data, &copy]);
+    let [abandoned, _] = [(); 2].map(|()| {
+        let broker = places[0].start();
+        let key = export_one(places);
+        create(&places[0], 20);
+        assert_eq!(broker.stop(), Some(0));
+        fs::remove_dir_all(&data).unwrap();
+        cp([&copy, &data]);
+        key
+    });
+    if moves {
+        places[0].set("ZEEBE_BROKER_DATA_DIRECTORY", copy.to_str().unwrap());
+    }
+    (places[0].start(), abandoned)
+}
+
+const REPLAY: [&str; 4] = ["exporters", "replay", "file", "--from=2020-01-01T00:00:00Z"];
+
+fn records_of(place: &Place, key: i64) -> usize {
+    let records = exported_records(place).into_iter();
+    records.filter(|one| one["key"] == key).count()
+}
+
+#[test]
+fn each_rollback_has_its_own_timeline() {
+    let mut site = primary(1, 1);
+    let (_broker, abandoned) = roll_back_twice(&mut site.places, false);
+    let place = &site.places[0];
+    export_one(&site.places);
+    let records = exported_records(place).into_iter();
+    let ids = BTreeSet::from_iter(records.map(|one| one["timelineId"].to_string()));
+    assert_eq!(ids.len(), 3);
+    let before = records_of(place, abandoned);
+    place.insist(&["backup", "take", "--wait"]);
+    place.run(&[&REPLAY[..], &["--wait"]].concat());
+    assert_eq!(records_of(place, abandoned), before);
+}
+
+#[test]
+fn replay_does_not_read_the_archive_of_an_abandoned_history() {
+    let mut site = primary(1, 1);
+    let (_broker, abandoned) = roll_back_twice(&mut site.places, true);
+    let place = &site.places[0];
+    export_one(&site.places);
+    let before = records_of(place, abandoned);
+    place.skep(&REPLAY);
+    eventually(|| {
+        assert_eq!(records_of(place, abandoned), before);
+        let (_, listed) = place.get("/actuator/exporters");
+        listed.contains("takeOver").then_some(()).ok_or(listed)
+    });
+    assert!(place.ask("POST", "/actuator/backupStore/takeOver", "").0 < 300);
+    place.insist(&["backup", "take", "--wait"]);
+    export_one(&site.places);
+    assert_eq!(records_of(place, abandoned), before);
+}
+
+#[test]
+fn timestamp_distinguishes_histories_that_no_store_records() {
+    let mut places = [Place::without_store(1)];
+    drop(roll_back_twice(&mut places, false));
+    let mut distinct: BTreeMap<_, Value> = BTreeMap::new();
+    for record in exported_records(&places[0]) {
+        let fields = ["timelineId", "partitionId", "position", "timestamp"];
+        let identity = fields.map(|field| record[field].to_string());
+        assert_eq!(*distinct.entry(identity).or_insert(record.clone()), record);
+    }
+    let created = distinct.values().filter(|one| one["valueType"] == "JOB");
+    assert_eq!(created.count(), 42);
+}
