@@ -11,6 +11,7 @@ use tokio::runtime::Runtime;
 
 use crate::common::cluster::{Cluster, await_status};
 use crate::common::{PAUSE, Place, Running, SKEP, TIMEOUT, request, try_request};
+use crate::sinks::{eventually, export_files, exported_records};
 
 const MODEL: &str = r#"<definitions xmlns="http://www.omg.org/spec/BPMN/20100524/MODEL"
     xmlns:zeebe="http://camunda.org/schema/zeebe/1.0" id="d" targetNamespace="t">
@@ -83,8 +84,8 @@ fn check(cluster: &Cluster, rest: u16, waiters: usize, mut next_job: impl FnMut(
         counts()
     };
     // The first poll has to ask each partition.
-    let [commits, commands] = run(1);
     let instances = PARTITIONS as usize;
+    let [commits, commands] = run(instances);
     assert_eq!(
         run(instances),
         [commits + 2 * instances, commands + 3 * instances]
@@ -102,6 +103,12 @@ fn deploy(front: &Place) {
 
 fn check_all_workers(cluster: &Cluster, front: &Place, rest: u16) {
     deploy(front);
+    // The distribution of the deployment commits after the response.
+    eventually(|| {
+        let mut records = exported_records(&cluster.places[0]).into_iter();
+        let last = records.find(|one| one["intent"] == "FINISHED");
+        last.ok_or("the deployment is not distributed".to_owned())
+    });
     let runtime = Runtime::new().unwrap();
     let address = format!("http://{}", front.variable("ZEEBE_ADDRESS"));
     let mut client = runtime.block_on(GatewayClient::connect(address)).unwrap();
@@ -159,6 +166,7 @@ fn instance_takes_two_commits_on_one_broker_and_on_three() {
         // Without followers, each broker is certain to lead.
         let mut cluster = Cluster::new(size, PARTITIONS, 1);
         cluster.set("ZEEBE_BROKER_GATEWAY_LONGPOLLING_PROBETIMEOUT", "600000");
+        cluster.places.iter_mut().for_each(export_files);
         let rest = cluster.places[0].serve_rest();
         let _brokers = cluster.start();
         check_all_workers(&cluster, &cluster.places[0], rest);
@@ -184,6 +192,7 @@ pub fn gateway_of(cluster: &Cluster) -> (Place, u16) {
 fn standalone_gateway_waits_at_brokers_until_it_is_killed() {
     let mut cluster = Cluster::new(1, PARTITIONS, 1);
     cluster.set("ZEEBE_BROKER_GATEWAY_ENABLE", "false");
+    export_files(&mut cluster.places[0]);
     let (front, rest) = gateway_of(&cluster);
     let _brokers = cluster.start();
     let gateway =
