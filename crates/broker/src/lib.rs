@@ -41,5 +41,6 @@ pub use in_place::startup::settle as settle_data;
 pub use open_files::raise_open_file_limit;
 pub use rehearsal::{RehearsalError, Rehearsed, rehearse};
 pub use skep_cluster::standby::{StandbyError, check_primary};
+pub use skep_consumers::exporters::RESTARTED;
 pub use skep_system::VERSION;
 pub use standby::StandbyBroker;

@@ -38,6 +38,8 @@ use crate::exporters::phase::PhaseFile;
 use crate::exporters::positions::Positions;
 use crate::log_share::{disk_bytes, held_bytes_max};
 
+pub use configured::RESTARTED;
+
 /// Follows an exporter's id in a node message that has the progress of its replay.
 const REPLAY: &str = "/replay";
 /// The same for one of its gaps.
@@ -241,11 +243,7 @@ impl Exporters {
                 source,
             };
             let unstarted = || StartError::system(format!("start the exporter '{id}'"));
-            let policy = Policy {
-                log_bytes: worker.is_some().then_some(self.log_bytes),
-                allows_gaps: self.when_behind == WhenBehind::Gap,
-                keeps_position: configured.keeps_position(),
-            };
+            let policy = self.policy(configured, worker.is_some());
             let (mut backlog, is_index_backed_up) = (None, self.is_index_backed_up);
             let status = if let Some(mut worker) = worker.transpose().map_err(failed)? {
                 worker.set_replicas(id.clone(), others.to_vec());
@@ -286,6 +284,14 @@ impl Exporters {
         Ok(())
     }
 
+    fn policy(&self, configured: &Configured, reads_log: bool) -> Policy {
+        Policy {
+            log_bytes: reads_log.then_some(self.log_bytes),
+            allows_gaps: self.when_behind == WhenBehind::Gap,
+            keeps_position: configured.keeps_position(),
+        }
+    }
+
     fn spawn(
         &self,
         lineage: &Arc<StoreLineage>,
@@ -296,7 +302,7 @@ impl Exporters {
         let (id, partition) = (&configured.id, lineage.partition);
         if !configured.keeps_position() {
             let positions = Arc::new(Positions::new(Arc::clone(lineage), id, self.parent.clone()));
-            worker.set_positions(Arc::<Positions>::clone(&positions));
+            worker.set_positions(Arc::<Positions>::clone(&positions))?;
             if self.store.is_some() {
                 let publisher = Publisher::new(positions, Arc::clone(feed), worker.status());
                 let (name, (running, stop)) = (format!("publish-{partition}-{id}"), channel());
@@ -420,7 +426,7 @@ impl Exporters {
             let replay = seen.status.replay().map(|replay| (REPLAY, replay.pack()));
             // An exporter of rows has no position until its sink has answered.
             let is_known = seen.status.has_position() || seen.status.acknowledged() > Position(0);
-            let own = is_known.then(|| ("", seen.status.durable()));
+            let own = seen.status.shared().filter(|_| is_known).map(|at| ("", at));
             let both = own.into_iter().chain(replay);
             let gaps = seen
                 .status
@@ -464,7 +470,7 @@ impl Exporters {
         }
         Ok(Retained {
             entries: entries.into_iter().map(|(_, entry)| entry).collect(),
-            durable: Some(status.durable()),
+            durable: status.shared(),
         })
     }
 

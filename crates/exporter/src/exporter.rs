@@ -69,8 +69,9 @@ pub trait Exporter: Send {
         false
     }
 
-    /// The timeline id and position of the last record in a sink that does not keep the position.
-    fn last_record(&self) -> Result<Option<(u64, Position)>, ExportError> {
+    /// The last record in a sink that does not keep the position. Its time is `i64::MAX` if it is in
+    /// the output that this exporter continues, and so certainly of this history.
+    fn last_record(&self) -> Result<Option<SinkPosition>, ExportError> {
         Ok(None)
     }
 

@@ -11,15 +11,23 @@ use skep_protocol::Position;
 use tracing::warn;
 
 use crate::limits::{FOLLOW, PUBLISH_CHECK, PUBLISH_INTERVAL};
-use crate::{Feed, Status};
+use crate::status::time_since;
+use crate::{Feed, Progress, SinkPosition, Status};
 
 /// The positions of one exporter of one partition in the backup store. Calls may block, and an error
 /// is worth a retry.
 pub trait StoredPositions: Send + Sync {
     /// How far the ancestry of the current timeline is known to be exported; `None` for a new
-    /// exporter. `last` is the timeline id and position of the last record in the sink. The result
-    /// may be beyond the branch point.
-    fn inherited(&self, last: Option<(u64, Position)>) -> Result<Option<Position>, String>;
+    /// exporter. `last` is the last record in the sink, and `begin` the exporter's place in the local
+    /// log. The result may be beyond that.
+    fn inherited(
+        &self,
+        last: Option<SinkPosition>,
+        begin: Progress,
+    ) -> Result<Option<Position>, String>;
+
+    /// Whether the data comes from another timeline.
+    fn is_restored(&self) -> bool;
 
     /// Whether the cluster may use a store, and so its log archive.
     fn is_admitted(&self) -> Result<bool, String>;
@@ -27,8 +35,8 @@ pub trait StoredPositions: Send + Sync {
     /// Whether the cluster has a timeline in a store. It does not block.
     fn has_timeline(&self) -> bool;
 
-    /// Stores the position on the current timeline.
-    fn store(&self, position: Position) -> Result<(), String>;
+    /// Stores the position on the current timeline, with the time when this node began to lead.
+    fn store(&self, position: Position, since: i64) -> Result<(), String>;
 }
 
 /// Stores an exporter's position. It runs apart from the exporter, which may fail or be disabled.
@@ -36,6 +44,8 @@ pub struct Publisher {
     positions: Arc<dyn StoredPositions>,
     feed: Arc<Feed>,
     status: Arc<Status>,
+    /// When this node began to lead, in epoch milliseconds.
+    since: i64,
     /// The acknowledged position at the last write, whether it was still unverified, and the time.
     published: Option<((Position, bool), Instant)>,
 }
@@ -51,6 +61,7 @@ impl Publisher {
             positions,
             feed,
             status,
+            since: 0,
             published: None,
         }
     }
@@ -60,6 +71,9 @@ impl Publisher {
         let (mut has_led, mut is_failing, mut stops) = (false, false, false);
         loop {
             let leads = self.feed.leads_partition();
+            if leads && !has_led {
+                (self.since, self.published) = (time_since(0).as_millis() as i64, None);
+            }
             if leads || has_led {
                 let result = self.publish(stops || !leads);
                 if let (Err(reason), false) = (&result, is_failing) {
@@ -82,8 +96,7 @@ impl Publisher {
     /// Stores the position if it has changed and that is due.
     pub fn publish(&mut self, is_last: bool) -> Result<(), String> {
         let (durable, mut position) = (self.status.durable(), self.status.acknowledged());
-        // A restored log begins at this position, however far the export was.
-        let is_unverified = durable.is_inherited() && position >= durable.position;
+        let is_unverified = self.status.is_assumed(durable) && position >= durable.position;
         let (state, checkpoint) = ((position, is_unverified), self.status.checkpoint());
         let is_due = self.published.is_none_or(|(before, at)| {
             let passes_backup = before.0 < checkpoint && checkpoint <= position;
@@ -92,10 +105,10 @@ impl Publisher {
         if !is_due || !self.positions.has_timeline() {
             return Ok(());
         }
-        if is_unverified && let Some(inherited) = self.positions.inherited(None)? {
+        if is_unverified && let Some(inherited) = self.positions.inherited(None, durable)? {
             position = inherited.min(durable.position);
         }
-        self.positions.store(position)?;
+        self.positions.store(position, self.since)?;
         self.published = Some((state, Instant::now()));
         Ok(())
     }

@@ -41,7 +41,7 @@ pub struct Progress {
 
 impl Progress {
     /// Whether this is the beginning of a log that continues restored data.
-    pub(crate) fn is_inherited(&self) -> bool {
+    pub fn is_inherited(&self) -> bool {
         self.next <= FIRST_ENTRY && self.position > Position(0)
     }
 }
@@ -115,6 +115,11 @@ impl PositionFile {
             progress,
             mark: Some(mark),
         })
+    }
+
+    /// Whether it has only ever stored a starting point.
+    pub(crate) const fn is_new(&self) -> bool {
+        self.count <= 1
     }
 
     /// The stored position and mark.

@@ -75,6 +75,8 @@ struct Details {
     /// Since when the exporter has been failing, or waiting for the first answer of its sink.
     unconfirmed_since: Option<Instant>,
     is_handed_over: bool,
+    /// Where the exporter first started on restored data.
+    began: Option<Progress>,
     /// Whether a sink or a leader has reported a position since the start.
     has_position: bool,
     /// The archive has all records after the first position, up to the second.
@@ -136,6 +138,20 @@ impl Status {
     /// Position up to which the output is durable.
     pub fn acknowledged(&self) -> Position {
         Position(self.acknowledged.load(Ordering::Relaxed))
+    }
+
+    pub(crate) fn set_began(&self, began: Option<Progress>) {
+        self.details().began = began;
+    }
+
+    /// Whether this is only a starting point on restored data: earlier records may be unexported.
+    pub(crate) fn is_assumed(&self, progress: Progress) -> bool {
+        progress.is_inherited() || self.details().began == Some(progress)
+    }
+
+    /// The durable progress, unless other replicas would mistake a starting point for it.
+    pub fn shared(&self) -> Option<Progress> {
+        Some(self.durable()).filter(|at| at.is_inherited() || !self.is_assumed(*at))
     }
 
     /// Position of the last checkpoint that was exported since the start.

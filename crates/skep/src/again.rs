@@ -24,7 +24,11 @@ pub fn start_again() -> Result<Infallible, Failure> {
     let mut arguments = env::args_os();
     let name = arguments.next();
     let name = name.unwrap_or_else(|| Path::new("skep").into());
-    let error = Command::new(program).arg0(name).args(arguments).exec();
+    let error = Command::new(program)
+        .arg0(name)
+        .args(arguments)
+        .env(skep_broker::RESTARTED, "1")
+        .exec();
     let text = format!(
         "the broker has to start again, after a restore or a change of role, and cannot do so itself: {error}. Start it"
     );

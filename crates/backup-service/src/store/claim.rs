@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use skep_backup::history::{
-    Cause, History, Origin, Planner, Recorded, Search, Timeline, other_part,
+    Cause, History, Origin, Planner, Recorded, Rollback, Search, Timeline, other_part,
 };
 use skep_backup::testkit::Bug;
 use skep_backup::{BackupError, BackupState, RetryPolicy, StoreOwner, read_backup};
@@ -80,6 +80,8 @@ pub(super) struct Claim<'a> {
     pub token: String,
     pub is_first_run: bool,
     pub restored: Option<&'a Restored>,
+    /// Where the log branches off, if the data is an older copy.
+    pub rollback: Option<Rollback>,
     /// The in-place restore whose identity the data directory keeps.
     pub kept_identity: Option<String>,
     pub now_ms: u64,
@@ -329,6 +331,7 @@ impl Claim<'_> {
         let mut timeline = Timeline {
             incarnation: self.restored.map(|from| from.incarnation.clone()),
             members,
+            rollback: self.rollback.clone(),
             kept_identity: self
                 .kept_identity
                 .clone()

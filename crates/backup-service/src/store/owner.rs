@@ -11,7 +11,8 @@ use std::time::Duration;
 
 use futures::future::{BoxFuture, try_join_all};
 use skep_backup::history::{
-    Cause, History, Origin, Recorded, key_ceiling, next_key_floor, publish_key_floor, read_owner,
+    Cause, History, Origin, Recorded, Rollback, key_ceiling, next_key_floor, publish_key_floor,
+    read_owner,
 };
 use skep_backup::journal::archive_reaches;
 use skep_backup::{BackupError, PartitionId, RetryPolicy, StoreOwner};
@@ -204,6 +205,8 @@ impl OwnedStore {
         let mut claim = self.claim();
         if claim.may_branch(&recorded).await {
             (claim.key, claim.restored) = (Some(claim.token.clone()), None);
+            let ends = ends.iter().map(|(id, end)| (id.0, end.0)).collect();
+            claim.rollback = Some(Rollback { from: key, ends });
             let begun = match claim.take_over(Cause::TakeOver).await {
                 Ok(settled) => self.keep(settled).await,
                 Err(error) => Err(self.failed(error)),
@@ -404,6 +407,7 @@ impl OwnedStore {
             token: activation.token.clone(),
             is_first_run: activation.is_first_run,
             restored: self.restored.as_ref(),
+            rollback: None,
             now_ms: self.clock.now_ms(),
         }
     }

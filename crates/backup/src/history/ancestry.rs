@@ -12,7 +12,7 @@ use skep_protocol::{Index, LogEntry, Position};
 
 use crate::error::BackupError;
 use crate::format::manifest::PartitionManifest;
-use crate::history::timeline::{History, Timeline};
+use crate::history::timeline::{History, Rollback, Timeline};
 use crate::ids::PartitionId;
 use crate::journal::listing::{list_next, list_page};
 use crate::journal::names::{JournalName, SegmentName, cover};
@@ -93,6 +93,9 @@ impl Ancestry {
     /// The position of the last record that a log has inherited.
     async fn branch_point(&self, first: &Timeline) -> Result<Option<Position>, RestoreError> {
         let (store, retry) = (&*self.store, &RetryPolicy::never());
+        if let Some(rollback) = &first.rollback {
+            return self.end_of_copy(rollback).await;
+        }
         let Some(origin) = &first.origin else {
             return Ok(None);
         };
@@ -136,6 +139,23 @@ impl Ancestry {
         }
     }
 
+    /// The last archived position that an older copy of a data directory had.
+    async fn end_of_copy(&self, rollback: &Rollback) -> Result<Option<Position>, RestoreError> {
+        let Some(end) = rollback.ends.get(&self.partition.0).copied().map(Index) else {
+            return Ok(None);
+        };
+        let journal = self.journal(&rollback.from).await?;
+        // The copy may be of any of the logs that were archived under this key.
+        if journal.life > 0 {
+            return Ok(None);
+        }
+        let found = self.seek(&journal, |place| place.next <= end).await?;
+        Ok(found.and_then(|segment| {
+            let mut walk = segment.walk();
+            walk.pass_until(end).ok().map(|()| walk.place.position)
+        }))
+    }
+
     async fn journal(&self, log: &str) -> Result<JournalName, RestoreError> {
         let all =
             JournalName::all(&*self.store, log, self.partition, &RetryPolicy::never()).await?;
@@ -146,7 +166,17 @@ impl Ancestry {
     /// The logs that have written the records after a position, the newest first.
     async fn legs(&self, after: Position) -> Result<Vec<Leg>, RestoreError> {
         let (mut legs, mut until) = (Vec::new(), Position(i64::MAX));
-        for first in self.chain(&self.log) {
+        let before = |first: &&Timeline| {
+            let log = match &first.rollback {
+                Some(rollback) => &rollback.from,
+                None => &self.history.get(first.parent?)?.log,
+            };
+            self.history
+                .first_of(log)
+                .filter(|one| one.number < first.number)
+        };
+        let all = Vec::from_iter(successors(self.history.first_of(&self.log), before));
+        for first in all {
             legs.push(Leg {
                 number: first.number,
                 journal: self.journal(&first.log).await?,

@@ -1,7 +1,7 @@
 //! The objects with the positions of file exporters: `docs/internals/formats/export-position.md`.
 
+use serde::{Deserialize, Serialize};
 use skep_blob::{BlobStore, list_sorted};
-use skep_protocol::Position;
 
 use crate::error::BackupError;
 use crate::format::document::{self, Format};
@@ -16,6 +16,16 @@ const FORMAT: Format = Format {
 };
 /// Bounds the memory of a listing.
 const OBJECTS_MAX: usize = 100 * TIMELINES_MAX;
+
+/// The content of an object. A later one compares as greater.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Published {
+    /// When its writer began to lead. Older records beyond the position may be of a history that a
+    /// rollback has abandoned.
+    pub since_ms: i64,
+    /// The position of the last record.
+    pub position: i64,
+}
 
 /// The positions of one exporter of one partition, by timeline id.
 #[derive(Debug, Clone)]
@@ -44,7 +54,7 @@ impl ExportPositions {
         &self,
         store: &dyn BlobStore,
         timeline: u64,
-    ) -> Result<Option<Position>, BackupError> {
+    ) -> Result<Option<Published>, BackupError> {
         read(store, &self.path(timeline), &RetryPolicy::never()).await
     }
 
@@ -53,9 +63,9 @@ impl ExportPositions {
         &self,
         store: &dyn BlobStore,
         timeline: u64,
-        position: Position,
+        position: Published,
     ) -> Result<(), BackupError> {
-        let bytes = document::encode(FORMAT, &position.0);
+        let bytes = document::encode(FORMAT, &position);
         Ok(store.put(&self.path(timeline), bytes).await?)
     }
 }
@@ -65,10 +75,10 @@ pub(crate) async fn read(
     store: &dyn BlobStore,
     path: &str,
     retry: &RetryPolicy,
-) -> Result<Option<Position>, BackupError> {
+) -> Result<Option<Published>, BackupError> {
     match document::read(store, path, FORMAT, retry).await {
-        Err(BackupError::Damaged { .. }) => Ok(Some(Position(0))),
-        read => Ok(read?.map(|(position, _)| Position(position))),
+        Err(BackupError::Damaged { .. }) => Ok(Some(Published::default())),
+        read => Ok(read?.map(|(position, _)| position)),
     }
 }
 
@@ -85,11 +95,11 @@ pub(crate) async fn list(
 pub(crate) async fn raise(
     store: &dyn BlobStore,
     path: &str,
-    position: Position,
+    position: Published,
     retry: &RetryPolicy,
 ) -> Result<(), BackupError> {
     if read(store, path, retry).await? < Some(position) {
-        let put = || store.put(path, document::encode(FORMAT, &position.0));
+        let put = || store.put(path, document::encode(FORMAT, &position));
         retry.run(put).await?;
     }
     Ok(())

@@ -36,5 +36,5 @@ pub use planner::{Coverage, Plan, Planner, Search, find_moment};
 pub use protection::Expiry;
 pub use record::{Head, Recorded, read_owner};
 pub use tail::Tail;
-pub use timeline::{Cause, Handover, History, Origin, Timeline};
+pub use timeline::{Cause, Handover, History, Origin, Rollback, Timeline};
 pub use trim::{TrimReport, trim};

@@ -1,6 +1,6 @@
 //! Timelines and their ancestry. Pure.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 
 use serde::{Deserialize, Serialize};
@@ -31,6 +31,9 @@ pub struct Timeline {
     /// point.
     #[serde(default, skip_serializing_if = "is_default")]
     pub resumed_ms: Option<u64>,
+    /// The branch point of an older copy of a data directory. Only exporters follow it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub rollback: Option<Rollback>,
     /// The incarnation of a restored cluster, in hexadecimal.
     #[serde(default, skip_serializing_if = "is_default")]
     pub incarnation: Option<String>,
@@ -60,6 +63,15 @@ pub struct Timeline {
     pub retired: bool,
 }
 
+/// What an older copy of a data directory had of another log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rollback {
+    /// The key of that log.
+    pub from: String,
+    /// By partition: the index after the copy's last entry.
+    pub ends: BTreeMap<u32, u64>,
+}
+
 /// A primary's attempt at a switchover. It is open until it is aborted or another timeline begins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Handover {
@@ -83,6 +95,7 @@ impl Timeline {
             began_ms,
             origin: None,
             resumed_ms: None,
+            rollback: None,
             incarnation: None,
             members: Vec::new(),
             legacy: false,

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use skep_backup::history::export_positions::ExportPositions;
+use skep_backup::history::export_positions::{ExportPositions, Published};
 use skep_backup::history::{Cause, HEARTBEAT_PATH, Timeline, export_gaps};
 use skep_backup::*;
 use skep_blob::testkit::{Fault, FaultyBlobStore, Plan, RecordingBlobStore};
 use skep_blob::{BlobErrorKind, BlobRef, MemoryBlobStore};
-use skep_protocol::Position;
 
 use crate::history::begin;
 use crate::support::*;
@@ -233,9 +232,9 @@ async fn export_positions_of_version_1_are_raised_in_the_copy() {
         from.put(path, text.to_owned().into()).await.unwrap();
         copy(&from, &to, 1).await.unwrap();
         let read = positions.read(&*to, 0xab).await.unwrap();
-        assert_eq!(read, Some(Position(expected)));
+        assert_eq!(read.unwrap().position, expected);
     }
     let other = ExportPositions::new("file", PartitionId(10));
-    other.write(&*to, 1, Position(1)).await.unwrap();
+    other.write(&*to, 1, Published::default()).await.unwrap();
     assert_eq!(positions.timelines(&*to).await.unwrap(), [0xab]);
 }

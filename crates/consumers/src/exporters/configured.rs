@@ -1,6 +1,7 @@
 //! Creates exporters from their configuration.
 
 use std::fs::File;
+use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -21,6 +22,9 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
 /// The version of Zeebe whose form the records have. Consumers choose by it how to read them.
 const RECORDS_VERSION: &str = "8.10.0";
 
+/// The environment variable of a broker that has restarted itself for a restore or a change of role.
+pub const RESTARTED: &str = "SKEP_RESTARTED";
+
 /// An exporter, for all partitions.
 pub(super) struct Configured {
     pub id: String,
@@ -31,7 +35,7 @@ enum Sink {
     File {
         config: FileExporterConfig,
         filter: Box<Filter>,
-        _lock: File,
+        _lock: Option<File>,
     },
     Search(Box<SearchSink>, Duration),
     /// It reads the index, not the log.
@@ -110,25 +114,39 @@ fn files(
 ) -> Result<Sink, StartError> {
     let filter = Filter::of_names(&config.record_types, &config.value_types)
         .map_err(|error| refused(error.to_string()))?;
-    let directory = &config.directory;
-    let shown = directory.display();
-    std::fs::create_dir_all(directory).map_err(|error| {
-        refused(format!(
-            "the directory {shown} cannot be created: {error}. Choose another with args.directory"
-        ))
-    })?;
-    let path = directory.join("exporter.lock");
-    let lock = File::create(&path)
-        .map_err(|error| refused(format!("create {}: {error}", path.display())))?;
-    lock_within(&lock, LOCK_TIMEOUT).map_err(|error| {
-        refused(format!(
-            "lock {}: {error}. If another broker writes there, choose another directory with args.directory",
-            path.display()
-        ))
-    })?;
+    let path = config.directory.join("exporter.lock");
+    let lock = match create_lock(&config.directory, &path) {
+        // The configuration has worked, so this is a failed sink, which must not end a recovery.
+        Err(reason) if std::env::var_os(RESTARTED).is_some() => {
+            tracing::warn!(
+                reason,
+                "an exporter's directory is unusable; it is not locked until the next start"
+            );
+            None
+        }
+        created => Some(created.map_err(&refused)?),
+    };
+    if let Some(lock) = &lock {
+        lock_within(lock, LOCK_TIMEOUT).map_err(|error| {
+            refused(format!(
+                "lock {}: {error}. If another broker writes there, choose another directory with args.directory",
+                path.display()
+            ))
+        })?;
+    }
     Ok(Sink::File {
         config: config.clone(),
         filter: Box::new(filter),
         _lock: lock,
     })
+}
+
+fn create_lock(directory: &Path, path: &Path) -> Result<File, String> {
+    let shown = directory.display();
+    std::fs::create_dir_all(directory).map_err(|error| {
+        format!(
+            "the directory {shown} cannot be created: {error}. Choose another with args.directory"
+        )
+    })?;
+    File::create(path).map_err(|error| format!("create {}: {error}", path.display()))
 }

@@ -2,10 +2,10 @@
 
 use std::sync::{Arc, PoisonError};
 
-use skep_backup::history::export_positions::ExportPositions;
+use skep_backup::history::export_positions::{ExportPositions, Published};
 use skep_backup::{BackupError, PartitionId};
 use skep_backup_service::store::timeline_name;
-use skep_exporter::{Lineage as _, Relation, StoredPositions};
+use skep_exporter::{Lineage as _, Progress, Relation, SinkPosition, StoredPositions};
 use skep_protocol::Position;
 
 use super::lineage::{StoreLineage, ask};
@@ -27,7 +27,7 @@ impl Positions {
         }
     }
 
-    /// The timelines whose positions need no branch point: the current one and its parent.
+    /// The current timeline and its parent.
     fn nearest(&self) -> Vec<u64> {
         let own = self.lineage.timeline.lock();
         let own = own.unwrap_or_else(PoisonError::into_inner).id;
@@ -38,8 +38,13 @@ impl Positions {
         parent.chain([own]).collect()
     }
 
-    /// The positions of the nearest timelines, which include those of earlier ones; otherwise all.
-    fn stored(&self, is_admitted: bool) -> Result<Vec<(u64, Position)>, String> {
+    /// The positions of the nearest timelines, which include those of earlier ones, and of one
+    /// more. If the nearest have none, those of all timelines.
+    fn stored(
+        &self,
+        more: Option<u64>,
+        is_admitted: bool,
+    ) -> Result<Vec<(u64, Published)>, String> {
         let Some(store) = &self.lineage.store else {
             return Ok(Vec::new());
         };
@@ -47,7 +52,7 @@ impl Positions {
         let reading = async move {
             let (mut timelines, mut found) = (objects.timelines(&*store).await?, Vec::new());
             if nearest.iter().any(|id| timelines.contains(id)) {
-                timelines = nearest;
+                timelines.retain(|id| nearest.contains(id) || more == Some(*id));
             }
             for id in timelines {
                 found.extend(objects.read(&*store, id).await?.map(|at| (id, at)));
@@ -62,7 +67,7 @@ impl Positions {
         })
     }
 
-    /// How much of the ancestry a position on a more distant timeline covers.
+    /// How much of the ancestry a position on a timeline covers.
     fn covered(&self, timeline: u64, position: Position) -> Result<Option<Position>, String> {
         Ok(match self.lineage.relation(timeline, position)? {
             Relation::Ancestor => Some(position),
@@ -74,22 +79,40 @@ impl Positions {
 }
 
 impl StoredPositions for Positions {
-    fn inherited(&self, last: Option<(u64, Position)>) -> Result<Option<Position>, String> {
+    fn inherited(
+        &self,
+        last: Option<SinkPosition>,
+        begin: Progress,
+    ) -> Result<Option<Position>, String> {
         let is_admitted = self.is_admitted()?;
+        let stored = self.stored(last.map(|last| last.timeline), is_admitted)?;
+        let last = last.filter(|last| {
+            let mut all = stored.iter();
+            all.all(|(id, one)| *id != last.timeline || one.since_ms <= last.time)
+        });
+        let stored = stored.iter().map(|(id, one)| (*id, Position(one.position)));
         let (nearest, mut furthest) = (self.nearest(), None);
-        for (timeline, position) in self.stored(is_admitted)?.into_iter().chain(last) {
-            if nearest.contains(&timeline) {
-                furthest = furthest.max(Some(position));
-            } else if is_admitted {
-                furthest = furthest.max(self.covered(timeline, position)?);
-            }
+        for (timeline, position) in stored.chain(last.map(|last| (last.timeline, last.position))) {
+            // The beginning of the log limits the parent's position, as its branch point would.
+            let is_near = nearest.contains(&timeline);
+            let covered = match is_near && begin.is_inherited() {
+                true => Some(position),
+                false if is_admitted => self.covered(timeline, position)?,
+                false => None,
+            };
+            furthest = furthest.max(covered.or(is_near.then_some(Position(0))));
         }
-        let Some(parent) = self.parent.as_ref().filter(|_| furthest.is_none()) else {
+        let is_undecided = furthest.is_none() && begin.is_inherited();
+        let Some(parent) = self.parent.as_ref().filter(|_| is_undecided) else {
             return Ok(furthest);
         };
         // Only the parent's store can show that the exporter is new.
         let is_new = is_admitted && self.lineage.history()?.first_of(parent).is_some();
         Ok((!is_new).then_some(Position(0)))
+    }
+
+    fn is_restored(&self) -> bool {
+        self.parent.is_some()
     }
 
     fn is_admitted(&self) -> Result<bool, String> {
@@ -103,7 +126,8 @@ impl StoredPositions for Positions {
             .is_some_and(|store| store.key().is_some())
     }
 
-    fn store(&self, position: Position) -> Result<(), String> {
+    fn store(&self, Position(position): Position, since_ms: i64) -> Result<(), String> {
+        let position = Published { since_ms, position };
         let store = self
             .lineage
             .store

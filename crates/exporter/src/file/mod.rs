@@ -20,7 +20,7 @@ use skep_protocol::{Position, TimelineName};
 use tracing::warn;
 
 use crate::limits::{UNSYNCED_BYTES, WRITE_BYTES};
-use crate::{ExportError, Exported, Exporter, Mark};
+use crate::{ExportError, Exported, Exporter, Mark, SinkPosition};
 use series::FileName;
 use tail::{Found, Tail};
 
@@ -210,6 +210,15 @@ impl FileExporter {
     /// Creates the first file of a new series.
     fn begin_series(&self) -> Result<OpenFile, ExportError> {
         let last = self.files()?.into_iter().max();
+        // An exporter that fails before its first flush must not add a file with each retry.
+        if let Some(last) =
+            last.filter(|last| last.number == 1 && last.series >= self.options.series)
+        {
+            let path = self.options.directory.join(last.to_string());
+            if fs::metadata(path).is_ok_and(|found| found.len() == 0) {
+                return self.repair(last, 0);
+            }
+        }
         let series = last.map_or(0, |last| last.series + 1);
         self.create(FileName {
             series: series.max(self.options.series),
@@ -311,14 +320,19 @@ impl Exporter for FileExporter {
         Ok(())
     }
 
-    fn last_record(&self) -> Result<Option<(u64, Position)>, ExportError> {
+    fn last_record(&self) -> Result<Option<SinkPosition>, ExportError> {
         let mut files = self.files()?;
         files.sort_unstable();
         for name in files.iter().rev() {
             let path = self.options.directory.join(name.to_string());
             let line = tail::last_line(&path).map_err(ExportError::file("read", &path))?;
             if !line.is_empty() {
-                return Ok(tail::identity_of(&line));
+                let mut last = tail::identity_of(&line);
+                let open = self.open.as_ref().expect("opened first");
+                if let Some(last) = last.as_mut().filter(|_| name.series == open.name.series) {
+                    last.time = i64::MAX;
+                }
+                return Ok(last);
             }
         }
         Ok(None)

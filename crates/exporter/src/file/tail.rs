@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use skep_protocol::Position;
 
 use super::series::FileName;
-use crate::{ExportError, Mark};
+use crate::{ExportError, Mark, SinkPosition};
 
 /// A reader of the lines from a mark to the end of its series.
 pub(super) struct Tail {
@@ -106,11 +106,16 @@ pub(super) fn last_line(path: &Path) -> io::Result<Vec<u8>> {
     Ok(last)
 }
 
-/// The timeline id and position of a line. The id precedes the value, which has users' names.
-pub(super) fn identity_of(line: &[u8]) -> Option<(u64, Position)> {
+/// The timeline, position and time of a line. They precede the value, which has users' names.
+pub(super) fn identity_of(line: &[u8]) -> Option<SinkPosition> {
     let (header, _) = str::from_utf8(line).ok()?.split_once(",\"value\":")?;
     let id = header.split_once(",\"timelineId\":\"")?.1.get(..16)?;
-    u64::from_str_radix(id, 16).ok().zip(position_of(line))
+    let time = header.split_once(",\"timestamp\":")?.1.split_once(',')?.0;
+    Some(SinkPosition {
+        timeline: u64::from_str_radix(id, 16).ok()?,
+        position: position_of(line)?,
+        time: time.parse().ok()?,
+    })
 }
 
 /// Whether a file begins with this line, or holds only a part of it.

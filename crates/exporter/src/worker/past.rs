@@ -74,8 +74,17 @@ impl Worker {
     }
 
     /// Lets an exporter whose sink does not keep the position continue after a restore.
-    pub fn set_positions(&mut self, positions: Arc<dyn StoredPositions>) {
+    pub fn set_positions(&mut self, positions: Arc<dyn StoredPositions>) -> std::io::Result<()> {
+        if positions.is_restored() {
+            // The exporter may not have been configured when the restored log began.
+            let mut began = PositionFile::open(&self.path.with_extension("began"))?;
+            if self.file.is_new() && self.current.position > Position(0) {
+                began.store(self.current, Mark([0; 3]))?;
+            }
+            self.status.set_began(began.progress());
+        }
         self.past.positions = Some(positions);
+        Ok(())
     }
 
     /// The position that the sink has after the next flush, if it may differ from the worker's.
@@ -150,15 +159,15 @@ impl Worker {
         self.begin_detour((position, self.current.position), self.current, false)
     }
 
-    /// Begins with the records that a restored log has inherited unexported. The worker's position
-    /// stays at the beginning meanwhile, so that a restart or another leader comes here again.
+    /// On restored data, begins with the unexported records before the starting point. The worker's
+    /// position stays there meanwhile, so that a restart or another leader comes here again.
     fn inherit(&mut self) -> Result<(), ExportError> {
         let positions = self.past.positions.clone();
-        let Some(positions) = positions.filter(|_| self.current.is_inherited()) else {
+        let Some(positions) = positions.filter(|_| self.status.is_assumed(self.current)) else {
             return Ok(());
         };
         let until = self.current.position;
-        let found = positions.inherited(self.exporter.last_record()?);
+        let found = positions.inherited(self.exporter.last_record()?, self.current);
         let Some(mut at) = found
             .map_err(ExportError::Archive)?
             .filter(|at| *at < until)

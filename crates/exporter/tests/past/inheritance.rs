@@ -10,17 +10,26 @@ struct Store {
 }
 
 impl StoredPositions for Store {
-    fn inherited(&self, last: Option<(u64, Position)>) -> Result<Option<Position>, String> {
-        let last = last.filter(|last| last.0 == TIMELINE.id).map(|last| last.1);
+    fn inherited(
+        &self,
+        last: Option<SinkPosition>,
+        _: Progress,
+    ) -> Result<Option<Position>, String> {
+        let last = last
+            .filter(|last| last.timeline == TIMELINE.id)
+            .map(|last| last.position);
         Ok(last.max(*self.position.lock().unwrap()))
     }
     fn is_admitted(&self) -> Result<bool, String> {
         Ok(self.is_admitted)
     }
+    fn is_restored(&self) -> bool {
+        true
+    }
     fn has_timeline(&self) -> bool {
         true
     }
-    fn store(&self, position: Position) -> Result<(), String> {
+    fn store(&self, position: Position, _: i64) -> Result<(), String> {
         *self.position.lock().unwrap() = Some(position);
         Ok(())
     }
@@ -50,7 +59,7 @@ fn restored(place: &Place, store: &Arc<Store>) -> Worker {
         },
     );
     worker.set_lineage(Arc::new(archive)).unwrap();
-    worker.set_positions(store.clone());
+    worker.set_positions(store.clone()).unwrap();
     worker
 }
 
@@ -75,6 +84,7 @@ fn inherited_records_are_exported_or_reported() {
 fn interrupted_catch_up_continues_after_the_last_intact_line() {
     let (place, store) = (Place::new(), store(Some(2), true));
     let mut worker = restored(&place, &store);
+    worker.open().unwrap();
     worker.open().unwrap();
     for phase in [Phase::Exporting, Phase::SoftPaused] {
         worker.export_piece(Index(0)).unwrap();

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::path::PathBuf;
 use std::process::Command;
 
 use serde_json::Value;
@@ -43,6 +44,17 @@ fn positions(place: &Place) -> Vec<i64> {
 fn exporting(place: &Place, verb: &str) {
     let (status, text) = place.ask("POST", &format!("/actuator/exporting/{verb}"), "");
     assert!(status < 300, "{text}");
+}
+
+fn cp(paths: [&PathBuf; 2]) {
+    let status = Command::new("cp").arg("-a").args(paths).status();
+    assert!(status.unwrap().success());
+}
+
+fn restore_in_place(place: &Place) {
+    place.insist(&["backup", "take", "--wait"]);
+    place.skep(&["restore", "cluster", "--backupId=latest", "--yes"]);
+    await_ready(place);
 }
 
 fn remove_files(place: &Place) {
@@ -133,10 +145,6 @@ fn roll_back_twice(places: &mut [Place], moves: bool) -> (Running, i64) {
     deploy(&places[0]);
     assert_eq!(broker.stop(), Some(0));
     let (data, copy) = (places[0].data(), places[0].data().with_extension("copy"));
-    let cp = |paths| {
-        let status = Command::new("cp").arg("-a").args(paths).status();
-        assert!(status.unwrap().success());
-    };
     cp([&data, &copy]);
     let [abandoned, _] = [(); 2].map(|()| {
         let broker = places[0].start();
@@ -200,10 +208,87 @@ fn timestamp_distinguishes_histories_that_no_store_records() {
     drop(roll_back_twice(&mut places, false));
     let mut distinct: BTreeMap<_, Value> = BTreeMap::new();
     for record in exported_records(&places[0]) {
-        let fields = ["timelineId", "partitionId", "position", "timestamp"];
+        let fields = ["partitionId", "position", "timestamp", "key", "intent"];
         let identity = fields.map(|field| record[field].to_string());
         assert_eq!(*distinct.entry(identity).or_insert(record.clone()), record);
     }
     let created = distinct.values().filter(|one| one["valueType"] == "JOB");
     assert_eq!(created.count(), 42);
+}
+
+#[test]
+fn abandoned_lines_do_not_hide_a_backlog() {
+    let mut places = [Place::new(1)];
+    let (_broker, place) = (roll_back_twice(&mut places, false), &places[0]);
+    place.skep(&["exporters", "disable", "file", "--yes"]);
+    create(place, 1);
+    restore_in_place(place);
+    place.skep(&["exporters", "enable", "file"]);
+    export_one(&places);
+    await_gaps(place, [1, 0]);
+}
+
+#[test]
+fn replay_follows_the_history_through_rollbacks_and_a_restore() {
+    let mut site = primary(1, 1);
+    let broker = site.places[0].start();
+    deploy(&site.places[0]);
+    let early = create(&site.places[0], 1).keys[0];
+    restore_in_place(&site.places[0]);
+    site.places[0].insist(&["backup", "take", "--wait"]);
+    assert_eq!(broker.stop(), Some(0));
+    let (_broker, place) = (roll_back_twice(&mut site.places, false), &site.places[0]);
+    let late = export_one(&site.places);
+    let before = exported_records(place).len();
+    place.skep(&[&REPLAY[..], &["--wait"]].concat());
+    let replayed = exported_records(place).into_iter().skip(before);
+    let jobs = replayed.filter(|one| one["valueType"] == "JOB");
+    let keys = Vec::from_iter(jobs.map(|one| one["value"]["processInstanceKey"].clone()));
+    assert_eq!(keys, [early, late]);
+}
+
+#[test]
+fn exporter_that_is_configured_again_after_a_restore_catches_up() {
+    let mut site = primary(1, 1);
+    export_files(&mut site.places[0]);
+    let broker = site.places[0].start();
+    deploy(&site.places[0]);
+    export_one(&site.places);
+    let place = &mut site.places[0];
+    place.take_backup(9_000_000_000_000);
+    // Undone work takes the exporter's position beyond all that follows.
+    create(place, 10);
+    assert_eq!(broker.stop(), Some(0));
+    place.unset("ZEEBE_BROKER_EXPORTERS_FILE_CLASSNAME");
+    place.unset("ZEEBE_BROKER_EXPORTERS_FILE_ARGS_DIRECTORY");
+    place.lose_data();
+    place.skep(&["restore", "--backupId=9000000000000"]);
+    let broker = place.start();
+    let missed = create(place, 1).keys[0];
+    assert_eq!(broker.stop(), Some(0));
+    export_files(place);
+    let _broker = place.start();
+    export_one(&site.places);
+    assert!(instances(&site.places[0]).contains(&missed));
+    await_gaps(&site.places[0], [0, 0]);
+}
+
+#[test]
+fn unusable_directory_does_not_stop_a_restore_in_place() {
+    let mut site = primary(1, 1);
+    export_files(&mut site.places[0]);
+    let (_brokers, place) = (site.start(), &site.places[0]);
+    deploy(place);
+    export_one(&site.places);
+    let directory = place.directory.path().join("exports");
+    place.skep(&["exporters", "disable", "file", "--yes"]);
+    remove_files(place);
+    fs::write(&directory, "in the way").unwrap();
+    place.skep(&["exporters", "enable", "file"]);
+    let missed = create(place, 1).keys[0];
+    restore_in_place(place);
+    fs::remove_file(&directory).unwrap();
+    fs::create_dir_all(&directory).unwrap();
+    export_one(&site.places);
+    assert!(instances(place).contains(&missed));
 }
