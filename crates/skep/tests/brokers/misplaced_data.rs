@@ -264,9 +264,14 @@ fn swapped_files_of_a_store_stop_a_broker_alone_and_are_named() {
     let place = Place::without_store(1);
     let broker = place.start();
     deploy(&place);
-    // The feature level and the stop each flush a file; four files would be merged.
     place.skep(&["start", "order", "--count", "10"]);
     broker.stop();
+    // Each stop flushes a file, but a compaction may have merged them all.
+    for _ in (0..5).take_while(|_| tables(&place).len() < 2) {
+        let broker = place.start();
+        deploy(&place);
+        broker.stop();
+    }
     swap_tables(&place);
     let mut broker = place.start();
     let said = broker.line("lies in its place");
