@@ -304,7 +304,7 @@ impl Exporters {
             let positions = Arc::new(Positions::new(Arc::clone(lineage), id, self.parent.clone()));
             worker.set_positions(Arc::<Positions>::clone(&positions))?;
             if self.store.is_some() {
-                let publisher = Publisher::new(positions, Arc::clone(feed), worker.status());
+                let publisher = Publisher::new(positions, Arc::clone(feed), &worker);
                 let (name, (running, stop)) = (format!("publish-{partition}-{id}"), channel());
                 let thread = ExporterThread::run(name, move || publisher.run(&stop))?;
                 self.running().publishers.push((thread, running));

@@ -10,7 +10,7 @@ use thiserror::Error;
 #[derive(Debug, Error)]
 pub enum ExportError {
     /// A file or directory of the exporter cannot be used.
-    #[error("{action} {}: {source}. Fix this; no record is lost meanwhile, because the log keeps those that are not exported", path.display())]
+    #[error("{action} {}: {source}. Fix this; no record is lost meanwhile, unless zeebe.broker.exporting.whenBehind is 'gap'", path.display())]
     File {
         /// The action that failed.
         action: &'static str,

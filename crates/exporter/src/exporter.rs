@@ -70,7 +70,8 @@ pub trait Exporter: Send {
     }
 
     /// The last record in a sink that does not keep the position. Its time is `i64::MAX` if it is in
-    /// the output that this exporter continues, and so certainly of this history.
+    /// the output that this exporter continues, and so certainly of this history. Its timeline is 0
+    /// if an earlier release wrote it.
     fn last_record(&self) -> Result<Option<SinkPosition>, ExportError> {
         Ok(None)
     }

@@ -12,7 +12,7 @@ use tracing::warn;
 
 use crate::limits::{FOLLOW, PUBLISH_CHECK, PUBLISH_INTERVAL};
 use crate::status::time_since;
-use crate::{Feed, Progress, SinkPosition, Status};
+use crate::{Feed, Progress, SinkPosition, Status, Worker};
 
 /// The positions of one exporter of one partition in the backup store. Calls may block, and an error
 /// is worth a retry.
@@ -44,6 +44,8 @@ pub struct Publisher {
     positions: Arc<dyn StoredPositions>,
     feed: Arc<Feed>,
     status: Arc<Status>,
+    /// The last record of the sink at the start.
+    last: Option<SinkPosition>,
     /// When this node began to lead, in epoch milliseconds.
     since: i64,
     /// The acknowledged position at the last write, whether it was still unverified, and the time.
@@ -51,16 +53,13 @@ pub struct Publisher {
 }
 
 impl Publisher {
-    /// For the exporter with this feed and status.
-    pub fn new(
-        positions: Arc<dyn StoredPositions>,
-        feed: Arc<Feed>,
-        status: Arc<Status>,
-    ) -> Publisher {
+    /// For a worker that has its positions, and is not open yet.
+    pub fn new(positions: Arc<dyn StoredPositions>, feed: Arc<Feed>, worker: &Worker) -> Publisher {
         Publisher {
             positions,
             feed,
-            status,
+            status: worker.status(),
+            last: worker.inherited_record(),
             since: 0,
             published: None,
         }
@@ -105,8 +104,9 @@ impl Publisher {
         if !is_due || !self.positions.has_timeline() {
             return Ok(());
         }
-        if is_unverified && let Some(inherited) = self.positions.inherited(None, durable)? {
+        if is_unverified && let Some(inherited) = self.positions.inherited(self.last, durable)? {
             position = inherited.min(durable.position);
+            self.status.lacks_after(position);
         }
         self.positions.store(position, self.since)?;
         self.published = Some((state, Instant::now()));

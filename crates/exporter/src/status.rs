@@ -149,6 +149,14 @@ impl Status {
         progress.is_inherited() || self.details().began == Some(progress)
     }
 
+    /// Includes inherited records in the lag of an exporter that has not reached its sink yet.
+    pub(crate) fn lacks_after(&self, position: Position) {
+        let details = self.details();
+        if !details.has_position {
+            self.acknowledged.fetch_min(position.0, Ordering::Relaxed);
+        }
+    }
+
     /// The durable progress, unless other replicas would mistake a starting point for it.
     pub fn shared(&self) -> Option<Progress> {
         Some(self.durable()).filter(|at| at.is_inherited() || !self.is_assumed(*at))
@@ -406,10 +414,10 @@ impl Status {
     /// The same, for a sink whose position may be before the local one.
     pub(crate) fn acknowledge_at(&self, durable: Progress, sink: Position) {
         *self.durable.lock().unwrap_or_else(PoisonError::into_inner) = durable;
-        self.sink_is_at(sink);
         self.released.store(durable.next.0, Ordering::Relaxed);
         let works = self.failure().is_none();
         let mut details = self.details();
+        self.sink_is_at(sink);
         details.has_position = true;
         details.unconfirmed_since.take_if(|_| works);
     }

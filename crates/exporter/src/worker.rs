@@ -390,7 +390,7 @@ impl Worker {
                 partition = self.partition.0,
                 exporter = self.replicas.exporter,
                 reason,
-                "an exporter cannot continue for now; the log keeps the records that are not exported"
+                "an exporter cannot continue for now; retrying"
             );
         }
     }

@@ -38,13 +38,8 @@ impl Positions {
         parent.chain([own]).collect()
     }
 
-    /// The positions of the nearest timelines, which include those of earlier ones, and of one
-    /// more. If the nearest have none, those of all timelines.
-    fn stored(
-        &self,
-        more: Option<u64>,
-        is_admitted: bool,
-    ) -> Result<Vec<(u64, Published)>, String> {
+    /// The positions of the nearest timelines, which include those of earlier ones; otherwise all.
+    fn stored(&self, is_admitted: bool) -> Result<Vec<(u64, Published)>, String> {
         let Some(store) = &self.lineage.store else {
             return Ok(Vec::new());
         };
@@ -52,7 +47,7 @@ impl Positions {
         let reading = async move {
             let (mut timelines, mut found) = (objects.timelines(&*store).await?, Vec::new());
             if nearest.iter().any(|id| timelines.contains(id)) {
-                timelines.retain(|id| nearest.contains(id) || more == Some(*id));
+                timelines.retain(|id| nearest.contains(id));
             }
             for id in timelines {
                 found.extend(objects.read(&*store, id).await?.map(|at| (id, at)));
@@ -65,6 +60,17 @@ impl Positions {
                 read => read,
             }
         })
+    }
+
+    /// The last line, unless it may be of a history that a rollback has abandoned.
+    fn trusted(&self, mut last: SinkPosition, stored: &[(u64, Published)]) -> Option<SinkPosition> {
+        // Earlier releases neither stored positions nor named timelines.
+        if stored.is_empty() && last.timeline == 0 {
+            last.timeline = timeline_name(0, self.parent.as_ref()?.as_bytes()).id;
+        }
+        let writer = stored.iter().find(|(id, _)| *id == last.timeline);
+        let since = writer.map_or(i64::MAX, |(_, one)| one.since_ms);
+        (stored.is_empty() || since <= last.time).then_some(last)
     }
 
     /// How much of the ancestry a position on a timeline covers.
@@ -85,11 +91,8 @@ impl StoredPositions for Positions {
         begin: Progress,
     ) -> Result<Option<Position>, String> {
         let is_admitted = self.is_admitted()?;
-        let stored = self.stored(last.map(|last| last.timeline), is_admitted)?;
-        let last = last.filter(|last| {
-            let mut all = stored.iter();
-            all.all(|(id, one)| *id != last.timeline || one.since_ms <= last.time)
-        });
+        let stored = self.stored(is_admitted)?;
+        let last = last.and_then(|last| self.trusted(last, &stored));
         let stored = stored.iter().map(|(id, one)| (*id, Position(one.position)));
         let (nearest, mut furthest) = (self.nearest(), None);
         for (timeline, position) in stored.chain(last.map(|last| (last.timeline, last.position))) {
@@ -116,7 +119,12 @@ impl StoredPositions for Positions {
     }
 
     fn is_admitted(&self) -> Result<bool, String> {
-        self.lineage.is_admitted()
+        // A store that has accepted the cluster before is worth waiting for.
+        let Some(store) = self.lineage.store.clone().filter(|_| self.has_timeline()) else {
+            return self.lineage.is_admitted();
+        };
+        let checked = async move { store.checked_for_archive().await };
+        ask(&self.lineage.runtime, checked).map(|()| true)
     }
 
     fn has_timeline(&self) -> bool {

@@ -328,8 +328,8 @@ impl Exporter for FileExporter {
             let line = tail::last_line(&path).map_err(ExportError::file("read", &path))?;
             if !line.is_empty() {
                 let mut last = tail::identity_of(&line);
-                let open = self.open.as_ref().expect("opened first");
-                if let Some(last) = last.as_mut().filter(|_| name.series == open.name.series) {
+                let own = self.open.as_ref().map(|open| open.name.series);
+                if let Some(last) = last.as_mut().filter(|_| own == Some(name.series)) {
                     last.time = i64::MAX;
                 }
                 return Ok(last);

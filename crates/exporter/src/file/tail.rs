@@ -109,7 +109,8 @@ pub(super) fn last_line(path: &Path) -> io::Result<Vec<u8>> {
 /// The timeline, position and time of a line. They precede the value, which has users' names.
 pub(super) fn identity_of(line: &[u8]) -> Option<SinkPosition> {
     let (header, _) = str::from_utf8(line).ok()?.split_once(",\"value\":")?;
-    let id = header.split_once(",\"timelineId\":\"")?.1.get(..16)?;
+    let id = header.split_once(",\"timelineId\":\"");
+    let id = id.map_or(Some("0"), |(_, rest)| rest.get(..16))?;
     let time = header.split_once(",\"timestamp\":")?.1.split_once(',')?.0;
     Some(SinkPosition {
         timeline: u64::from_str_radix(id, 16).ok()?,

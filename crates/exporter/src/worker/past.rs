@@ -87,6 +87,12 @@ impl Worker {
         Ok(())
     }
 
+    /// The sink's last record, if it can be read and the exporter's position depends on it.
+    pub(crate) fn inherited_record(&self) -> Option<SinkPosition> {
+        let is_needed = self.status.is_assumed(self.current);
+        is_needed.then(|| self.exporter.last_record().ok()?)?
+    }
+
     /// The position that the sink has after the next flush, if it may differ from the worker's.
     pub(super) fn position_of_sink(&self) -> Option<Position> {
         let catch_up = self.past.detour.as_ref().filter(|one| !one.is_replay);
@@ -615,7 +621,7 @@ impl Worker {
                 exporter = self.replicas.exporter,
                 first_position = first.0,
                 last_position = last.0,
-                "no replica has the exporter's next records any more, for example after a restore or because the exporter was not configured for a while; it skips them, since the log archive lacks them too"
+                "no replica has the exporter's next records any more, for example after a restore, with 'whenBehind: gap', or because the exporter was not configured for a while; it skips them, since it cannot get them from the log archive"
             );
         }
     }

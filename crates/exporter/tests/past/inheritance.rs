@@ -104,12 +104,12 @@ fn published_position_never_passes_unexported_records() {
     let (place, store) = (Place::new(), store(Some(2), true));
     let mut worker = restored(&place, &store);
     let feed = Arc::new(Feed::new(Index(0)));
-    let mut publisher = Publisher::new(store.clone(), feed, worker.status());
+    let mut publisher = Publisher::new(store.clone(), feed, &worker);
     let mut published = || {
         publisher.publish(true).unwrap();
         store.position.lock().unwrap().unwrap().0
     };
-    assert_eq!(published(), 2);
+    assert_eq!((published(), worker.status().lag().records), (2, 8));
     worker.open().unwrap();
     worker.export_piece(Index(0)).unwrap();
     assert_eq!((published(), worker.status().lag().records), (2, 8));

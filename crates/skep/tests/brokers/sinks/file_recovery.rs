@@ -292,3 +292,58 @@ fn unusable_directory_does_not_stop_a_restore_in_place() {
     export_one(&site.places);
     assert!(instances(place).contains(&missed));
 }
+
+#[test]
+fn lines_of_a_restore_that_was_rolled_back_do_not_hide_a_backlog() {
+    let mut site = primary(1, 1);
+    export_files(&mut site.places[0]);
+    let (broker, place) = (site.places[0].start(), &site.places[0]);
+    deploy(place);
+    place.skep(&["exporters", "disable", "file", "--yes"]);
+    assert_eq!(broker.stop(), Some(0));
+    let copy = place.data().with_extension("copy");
+    cp([&place.data(), &copy]);
+    let broker = place.start();
+    place.skep(&["exporters", "enable", "file"]);
+    create(place, 10);
+    restore_in_place(place);
+    export_one(&site.places);
+    assert_eq!(broker.stop(), Some(0));
+
+    site.set("ZEEBE_BROKER_DATA_DIRECTORY", copy.to_str().unwrap());
+    let (_brokers, place) = (site.start(), &site.places[0]);
+    assert!(place.ask("POST", "/actuator/backupStore/takeOver", "").0 < 300);
+    let missed = create(place, 1).keys[0];
+    restore_in_place(place);
+    place.skep(&["exporters", "enable", "file"]);
+    export_one(&site.places);
+    let listed = place.skep(&["exporters", "list"]);
+    assert!(
+        instances(place).contains(&missed) || listed.contains("gap: "),
+        "{listed}"
+    );
+}
+
+#[test]
+fn files_of_an_earlier_release_show_a_backlog() {
+    let mut places = [Place::new(1)];
+    let place = &mut places[0];
+    let broker = place.start();
+    deploy(place);
+    place.take_backup(1);
+    broker.kill();
+    let directory = place.directory.path().join("exports/partition-1");
+    fs::create_dir_all(&directory).unwrap();
+    let line = "{\"position\":2,\"timestamp\":1,\"partitionId\":1,\"value\":{}}\n";
+    fs::write(directory.join("0000000000001-00000001.jsonl"), line).unwrap();
+    export_files(place);
+    place.lose_data();
+    place.skep(&["restore", "--backupId=1"]);
+    let _broker = place.start();
+    await_gaps(place, [1, 0]);
+    assert!(
+        place
+            .skep(&["exporters", "list"])
+            .contains("positions 3 to")
+    );
+}
