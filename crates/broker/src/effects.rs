@@ -14,7 +14,8 @@ use skep_partition::{
 };
 use skep_protocol::values::JobBatch;
 use skep_protocol::{
-    CheckpointId, Envelope, Epoch, FeatureLevel, Fence, PartitionId, RequestId, Response, Tenant,
+    CheckpointId, Envelope, Epoch, Feature, FeatureLevel, Fence, PartitionId, RequestId, Response,
+    Tenant,
 };
 use skep_state::{FlushTicket, StateError};
 use skep_store::{Compact, WriteBack};
@@ -145,7 +146,7 @@ impl Effects for NodeEffects {
     }
 
     fn feature_level_applied(&mut self, level: FeatureLevel) {
-        if level >= FeatureLevel::TIMELINES {
+        if level.supports(Feature::LargeEntries) {
             self.log.allow_large_entries();
         }
         self.router.view.feature_level_applied(level);

@@ -9,14 +9,14 @@ use std::collections::BTreeMap;
 use skep_protocol::node_message::NodeStatus;
 use skep_protocol::{FeatureLevel, FeatureStatus, NodeId};
 
-/// The Zeebe version that brokers at [`FeatureLevel::INITIAL`] report.
+/// The Zeebe version that brokers at [`FeatureLevel::V1`] report.
 const INITIAL_VERSION: &str = "8.6.";
 
 /// The levels of a broker. Releases that report none are told apart by their Zeebe version.
 pub(crate) fn reported_in(status: &NodeStatus) -> FeatureStatus {
     let level = match status.version.starts_with(INITIAL_VERSION) {
-        true => FeatureLevel::INITIAL,
-        false => FeatureLevel::ZEEBE_8_10,
+        true => FeatureLevel::V1,
+        false => FeatureLevel::V2,
     };
     status.features.unwrap_or(FeatureStatus {
         supported: level,

@@ -17,7 +17,7 @@ use skep_protocol::node_message::{
 };
 use skep_protocol::preview::Preview;
 use skep_protocol::{
-    Command, Envelope, FeatureLevel, JobBatchIntent, Key, NodeId, PartitionId, Rejection,
+    Command, Envelope, Feature, FeatureLevel, JobBatchIntent, Key, NodeId, PartitionId, Rejection,
     ResponseResult, Tenant,
 };
 use skep_query::{Answer, Question};
@@ -390,7 +390,10 @@ impl Brokers for Router {
     }
 
     fn job_waits(&self) -> Option<&dyn JobWaits> {
-        (self.view.feature_level() >= FeatureLevel::TIMELINES).then_some(self)
+        self.view
+            .feature_level()
+            .supports(Feature::JobWaits)
+            .then_some(self)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use skep_bpmn::timer::TimeZone;
 use skep_feel::Environment;
-use skep_protocol::{PartitionId, Position};
+use skep_protocol::{FeatureLevel, PartitionId, Position};
 
 /// Configuration of an engine, fixed for its lifetime.
 #[derive(Debug, Clone)]
@@ -64,4 +64,6 @@ pub struct Context {
     pub first_position: Position,
     /// New keys have a counter above this value, even if the stored counter is lower.
     pub key_floor: u64,
+    /// The partition's feature level. An evaluation writes nothing that needs a higher one.
+    pub feature_level: FeatureLevel,
 }

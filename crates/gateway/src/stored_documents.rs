@@ -1,6 +1,6 @@
 //! Files that clients upload and processes refer to.
 //!
-//! They are in the state of the partitions ([`replicated`]). Below [`FeatureLevel::TIMELINES`] they
+//! They are in the state of the partitions ([`replicated`]). Below feature level 3 they
 //! are in a [`directory`], which is imported afterwards ([`import`]). This file chooses between the
 //! two.
 //!
@@ -19,7 +19,7 @@ use futures::stream::BoxStream;
 use futures::{StreamExt, stream};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::StoredDocument;
-use skep_protocol::{Actor, DocumentIntent, FeatureLevel, RejectionType};
+use skep_protocol::{Actor, DocumentIntent, Feature, RejectionType};
 use tokio::time::{Instant, sleep};
 
 use self::directory::Directory;
@@ -123,7 +123,10 @@ impl Documents {
         } = &self.replicated;
         let grace = FEATURE_LEVEL_GRACE.min(*timeout / 2);
         let begun = Instant::now();
-        while brokers.feature_level() < FeatureLevel::TIMELINES {
+        while !brokers
+            .feature_level()
+            .supports(Feature::ReplicatedDocuments)
+        {
             brokers
                 .topology()
                 .require_primary()

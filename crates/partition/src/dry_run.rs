@@ -94,6 +94,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             seed: self.next_draw(),
             first_position,
             key_floor: self.config.key_floor,
+            feature_level: self.leading().feature_level,
         };
         let begun = Instant::now();
         let tried = self.try_safely(dry_run.command, &context)?;

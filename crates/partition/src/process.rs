@@ -385,6 +385,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             seed: self.draw(),
             first_position: building.next_position(),
             key_floor: self.config.key_floor,
+            feature_level: self.leading().feature_level,
         };
         let request = request_of(&input);
         let begun = Instant::now();

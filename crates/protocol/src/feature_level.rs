@@ -10,21 +10,26 @@ use crate::DecodeError;
 pub const FEATURE_LEVEL_KEY: [u8; 2] = [1, 1];
 
 /// The commands and formats that all members of a cluster support. It never decreases.
+/// Code asks for a named [`Feature`](crate::Feature), not for a level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FeatureLevel(pub u32);
 
 impl FeatureLevel {
     /// Release fd00b61.
-    pub const INITIAL: FeatureLevel = FeatureLevel(1);
-    /// Release 6db3a4c5: the commands of Zeebe 8.10.
-    pub const ZEEBE_8_10: FeatureLevel = FeatureLevel(2);
-    /// Timeline history, replicated documents and random data keys.
-    pub const TIMELINES: FeatureLevel = FeatureLevel(3);
+    pub const V1: FeatureLevel = FeatureLevel(1);
+    /// Release 6db3a4c5.
+    pub const V2: FeatureLevel = FeatureLevel(2);
+    /// Release d2d9676e.
+    pub const V3: FeatureLevel = FeatureLevel(3);
+    /// Release 0.2.0.
+    pub const V4: FeatureLevel = FeatureLevel(4);
+    /// The level of the last release. Nothing may be added to it or to a lower one.
+    pub const RELEASED: FeatureLevel = FeatureLevel::V3;
     /// The highest level that this program supports.
-    pub const LATEST: FeatureLevel = FeatureLevel::TIMELINES;
+    pub const LATEST: FeatureLevel = FeatureLevel::V4;
     /// The level of a partition that has recorded none. Levels up to this one are never recorded,
     /// because their releases could not read the record.
-    pub const UNRECORDED: FeatureLevel = FeatureLevel::ZEEBE_8_10;
+    pub const UNRECORDED: FeatureLevel = FeatureLevel::V2;
 
     /// The value of [`FEATURE_LEVEL_KEY`].
     pub fn encode(self) -> Bytes {

@@ -10,8 +10,8 @@ impl Command {
     pub fn required_level(&self) -> FeatureLevel {
         // Earlier releases ignore the tenant, and cannot decode the rejection FORBIDDEN.
         let of_header = match self.tenant.is_default() && self.rights.is_none() {
-            true => FeatureLevel::INITIAL,
-            false => FeatureLevel::TIMELINES,
+            true => FeatureLevel::V1,
+            false => FeatureLevel::V3,
         };
         let of_type = level_of_value_type(self.intent.value_type());
         of_type
@@ -34,7 +34,7 @@ const fn level_of_value_type(value_type: ValueType) -> FeatureLevel {
         | V::ProcessInstanceModification | V::Escalation | V::SignalSubscription | V::Signal
         | V::ResourceDeletion | V::CommandDistribution | V::ProcessInstanceBatch | V::MessageBatch
         | V::Form | V::UserTask | V::ProcessInstanceMigration | V::CompensationSubscription
-        | V::Checkpoint => FeatureLevel::INITIAL,
+        | V::Checkpoint => FeatureLevel::V1,
         V::BatchOperationCreation | V::BatchOperationExecution | V::BatchOperationChunk
         | V::BatchOperationLifecycleManagement | V::BatchOperationPartitionLifecycle
         | V::HistoryDeletion | V::Clock | V::RuntimeInstruction | V::MessageCorrelation
@@ -42,35 +42,35 @@ const fn level_of_value_type(value_type: ValueType) -> FeatureLevel {
         | V::ConditionalSubscription | V::ConditionalEvaluation | V::GlobalListenerBatch
         | V::Expression | V::GlobalListener | V::MessageStartProcessInstanceRequest
         | V::MessageStartCorrelationKeyLockRelease | V::ProcessInstanceBusinessId
-        | V::SecretReference | V::BufferedCommand | V::Resource => FeatureLevel::ZEEBE_8_10,
+        | V::SecretReference | V::BufferedCommand | V::Resource => FeatureLevel::V2,
         V::Identity | V::User | V::Group | V::Role | V::Tenant | V::MappingRule | V::Authorization
-        | V::Document | V::Purge | V::AgentInstance | V::AgentHistory => FeatureLevel::TIMELINES,
+        | V::Document | V::Purge | V::AgentInstance | V::AgentHistory => FeatureLevel::V3,
     }
 }
 
 /// Intents that are newer than their value type.
 const fn level_of_intent(intent: Intent) -> FeatureLevel {
     match intent {
-        Intent::Checkpoint(CheckpointIntent::ClearState) => FeatureLevel::TIMELINES,
+        Intent::Checkpoint(CheckpointIntent::ClearState) => FeatureLevel::V3,
         Intent::Job(JobIntent::Update)
         | Intent::ProcessInstance(ProcessInstanceIntent::Suspend | ProcessInstanceIntent::Resume) => {
-            FeatureLevel::ZEEBE_8_10
+            FeatureLevel::V2
         }
-        _ => FeatureLevel::INITIAL,
+        _ => FeatureLevel::V1,
     }
 }
 
 /// Fields that an earlier release would silently ignore, highest level first.
 fn level_of_fields(value: &RecordValue) -> FeatureLevel {
     match value {
-        RecordValue::Checkpoint(checkpoint) if checkpoint.generation > 0 => FeatureLevel::TIMELINES,
+        RecordValue::Checkpoint(checkpoint) if checkpoint.generation > 0 => FeatureLevel::V3,
         RecordValue::BatchOperationCreation(creation)
             if !creation.tenant_ids.is_empty() || !creation.permitted_ids.is_empty() =>
         {
-            FeatureLevel::TIMELINES
+            FeatureLevel::V3
         }
-        _ if has_fields_of_zeebe_8_10(value) => FeatureLevel::ZEEBE_8_10,
-        _ => FeatureLevel::INITIAL,
+        _ if has_fields_of_zeebe_8_10(value) => FeatureLevel::V2,
+        _ => FeatureLevel::V1,
     }
 }
 

@@ -25,7 +25,7 @@ use skep_data_dir::{
     is_to_be_filled,
 };
 use skep_partition::Bookkeeping;
-use skep_protocol::{CutId, FeatureLevel};
+use skep_protocol::{CutId, Feature};
 use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
@@ -188,7 +188,7 @@ pub async fn restore(
         timeline: found.number,
         notes: found.notes.clone(),
         predates_documents: (found.backup.cluster.partitions.iter())
-            .all(|one| one.identity.state_version < FeatureLevel::TIMELINES.0),
+            .all(|one| one.identity.state_version < Feature::ReplicatedDocuments.level().0),
     };
     if !is_to_be_filled(directory, found.point, nonce)? {
         return Ok(restored(already(directory)));

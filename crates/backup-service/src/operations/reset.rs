@@ -5,7 +5,7 @@
 
 use skep_admin::RequestError;
 use skep_backup::BackupId;
-use skep_protocol::FeatureLevel;
+use skep_protocol::Feature;
 
 use crate::operations::checkpoints::{Checkpoints, begin_generation, highest_existing, unfinished};
 use crate::operations::node::BackupNode;
@@ -13,7 +13,7 @@ use crate::operations::node::BackupNode;
 /// Begins a new generation of backup ids on all partitions.
 pub async fn reset(node: &dyn BackupNode) -> Result<(), RequestError> {
     let latest = Checkpoints::read(node).await?;
-    if node.feature_level() < FeatureLevel::TIMELINES {
+    if !node.feature_level().supports(Feature::BackupGenerations) {
         let text = "The backup state cannot be reset while a broker may run an earlier release. Upgrade and start all brokers first";
         return Err(RequestError::Unavailable(text.to_owned()));
     }

@@ -4,7 +4,7 @@ use std::sync::PoisonError;
 use std::time::Duration;
 
 use skep_blob::{BlobError, BlobErrorKind, refuse_plain_writes};
-use skep_protocol::FeatureLevel;
+use skep_protocol::{Feature, FeatureLevel};
 use tracing::{info, warn};
 
 use super::StoreOfBroker;
@@ -66,7 +66,7 @@ async fn check(
     };
     sealed.refresh_keys().await?;
     // The owner may be another cluster, with an earlier release.
-    if level < FeatureLevel::TIMELINES || store.owned.checked().await.is_err() {
+    if !level.supports(Feature::RandomDataKeys) || store.owned.checked().await.is_err() {
         return Ok(None);
     }
     match sealed.upgrade_keys().await {
@@ -131,17 +131,14 @@ mod tests {
                 watch_encryption(store.clone(), false, move || level),
             )
         };
-        for (level, derived) in [
-            (FeatureLevel::ZEEBE_8_10, true),
-            (FeatureLevel::TIMELINES, false),
-        ] {
+        for (level, derived) in [(FeatureLevel::V2, true), (FeatureLevel::V3, false)] {
             watch(level).await.unwrap_err();
             assert_eq!(has_derived_data_key(&*plain).await, Ok(derived));
             assert_eq!(store.health.problem(), None);
         }
         add_key(&*plain, &old, &new).await.unwrap();
         remove_key(&*plain, &new, &old.id()).await.unwrap();
-        watch(FeatureLevel::TIMELINES).await.unwrap_err();
+        watch(FeatureLevel::V3).await.unwrap_err();
         assert!(store.health.problem().unwrap().contains(&new.id()));
     }
 }

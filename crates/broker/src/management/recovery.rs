@@ -11,7 +11,7 @@ use skep_backup::history::Search;
 use skep_backup_service::recoverability::{self, Present};
 use skep_cluster::drain::coordinator::{Scope, drain};
 use skep_partition::Bookkeeping;
-use skep_protocol::{FeatureLevel, NodeId, PartitionId};
+use skep_protocol::{Feature, NodeId, PartitionId};
 pub use skep_recovery::planning::refused;
 use skep_system::clock::now_ms;
 use tokio::time::timeout;
@@ -92,7 +92,11 @@ pub async fn assess(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
         std::fs::read_dir(node.data.join("documents")).is_ok_and(|mut files| files.next().is_some())
     };
     if status.problem.is_none()
-        && node.router.view.feature_level() < FeatureLevel::TIMELINES
+        && !node
+            .router
+            .view
+            .feature_level()
+            .supports(Feature::ReplicatedDocuments)
         && has_files()
     {
         status.problem = Some("Uploaded documents are in no backup below feature level 3. Upgrade all brokers, and unset zeebe.broker.cluster.maxFeatureLevel".to_owned());

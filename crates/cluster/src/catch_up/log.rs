@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use prost::Message as _;
 use skep_exporter::{OtherReplica, Progress, Retained};
-use skep_protocol::{Epoch, FeatureLevel, Index, NodeId, PartitionId, Position, Sequence};
+use skep_protocol::{Epoch, Feature, Index, NodeId, PartitionId, Position, Sequence};
 use tokio::runtime::Handle;
 
 use crate::catch_up::Transfers;
@@ -77,7 +77,7 @@ impl RemoteLog {
 impl OtherReplica for RemoteLog {
     fn read(&self, exporter: &str, from: Index) -> Result<Retained, String> {
         let node = self.node;
-        if self.view.feature_level() < FeatureLevel::TIMELINES {
+        if !self.view.feature_level().supports(Feature::RemoteLogReads) {
             return Err(format!(
                 "broker {node} cannot be asked until all brokers are upgraded"
             ));

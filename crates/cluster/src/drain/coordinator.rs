@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use prost::Message as _;
 use skep_config::Distribution;
-use skep_protocol::{CutId, FeatureLevel, Fence, NodeId};
+use skep_protocol::{CutId, Feature, FeatureLevel, Fence, NodeId};
 use thiserror::Error;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, info};
@@ -111,7 +111,7 @@ pub async fn idle_cut(router: &Router, distribution: &Distribution) -> Option<Cu
 
 /// Tells the other brokers this one's fence, and adopts theirs.
 pub(crate) async fn exchange_fence(router: &Router) {
-    if router.view.feature_level() >= FeatureLevel::TIMELINES {
+    if router.view.feature_level().supports(Feature::SiteFence) {
         let request = Request {
             fence: Some(router.local.fence.get()),
             ..Request::default()
@@ -154,7 +154,7 @@ impl<'a> Drain<'a> {
         scope: Scope,
     ) -> Result<Drain<'a>, DrainError> {
         let is_alone = router.nodes.brokers().is_empty();
-        if !is_alone && router.view.feature_level() < FeatureLevel::TIMELINES {
+        if !is_alone && !router.view.feature_level().supports(Feature::SiteFence) {
             return Err(DrainError::FeatureLevel);
         }
         Ok(Drain {

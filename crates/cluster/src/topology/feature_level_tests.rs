@@ -7,7 +7,7 @@ const SHAPE: Shape = Shape {
     partitions: 1,
     replication_factor: 3,
 };
-const OLD: FeatureLevel = FeatureLevel::ZEEBE_8_10;
+const OLD: FeatureLevel = FeatureLevel::V2;
 const NEW: FeatureLevel = FeatureLevel::LATEST;
 
 fn broker(max: Option<u32>, is_new: bool) -> ClusterView {
@@ -90,7 +90,7 @@ fn broker_of_the_first_release_counts_while_it_is_down() {
     let view = broker(None, false);
     join(&view, 1, released("8.6.0"));
     view.disconnected(NodeId(1));
-    assert_eq!(view.feature_level(), FeatureLevel::INITIAL);
+    assert_eq!(view.feature_level(), FeatureLevel::V1);
     join(&view, 1, released("8.10.0"));
     assert_eq!(view.feature_level(), OLD);
 }

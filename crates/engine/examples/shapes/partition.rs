@@ -91,6 +91,7 @@ impl Partition {
             seed: 1,
             first_position: Position(self.position),
             key_floor: 0,
+            feature_level: skep_protocol::FeatureLevel::LATEST,
         };
         let mut outcome = None;
         let begun = Instant::now();

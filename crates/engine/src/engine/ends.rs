@@ -167,6 +167,7 @@ fn evaluate(
     };
     let context = Context {
         key_floor: 0,
+        feature_level: skep_protocol::FeatureLevel::LATEST,
         time: batch.header.time,
         seed: 0,
         first_position: Position(batch.header.first_position.0 + index as i64),

@@ -73,6 +73,7 @@ impl Evaluator {
             seed: 1,
             first_position: first,
             key_floor: 0,
+            feature_level: skep_protocol::FeatureLevel::LATEST,
         };
         let (definitions, banned) = (&mut self.definitions, &mut self.banned);
         let remembered = &mut self.remembered;
@@ -99,6 +100,7 @@ impl Evaluator {
             seed: 1,
             first_position: first,
             key_floor: 0,
+            feature_level: skep_protocol::FeatureLevel::LATEST,
         };
         let mut again = content.clone();
         let outcome = self
@@ -123,6 +125,7 @@ impl Evaluator {
             seed: 1,
             first_position: Position(1),
             key_floor: 0,
+            feature_level: skep_protocol::FeatureLevel::LATEST,
         };
         self.engine
             .dry_run(command, &mut content.clone(), &context)

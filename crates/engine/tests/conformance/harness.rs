@@ -118,6 +118,7 @@ impl Harness {
             seed: 7,
             first_position: Position(self.records.len() as i64 + 1),
             key_floor: 0,
+            feature_level: skep_protocol::FeatureLevel::LATEST,
         }
     }
 

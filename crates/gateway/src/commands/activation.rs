@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skep_protocol::values::{ActivatedJob, JobBatch};
-use skep_protocol::{FeatureLevel, JobBatchIntent, PartitionId, RecordValue, ResponseResult};
+use skep_protocol::{Feature, JobBatchIntent, PartitionId, RecordValue, ResponseResult};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -89,7 +89,10 @@ pub async fn activate_on(
 ) -> Result<Activated, NotActivated> {
     let wanted = JobBatch {
         // Earlier releases have no jobs with secrets.
-        fills_secrets: gateway.brokers.feature_level() >= FeatureLevel::ZEEBE_8_10,
+        fills_secrets: gateway
+            .brokers
+            .feature_level()
+            .supports(Feature::JobSecrets),
         ..wanted
     };
     let (command, caller) = (worker.scope.activate(wanted), worker.caller.clone());

@@ -1,7 +1,7 @@
 //! Refuses what the cluster's feature level does not allow. The implementation of
 //! [`Brokers`](crate::Brokers) checks every command before it sends it; handlers check nothing.
 
-use skep_protocol::{Command, FeatureLevel, RecordValue};
+use skep_protocol::{Command, Feature, FeatureLevel, RecordValue};
 
 use crate::brokers::BrokerError;
 
@@ -16,18 +16,18 @@ pub fn check_command(current: FeatureLevel, command: &Command) -> Result<(), Bro
         )
     })?;
     if let RecordValue::Deployment(deployment) = &command.value
-        && current < FeatureLevel::TIMELINES
+        && current < FeatureLevel::LATEST
     {
         for resource in &deployment.resources {
             let name = &resource.resource_name;
             let content = &resource.resource;
             for (required, newer) in [
                 (
-                    FeatureLevel::TIMELINES,
+                    Feature::LenientModels.level(),
                     skep_bpmn::newer_than_second_release(content),
                 ),
                 (
-                    FeatureLevel::ZEEBE_8_10,
+                    Feature::Zeebe810Models.level(),
                     skep_bpmn::newer_than_release(name, content),
                 ),
             ] {
@@ -44,7 +44,7 @@ pub fn check_command(current: FeatureLevel, command: &Command) -> Result<(), Bro
 
 /// The same for a dry run of the command.
 pub fn check_dry_run(current: FeatureLevel, command: &Command) -> Result<(), BrokerError> {
-    require(current, FeatureLevel::ZEEBE_8_10, || "A dry run".to_owned())?;
+    require(current, Feature::DryRuns.level(), || "A dry run".to_owned())?;
     check_command(current, command)
 }
 

@@ -2,9 +2,7 @@
 
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{Deployment, DeploymentResource, ResourceDeletion};
-use skep_protocol::{
-    Command, DeploymentIntent, FeatureLevel, Key, RecordValue, ResourceDeletionIntent,
-};
+use skep_protocol::{Command, DeploymentIntent, Feature, Key, RecordValue, ResourceDeletionIntent};
 use skep_query::{Condition, Entity, Search};
 
 use super::{Gateway, Terms, check_name};
@@ -48,7 +46,10 @@ pub async fn delete(
 ) -> Result<(), Failure> {
     let mut deletion = ResourceDeletion {
         resource_key: key,
-        can_drain: gateway.brokers.feature_level() >= FeatureLevel::ZEEBE_8_10,
+        can_drain: gateway
+            .brokers
+            .feature_level()
+            .supports(Feature::DrainingDeletion),
         ..ResourceDeletion::default()
     };
     if and_history {

@@ -5,7 +5,7 @@ use futures::future::select_ok;
 use skep_identity::Directory;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::Identity;
-use skep_protocol::{FeatureLevel, IdentityIntent, PartitionId, RejectionType};
+use skep_protocol::{Feature, IdentityIntent, PartitionId, RejectionType};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::brokers::{BrokerError, Brokers};
@@ -86,7 +86,8 @@ pub async fn ask(
     partition: PartitionId,
     query: Identity,
 ) -> Result<Identity, Failure> {
-    let may_be_older = query.head.version == 0 && brokers.feature_level() < FeatureLevel::TIMELINES;
+    let may_be_older =
+        query.head.version == 0 && !brokers.feature_level().supports(Feature::Identity);
     let answer = timeout(
         DIRECTORY_AGE_MAX,
         brokers.dry_run(partition, &query.into_query()),

@@ -4,7 +4,7 @@ use skep_auth::hash_password;
 use skep_identity::{Directory, Entry, Initialization, Kind};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{Identity, IdentityHead};
-use skep_protocol::{Command, FeatureLevel, IdentityIntent, Key};
+use skep_protocol::{Command, Feature, IdentityIntent, Key};
 use tokio::time::Instant;
 use tracing::{debug, warn};
 
@@ -44,7 +44,7 @@ impl Initial {
                 );
             }
         }
-        if brokers.feature_level() < FeatureLevel::TIMELINES
+        if !brokers.feature_level().supports(Feature::Identity)
             || !brokers.topology().has_leader(DEPLOYMENT_PARTITION)
         {
             return false;

@@ -58,7 +58,7 @@ pub async fn evaluate(
     };
     let evaluated = match asked.gateway.brokers.feature_level() {
         // Brokers of earlier releases do not evaluate expressions for clients.
-        skep_protocol::FeatureLevel::INITIAL if expression.scope_key == 0 => {
+        skep_protocol::FeatureLevel::V1 if expression.scope_key == 0 => {
             // An evaluation may take a moment, in which this thread would serve nobody else.
             let here = tokio::task::spawn_blocking(move || evaluate_here(expression)).await;
             let failed =

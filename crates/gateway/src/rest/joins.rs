@@ -2,7 +2,7 @@
 //! on a wait state type that they do not know.
 
 use skep_protocol::preview::{self, IncomingFlow};
-use skep_protocol::{Command, FeatureLevel, ProcessInstanceIntent, values};
+use skep_protocol::{Command, Feature, ProcessInstanceIntent, values};
 
 use super::asked::{Asked, Json};
 use super::problem::Problem;
@@ -42,7 +42,7 @@ answers! {
 pub async fn waiting(asked: Asked, (): ()) -> Result<Json<WaitingJoins>, Problem> {
     let level = asked.gateway.brokers.feature_level();
     let feature = || "Listing waiting joins".to_owned();
-    feature_gate::require(level, FeatureLevel::TIMELINES, feature).map_err(Failure::from)?;
+    feature_gate::require(level, Feature::WaitingJoins.level(), feature).map_err(Failure::from)?;
     let command = Command::new(
         skep_protocol::Key(asked.key()?),
         ProcessInstanceIntent::ActivateElement,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use skep_admin::instances::{Requester, Scope};
 use skep_protocol::access::{Grants, IdSet, Permission, ResourceType, Rights};
-use skep_protocol::{Actor, ActorKind, FeatureLevel, Key, OperationReference, Tenant};
+use skep_protocol::{Actor, ActorKind, Feature, Key, OperationReference, Tenant};
 use skep_query::{Entity, SearchRequest};
 use tokio::time::{Instant, sleep};
 
@@ -77,7 +77,7 @@ fn refusal(problem: impl Into<Problem>) -> (u16, String) {
 
 /// Refuses content with fields that some broker would ignore.
 pub(super) fn check_version(brokers: &dyn Brokers, version: u32) -> Result<(), Problem> {
-    let latest = if brokers.feature_level() >= FeatureLevel::TIMELINES {
+    let latest = if brokers.feature_level().supports(Feature::PastInstancesV2) {
         2
     } else {
         1

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use skep_protocol::{DocumentIntent, FeatureLevel, RejectionType};
+use skep_protocol::{DocumentIntent, Feature, RejectionType};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
@@ -45,7 +45,10 @@ pub async fn import_documents(config: GatewayConfig, brokers: Arc<dyn Brokers>) 
             let directory = directory.clone();
             tokio::task::spawn_blocking(move || directory.delete_expired());
         }
-        if replicated.brokers.feature_level() < FeatureLevel::TIMELINES
+        if !replicated
+            .brokers
+            .feature_level()
+            .supports(Feature::ReplicatedDocuments)
             || replicated.brokers.topology().require_primary().is_err()
         {
             sleep(DOCUMENT_RETRY_PAUSE).await;

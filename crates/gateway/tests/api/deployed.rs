@@ -94,7 +94,7 @@ async fn newer_models_wait_until_all_brokers_can_read_them() {
     let brokers = Fake::new(1, |_, command| {
         event(key(1, 9), DeploymentIntent::Created, command.value.clone())
     });
-    brokers.set_feature_level(skep_protocol::FeatureLevel::INITIAL);
+    brokers.set_feature_level(skep_protocol::FeatureLevel::V1);
     let mut client = start(brokers.clone()).await.client;
     let mut deploy = async |name: &str, content: &str| {
         let resource = Resource {

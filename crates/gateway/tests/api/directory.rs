@@ -26,6 +26,7 @@ const CONTEXT: Context = Context {
     seed: 0,
     first_position: Position(1),
     key_floor: 0,
+    feature_level: FeatureLevel::LATEST,
 };
 
 #[derive(Default)]
@@ -160,7 +161,7 @@ impl Cluster {
 impl Brokers for Cluster {
     fn feature_level(&self) -> FeatureLevel {
         match self.state().is_old {
-            true => FeatureLevel::ZEEBE_8_10,
+            true => FeatureLevel::V2,
             false => FeatureLevel::LATEST,
         }
     }

@@ -135,7 +135,7 @@ async fn no_dry_run_is_sent_while_an_older_broker_is_connected() {
     for (method, path, body, _) in repairs() {
         let rest = Rest::echoing().await;
         rest.brokers
-            .set_feature_level(skep_protocol::FeatureLevel::INITIAL);
+            .set_feature_level(skep_protocol::FeatureLevel::V1);
         let answer = rest
             .call(method, &format!("/v2/{path}?dryRun=true"), body)
             .await;

@@ -196,7 +196,7 @@ async fn expression_is_evaluated_where_its_scope_is() {
 async fn expression_is_evaluated_during_an_upgrade_too() {
     let rest = Rest::echoing().await;
     rest.brokers
-        .set_feature_level(skep_protocol::FeatureLevel::INITIAL);
+        .set_feature_level(skep_protocol::FeatureLevel::V1);
     let path = "/v2/expression/evaluation";
     let result = async |expression: &str| {
         let body = json!({"expression": expression, "variables": {"a": {"b": [2]}}});

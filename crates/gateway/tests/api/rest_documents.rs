@@ -95,7 +95,7 @@ async fn uploaded_document_is_read_back_and_deleted() {
 async fn chosen_id_is_taken_once_and_is_no_path() {
     let directory = tempfile::tempdir().unwrap();
     let config = with_directory(Some(&directory.path().join("documents")));
-    let rest = Cluster::new(FeatureLevel::ZEEBE_8_10).serve(config).await;
+    let rest = Cluster::new(FeatureLevel::V2).serve(config).await;
     let body = part("name=\"file\"", "text/plain", "x") + "--b--";
     let path = "/v2/documents?documentId=..%2F..%2Fa";
     assert_eq!(rest.call_as(KIND, "POST", path, &body).await.status, 201);
@@ -146,7 +146,7 @@ async fn bad_document_of_several_is_named_and_the_others_are_stored() {
 
 #[tokio::test]
 async fn documents_need_a_directory_until_the_upgrade() {
-    let rest = Cluster::new(FeatureLevel::ZEEBE_8_10)
+    let rest = Cluster::new(FeatureLevel::V2)
         .serve(with_directory(None))
         .await;
     let answer = rest.call("GET", "/v2/documents/a", "").await;

@@ -190,7 +190,7 @@ async fn history_is_deleted_only_if_there_is_some() {
 async fn new_commands_wait_until_all_brokers_know_them() {
     let rest = Rest::echoing().await;
     rest.brokers
-        .set_feature_level(skep_protocol::FeatureLevel::INITIAL);
+        .set_feature_level(skep_protocol::FeatureLevel::V1);
     for (method, path, body) in [
         ("POST", "messages/correlation", r#"{"name": "m"}"#),
         ("PUT", "clock", r#"{"timestamp": 1}"#),

@@ -7,7 +7,7 @@ use skep_state::Layer;
 
 use crate::support::Place;
 
-const LEVEL: FeatureLevel = FeatureLevel::TIMELINES;
+const LEVEL: FeatureLevel = FeatureLevel::LATEST;
 
 /// A leader whose epoch has begun, and the barrier that it has proposed.
 fn with_barrier_in_flight() -> (Place, Bytes) {

@@ -77,7 +77,7 @@ fn rollback_works_until_the_level_rises() {
     place.take_backup(1);
     let created = create(&place, 1);
     await_recorded(&place, 1, &created);
-    assert_eq!(level_of(&place), Some(FeatureLevel::ZEEBE_8_10));
+    assert_eq!(level_of(&place), Some(FeatureLevel::V2));
     assert_eq!(held.stop(), Some(0));
     let rolled_back = start_previous(&place, "the broker is running");
     let created = created.and(create(&place, 1));
@@ -123,7 +123,7 @@ fn raised_cluster_keeps_old_gateways_but_no_old_broker() {
     [embedded, standalone]
         .into_iter()
         .for_each(evaluate_conditions);
-    assert_eq!(level_of(first), Some(FeatureLevel::ZEEBE_8_10));
+    assert_eq!(level_of(first), Some(FeatureLevel::V2));
 
     let upgraded = begin(second);
     cluster.places.iter().for_each(await_latest);

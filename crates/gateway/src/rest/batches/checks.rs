@@ -3,7 +3,7 @@
 mod mixed_cluster;
 
 use axum::http::StatusCode;
-use skep_protocol::FeatureLevel;
+use skep_protocol::Feature;
 use skep_protocol::values::{BatchOperationType, MappingInstruction};
 use skep_query::json::HIDDEN_VALUE;
 use skep_query::{Condition, Entity, Pattern, Test};
@@ -19,11 +19,11 @@ pub async fn check(
     moves: &[MappingInstruction],
 ) -> Result<(), Problem> {
     let level = asked.gateway.brokers.supported_level();
-    if level < FeatureLevel::ZEEBE_8_10 {
+    if !level.supports(Feature::BatchOperations) {
         // The feature gate refuses every batch operation.
         return Ok(());
     }
-    let is_mixed = level < FeatureLevel::TIMELINES;
+    let is_mixed = !level.supports(Feature::CheckedBatchOperations);
     refuse_hidden(asked, filter, is_mixed).await?;
     if is_mixed && let Some(reason) = mixed_cluster::obstacle(asked, filter, kind, moves).await? {
         let detail = format!(

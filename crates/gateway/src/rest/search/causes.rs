@@ -6,7 +6,7 @@
 mod messages;
 
 use serde_json::{Map, Value as Json, json};
-use skep_protocol::FeatureLevel;
+use skep_protocol::Feature;
 use skep_query::limits::NAMES_MAX;
 use skep_query::{Entity, ListRequest, Summarize, Summary, Value, shown_instant};
 
@@ -26,7 +26,12 @@ pub async fn get_cause_statistics(call: Call) -> Answered {
     let condition = request.condition(Entity::Incident, &[])?;
     let mut names = vec!["processDefinitionId", "elementId"];
     // Brokers of earlier releases refuse these fields.
-    if call.indexes.brokers.feature_level() >= FeatureLevel::TIMELINES {
+    if call
+        .indexes
+        .brokers
+        .feature_level()
+        .supports(Feature::SearchLabels)
+    {
         names.extend(["processLabel", "elementLabel"]);
     }
     let texts = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();

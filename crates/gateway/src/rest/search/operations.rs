@@ -4,7 +4,7 @@
 //! items are counted. The reported counts are a lower bound: items expire before their operation.
 
 use serde_json::Value as Json;
-use skep_protocol::FeatureLevel;
+use skep_protocol::Feature;
 use skep_query::{Condition, Entity, Summarize, Summary, Test, Value};
 
 use super::ask::Indexes;
@@ -54,7 +54,11 @@ async fn count_items(indexes: &Indexes, operations: &mut [Json]) -> Result<(), P
         names: Vec::new(),
     };
     // Brokers of earlier releases refuse these fields.
-    if indexes.brokers.feature_level() >= FeatureLevel::TIMELINES {
+    if indexes
+        .brokers
+        .feature_level()
+        .supports(Feature::SearchLabels)
+    {
         query.by.push("failedAgain".to_owned());
         query.names.push("processDefinitionId".to_owned());
     }

@@ -39,6 +39,7 @@ impl Partitions {
             time: self.time,
             seed: 1,
             key_floor: 0,
+            feature_level: FeatureLevel::LATEST,
             first_position: Position(1),
         };
         let mut txn = Transaction::new(state);
@@ -121,7 +122,7 @@ impl Cluster {
         let shared = Arc::clone(&partitions);
         let fake = Fake::new(2, move |partition, command| {
             let mut partitions = shared.lock().unwrap();
-            assert!(partitions.level >= FeatureLevel::TIMELINES);
+            assert!(partitions.level >= FeatureLevel::V3);
             let Some(mut network) = partitions.network.take() else {
                 return partitions.execute(partition, command);
             };

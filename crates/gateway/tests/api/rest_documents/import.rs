@@ -33,11 +33,11 @@ async fn import(cluster: &Cluster, directory: &Path, commands: usize) {
 
 #[tokio::test]
 async fn deleted_documents_are_never_imported_again() {
-    let cluster = Cluster::new(FeatureLevel::ZEEBE_8_10);
+    let cluster = Cluster::new(FeatureLevel::V2);
     let documents = [("a", "1"), ("b", "2"), ("c", "3"), ("d", "4")];
     let (own, directory) = gateway(&cluster, &documents).await;
     assert_eq!(status(&own, "DELETE", "d").await, 204);
-    cluster.lock().level = FeatureLevel::TIMELINES;
+    cluster.lock().level = FeatureLevel::V3;
     assert_eq!(status(&own, "DELETE", "a").await, 204);
     assert_eq!(upload(&own, "b", "new", "{}").await.status, 409);
     import(&cluster, directory.path(), 4).await;
@@ -55,19 +55,19 @@ async fn deleted_documents_are_never_imported_again() {
     assert_eq!(content(&own, "b").await, "new");
 
     // A gateway that has just started does not fall back to the directory.
-    cluster.lock().level = FeatureLevel::ZEEBE_8_10;
+    cluster.lock().level = FeatureLevel::V2;
     let restarted = cluster.serve(with_directory(Some(directory.path()))).await;
     assert_eq!(status(&restarted, "GET", "a").await, 503);
 }
 
 #[tokio::test]
 async fn same_id_in_two_directories_loses_nothing() {
-    let cluster = Cluster::new(FeatureLevel::ZEEBE_8_10);
+    let cluster = Cluster::new(FeatureLevel::V2);
     let (first, _one) = gateway(&cluster, &[("a", "1")]).await;
     let (second, _two) = gateway(&cluster, &[("a", "2"), ("b", "same")]).await;
     let expiring = r#"{"expiresAt": "2999-01-01T00:00Z"}"#;
     assert_eq!(upload(&first, "b", "same", expiring).await.status, 201);
-    cluster.lock().level = FeatureLevel::TIMELINES;
+    cluster.lock().level = FeatureLevel::V3;
     let other = cluster.serve(with_directory(None)).await;
     for (rest, text) in [(&first, "1"), (&second, "2"), (&first, "1")] {
         assert_eq!(content(rest, "a").await, text);
@@ -83,7 +83,7 @@ async fn same_id_in_two_directories_loses_nothing() {
 
 #[tokio::test]
 async fn damaged_files_do_not_stop_the_import() {
-    let cluster = Cluster::new(FeatureLevel::ZEEBE_8_10);
+    let cluster = Cluster::new(FeatureLevel::V2);
     let (own, directory) = gateway(&cluster, &[("a", "1"), ("b", "2"), ("c", "3")]).await;
     let path = |id: &str| {
         directory
@@ -92,7 +92,7 @@ async fn damaged_files_do_not_stop_the_import() {
     };
     std::fs::write(path("a"), "{").unwrap();
     std::fs::write(path("b"), std::fs::read_to_string(path("b")).unwrap() + "x").unwrap();
-    cluster.lock().level = FeatureLevel::TIMELINES;
+    cluster.lock().level = FeatureLevel::V3;
     import(&cluster, directory.path(), 3).await;
     std::fs::write(path("c"), "{").unwrap();
     assert_eq!(content(&own, "c").await, "3");

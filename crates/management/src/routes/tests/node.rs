@@ -59,7 +59,7 @@ impl BackupNode for Fake {
     }
     fn feature_level(&self) -> FeatureLevel {
         match self.has_earlier_release {
-            true => FeatureLevel::ZEEBE_8_10,
+            true => FeatureLevel::V2,
             false => FeatureLevel::LATEST,
         }
     }

@@ -1,0 +1,89 @@
+//! Named features, and the feature level at which each becomes available.
+//!
+//! **Invariant**: a released level never gains a feature.
+
+use crate::FeatureLevel;
+
+macro_rules! features {
+    ($($(#[$doc:meta])* $name:ident = $level:ident,)*) => {
+        /// Behaviour that every broker must support before any broker uses it.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Feature {
+            $($(#[$doc])* $name,)*
+        }
+
+        impl Feature {
+            /// Every feature.
+            pub const ALL: &[Feature] = &[$(Feature::$name,)*];
+
+            /// The lowest level that supports this feature.
+            pub const fn level(self) -> FeatureLevel {
+                match self {
+                    $(Feature::$name => FeatureLevel::$level,)*
+                }
+            }
+        }
+    };
+}
+
+features! {
+    /// Batch operations.
+    BatchOperations = V2,
+    /// Commands that are evaluated and not committed.
+    DryRuns = V2,
+    /// Deletion of a process that waits for its instances.
+    DrainingDeletion = V2,
+    /// Secrets in activated jobs.
+    JobSecrets = V2,
+    /// The BPMN elements and resource types of Zeebe 8.10.
+    Zeebe810Models = V2,
+
+    /// Operations of the admin service between nodes.
+    AdminService = V3,
+    /// Generations of backup ids.
+    BackupGenerations = V3,
+    /// Batch operations that check each item against their filter and instructions.
+    CheckedBatchOperations = V3,
+    /// Users, authorizations and tenants in the partitions' state.
+    Identity = V3,
+    /// Long polls that wait at the brokers.
+    JobWaits = V3,
+    /// Raft entries above the size limit of level 2.
+    LargeEntries = V3,
+    /// Models with empty attributes, or with dates in further formats.
+    LenientModels = V3,
+    /// Version 2 of the content of a restored instance.
+    PastInstancesV2 = V3,
+    /// Backup encryption with random data keys.
+    RandomDataKeys = V3,
+    /// Exporters that read the log of another replica.
+    RemoteLogReads = V3,
+    /// Documents in the partitions' state.
+    ReplicatedDocuments = V3,
+    /// Labels and repeated failures in grouped searches.
+    SearchLabels = V3,
+    /// Draining and fencing a site.
+    SiteFence = V3,
+    /// Listing the tokens that wait at joins.
+    WaitingJoins = V3,
+
+    /// Models with FEEL syntax or DMN versions that level 3 cannot read.
+    ExtendedModelSyntax = V4,
+    /// Messages that queue behind a busy subscription.
+    MessageQueues = V4,
+    /// Users who change their own password.
+    OwnPasswordChange = V4,
+    /// The cluster's access checks in the partitions' state.
+    RecordedProtection = V4,
+    /// Node statuses with tagged fields.
+    TaggedNodeStatus = V4,
+    /// Documents that belong to tenants.
+    TenantDocuments = V4,
+}
+
+impl FeatureLevel {
+    /// Whether a cluster or partition at this level may use a feature.
+    pub const fn supports(self, feature: Feature) -> bool {
+        self.0 >= feature.level().0
+    }
+}
