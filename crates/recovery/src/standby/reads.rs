@@ -103,6 +103,7 @@ impl StandbyData {
             first_position: partition.applied.position().next(),
             // As in every restored cluster, a floor closes the initial setup.
             key_floor: 1,
+            feature_level: partition.applied.feature_level(),
         };
         let work = || {
             run(
