@@ -85,6 +85,23 @@ impl Environment {
         let now = jiff::Timestamp::from_millisecond(millis).unwrap_or_default();
         Environment::new(now.to_zoned_datetime(UTC.clone()), seed)
     }
+
+    /// The same with a seed of its own for each `stream`, so that expressions that are evaluated
+    /// together get different random numbers.
+    #[must_use]
+    pub fn fork(&self, stream: u64) -> Environment {
+        Environment {
+            seed: mix(mix(self.seed) ^ stream),
+            ..self.clone()
+        }
+    }
+}
+
+/// The output function of SplitMix64.
+pub(crate) fn mix(mut z: u64) -> u64 {
+    z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    z ^ (z >> 31)
 }
 
 /// The result of an evaluation, with its warnings.

@@ -11,7 +11,7 @@
 //! failed.
 //!
 //! DMN's [`Boxed`] expressions are compiled to the same programs, so decision tables are evaluated
-//! here, too.
+//! here, too. So are BPMN's [`Mappings`].
 //!
 //! Deliberately absent: external (Java, PMML) functions, and all other parts of BPMN and DMN.
 
@@ -28,6 +28,7 @@ mod host;
 mod json;
 mod lexer;
 pub mod limits;
+mod mappings;
 mod number;
 mod parser;
 mod range;
@@ -47,6 +48,7 @@ pub use expression::{Environment, Evaluation, Expression, HOST, NoVariables, Sco
 pub use function::Function;
 pub use host::HostPath;
 pub use json::JsonError;
+pub use mappings::{Mapping, MappingError, MappingKind, MappingSource, Mappings};
 pub use number::{Number, NumberError, Rounding};
 pub use parser::Types;
 pub use range::{End, Range};

@@ -561,12 +561,7 @@ impl<'e> Evaluator<'e> {
     /// The next random number (SplitMix64 over the seed and a counter).
     pub(crate) fn draw(&mut self) -> u64 {
         self.draws += 1;
-        let mut z = self
-            .env
-            .seed
-            .wrapping_add(self.draws.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
+        let offset = self.draws.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        crate::expression::mix(self.env.seed.wrapping_add(offset))
     }
 }
