@@ -30,7 +30,7 @@ mod supported;
 pub mod timer;
 mod validate;
 
-pub use newer::{newer_than_release, newer_than_second_release};
+pub use newer::{newer_than_release, newer_than_second_release, newer_than_third_release};
 pub use skep_xml::{Kind, Problem, Reason, Rejection, in_plain_utf8, one_line, quote, text};
 pub use supported::{Feature, Supported, unsupported};
 

@@ -6,6 +6,8 @@
 
 use std::collections::BTreeSet;
 
+use skep_feel::{Expression, Zone};
+
 use crate::document::{Node, ZEEBE, child, content, in_bpmn, is_bpmn, non_empty};
 use crate::timer::Date;
 
@@ -57,6 +59,50 @@ pub fn newer_than_second_release(resource: &[u8]) -> Option<String> {
     let tree = skep_xml::tree(&text).ok()?;
     let mut nodes = tree.descendants().filter(Node::is_element);
     nodes.find_map(|node| empty_attribute(node).or_else(|| newer_date(node)))
+}
+
+/// What a model has that brokers below feature level 4 reject. The expressions of decisions need
+/// their model's names, so the engine checks them.
+#[must_use]
+pub fn newer_than_third_release(resource: &[u8]) -> Option<String> {
+    const XML_ELEMENTS_MAX: usize = 200_000;
+    let text = skep_xml::text(resource).ok()?;
+    let tree = skep_xml::tree(&text).ok()?;
+    let nodes = || tree.descendants().filter(Node::is_element);
+    if nodes().count() > XML_ELEMENTS_MAX {
+        return Some(format!("more than {XML_ELEMENTS_MAX} XML elements"));
+    }
+    nodes().find_map(extended_syntax).map(str::to_owned)
+}
+
+fn extended_syntax(node: Node<'_>) -> Option<&'static str> {
+    let tag = node.tag_name();
+    if tag.namespace()?.ends_with("/dmn11.xsd") {
+        return Some("the early namespace of DMN 1.1");
+    }
+    // Workers evaluate these.
+    if matches!(tag.name(), "header" | "property") {
+        return None;
+    }
+    let has_dates = matches!(tag.name(), "taskSchedule" | "timeDate" | "timeCycle");
+    let content = content(node);
+    let attributes = node.attributes().map(|attribute| attribute.value());
+    attributes
+        .chain([&*content])
+        .find_map(|text| match text.trim().strip_prefix('=') {
+            Some(source) => Expression::parse(source).ok()?.extended_syntax(),
+            None => (has_dates && has_offset_as_zone(text)).then_some("an offset as a time zone"),
+        })
+}
+
+fn has_offset_as_zone(date: &str) -> bool {
+    let mut zones = date.trim().split(['@', '[', ']', '/']).skip(1);
+    zones.any(|id| {
+        matches!(
+            Zone::parse(id),
+            Some(Zone::Offset(_) | Zone::NamedOffset { .. })
+        )
+    })
 }
 
 fn empty_attribute(node: Node<'_>) -> Option<String> {

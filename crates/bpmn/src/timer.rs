@@ -206,7 +206,9 @@ impl Cycle {
 fn zone_of(text: &str) -> Option<TimeZone> {
     match DateTime::parse(text.trim())?.zone() {
         Zone::Local => None,
-        Zone::Offset(seconds) => Offset::from_seconds(*seconds).ok().map(TimeZone::fixed),
+        Zone::Offset(seconds) | Zone::NamedOffset { seconds, .. } => {
+            Offset::from_seconds(*seconds).ok().map(TimeZone::fixed)
+        }
         Zone::Region(zone) => Some(zone.clone()),
     }
 }

@@ -63,6 +63,10 @@ impl Scope for NodeScope<'_> {
     fn of_host(&self, path: &[Arc<str>]) -> Option<(Value, usize)> {
         self.variables.of_host(path)
     }
+
+    fn count_steps(&self, steps: u64) {
+        self.variables.count_steps(steps);
+    }
 }
 
 /// A running evaluation.
@@ -207,7 +211,7 @@ impl<'m, 's> Run<'m, 's> {
     /// Deducts the used fuel from the budget, and changes the seed so that each node gets different
     /// random numbers.
     fn spend(&mut self, evaluation: &Evaluation) {
-        self.environment.fuel -= evaluation.steps;
+        self.environment.spend(evaluation);
         self.environment.seed = self.environment.seed.wrapping_add(1);
     }
 

@@ -393,3 +393,43 @@ fn invalid_models_are_refused_with_the_element() {
         assert!(rejection.contains(expected), "{expected} in {rejection}");
     }
 }
+
+#[test]
+fn early_namespace_of_dmn_1_1_is_read() {
+    let xml = support::definitions(&decision("a", &[], &text("n + 1"))).replace(
+        "https://www.omg.org/spec/DMN/20191111/MODEL/",
+        "http://www.omg.org/spec/DMN/20151101/dmn11.xsd",
+    );
+    let model = skep_dmn::Model::parse("d.dmn", xml.as_bytes(), skep_dmn::Dialect::Zeebe).unwrap();
+    assert_eq!(evaluate(&model, "a", 1).unwrap(), "2");
+}
+
+#[test]
+fn only_functions_hide_built_in_functions() {
+    let sum = format!(
+        r#"<businessKnowledgeModel id="sum" name="sum"><encapsulatedLogic><formalParameter name="x"/>{}</encapsulatedLogic></businessKnowledgeModel>"#,
+        text("7")
+    );
+    let count = decision("count", &[], &text("[1, 2]"));
+    let both = decision(
+        "a",
+        &["bkm sum", "count"],
+        &text("[sum(1), sum(1, 2), count(count)]"),
+    );
+    assert_eq!(
+        run(&format!("{sum}{count}{both}"), "a", 0).unwrap(),
+        "[7,3,2]"
+    );
+}
+
+#[test]
+fn table_with_long_lists_in_its_cells_is_compiled() {
+    let cell = "1,".repeat(99) + "2";
+    let logic = table(
+        r#"hitPolicy="COLLECT" aggregation="SUM""#,
+        &vec![(&*cell, "1"); 5_000],
+    );
+    let model = parse(&decision("a", &[], &logic)).unwrap();
+    assert_eq!(evaluate(&model, "a", 2).unwrap(), "5000");
+    assert!(model.extended_syntax().is_some());
+}

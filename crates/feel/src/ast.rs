@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use crate::boxed::{HitPolicy, Violation};
-use crate::builtins::Signature;
+use crate::builtins::{Builtin, Signature};
 use crate::dialect::Dialect;
 use crate::error::ParseErrorCause;
 use crate::limits::EXPRESSION_DEPTH_MAX;
@@ -49,7 +49,10 @@ pub(crate) enum Judgement {
 /// A call of the function that an expression evaluates to.
 #[derive(Clone, Debug)]
 pub(crate) struct Call {
-    pub(crate) callee: NodeId,
+    /// The candidates, innermost first. The first function that accepts the arguments is called.
+    pub(crate) callees: Box<[NodeId]>,
+    /// The last candidate: the built-in function with the same name.
+    pub(crate) builtin: Option<&'static Builtin>,
     pub(crate) name: Arc<str>,
     pub(crate) arguments: Box<[NodeId]>,
     pub(crate) names: Option<Box<[Arc<str>]>>,
@@ -146,6 +149,12 @@ pub(crate) enum Node {
         item: NodeId,
         name: Arc<str>,
         otherwise: NodeId,
+    },
+    /// A name that a context defines as a function: the outer variable with that name or, without
+    /// one, the function.
+    VariableOrFunction {
+        variable: NodeId,
+        function: NodeId,
     },
     List(Box<[NodeId]>),
     /// The value of each entry gets the next free slot, which later entries can read.
@@ -284,6 +293,9 @@ pub(crate) struct Program {
     pub(crate) variables: Box<[Box<str>]>,
     /// Number of comparisons of the source texts with multi-word names.
     pub(crate) names_tried: usize,
+    /// Number of variables that are read by [`Node::VariableOrFunction`].
+    pub(crate) optional_variables: usize,
+    pub(crate) extended_syntax: Option<&'static str>,
 }
 
 impl Program {
@@ -345,6 +357,10 @@ impl Node {
                 rest.iter().for_each(|(_, operand)| visit(*operand));
             }
             Node::Power(left, right)
+            | Node::VariableOrFunction {
+                variable: left,
+                function: right,
+            }
             | Node::Compare(_, left, right)
             | Node::Filter {
                 list: left,
@@ -379,7 +395,7 @@ impl Node {
             }
             Node::Path { base, .. } | Node::HostPath { base, .. } => visit(*base),
             Node::Call(call) => {
-                visit(call.callee);
+                call.callees.iter().copied().for_each(&mut *visit);
                 call.arguments.iter().copied().for_each(visit);
             }
             Node::Builtin { arguments, .. } => arguments.iter().flatten().copied().for_each(visit),

@@ -13,6 +13,8 @@ use crate::ast::Kind;
 pub enum Boxed<'s> {
     /// An empty expression: null.
     Nothing,
+    /// The body of a Java or PMML function, which is never executed.
+    External,
     /// A FEEL expression.
     Text(&'s str),
     /// The value of a name.

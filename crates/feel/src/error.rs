@@ -2,7 +2,10 @@
 
 use std::fmt;
 
-use crate::limits::{EVALUATION_DEPTH_MAX, EXPRESSION_DEPTH_MAX, SOURCE_BYTES_MAX};
+use crate::json::JsonError;
+use crate::limits::{
+    EVALUATION_DEPTH_MAX, EXPRESSION_DEPTH_MAX, MEMORY_BYTES_MAX, SOURCE_BYTES_MAX,
+};
 use crate::value::ValueLimit;
 
 /// An expression that cannot be compiled.
@@ -59,9 +62,27 @@ pub struct EvaluationError {
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Failure {
     #[error(
-        "the evaluation took more than {fuel} steps; simplify the expression or give it less data"
+        "the evaluation took more than {fuel} steps; simplify the expression, give it less data, or raise the setting camunda.expression.maxSteps (and camunda.expression.timeout, if that is set)"
     )]
     OutOfFuel { fuel: u64 },
+    #[error(
+        "the evaluation needs more than {MEMORY_BYTES_MAX} bytes of memory; create fewer or smaller values"
+    )]
+    OutOfMemory,
+    #[error(
+        "a number is outside the supported range: 34 digits, below 1E+6145, at most 6176 decimal places"
+    )]
+    NumberRange,
+    #[error(
+        "a date or duration is outside the supported range: years up to 999999999, durations up to 2^63 seconds or months"
+    )]
+    TemporalRange,
+    #[error("{0}")]
+    JsonLimit(JsonError),
+    #[error(
+        "external functions (Java, PMML) are not supported; write the function in FEEL, or use a job worker"
+    )]
+    ExternalFunction,
     #[error("function calls are nested deeper than {EVALUATION_DEPTH_MAX} levels")]
     TooDeep,
     #[error("{0}")]
@@ -88,6 +109,16 @@ pub enum Failure {
 }
 
 impl Failure {
+    /// Whether the cause is a limit or a missing feature of Skep. The expression may have a value in
+    /// Zeebe, so a caller must never treat such a failure as null or false.
+    pub fn is_limit(&self) -> bool {
+        !self.is_of_a_function()
+            && !matches!(
+                self,
+                Failure::HitPolicy { .. } | Failure::Type { .. } | Failure::Assertion { .. }
+            )
+    }
+
     pub(crate) fn is_of_a_method(&self) -> bool {
         matches!(self, Failure::NoMethod { .. })
     }

@@ -38,6 +38,9 @@ pub trait Scope {
     fn of_host(&self, _path: &[Arc<str>]) -> Option<(Value, usize)> {
         None
     }
+
+    /// Reports the steps of an evaluation that has ended, with or without a result.
+    fn count_steps(&self, _steps: u64) {}
 }
 
 /// A scope without variables.
@@ -65,6 +68,10 @@ pub struct Environment {
     pub seed: u64,
     /// Maximum number of steps.
     pub fuel: u64,
+    /// Steps of earlier evaluations that share the limits; see [`Environment::spend`].
+    pub spent_steps: u64,
+    /// Estimated memory of their results.
+    pub held_bytes: u64,
 }
 
 impl Environment {
@@ -74,7 +81,15 @@ impl Environment {
             now,
             seed,
             fuel: FUEL_DEFAULT,
+            spent_steps: 0,
+            held_bytes: 0,
         }
+    }
+
+    /// Counts an evaluation and its result against the limits of the following evaluations.
+    pub fn spend(&mut self, evaluation: &Evaluation) {
+        self.spent_steps += evaluation.steps;
+        self.held_bytes = evaluation.held_bytes;
     }
 
     /// With the default fuel, at a time in milliseconds since the epoch, in the zone `Etc/UTC`, as
@@ -111,6 +126,8 @@ pub struct Evaluation {
     pub warnings: Vec<Warning>,
     /// Number of steps.
     pub steps: u64,
+    /// Estimated memory of this result and of the earlier ones that share its limits.
+    pub(crate) held_bytes: u64,
 }
 
 impl Expression {
@@ -174,6 +191,16 @@ impl Expression {
     /// length.
     pub fn names_tried(&self) -> usize {
         self.program.names_tried
+    }
+
+    /// A description of syntax in it that brokers below feature level 4 cannot parse.
+    pub fn extended_syntax(&self) -> Option<&'static str> {
+        self.program.extended_syntax
+    }
+
+    /// Whether it reads a name that it does not define itself.
+    pub fn needs_variables(&self) -> bool {
+        self.program.variables.len() > self.program.optional_variables
     }
 
     pub fn source(&self) -> &str {

@@ -76,6 +76,25 @@ impl<'s> Lexer<'s> {
         })
     }
 
+    /// Reads an unquoted context key up to its colon, if one comes next. In Zeebe it may contain
+    /// nearly any character.
+    pub(crate) fn bare_key(&mut self) -> Option<&'s str> {
+        let mut ahead = Lexer { ..*self };
+        ahead.skip_blank().ok()?;
+        let (start, mut end) = (ahead.at, ahead.at);
+        loop {
+            match ahead.rest().chars().next()? {
+                ':' if end > start => break,
+                '"' | '`' | '{' | '}' | '[' | ']' | ',' | ':' => return None,
+                c => ahead.at += c.len_utf8(),
+            }
+            end = ahead.at;
+            ahead.skip_blank().ok()?;
+        }
+        self.at = end;
+        Some(&self.source[start..end])
+    }
+
     fn rest(&self) -> &'s str {
         &self.source[self.at..]
     }
@@ -193,6 +212,12 @@ pub(crate) fn is_name_start(c: char) -> bool {
         | '\u{2c00}'..='\u{2fef}' | '\u{3001}'..='\u{d7ff}' | '\u{f900}'..='\u{fdcf}'
         | '\u{fdf0}'..='\u{fefe}' | '\u{ff00}'..='\u{fffd}' | '\u{10000}'..='\u{effff}')
         && !is_space(c)
+        || is_java_letter(c)
+}
+
+/// Characters of Java's identifiers that FEEL's names lack.
+pub(crate) fn is_java_letter(c: char) -> bool {
+    matches!(c, '¢' | '£' | '¤' | '¥' | 'ª' | 'µ' | 'º')
 }
 
 pub(crate) fn is_name_part(c: char) -> bool {

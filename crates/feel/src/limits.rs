@@ -9,7 +9,8 @@ pub const SOURCE_BYTES_MAX: usize = 256 * 1024;
 /// fit a 512 KiB stack.
 pub const EXPRESSION_DEPTH_MAX: usize = 100;
 
-/// Nodes of a compiled expression. A name in nested filters becomes several nodes, hence the limit.
+/// Nodes of a compiled expression, in addition to one for every two bytes of its texts. A name in
+/// nested filters becomes several nodes, hence the limit.
 pub const NODES_MAX: usize = 400_000;
 
 /// Comparisons of an expression's text with multi-word names that begin with the current word:
@@ -32,11 +33,15 @@ pub const VALUE_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// Bytes of a JSON text that is converted to a value. Zeebe's largest message is 4 MiB by default.
 pub const JSON_BYTES_MAX: usize = 16 * 1024 * 1024;
 
-/// Steps of one evaluation unless the caller sets another limit: about a tenth of a second.
+/// Steps of one evaluation unless the caller sets another limit, as a broker does: about a tenth
+/// of a second.
 pub const FUEL_DEFAULT: u64 = 4_000_000;
 
-/// Fuel for adding one element to a list or context: at 24 to 50 bytes each, the default fuel
-/// allows at most 50 MB.
+/// Estimated memory for the values that one evaluation creates and holds at the same time. It does
+/// not depend on the step limit, so that raising that limit cannot exhaust a broker's memory.
+pub const MEMORY_BYTES_MAX: u64 = 256 * 1024 * 1024;
+
+/// Fuel for adding one element to a list or context.
 pub const FUEL_PER_ELEMENT: u64 = 2;
 
 /// Bytes of produced text that cost one unit of fuel.

@@ -181,7 +181,6 @@ fn loops_and_functions() {
         ("sort([3,1,2], function(x, y) x > y)", "[3,2,1]"),
         ("[1,2,3][(function(x) x > 1)(item)]", "[2,3]"),
         ("{f: function(x: string) x, r: f(1)}.r", "null"),
-        ("{f: function(x) external {java: {}}, r: f(1)}.r", "null"),
     ]);
 }
 
@@ -214,7 +213,7 @@ fn strings() {
         ("from base64(\"RkVFTA=\")", "null"),
         ("from base64(\"R\")", "null"),
         ("from base64(\"RkV FTA==\")", "null"),
-        ("from base64(\"/w==\")", "null"),
+        ("from base64(\"/w==\")", r#""�""#),
         ("from base64(to base64(\"aß€\"))", "\"aß€\""),
         ("from base64(null)", "null"),
         ("string(1.10)", "\"1.10\""),

@@ -217,7 +217,7 @@ fn powers_and_exponents_stay_small() {
     ] {
         let cause = evaluate(source).unwrap_err().cause;
         assert!(
-            matches!(cause, Failure::NoResult { .. }),
+            matches!(cause, Failure::NumberRange | Failure::NoResult { .. }),
             "{source}: {cause}"
         );
     }

@@ -25,6 +25,11 @@ fn evaluate(source: &str, value: &Value) -> Value {
 fn assert_read_back(function: &str, value: &Value) {
     let written = value.to_json();
     for text in ["stored", "string(x)", "from json(to json(x))"] {
+        // As in Zeebe, `to json` omits the region of a time, and writes no months as `P0D`.
+        let is_lossy = written == r#""P0Y""# || function == "time" && written.contains('@');
+        if is_lossy && text.contains("to json") {
+            continue;
+        }
         let read = evaluate(
             &format!("[{function}({text}), {function}({text}) = x]"),
             value,

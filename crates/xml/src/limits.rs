@@ -10,8 +10,9 @@ pub const XML_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// far below this.
 pub const XML_DEPTH_MAX: usize = 100;
 
-/// A model of 1000 elements with its diagram has about 20,000 XML elements.
-pub const XML_ELEMENTS_MAX: usize = 200_000;
+/// More than a decision table of [`XML_BYTES_MAX`] has: its cells take at least 16 bytes for each
+/// element.
+pub const XML_ELEMENTS_MAX: usize = 270_000;
 
 /// Elements plus the texts and comments between them.
 pub const XML_NODES_MAX: u32 = 600_000;

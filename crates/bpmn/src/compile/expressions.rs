@@ -98,7 +98,7 @@ impl<'a> Compiler<'_, 'a> {
 
     /// Start events of a process are evaluated without an instance, so there are no variables.
     pub(super) fn require_constant(&mut self, node: Node<'a>, expression: &Expression) {
-        if !expression.is_constant() {
+        if expression.needs_variables() {
             let variables: Vec<&str> = expression.variables().iter().map(AsRef::as_ref).collect();
             self.problems.add(
                 node,

@@ -195,10 +195,9 @@ impl Reader<'_> {
             (name, type_ref.and_then(|name| self.parameter_kind(name)))
         });
         let parameters = parameters.collect();
-        // Java and PMML functions are never executed: calls of them return null.
         let body = match attribute(node, "kind") {
             None | Some("FEEL") => self.inside(node, problems),
-            Some(_) => Boxed::Nothing,
+            Some(_) => Boxed::External,
         };
         Boxed::Function {
             parameters,

@@ -28,7 +28,8 @@ fn is_model_namespace(uri: &str) -> bool {
     version.is_some_and(|version| {
         let date = version
             .strip_suffix("/MODEL/")
-            .or_else(|| version.strip_suffix("/dmn.xsd"));
+            .or_else(|| version.strip_suffix("/dmn.xsd"))
+            .or_else(|| version.strip_suffix("/dmn11.xsd"));
         date.is_some_and(|date| date.len() == 8 && date.bytes().all(|byte| byte.is_ascii_digit()))
     })
 }

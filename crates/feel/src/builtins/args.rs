@@ -78,12 +78,17 @@ impl<'a> Args<'a> {
             .ok_or_else(|| self.refuse(at, "NUMBER"))
     }
 
-    /// A whole number; decimal places are cut off.
+    /// A whole number; decimal places are cut off. One beyond 64 bits saturates, and so remains
+    /// beyond every position and length.
     pub(super) fn integer(&self, at: usize) -> Answer<i64> {
-        let whole = self.number(at)?.round(0, crate::number::Rounding::Down);
-        whole
-            .and_then(|number| number.to_i64())
-            .ok_or_else(|| Refusal::Null("a number is too large to count with".to_owned()))
+        let number = self.number(at)?;
+        let whole = number.round(0, crate::number::Rounding::Down);
+        let bound = if number.is_negative() {
+            -i64::MAX
+        } else {
+            i64::MAX
+        };
+        Ok(whole.and_then(|whole| whole.to_i64()).unwrap_or(bound))
     }
 
     pub(super) fn boolean(&self, at: usize) -> Answer<bool> {

@@ -2,8 +2,10 @@
 
 use super::{Answer, Args, Builtin, Refusal, fixed, function, optional, text};
 use crate::dialect::Dialect;
+use crate::error::Failure;
 use crate::eval::Evaluator;
-use crate::number::Number;
+use crate::json::JsonError;
+use crate::number::NumberError;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Builtin] = &[
@@ -43,12 +45,13 @@ fn number(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
     }
     let grouping = args.text_or(1, "")?;
     let decimal = args.text_or(2, ".")?;
-    if !matches!(&*grouping, "" | " " | "," | ".") || !matches!(&*decimal, "." | ",") {
+    let groups = args.is_absent(1) || matches!(&*grouping, " " | "," | ".");
+    if !groups || !matches!(&*decimal, "." | ",") {
         return Err(Refusal::Null(
             "a separator is neither space, comma nor point".to_owned(),
         ));
     }
-    if grouping == decimal {
+    if grouping == decimal && !args.is_absent(2) {
         return Err(Refusal::Null("the separators must differ".to_owned()));
     }
     if let Value::Number(number) = args.value(0)
@@ -63,13 +66,42 @@ fn number(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
         plain = plain.replace(&*grouping, "");
     }
     if decimal == "," {
-        if plain.contains('.') {
+        if plain.contains('.') && evaluator.dialect == Dialect::Standard {
             return Err(not_a_number(text));
         }
         plain = plain.replace(',', ".");
     }
-    let number: Number = plain.parse().map_err(|_| not_a_number(text))?;
-    Ok(Value::Number(number))
+    if evaluator.dialect == Dialect::Zeebe {
+        plain = from_java_syntax(&plain);
+    }
+    match plain.parse() {
+        Ok(number) => Ok(Value::Number(number)),
+        Err(NumberError::Range) => Err(Failure::NumberRange.into()),
+        Err(NumberError::Syntax) => Err(not_a_number(text)),
+    }
+}
+
+/// Java also reads the digits of other scripts, and a point without a fraction.
+fn from_java_syntax(text: &str) -> String {
+    let mut plain: String = text.chars().map(|c| ascii_digit(c).unwrap_or(c)).collect();
+    let end = plain.find(['e', 'E']).unwrap_or(plain.len());
+    if let Some(point) = plain.find('.').filter(|point| point + 1 == end) {
+        plain.remove(point);
+    }
+    plain
+}
+
+fn ascii_digit(c: char) -> Option<char> {
+    /// The zeros of Unicode's decimal digits in the Basic Multilingual Plane.
+    const ZEROS: &[u32] = &[
+        0x660, 0x6f0, 0x7c0, 0x966, 0x9e6, 0xa66, 0xae6, 0xb66, 0xbe6, 0xc66, 0xce6, 0xd66, 0xde6,
+        0xe50, 0xed0, 0xf20, 0x1040, 0x1090, 0x17e0, 0x1810, 0x1946, 0x19d0, 0x1a80, 0x1a90,
+        0x1b50, 0x1bb0, 0x1c40, 0x1c50, 0xa620, 0xa8d0, 0xa900, 0xa9d0, 0xa9f0, 0xaa50, 0xabf0,
+        0xff10,
+    ];
+    let code = u32::from(c);
+    let zero = ZEROS.iter().take_while(|zero| **zero <= code).last()?;
+    char::from_digit(code - zero, 10)
 }
 
 fn not_a_number(text: &str) -> Refusal {
@@ -80,7 +112,12 @@ fn not_a_number(text: &str) -> Refusal {
 fn from_json(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
     let text = args.text(0)?;
     evaluator.charge(text.len() as u64)?;
-    Value::from_json(text).map_err(|error| Refusal::Null(error.to_string()))
+    // A value takes about twelve times the memory of its text.
+    evaluator.hold(12 * text.len() as u64)?;
+    Value::from_json(text).map_err(|error| match error {
+        JsonError::Syntax { .. } => Refusal::Null(error.to_string()),
+        limit => Failure::JsonLimit(limit).into(),
+    })
 }
 
 fn to_json(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {

@@ -1,5 +1,7 @@
 //! Functions for lists: creating, searching, splitting.
 
+use std::collections::BTreeSet;
+
 use super::{Answer, Args, Builtin, Refusal, Signature, fixed, function, optional, variadic};
 use crate::dialect::Dialect;
 use crate::eval::Evaluator;
@@ -65,9 +67,13 @@ fn charge_search(evaluator: &mut Evaluator<'_>, items: &[Value], sought: &Value)
 
 fn contains(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
     let (items, element) = (args.list(0)?, args.value(1));
-    charge_search(evaluator, items, element)?;
-    let is_element = |item: &Value| evaluator.dialect.finds(item, element);
-    Ok(Value::Boolean(items.iter().any(is_element)))
+    for item in items {
+        charge_search(evaluator, std::slice::from_ref(item), element)?;
+        if evaluator.dialect.finds(item, element) {
+            return Ok(Value::Boolean(true));
+        }
+    }
+    Ok(Value::Boolean(false))
 }
 
 fn count(_: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
@@ -259,19 +265,27 @@ fn index_of(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
 fn distinct(evaluator: &mut Evaluator<'_>, items: &[Value]) -> Answer<(Vec<Value>, Vec<Value>)> {
     let mut distinct: Vec<Value> = Vec::new();
     let mut repeated: Vec<bool> = Vec::new();
-    for item in items {
-        charge_search(evaluator, &distinct, item)?;
-        match distinct
-            .iter()
-            .position(|kept| evaluator.dialect.equal(kept, item) == Some(true))
-        {
-            Some(at) => repeated[at] = true,
-            None => {
-                evaluator.charge_elements(1)?;
-                distinct.push(item.clone());
-                repeated.push(false);
+    // The hash and the position of each distinct item.
+    let mut seen = BTreeSet::new();
+    let dialect = evaluator.dialect;
+    'items: for item in items {
+        let steps = 4 + item.bytes() / 8;
+        evaluator.charge(steps)?;
+        let hash = dialect.hash(item);
+        for &(_, at) in seen.range((hash, 0)..(hash, usize::MAX)) {
+            evaluator.charge(steps)?;
+            if dialect.equal(&distinct[at], item) == Some(true) {
+                repeated[at] = true;
+                continue 'items;
             }
         }
+        // Functions and ranges do not even equal themselves in Zeebe.
+        if dialect.equal(item, item) == Some(true) {
+            seen.insert((hash, distinct.len()));
+        }
+        evaluator.charge_elements(1)?;
+        distinct.push(item.clone());
+        repeated.push(false);
     }
     let duplicates = distinct
         .iter()

@@ -21,7 +21,10 @@ mod string;
 mod temporal;
 mod text;
 
+use std::sync::Arc;
+
 use crate::dialect::Dialect;
+use crate::error::Failure;
 use crate::eval::{Evaluator, Stop};
 use crate::lexer::{is_name_part, is_space};
 use crate::value::{Value, ValueLimit};
@@ -35,6 +38,27 @@ pub(crate) use pattern::Pattern;
 pub(crate) struct Builtin {
     pub(crate) name: &'static str,
     pub(crate) signatures: &'static [Signature],
+}
+
+/// A signature with its arguments in order; `None` stands for an omitted one.
+type Resolved<T> = (&'static Signature, Vec<Option<T>>);
+
+impl Builtin {
+    /// Selects the signature for positional or named arguments.
+    pub(crate) fn resolve<T: Clone>(
+        &self,
+        names: Option<&[Arc<str>]>,
+        values: &[T],
+    ) -> Option<Resolved<T>> {
+        let mut signatures = self.signatures.iter();
+        let Some(names) = names else {
+            let signature = signatures.find(|signature| signature.takes(values.len()))?;
+            return Some((signature, values.iter().cloned().map(Some).collect()));
+        };
+        signatures
+            .filter(|signature| !signature.by_position)
+            .find_map(|signature| Some((signature, signature.in_order(names, values)?)))
+    }
 }
 
 type Run = fn(&mut Evaluator<'_>, Args<'_>) -> Answer;
@@ -52,6 +76,23 @@ pub(crate) struct Signature {
 }
 
 impl Signature {
+    fn in_order<T: Clone>(&self, names: &[Arc<str>], values: &[T]) -> Option<Vec<Option<T>>> {
+        let mut arguments = vec![None; self.parameters.len()];
+        for (name, value) in names.iter().zip(values) {
+            let at = self.parameters.iter().position(|it| *it == &**name)?;
+            if arguments[at].replace(value.clone()).is_some() {
+                return None;
+            }
+        }
+        if arguments.iter().take(self.required).any(Option::is_none) {
+            return None;
+        }
+        while arguments.last().is_some_and(Option::is_none) {
+            arguments.pop();
+        }
+        Some(arguments)
+    }
+
     pub(crate) fn takes(&self, arguments: usize) -> bool {
         arguments >= self.required && (self.variadic || arguments <= self.parameters.len())
     }
@@ -70,6 +111,12 @@ pub(crate) enum Refusal {
 impl From<Stop> for Refusal {
     fn from(stop: Stop) -> Refusal {
         Refusal::Stop(stop)
+    }
+}
+
+impl From<Failure> for Refusal {
+    fn from(failure: Failure) -> Refusal {
+        Refusal::Stop(Stop::new(failure))
     }
 }
 
@@ -126,6 +173,12 @@ pub(crate) static NO_INPUT: Signature = fixed(&[], |evaluator, _| {
         evaluator.dialect,
         "'?' stands for the input of a unary test, and there is none",
     ))
+});
+
+/// The body of a Java or PMML function.
+pub(crate) static EXTERNAL: Signature = fixed(&[], |evaluator, _| match evaluator.dialect {
+    Dialect::Zeebe => Err(Failure::ExternalFunction.into()),
+    Dialect::Standard => Err(Refusal::Silent),
 });
 
 static TABLES: [&[Builtin]; 12] = [

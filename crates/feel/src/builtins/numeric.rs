@@ -2,10 +2,11 @@
 
 use super::{Answer, Args, Builtin, Refusal, fixed, function, impossible, optional};
 use crate::dialect::Dialect;
+use crate::error::Failure;
 use crate::eval::Evaluator;
 use crate::limits::{STEPS_OF_A_PRODUCT_SERIES, STEPS_OF_A_SERIES};
 use crate::number::{Number, Rounding};
-use crate::temporal::{DaysTimeDuration, YearsMonthsDuration};
+use crate::temporal::DaysTimeDuration;
 use crate::value::Value;
 
 /// The scales that decimal128 supports.
@@ -40,7 +41,7 @@ pub(super) const FUNCTIONS: &[Builtin] = &[
 ];
 
 pub(super) fn out_of_range() -> Refusal {
-    Refusal::Null("the result is no number".to_owned())
+    Failure::NumberRange.into()
 }
 
 fn round(evaluator: &Evaluator<'_>, args: Args<'_>, rounding: Rounding) -> Answer {
@@ -51,6 +52,9 @@ fn round(evaluator: &Evaluator<'_>, args: Args<'_>, rounding: Rounding) -> Answe
         args.integer(1)?
     };
     if !(SCALE_MIN..=SCALE_MAX).contains(&scale) {
+        if evaluator.dialect == Dialect::Zeebe {
+            return Err(out_of_range());
+        }
         return Err(Refusal::Null(format!(
             "scale {scale} is not in {SCALE_MIN}..{SCALE_MAX}"
         )));
@@ -76,6 +80,13 @@ fn decimal_in_mode(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
         "DOWN" => Rounding::Down,
         "FLOOR" => Rounding::Floor,
         "CEILING" => Rounding::Ceiling,
+        "UNNECESSARY" => {
+            let rounded = round(evaluator, args, Rounding::Down)?;
+            return match rounded.as_number() == Some(args.number(0)?) {
+                true => Ok(rounded),
+                false => Err(Refusal::Null("the number needs rounding".to_owned())),
+            };
+        }
         _ => return Err(Refusal::Null("there is no such way to round".to_owned())),
     };
     round(evaluator, args, rounding)
@@ -113,12 +124,12 @@ fn abs(_: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
     Ok(match args.value(0) {
         Value::DaysTimeDuration(duration) if *duration < DaysTimeDuration::ZERO => duration
             .negate()
-            .map_or(Value::Null, Value::DaysTimeDuration),
+            .map(Value::DaysTimeDuration)
+            .ok_or(Failure::TemporalRange)?,
         Value::YearsMonthsDuration(duration) if duration.months() < 0 => duration
             .negate()
-            .map_or(Value::Null, |negated: YearsMonthsDuration| {
-                Value::YearsMonthsDuration(negated)
-            }),
+            .map(Value::YearsMonthsDuration)
+            .ok_or(Failure::TemporalRange)?,
         duration @ (Value::DaysTimeDuration(_) | Value::YearsMonthsDuration(_)) => duration.clone(),
         _ => Value::Number(args.number(0)?.abs()),
     })
@@ -144,7 +155,8 @@ fn computed(evaluator: &Evaluator<'_>, result: Option<Number>) -> Answer {
 
 fn sqrt(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
     evaluator.charge(STEPS_OF_A_PRODUCT_SERIES)?;
-    let root = args.number(0)?.square_root().ok_or_else(out_of_range)?;
+    let root = args.number(0)?.square_root();
+    let root = root.ok_or_else(|| Refusal::Null("the number is negative".to_owned()))?;
     computed(evaluator, Some(root))
 }
 
@@ -163,8 +175,8 @@ fn is_odd(args: Args<'_>) -> Answer<Option<bool>> {
     if !number.is_integer() {
         return Ok(None);
     }
-    let rest = number.modulo(Number::from(2)).ok_or_else(out_of_range)?;
-    Ok(Some(!rest.is_zero()))
+    // A number beyond 38 digits ends with zeros.
+    Ok(Some(number.to_i128().is_some_and(|whole| whole % 2 != 0)))
 }
 
 fn odd(_: &mut Evaluator<'_>, args: Args<'_>) -> Answer {

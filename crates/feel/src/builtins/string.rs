@@ -157,7 +157,11 @@ fn ends_with(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
 fn trim(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
     let text = args.text(0)?;
     evaluator.charge_bytes(text.len())?;
-    Ok(Value::from(text.trim()))
+    Ok(Value::from(match evaluator.dialect {
+        // Java removes control characters and the ASCII space only.
+        Dialect::Zeebe => text.trim_matches(|c| c <= ' '),
+        Dialect::Standard => text.trim(),
+    }))
 }
 
 fn is_blank(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
@@ -225,7 +229,7 @@ fn to_base64(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
 fn from_base64(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
     let text = args.text(0)?;
     evaluator.charge_bytes(text.len() * 4)?;
-    let decoded = decoded(text).and_then(|bytes| String::from_utf8(bytes).ok());
+    let decoded = decoded(text).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
     let decoded = decoded.ok_or_else(|| {
         Refusal::Null("expected the Base64 of a text, but found something else".to_owned())
     })?;

@@ -2,11 +2,12 @@
 
 use super::{Answer, Args, Builtin, Refusal, fixed, function, impossible, optional};
 use crate::dialect::Dialect;
+use crate::error::Failure;
 use crate::eval::Evaluator;
 use crate::number::{Number, Rounding};
 use crate::temporal::{
     Date, DateTime, DaysTimeDuration, Time, YearsMonthsDuration, Zone, parse_date, parse_date_time,
-    parse_duration, parse_time,
+    parse_duration, parse_java_duration, parse_time,
 };
 use crate::value::Value;
 
@@ -53,6 +54,9 @@ pub(super) const FUNCTIONS: &[Builtin] = &[
         ],
     ),
 ];
+
+const NO_SUCH_ZONE: &str =
+    "there is no such time zone; give a region such as Europe/Berlin or an offset such as +02:00";
 
 fn invalid(what: &str, text: &str) -> Refusal {
     let shown: String = text.chars().take(60).collect();
@@ -161,12 +165,12 @@ fn date_time_of(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
             Ok(Value::from(DateTime::new(moment.date(), (**time).clone())))
         }
         (Value::DateTime(moment), Value::String(name)) => {
-            let zone = Zone::region(name)
-                .ok_or_else(|| impossible(evaluator.dialect, "there is no such time zone"))?;
+            let zone =
+                Zone::parse(name).ok_or_else(|| impossible(evaluator.dialect, NO_SUCH_ZONE))?;
             let moved = moment.in_zone(zone);
             moved
                 .map(Value::from)
-                .ok_or_else(|| invalid("time zone of it", name))
+                .ok_or_else(|| Failure::TemporalRange.into())
         }
         (a, b) => Err(Refusal::Null(format!(
             "expected a DATE and a TIME, found a {} and a {}",
@@ -183,7 +187,9 @@ fn duration(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
         return Ok(duration.clone());
     }
     let text = args.text(0)?;
-    parse_duration(text).ok_or_else(|| invalid("duration", text))
+    parse_duration(text)
+        .or_else(|| parse_java_duration(text).filter(|_| evaluator.dialect == Dialect::Zeebe))
+        .ok_or_else(|| invalid("duration", text))
 }
 
 fn moment(args: &Args<'_>, at: usize) -> Answer<DateTime> {

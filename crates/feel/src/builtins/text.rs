@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use crate::dialect::Dialect;
 use crate::json::write_string;
-use crate::temporal::zeebe;
+use crate::temporal::{Time, Zone, zeebe};
 use crate::value::Value;
 
 /// Writes a value that is not a string. The recursion is as deep as the value is nested.
@@ -76,7 +76,12 @@ fn write_scalar(dialect: Dialect, value: &Value, out: &mut String) {
         Value::Number(number) => number
             .write_with_scale(out)
             .expect("writing to a String can't fail"),
-        Value::Time(time) => write_string(out, &time.to_string()),
+        Value::Time(time) => {
+            let zone = time.offset_seconds().map_or(Zone::Local, Zone::Offset);
+            write_string(out, &Time::clone(time).with_zone(zone).to_string());
+        }
+        Value::DaysTimeDuration(duration) => write_string(out, &zeebe::java_duration(*duration)),
+        Value::YearsMonthsDuration(duration) => write_string(out, &zeebe::java_period(*duration)),
         Value::Range(_) | Value::Function(_) => {
             let mut text = String::new();
             write(dialect, value, &mut text);

@@ -38,6 +38,12 @@ impl Evaluator<'_> {
         };
         Ok(match result {
             Some(value) => value,
+            None if self.dialect == Dialect::Zeebe && is_defined(operator, left, right) => {
+                return Err(Stop::new(match (left, right) {
+                    (Value::Number(_), Value::Number(_)) => Failure::NumberRange,
+                    _ => Failure::TemporalRange,
+                }));
+            }
             None => self.null(WarningKind::InvalidType, || nothing(operator, left, right)),
         })
     }
@@ -84,7 +90,11 @@ impl Evaluator<'_> {
                 let power = a.power(*b);
                 if self.dialect == Dialect::Zeebe {
                     let Some(power) = power else {
-                        return Err(Stop::no_result("the power is no number"));
+                        let is_undefined = a.is_zero() || a.is_negative() && !whole;
+                        return Err(match is_undefined {
+                            true => Stop::no_result("the power is no number"),
+                            false => Stop::new(Failure::NumberRange),
+                        });
                     };
                     return Ok(Value::Number(if whole { power } else { power.as_double() }));
                 }
@@ -99,6 +109,24 @@ impl Evaluator<'_> {
                 format!("can't raise this {base} to the power of this {exponent}")
             }),
         })
+    }
+}
+
+/// Whether an operation that can overflow is defined for its operands, so that a missing result is
+/// out of range.
+fn is_defined(operator: Arithmetic, left: &Value, right: &Value) -> bool {
+    use Value::{DaysTimeDuration as Days, YearsMonthsDuration as Months};
+    let is_sum = matches!(operator, Arithmetic::Add | Arithmetic::Subtract);
+    match (left, right) {
+        (_, Value::Number(divisor)) if operator == Arithmetic::Divide && divisor.is_zero() => false,
+        (Value::Number(_), Value::Number(_)) => true,
+        (Days(_) | Months(_), Value::Number(_)) => !is_sum,
+        (Value::Number(_), Days(_) | Months(_)) => operator == Arithmetic::Multiply,
+        (Days(_), Days(_))
+        | (Months(_), Months(_))
+        | (Value::Date(_) | Value::DateTime(_), Days(_) | Months(_)) => is_sum,
+        (Days(_) | Months(_), Value::Date(_) | Value::DateTime(_)) => operator == Arithmetic::Add,
+        _ => false,
     }
 }
 

@@ -14,6 +14,12 @@ use crate::value::Value;
 /// Number of arguments that are passed without an allocation.
 const INLINE_ARGUMENTS: usize = 4;
 
+/// The function that a call has selected.
+enum Target {
+    Function(Arc<Function>),
+    Builtin(&'static Signature),
+}
+
 impl Evaluator<'_> {
     pub(super) fn builtin(
         &mut self,
@@ -51,7 +57,10 @@ impl Evaluator<'_> {
         signature: &'static Signature,
         values: &[Value],
     ) -> Evaluated {
-        match (signature.run)(self, Args::new(values, signature, self.dialect)) {
+        let before = self.held_bytes;
+        let answer = (signature.run)(self, Args::new(values, signature, self.dialect));
+        self.release(before, answer.as_ref().unwrap_or(&Value::Null));
+        match answer {
             Ok(value) => Ok(value),
             Err(Refusal::Stop(stop)) => Err(stop),
             Err(Refusal::Null(reason)) => {
@@ -69,7 +78,8 @@ impl Evaluator<'_> {
 
     pub(super) fn call(&mut self, frame: &Frame<'_>, call: &Call) -> Evaluated {
         match self.prepared(frame, call)? {
-            Some((function, values)) => self.invoke(&function, values),
+            Some((Target::Function(function), values)) => self.invoke(&function, values),
+            Some((Target::Builtin(signature), values)) => self.run_builtin(signature, &values),
             None => Ok(Value::Null),
         }
     }
@@ -81,37 +91,51 @@ impl Evaluator<'_> {
         &mut self,
         frame: &Frame<'_>,
         call: &Call,
-    ) -> Evaluated<Option<(Arc<Function>, Vec<Value>)>> {
-        let (name, arguments) = (&*call.name, &call.arguments);
-        let callee = match frame.program.node(call.callee) {
-            Node::Global(slot) => self.global_if_found(frame, *slot).unwrap_or(Value::Null),
-            _ => self.eval(frame, call.callee)?,
-        };
-        let mut values = Vec::with_capacity(arguments.len());
-        for argument in arguments {
+    ) -> Evaluated<Option<(Target, Vec<Value>)>> {
+        let function = self.callee(frame, call)?;
+        let mut values = Vec::with_capacity(call.arguments.len());
+        for argument in &call.arguments {
             values.push(self.eval(frame, *argument)?);
         }
-        let Value::Function(function) = callee else {
-            if let (Node::Path { names, .. }, Dialect::Zeebe) =
-                (frame.program.node(call.callee), self.dialect)
-            {
-                let name = names.last().map_or(name, |last| &**last).to_owned();
-                return Err(Stop::new(Failure::NoMethod { name }));
+        if let Some(function) = function {
+            if let Some(names) = &call.names {
+                values = in_order(&function, names, &values);
             }
-            self.no_function(name, arguments.len());
-            return Ok(None);
-        };
-        if let Some(names) = &call.names {
-            let Some(ordered) = in_order(&function, names, values) else {
-                self.no_function(name, arguments.len());
-                return Ok(None);
-            };
-            values = ordered;
+            if call.judgement == Judgement::Strict && self.dialect == Dialect::Zeebe {
+                check_arguments(&function, &values)?;
+            }
+            return Ok(Some((Target::Function(function), values)));
         }
-        if call.judgement == Judgement::Strict && self.dialect == Dialect::Zeebe {
-            check_arguments(&function, &values)?;
+        if let Some(builtin) = call.builtin
+            && let Some((signature, values)) = builtin.resolve(call.names.as_deref(), &values)
+        {
+            let values = values.into_iter().map(Value::from).collect();
+            return Ok(Some((Target::Builtin(signature), values)));
         }
-        Ok(Some((function, values)))
+        self.no_function(&call.name, values.len());
+        Ok(None)
+    }
+
+    /// The first candidate that is a function and accepts the arguments.
+    fn callee(&mut self, frame: &Frame<'_>, call: &Call) -> Evaluated<Option<Arc<Function>>> {
+        for callee in &call.callees {
+            match (
+                self.if_defined(frame, *callee)?,
+                frame.program.node(*callee),
+            ) {
+                (Some(Value::Function(function)), _) => {
+                    if accepts(self.dialect, &function, call) {
+                        return Ok(Some(function));
+                    }
+                }
+                (_, Node::Path { names, .. }) if self.dialect == Dialect::Zeebe => {
+                    let name = names.last().unwrap_or(&call.name).to_string();
+                    return Err(Stop::new(Failure::NoMethod { name }));
+                }
+                _ => self.charge(1)?,
+            }
+        }
+        Ok(None)
     }
 
     /// Calls a function with positional arguments; null with a warning if they do not fit.
@@ -138,8 +162,9 @@ impl Evaluator<'_> {
             captured: &closure.captured,
             base,
         };
-        // Returned unchanged, as in `eval`.
+        let before = self.held_bytes;
         let result = self.eval(&frame, closure.definition().body);
+        self.release(before, result.as_ref().unwrap_or(&Value::Null));
         self.locals.truncate(base);
         result
     }
@@ -221,17 +246,26 @@ fn check_arguments(function: &Function, values: &[Value]) -> Evaluated<()> {
     wrong.map_or(Ok(()), |failure| Err(Stop::new(failure)))
 }
 
-/// Orders named arguments like the parameters.
-fn in_order(function: &Function, names: &[Arc<str>], values: Vec<Value>) -> Option<Vec<Value>> {
-    let parameters = function.parameters();
-    if parameters.len() != names.len() {
-        return None;
-    }
-    parameters
-        .iter()
-        .map(|parameter| {
-            let at = names.iter().position(|name| **name == **parameter)?;
-            values.get(at).cloned()
-        })
-        .collect()
+/// In Zeebe, a call in a text may omit named arguments.
+fn accepts(dialect: Dialect, function: &Function, call: &Call) -> bool {
+    let Body::Defined(closure) = &function.body else {
+        return call.names.is_none();
+    };
+    let parameters = &closure.definition().parameters;
+    let is_complete = parameters.len() == call.arguments.len();
+    let Some(names) = &call.names else {
+        return is_complete;
+    };
+    let is_parameter = |name: &Arc<str>| parameters.iter().any(|it| it.name == *name);
+    (is_complete || dialect == Dialect::Zeebe && call.judgement == Judgement::Lenient)
+        && names.iter().all(is_parameter)
+}
+
+/// Orders named arguments like the parameters; omitted ones are null.
+fn in_order(function: &Function, names: &[Arc<str>], values: &[Value]) -> Vec<Value> {
+    let argument = |parameter: &str| {
+        let at = names.iter().position(|name| **name == *parameter);
+        at.map_or(Value::Null, |at| values[at].clone())
+    };
+    function.parameters().into_iter().map(argument).collect()
 }

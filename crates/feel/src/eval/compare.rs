@@ -1,6 +1,7 @@
 //! Equality and order of values.
 
 use std::cmp::Ordering;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::mem::discriminant;
 use std::sync::Arc;
 
@@ -43,6 +44,37 @@ impl Dialect {
         self.equal(item, sought) == Some(true) && !(self == Dialect::Zeebe && holds_context(sought))
     }
 
+    /// A hash that is the same for [equal](Dialect::equal) values. The recursion is as deep as the
+    /// value is nested.
+    pub(crate) fn hash(self, value: &Value) -> u64 {
+        match value {
+            Value::List(list) => list
+                .items()
+                .iter()
+                .fold(1, |all, item| hash_of((all, self.hash(item)))),
+            // A sum, because the order of entries does not matter.
+            Value::Context(context) => {
+                context.entries().iter().fold(2, |all: u64, (key, value)| {
+                    all.wrapping_add(hash_of((key, self.hash(value))))
+                })
+            }
+            Value::Range(range) => {
+                hash_of((self.hash(&range.start.value), self.hash(&range.end.value)))
+            }
+            Value::Null | Value::Function(_) => 0,
+            Value::Boolean(value) => hash_of(value),
+            Value::Number(number) => hash_of(number),
+            Value::String(text) => hash_of(text),
+            Value::Date(date) => hash_of(date.epoch_day()),
+            Value::Time(time) => hash_of(time_instant(time)),
+            Value::DateTime(moment) => {
+                hash_of(moment.epoch_nanos().unwrap_or_else(|| moment.local_nanos()))
+            }
+            Value::DaysTimeDuration(duration) => hash_of(duration.total_nanos()),
+            Value::YearsMonthsDuration(duration) => hash_of(i128::from(duration.months())),
+        }
+    }
+
     fn equal_plain(self, left: &Value, right: &Value) -> Option<bool> {
         match (self, left, right) {
             // The clock time and the zone are compared, not the instant.
@@ -80,6 +112,13 @@ impl Dialect {
             _ => ordered,
         })
     }
+}
+
+#[inline(never)]
+fn hash_of(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
 }
 
 fn order(left: &Value, right: &Value) -> Option<Ordering> {
@@ -167,7 +206,7 @@ impl Evaluator<'_> {
             left,
             Value::String(_) | Value::List(_) | Value::Context(_) | Value::Range(_)
         ) {
-            self.charge(left.bytes() / 16)?;
+            self.charge(left.bytes().min(right.bytes()) / 16)?;
         }
         let result = match comparison {
             Comparison::Equal | Comparison::NotEqual => self
@@ -193,7 +232,7 @@ impl Evaluator<'_> {
     #[cold]
     fn no_comparison(&mut self, comparison: Comparison, left: &Value, right: &Value) -> Evaluated {
         if !matches!(comparison, Comparison::Equal | Comparison::NotEqual) {
-            self.charge(right.bytes() / 16)?;
+            self.charge((left.bytes() + right.bytes()) / 16)?;
             self.refuse_order_of_lists(left, right)?;
         }
         Ok(self.null(WarningKind::NotComparable, || {

@@ -65,9 +65,11 @@ impl Domain {
         match (start, end) {
             (Value::Number(start), Value::Number(end)) => {
                 let falling = start.cmp(end) == Ordering::Greater;
-                let distance = end.checked_sub(*start)?.abs().floor();
+                let distance = end
+                    .checked_sub(*start)
+                    .and_then(|it| it.abs().floor().to_i64());
                 // A larger number exceeds any fuel limit.
-                let left = distance.to_i64().unwrap_or(i64::MAX - 1) as u64 + 1;
+                let left = distance.unwrap_or(i64::MAX - 1) as u64 + 1;
                 let step = Number::from(if falling { -1 } else { 1 });
                 Some(Domain::Numbers {
                     next: *start,
@@ -105,7 +107,7 @@ impl Evaluator<'_> {
         });
         let mut results = Vec::new();
         let complete = self.each(frame, iterations, &mut |evaluator: &mut Self| {
-            let result = evaluator.part(frame, body)?.unwrap_or(Value::Null);
+            let result = evaluator.iteration(frame, body)?.unwrap_or(Value::Null);
             if reads_partial {
                 evaluator.append_partial(partial, result)?;
             } else {
@@ -123,6 +125,14 @@ impl Evaluator<'_> {
         } else {
             Ok(Value::list(results)?)
         }
+    }
+
+    /// Evaluates the body of a loop once.
+    fn iteration(&mut self, frame: &Frame<'_>, body: NodeId) -> Evaluated<Option<Value>> {
+        let before = self.held_bytes;
+        let result = self.part(frame, body)?;
+        self.release(before, result.as_ref().unwrap_or(&Value::Null));
+        Ok(result)
     }
 
     /// Appends to the list in a local variable: in place, unless the body has kept a reference to
@@ -153,7 +163,7 @@ impl Evaluator<'_> {
         let mut decided = false;
 
         let complete = self.each(frame, iterations, &mut |evaluator: &mut Self| {
-            match evaluator.part(frame, body)?.unwrap_or(Value::Null) {
+            match evaluator.iteration(frame, body)?.unwrap_or(Value::Null) {
                 Value::Boolean(value) if value != every => {
                     decided = true;
                     return Ok(Flow::Break);
@@ -274,7 +284,7 @@ impl Evaluator<'_> {
         let mut kept = Vec::new();
         for (at, item) in list.items().iter().enumerate() {
             self.locals.push(item.clone());
-            let result = self.part(frame, predicate)?;
+            let result = self.iteration(frame, predicate)?;
             self.locals.pop();
             let Some(result) = result else {
                 return Ok(Value::Null);

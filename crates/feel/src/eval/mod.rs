@@ -6,6 +6,7 @@
 //! whole evaluation.
 
 mod arithmetic;
+mod budget;
 mod call;
 mod compare;
 mod iterate;
@@ -24,7 +25,7 @@ use crate::dialect::Dialect;
 use crate::error::{EvaluationError, Failure, Warning, WarningKind};
 use crate::expression::{Environment, Evaluation, Scope};
 use crate::function::Function;
-use crate::limits::{BYTES_PER_FUEL, EVALUATION_DEPTH_MAX, FUEL_PER_ELEMENT, WARNINGS_MAX};
+use crate::limits::{EVALUATION_DEPTH_MAX, WARNINGS_MAX};
 use crate::range::{End, Range};
 use crate::value::{Value, ValueLimit};
 
@@ -76,6 +77,8 @@ pub(crate) struct Evaluator<'e> {
     scope: &'e dyn Scope,
     pub(crate) env: &'e Environment,
     fuel: u64,
+    /// Estimated memory of the created values that may still be alive.
+    held_bytes: u64,
     depth: u32,
     locals: Vec<Value>,
     /// Variables that are read more than once; empty until the first of them is read.
@@ -101,7 +104,8 @@ impl<'e> Evaluator<'e> {
             program,
             scope,
             env,
-            fuel: env.fuel,
+            fuel: env.fuel.saturating_sub(env.spent_steps),
+            held_bytes: env.held_bytes,
             depth: 0,
             locals: Vec::new(),
             slots: Vec::new(),
@@ -140,16 +144,22 @@ impl<'e> Evaluator<'e> {
             captured: &[],
             base: 0,
         };
-        match self.eval(&frame, self.program.root) {
+        let fuel = self.fuel;
+        let result = self.eval(&frame, self.program.root);
+        let steps = fuel - self.fuel;
+        self.scope.count_steps(steps);
+        match result {
             Ok(value) => {
                 assert!(
                     self.locals.is_empty(),
                     "every local is taken off the stack again"
                 );
+                self.release(self.env.held_bytes, &value);
                 Ok(Evaluation {
                     value,
                     warnings: std::mem::take(&mut self.warnings),
-                    steps: self.env.fuel - self.fuel,
+                    steps,
+                    held_bytes: self.held_bytes,
                 })
             }
             Err(stop) => Err(EvaluationError::new(
@@ -224,6 +234,9 @@ impl<'e> Evaluator<'e> {
                 name,
                 otherwise,
             } => self.item_member(frame, *item, name, *otherwise),
+            Node::VariableOrFunction { variable, function } => {
+                self.variable_or_function(frame, *variable, *function)
+            }
             Node::List(items) => self.list_literal(frame, items),
             Node::Context(entries) => self.context_literal(frame, entries),
             Node::Range {
@@ -313,15 +326,34 @@ impl<'e> Evaluator<'e> {
 
     #[cold]
     fn missing_variable(&mut self, name: &str) -> Value {
-        if let Some(builtin) = crate::builtins::find(name) {
+        const LEAD: &str = "No variable found with name '";
+        // Zeebe looks up variables and functions separately.
+        if self.dialect == Dialect::Standard
+            && let Some(builtin) = crate::builtins::find(name)
+        {
             return Value::Function(Arc::new(Function::builtin(builtin)));
         }
-        let text = format!("No variable found with name '{name}'");
         // One warning is enough, however often the variable is read.
-        if self.warnings.iter().any(|warning| warning.text == text) {
+        let mut reported = self
+            .warnings
+            .iter()
+            .filter_map(|warning| warning.text.strip_prefix(LEAD)?.strip_suffix('\''));
+        if reported.any(|reported| reported == name) {
             return Value::Null;
         }
-        self.null(WarningKind::NoVariableFound, || text)
+        self.null(WarningKind::NoVariableFound, || format!("{LEAD}{name}'"))
+    }
+
+    fn variable_or_function(
+        &mut self,
+        frame: &Frame<'_>,
+        variable: NodeId,
+        function: NodeId,
+    ) -> Evaluated {
+        match self.if_defined(frame, variable)? {
+            None | Some(Value::Function(_)) => self.eval(frame, function),
+            Some(value) => Ok(value),
+        }
     }
 
     fn captured(&mut self, frame: &Frame<'_>, index: u16, global: Option<u16>) -> Value {
@@ -501,47 +533,6 @@ impl<'e> Evaluator<'e> {
             (None, Some(false)) if self.dialect == Dialect::Zeebe => below,
             _ => Value::Null,
         })
-    }
-
-    /// Creates a list and charges fuel for its elements.
-    pub(crate) fn list(&mut self, items: Vec<Value>) -> Evaluated {
-        self.charge_elements(items.len())?;
-        Ok(Value::list(items)?)
-    }
-
-    /// Creates a context and charges fuel for its entries.
-    pub(crate) fn context(&mut self, entries: Vec<(Arc<str>, Value)>) -> Evaluated {
-        self.charge_elements(entries.len())?;
-        Ok(Value::context(entries)?)
-    }
-
-    /// Creates a string and charges fuel for its bytes.
-    pub(crate) fn text(&mut self, text: String) -> Evaluated {
-        self.charge_bytes(text.len())?;
-        Ok(Value::from(text))
-    }
-
-    #[inline]
-    pub(crate) fn charge(&mut self, steps: u64) -> Evaluated<()> {
-        match self.fuel.checked_sub(steps) {
-            Some(rest) => {
-                self.fuel = rest;
-                Ok(())
-            }
-            None => Err(Stop::new(Failure::OutOfFuel {
-                fuel: self.env.fuel,
-            })),
-        }
-    }
-
-    pub(crate) fn charge_elements(&mut self, count: usize) -> Evaluated<()> {
-        self.charge((count as u64).saturating_mul(FUEL_PER_ELEMENT))
-    }
-
-    /// If the number of bytes is known in advance, this is called first, so that no large text is
-    /// created in vain.
-    pub(crate) fn charge_bytes(&mut self, count: usize) -> Evaluated<()> {
-        self.charge((count / BYTES_PER_FUEL) as u64)
     }
 
     /// Returns null and adds the reason as a warning.

@@ -40,7 +40,7 @@ impl Evaluator<'_> {
         base: NodeId,
         names: &[Arc<str>],
     ) -> Evaluated {
-        if let Some(value) = self.named_like_host(frame, base)? {
+        if let Some(value) = self.if_defined(frame, base)? {
             return self.members(value, names);
         }
         match self.scope.of_host(names) {
@@ -54,8 +54,12 @@ impl Evaluator<'_> {
         }
     }
 
-    /// The variable or entry with the host's name.
-    fn named_like_host(&mut self, frame: &Frame<'_>, mut node: NodeId) -> Evaluated<Option<Value>> {
+    /// The value of a node; `None`, without a warning, if it reads a missing variable.
+    pub(super) fn if_defined(
+        &mut self,
+        frame: &Frame<'_>,
+        mut node: NodeId,
+    ) -> Evaluated<Option<Value>> {
         loop {
             match frame.program.node(node) {
                 Node::ItemMember {

@@ -78,7 +78,9 @@ impl Evaluator<'_> {
     /// Whether a value certainly passes the tests.
     fn passes(&mut self, frame: &Frame<'_>, value: &Value, tests: &Tests) -> Evaluated<bool> {
         self.locals.push(value.clone());
+        let before = self.held_bytes;
         let result = self.any_test(frame, value, &tests.tests)?;
+        self.release(before, &Value::Null);
         self.locals.pop();
         Ok(result.is_some_and(|result| result != tests.negated))
     }

@@ -1,5 +1,6 @@
 //! Runs the plan of [`Mappings`].
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -13,7 +14,8 @@ type Result<T> = std::result::Result<T, MappingError>;
 pub(super) struct Evaluation<'a> {
     compiled: &'a Mappings,
     scope: &'a dyn Scope,
-    environment: &'a Environment,
+    /// All sources share its limits.
+    environment: RefCell<Environment>,
     slots: Vec<Option<Value>>,
     /// All mappings before this one have a value.
     first_pending: usize,
@@ -34,6 +36,10 @@ impl Scope for Locals<'_> {
     fn of_host(&self, path: &[Arc<str>]) -> Option<(Value, usize)> {
         self.outer.of_host(path)
     }
+
+    fn count_steps(&self, steps: u64) {
+        self.outer.count_steps(steps);
+    }
 }
 
 impl<'a> Evaluation<'a> {
@@ -41,7 +47,7 @@ impl<'a> Evaluation<'a> {
         Evaluation {
             compiled,
             scope,
-            environment,
+            environment: RefCell::new(environment.clone()),
             slots: vec![None; compiled.plan.slot_count],
             first_pending: 0,
         }
@@ -164,8 +170,10 @@ impl<'a> Evaluation<'a> {
         Ok(match &self.compiled.mappings[index].source {
             MappingSource::Constant(value) => value.clone(),
             MappingSource::Expression(expression) => {
-                let environment = self.environment.fork(index as u64);
-                expression.evaluate(locals, &environment)?.value
+                let environment = self.environment.borrow().fork(index as u64);
+                let evaluation = expression.evaluate(locals, &environment)?;
+                self.environment.borrow_mut().spend(&evaluation);
+                evaluation.value
             }
         })
     }

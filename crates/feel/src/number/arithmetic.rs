@@ -146,6 +146,10 @@ impl Number {
             return Number::build(rest < 0, rest.unsigned_abs(), i32::from(exponent));
         }
         let floor = self.checked_div(other)?.round(0, Rounding::Floor)?;
+        // The remainder depends on digits that a rounded quotient lacks.
+        if floor.adjusted() > super::PRECISION as i32 {
+            return None;
+        }
         let floor = floor.with_scale(0);
         self.checked_sub(other.checked_mul(floor)?)
     }

@@ -3,7 +3,7 @@
 //!
 //! Invariants: the coefficient is below 10^34; zero is never negative; the exponent lies in
 //! `EXPONENT_MIN..=EXPONENT_MAX`. There is no infinity and no NaN: an operation without a result
-//! gives `None`, which FEEL shows as null. Numbers that are equal compare and print equal whatever
+//! gives `None`. Numbers that are equal compare and print equal whatever
 //! their trailing zeros. Its 20 bytes and the spare values of `bool` keep [`crate::Value`] at 24
 //! bytes.
 
@@ -13,6 +13,7 @@ mod text;
 mod wide;
 
 use std::cmp::Ordering;
+use std::hash::{Hash, Hasher};
 
 use wide::{POWERS, Wide, digits};
 
@@ -274,6 +275,16 @@ impl PartialEq for Number {
 }
 
 impl Eq for Number {}
+
+impl Hash for Number {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        if !self.is_zero() {
+            self.negative.hash(state);
+            arithmetic::strip_zeros(self.coefficient(), i32::from(self.exponent), i32::MAX)
+                .hash(state);
+        }
+    }
+}
 
 impl From<i64> for Number {
     fn from(value: i64) -> Number {

@@ -6,10 +6,11 @@
 
 use std::sync::Arc;
 
+use super::call::{Arguments, Candidates};
 use super::{Parsed, Parser};
 use crate::ast::{
-    Call, FunctionDefinition, Iteration, Judgement, Kind, Node, NodeId, OutputNode, Parameter,
-    RuleNode, TableNode, Tests,
+    FunctionDefinition, Iteration, Judgement, Kind, Node, NodeId, OutputNode, Parameter, RuleNode,
+    TableNode, Tests,
 };
 use crate::boxed::{Boxed, Table, TableInput, TableOutput};
 use crate::builtins;
@@ -29,6 +30,7 @@ impl<'s> Parser<'s> {
     fn boxed_inner(&mut self, boxed: &Boxed<'s>) -> Parsed<NodeId> {
         match boxed {
             Boxed::Nothing => self.add(Node::Literal(Value::Null)),
+            Boxed::External => self.external_body(),
             Boxed::Text(text) => self.whole_text(text),
             Boxed::Name(name) => self.variable(name),
             Boxed::Context(entries) => self.boxed_context(entries),
@@ -87,6 +89,7 @@ impl<'s> Parser<'s> {
     /// Continues with another text.
     fn begin_text(&mut self, text: &'s str) -> Parsed<()> {
         self.lexer = Lexer::new(text);
+        self.source_bytes += text.len();
         if text.len() > SOURCE_BYTES_MAX {
             return Err(Box::new(ParseErrorCause::TooLong { bytes: text.len() }));
         }
@@ -175,10 +178,10 @@ impl<'s> Parser<'s> {
             Boxed::Text(text) => text.trim().into(),
             _ => "function".into(),
         };
-        let builtin = builtins::find(&name).filter(|_| !self.is_bound(&name));
-        let callee = match builtin {
-            Some(_) => None,
-            None => Some(self.boxed(function)?),
+        let candidates = if builtins::find(&name).is_some() || self.is_bound(&name) {
+            self.candidates(&name)?
+        } else {
+            Candidates::of_node(name, self.boxed(function)?)
         };
         let mut names = Vec::with_capacity(arguments.len());
         let mut values = Vec::with_capacity(arguments.len());
@@ -186,17 +189,8 @@ impl<'s> Parser<'s> {
             names.push(name.clone());
             values.push(self.boxed(value)?);
         }
-        match (callee, builtin) {
-            (Some(callee), _) => self.add(Node::Call(Box::new(Call {
-                callee,
-                name,
-                arguments: values.into_boxed_slice(),
-                names: (!names.is_empty()).then(|| names.into_boxed_slice()),
-                judgement: Judgement::Strict,
-            }))),
-            (None, Some(builtin)) => self.builtin_call_by_name(builtin, &names, &values),
-            (None, None) => unreachable!("what is no built-in function is compiled"),
-        }
+        let names = (!names.is_empty()).then_some(names);
+        self.add_call(candidates, Arguments { values, names }, Judgement::Strict)
     }
 
     fn boxed_filter(&mut self, list: &Boxed<'s>, condition: &Boxed<'s>) -> Parsed<NodeId> {

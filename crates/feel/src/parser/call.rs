@@ -4,66 +4,97 @@ use std::sync::Arc;
 
 use super::{Parsed, Parser};
 use crate::ast::{Call, Judgement, Node, NodeId};
-use crate::builtins::{Builtin, Signature};
+use crate::builtins::{self, Builtin};
 use crate::lexer::{Token, TokenKind};
 
 /// The arguments as written.
-struct Arguments {
-    values: Vec<NodeId>,
+pub(super) struct Arguments {
+    pub(super) values: Vec<NodeId>,
     /// Set for named arguments.
-    names: Option<Vec<Arc<str>>>,
+    pub(super) names: Option<Vec<Arc<str>>>,
+}
+
+/// The functions that a call may refer to.
+pub(super) struct Candidates {
+    pub(super) name: Arc<str>,
+    pub(super) callees: Box<[NodeId]>,
+    pub(super) builtin: Option<&'static Builtin>,
+}
+
+impl Candidates {
+    /// The function that a node evaluates to.
+    pub(super) fn of_node(name: Arc<str>, callee: NodeId) -> Candidates {
+        Candidates {
+            name,
+            callees: Box::new([callee]),
+            builtin: None,
+        }
+    }
 }
 
 impl Parser<'_> {
-    /// A call of the function that `callee` evaluates to.
-    pub(super) fn call(&mut self, callee: NodeId, name: &Arc<str>) -> Parsed<NodeId> {
-        let arguments = self.arguments()?;
-        self.add(Node::Call(Box::new(Call {
-            callee,
-            name: name.clone(),
-            arguments: arguments.values.into_boxed_slice(),
-            names: arguments.names.map(Vec::into_boxed_slice),
-            judgement: Judgement::Lenient,
-        })))
+    /// The functions with a name at the current position.
+    pub(super) fn candidates(&mut self, name: &str) -> Parsed<Candidates> {
+        // Camunda's older names of `all` and `any`.
+        let builtin = builtins::find(match name {
+            "and" => "all",
+            "or" => "any",
+            name => name,
+        });
+        Ok(Candidates {
+            name: name.into(),
+            callees: self.callees(name, builtin.is_some())?,
+            builtin,
+        })
     }
 
-    /// A call of a built-in function; the arguments select the signature.
-    pub(super) fn builtin_call(&mut self, builtin: &'static Builtin) -> Parsed<NodeId> {
+    /// Parses the arguments of a call.
+    pub(super) fn call(&mut self, candidates: Candidates) -> Parsed<NodeId> {
         let arguments = self.arguments()?;
-        let count = arguments.values.len();
-        let found = match &arguments.names {
-            None => by_position(builtin, arguments.values),
-            Some(names) => by_name(builtin, names, &arguments.values),
+        self.add_call(candidates, arguments, Judgement::Lenient)
+    }
+
+    /// If the only candidate is built in, its signature is selected now.
+    pub(super) fn add_call(
+        &mut self,
+        candidates: Candidates,
+        arguments: Arguments,
+        judgement: Judgement,
+    ) -> Parsed<NodeId> {
+        let Candidates {
+            name,
+            callees,
+            builtin,
+        } = candidates;
+        let Arguments { values, names } = arguments;
+        let Some(builtin) = builtin.filter(|_| callees.is_empty()) else {
+            return self.add(Node::Call(Box::new(Call {
+                callees,
+                builtin,
+                name,
+                arguments: values.into(),
+                names: names.map(Into::into),
+                judgement,
+            })));
         };
-        self.add_builtin_call(builtin, found, count)
-    }
-
-    /// A call of a built-in function with compiled arguments.
-    pub(super) fn builtin_call_by_name(
-        &mut self,
-        builtin: &'static Builtin,
-        names: &[Arc<str>],
-        values: &[NodeId],
-    ) -> Parsed<NodeId> {
-        self.add_builtin_call(builtin, by_name(builtin, names, values), values.len())
-    }
-
-    fn add_builtin_call(
-        &mut self,
-        builtin: &'static Builtin,
-        found: Option<Resolved>,
-        count: usize,
-    ) -> Parsed<NodeId> {
-        match found {
-            Some((signature, arguments)) => self.add(Node::Builtin {
+        self.add(match builtin.resolve(names.as_deref(), &values) {
+            Some((signature, arguments)) => Node::Builtin {
                 signature,
-                arguments,
-            }),
-            None => self.add(Node::NoFunction {
-                name: builtin.name.into(),
-                arguments: count,
-            }),
-        }
+                arguments: arguments.into(),
+            },
+            None => Node::NoFunction {
+                name,
+                arguments: values.len(),
+            },
+        })
+    }
+
+    /// The body of a Java or PMML function.
+    pub(super) fn external_body(&mut self) -> Parsed<NodeId> {
+        self.add(Node::Builtin {
+            signature: &builtins::EXTERNAL,
+            arguments: Box::default(),
+        })
     }
 
     fn arguments(&mut self) -> Parsed<Arguments> {
@@ -144,40 +175,3 @@ impl Parser<'_> {
 }
 
 const ARGUMENT_NAME_TOKENS_MAX: usize = 12;
-
-type Resolved = (&'static Signature, Box<[Option<NodeId>]>);
-
-fn by_position(builtin: &'static Builtin, values: Vec<NodeId>) -> Option<Resolved> {
-    let signature = builtin
-        .signatures
-        .iter()
-        .find(|signature| signature.takes(values.len()))?;
-    Some((signature, values.into_iter().map(Some).collect()))
-}
-
-fn by_name(builtin: &'static Builtin, names: &[Arc<str>], values: &[NodeId]) -> Option<Resolved> {
-    let named = builtin.signatures.iter().filter(|found| !found.by_position);
-    named.into_iter().find_map(|signature| {
-        let mut arguments: Vec<Option<NodeId>> = vec![None; signature.parameters.len()];
-        for (name, value) in names.iter().zip(values) {
-            let at = signature
-                .parameters
-                .iter()
-                .position(|parameter| *parameter == &**name)?;
-            if arguments[at].replace(*value).is_some() {
-                return None;
-            }
-        }
-        if arguments
-            .iter()
-            .take(signature.required)
-            .any(Option::is_none)
-        {
-            return None;
-        }
-        while arguments.last().is_some_and(Option::is_none) {
-            arguments.pop();
-        }
-        Some((signature, arguments.into_boxed_slice()))
-    })
-}

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::call::Candidates;
 use super::{Parsed, Parser};
 use crate::ast::{Arithmetic, Comparison, Judgement, Node, NodeId};
 use crate::dialect::Dialect;
@@ -199,7 +200,7 @@ impl Parser<'_> {
             } else if self.is_symbol("[") && !self.closes_range()? {
                 node = self.filter(node)?;
             } else if self.is_symbol("(") && self.may_be_called(node) {
-                node = self.call(node, &Arc::from("a value"))?;
+                node = self.call(Candidates::of_node("a value".into(), node))?;
             } else {
                 return Ok(node);
             }

@@ -14,13 +14,13 @@ mod scopes;
 mod types;
 mod unary_tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ast::{Arena, Node, NodeId, Program};
 use crate::boxed::Boxed;
 use crate::dialect::Dialect;
 use crate::error::{ParseError, ParseErrorCause};
-use crate::lexer::{Lexer, Token, TokenKind, invalid, position};
+use crate::lexer::{Lexer, Token, TokenKind, invalid, is_java_letter, position};
 use crate::limits::{EXPRESSION_DEPTH_MAX, NAMES_TRIED_MAX, NODES_MAX, SOURCE_BYTES_MAX};
 use names::SpacedNames;
 use scopes::Frame;
@@ -52,6 +52,31 @@ pub(crate) struct Parser<'s> {
     in_range_end: bool,
     /// The named types.
     types: Option<&'s Types>,
+    /// The names that the caller has declared; their values may be functions.
+    declared: BTreeSet<Box<str>>,
+    keywords: Keywords,
+    /// Total length of the texts so far.
+    source_bytes: usize,
+    optional_variables: usize,
+    extended_syntax: Option<&'static str>,
+}
+
+/// Whether `for`, `some`, `every`, `if`, `between` and `of` can be variables.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Keywords {
+    Reserved,
+    Contextual,
+}
+
+/// Keywords are variables only in a text that is invalid otherwise, because `for return value in …`
+/// is ambiguous at its beginning.
+fn with_keywords(
+    parse: impl Fn(Keywords) -> Result<Program, ParseError>,
+) -> Result<Program, ParseError> {
+    parse(Keywords::Reserved).or_else(|error| match error.cause {
+        ParseErrorCause::Unexpected { .. } => parse(Keywords::Contextual),
+        _ => Err(error),
+    })
 }
 
 pub(crate) fn parse_expression(
@@ -78,19 +103,21 @@ pub(crate) fn parse_boxed<'s>(
     types: &'s Types,
     dialect: Dialect,
 ) -> Result<Program, ParseError> {
-    let mut parser = Parser::new("", names, dialect);
-    parser.types = Some(types);
-    match parser.boxed(boxed) {
-        Ok(root) => Ok(parser.finish(label, root)),
-        Err(cause) => Err(ParseError::new(parser.lexer.source, *cause)),
-    }
+    with_keywords(|keywords| {
+        let mut parser = Parser::new("", names, dialect, keywords);
+        parser.types = Some(types);
+        match parser.boxed(boxed) {
+            Ok(root) => Ok(parser.finish(label, root)),
+            Err(cause) => Err(ParseError::new(parser.lexer.source, *cause)),
+        }
+    })
 }
 
 fn run(
     source: &str,
     names: &[&str],
     dialect: Dialect,
-    root: impl FnOnce(&mut Parser<'_>) -> Parsed<NodeId>,
+    root: impl Fn(&mut Parser<'_>) -> Parsed<NodeId>,
 ) -> Result<Program, ParseError> {
     let fail = |cause: ParseErrorCause| ParseError::new(source, cause);
     if source.len() > SOURCE_BYTES_MAX {
@@ -98,22 +125,24 @@ fn run(
             bytes: source.len(),
         }));
     }
-    let mut parser = Parser::new(source, names, dialect);
-    let parsed = parser
-        .advance()
-        .and_then(|()| root(&mut parser))
-        .and_then(|root| {
-            parser.expect_end()?;
-            Ok(root)
-        });
-    match parsed {
-        Ok(root) => Ok(parser.finish(source, root)),
-        Err(cause) => Err(fail(*cause)),
-    }
+    with_keywords(|keywords| {
+        let mut parser = Parser::new(source, names, dialect, keywords);
+        let parsed = parser
+            .advance()
+            .and_then(|()| root(&mut parser))
+            .and_then(|root| {
+                parser.expect_end()?;
+                Ok(root)
+            });
+        match parsed {
+            Ok(root) => Ok(parser.finish(source, root)),
+            Err(cause) => Err(fail(*cause)),
+        }
+    })
 }
 
 impl<'s> Parser<'s> {
-    fn new(source: &'s str, names: &[&str], dialect: Dialect) -> Parser<'s> {
+    fn new(source: &'s str, names: &[&str], dialect: Dialect, keywords: Keywords) -> Parser<'s> {
         let token = Token {
             kind: TokenKind::End,
             start: 0,
@@ -136,6 +165,11 @@ impl<'s> Parser<'s> {
             partial_reads: 0,
             in_range_end: false,
             types: None,
+            declared: names.iter().map(|name| Box::from(*name)).collect(),
+            keywords,
+            source_bytes: source.len(),
+            optional_variables: 0,
+            extended_syntax: None,
         };
         names.iter().for_each(|name| parser.know(name));
         parser
@@ -152,11 +186,16 @@ impl<'s> Parser<'s> {
             repeated: self.repeated.into_boxed_slice(),
             variables,
             names_tried: self.names_tried,
+            optional_variables: self.optional_variables,
+            extended_syntax: self.extended_syntax,
         }
     }
 
     fn add(&mut self, node: Node) -> Parsed<NodeId> {
         if self.arena.nodes.len() >= NODES_MAX {
+            self.extended_syntax = Some("an expression with very many parts");
+        }
+        if self.arena.nodes.len() >= NODES_MAX + self.source_bytes / 2 {
             return Err(self.invalid_at(self.token.start, "the expression has too many parts"));
         }
         if self.names_tried > NAMES_TRIED_MAX {
@@ -180,6 +219,9 @@ impl<'s> Parser<'s> {
 
     fn advance(&mut self) -> Parsed<()> {
         self.token = self.lexer.next()?;
+        if self.token.kind == TokenKind::Name && self.text(self.token).contains(is_java_letter) {
+            self.extended_syntax = Some("a name with a currency or unit sign");
+        }
         Ok(())
     }
 

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use super::{Parsed, Parser};
+use super::{Keywords, Parsed, Parser};
 use crate::ast::{FunctionDefinition, Iteration, Judgement, Node, NodeId, Parameter};
 use crate::builtins;
 use crate::dialect::Dialect;
-use crate::lexer::{TokenKind, unescape};
+use crate::lexer::{TokenKind, is_java_letter, is_name_part, is_name_start, is_space, unescape};
 use crate::temporal::parse_literal;
 use crate::value::Value;
 
-/// Words that cannot be names.
+/// Words that continue an expression.
 const RESERVED: [&str; 9] = [
     "and",
     "or",
@@ -74,7 +74,10 @@ impl Parser<'_> {
     }
 
     fn word(&mut self) -> Parsed<NodeId> {
-        if let Some((name, end)) = self.spaced_name() {
+        let builtin = builtins::find_spaced(self.lexer.source, self.token.start);
+        let builtin = builtin.map(|(builtin, end)| (builtin.name.into(), end));
+        let spaced = builtin.into_iter().chain(self.spaced_name());
+        if let Some((name, end)) = spaced.max_by_key(|(_, end)| *end) {
             self.continue_at(end)?;
             return self.named(&name);
         }
@@ -83,17 +86,15 @@ impl Parser<'_> {
             "true" => Value::Boolean(true),
             "false" => Value::Boolean(false),
             "null" => Value::Null,
+            _ if self.keywords == Keywords::Contextual && self.is_keyword_as_variable()? => {
+                self.extended_syntax = Some("a keyword as the name of a variable");
+                return self.name();
+            }
             "if" => return self.conditional(),
             "for" => return self.iteration(),
             "some" | "every" => return self.quantified(),
             "function" => return self.function(),
-            // Camunda's older names of `all` and `any`.
-            "and" | "or" if self.peek()?.kind == TokenKind::Symbol("(") => {
-                let name = if word == "and" { "all" } else { "any" };
-                let builtin = builtins::find(name).expect("all and any are built-in functions");
-                self.advance()?;
-                return self.builtin_call(builtin);
-            }
+            "and" | "or" if self.peek()?.kind == TokenKind::Symbol("(") => return self.name(),
             "?" if self.dialect == Dialect::Zeebe && !self.is_bound(word) => {
                 self.advance()?;
                 return self.add(Node::Builtin {
@@ -108,31 +109,48 @@ impl Parser<'_> {
         self.add(Node::Literal(value))
     }
 
-    fn name(&mut self) -> Parsed<NodeId> {
-        let builtin = builtins::find_spaced(self.lexer.source, self.token.start);
-        if let Some((builtin, end)) = builtin {
-            self.continue_at(end)?;
-            return self.builtin_call(builtin);
+    /// Whether the current word is a keyword that the next tokens do not continue.
+    fn is_keyword_as_variable(&mut self) -> Parsed<bool> {
+        let current = self.token;
+        let word = self.text(current);
+        if !matches!(word, "for" | "some" | "every" | "if") {
+            return Ok(matches!(word, "between" | "of"));
         }
-        let name: Arc<str> = self.text(self.token).into();
         self.advance()?;
-        if self.is_symbol("(")
-            && !self.is_bound(&name)
-            && let Some(builtin) = builtins::find(&name)
-        {
-            return self.builtin_call(builtin);
-        }
-        self.named(&name)
+        let next = self.text(self.token);
+        let is_variable = match self.token.kind {
+            TokenKind::End => true,
+            TokenKind::Symbol(symbol) => {
+                word != "if" || !matches!(symbol, "(" | "[" | "{" | "-" | "@")
+            }
+            TokenKind::Name => {
+                let after = self.peek()?;
+                match (next, self.text(after)) {
+                    ("instance", after) => after == "of",
+                    ("of", _) | (_, "in") => false,
+                    ("between", _) | ("and" | "or", "(") => word != "if",
+                    _ => RESERVED.contains(&next),
+                }
+            }
+            _ => false,
+        };
+        self.move_to(current);
+        Ok(is_variable)
     }
 
-    /// A name that is not a built-in function call: a variable, or a call of one.
-    fn named(&mut self, name: &Arc<str>) -> Parsed<NodeId> {
-        let node = self.variable(name)?;
-        if self.is_symbol("(") {
-            self.call(node, name)
-        } else {
-            Ok(node)
+    fn name(&mut self) -> Parsed<NodeId> {
+        let name = self.text(self.token);
+        self.advance()?;
+        self.named(name)
+    }
+
+    /// A variable, or a call of the function with this name.
+    fn named(&mut self, name: &str) -> Parsed<NodeId> {
+        if !self.is_symbol("(") {
+            return self.variable(name);
         }
+        let candidates = self.candidates(name)?;
+        self.call(candidates)
     }
 
     fn conditional(&mut self) -> Parsed<NodeId> {
@@ -245,12 +263,11 @@ impl Parser<'_> {
         for parameter in &parameters {
             self.bind(&parameter.name)?;
         }
-        let body = self.expression()?;
-        let captures = self.close_frame().into_boxed_slice();
+        let mut body = self.expression()?;
         if external {
-            // External functions are never executed: calls of them return null.
-            return self.add(Node::Literal(Value::Null));
+            body = self.external_body()?;
         }
+        let captures = self.close_frame().into_boxed_slice();
         let parameters = parameters.into_boxed_slice();
         self.add(Node::Function(Box::new(FunctionDefinition {
             parameters,
@@ -260,16 +277,20 @@ impl Parser<'_> {
     }
 
     fn context(&mut self) -> Parsed<NodeId> {
-        self.advance()?;
         let mut entries: Vec<(Arc<str>, NodeId)> = Vec::new();
-        while !self.is_symbol("}") {
-            let key = self.key()?;
+        while let Some(key) = self.next_key()? {
             self.expect_symbol(":")?;
             let value = self.expression()?;
             self.bind(&key)?;
+            if matches!(self.arena.node(value), Node::Function(_)) {
+                self.mark_function();
+            }
             entries.push((key, value));
-            if !self.is_symbol("}") {
-                self.expect_symbol(",")?;
+            if self.is_symbol("}") {
+                break;
+            }
+            if !self.is_symbol(",") {
+                return Err(self.unexpected(","));
             }
         }
         self.advance()?;
@@ -277,12 +298,38 @@ impl Parser<'_> {
         self.add(Node::Context(entries.into_boxed_slice()))
     }
 
-    fn key(&mut self) -> Parsed<Arc<str>> {
-        if self.token.kind == TokenKind::String {
-            let key = unescape(self.text(self.token), self.dialect);
-            self.advance()?;
-            return Ok(key.into());
+    /// The key after the current brace or comma; `None` at the end of the context.
+    fn next_key(&mut self) -> Parsed<Option<Arc<str>>> {
+        let bare = match self.dialect {
+            Dialect::Zeebe => self.lexer.bare_key(),
+            Dialect::Standard => None,
+        };
+        self.advance()?;
+        if let Some(key) = bare {
+            if !is_standard_name(key) {
+                self.extended_syntax =
+                    Some("an unquoted context key with a symbol or a leading digit");
+            }
+            return Ok(Some(key.into()));
         }
-        self.new_name(&[":"])
+        match self.token.kind {
+            TokenKind::Symbol("}") => Ok(None),
+            TokenKind::String => {
+                let key = unescape(self.text(self.token), self.dialect);
+                self.advance()?;
+                Ok(Some(key.into()))
+            }
+            _ => self.new_name(&[":"]).map(Some),
+        }
     }
+}
+
+/// Whether the standard allows a key without quotes.
+fn is_standard_name(key: &str) -> bool {
+    let is_allowed =
+        |c| is_name_part(c) && !is_java_letter(c) || is_space(c) || "+-*/.'".contains(c);
+    key.starts_with(is_name_start)
+        && key.chars().all(is_allowed)
+        && !key.contains("..")
+        && !key.contains("**")
 }

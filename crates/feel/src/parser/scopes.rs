@@ -5,11 +5,28 @@
 //! filter opens an *item*: bare names in it refer first to an entry of the item. A function
 //! captures the variables that it reads from outside.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{Parsed, Parser};
 use crate::ast::{Node, NodeId};
+use crate::dialect::Dialect;
+
+/// One of the meanings of a name.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Reach {
+    /// Number of inner bindings that are skipped.
+    skipped: usize,
+    /// Whether entries of filter items count.
+    sees_items: bool,
+}
+
+impl Reach {
+    const INNERMOST: Reach = Reach {
+        skipped: 0,
+        sees_items: true,
+    };
+}
 
 #[derive(Default)]
 pub(super) struct Frame {
@@ -20,7 +37,9 @@ pub(super) struct Frame {
     /// Slots in use.
     depth: u16,
     captures: Vec<NodeId>,
-    captured: BTreeMap<Arc<str>, u16>,
+    captured: BTreeMap<(Arc<str>, Reach), u16>,
+    /// Slots of context entries that are function definitions.
+    functions: BTreeSet<u16>,
 }
 
 impl Parser<'_> {
@@ -50,9 +69,18 @@ impl Parser<'_> {
         Ok(())
     }
 
+    /// Notes that the latest binding is a function definition, which hides no variable in Zeebe.
+    pub(super) fn mark_function(&mut self) {
+        if self.dialect == Dialect::Zeebe {
+            let frame = self.frame();
+            frame.functions.insert(frame.depth - 1);
+        }
+    }
+
     pub(super) fn unbind(&mut self, name: &Arc<str>) {
         let frame = self.frame();
         frame.depth -= 1;
+        frame.functions.remove(&frame.depth);
         if let Some(slots) = frame.named.get_mut(name) {
             slots.pop();
             if slots.is_empty() {
@@ -106,10 +134,59 @@ impl Parser<'_> {
             "partial" => self.partial_reads += 1,
             _ => {}
         }
-        self.lookup(self.frames.len() - 1, name)
+        let level = self.frames.len() - 1;
+        let innermost = self.lookup(level, name, Reach::INNERMOST)?;
+        let skipped = self
+            .bindings(name)
+            .take_while(|is_function| *is_function)
+            .count();
+        if skipped == 0 {
+            return Ok(innermost);
+        }
+        let known = self.globals.len();
+        let variable = self.lookup(
+            level,
+            name,
+            Reach {
+                skipped,
+                sees_items: false,
+            },
+        )?;
+        self.optional_variables += self.globals.len() - known;
+        self.add(Node::VariableOrFunction {
+            variable,
+            function: innermost,
+        })
     }
 
-    /// Whether the name is bound inside the expression and so cannot be a built-in function.
+    /// For each binding of a name, innermost first, whether it is a function definition.
+    fn bindings(&self, name: &str) -> impl Iterator<Item = bool> {
+        self.frames.iter().rev().flat_map(move |frame| {
+            let slots = frame.named.get(name).into_iter().flatten().rev();
+            slots.map(|slot| frame.functions.contains(slot))
+        })
+    }
+
+    /// The meanings of a called name, innermost first: a value that is not a function hides none.
+    pub(super) fn callees(&mut self, name: &str, is_builtin: bool) -> Parsed<Box<[NodeId]>> {
+        let level = self.frames.len() - 1;
+        let bound = self.bindings(name).count();
+        let reads_scope = self.declared.contains(name) || bound == 0 && !is_builtin;
+        let mut callees = Vec::new();
+        if !is_builtin && self.frames.iter().any(|frame| !frame.items.is_empty()) {
+            callees.push(self.lookup(level, name, Reach::INNERMOST)?);
+        }
+        for skipped in 0..bound + usize::from(reads_scope) {
+            let reach = Reach {
+                skipped,
+                sees_items: false,
+            };
+            callees.push(self.lookup(level, name, reach)?);
+        }
+        Ok(callees.into())
+    }
+
+    /// Whether the name is bound inside the expression.
     pub(super) fn is_bound(&self, name: &str) -> bool {
         self.frames
             .iter()
@@ -117,22 +194,23 @@ impl Parser<'_> {
     }
 
     /// Recurses over frames, that is, nested functions; the nesting limit bounds the depth.
-    fn lookup(&mut self, level: usize, name: &str) -> Parsed<NodeId> {
+    fn lookup(&mut self, level: usize, name: &str, reach: Reach) -> Parsed<NodeId> {
         let frame = &self.frames[level];
-        let slot = frame
-            .named
-            .get(name)
-            .and_then(|slots| slots.last().copied());
+        let slots = frame.named.get(name).map_or(&[][..], Vec::as_slice);
+        let slot = slots.iter().rev().nth(reach.skipped).copied();
         let items: Vec<u16> = frame
             .items
             .iter()
             .copied()
-            .filter(|item| slot.is_none_or(|slot| *item >= slot))
+            .filter(|item| reach.sees_items && slot.is_none_or(|slot| *item >= slot))
             .collect();
         let mut node = match slot {
             Some(slot) => self.add(Node::Local(slot))?,
             None if level == 0 => self.global(name)?,
-            None => self.capture(level, name)?,
+            None => {
+                let skipped = reach.skipped - slots.len();
+                self.capture(level, name, Reach { skipped, ..reach })?
+            }
         };
         // The outermost item has the lowest priority.
         for slot in items {
@@ -146,11 +224,12 @@ impl Parser<'_> {
         Ok(node)
     }
 
-    fn capture(&mut self, level: usize, name: &str) -> Parsed<NodeId> {
-        let index = match self.frames[level].captured.get(name) {
+    fn capture(&mut self, level: usize, name: &str, reach: Reach) -> Parsed<NodeId> {
+        let key = (Arc::from(name), reach);
+        let index = match self.frames[level].captured.get(&key) {
             Some(index) => *index,
             None => {
-                let outer = self.lookup(level - 1, name)?;
+                let outer = self.lookup(level - 1, name, reach)?;
                 let frame = &mut self.frames[level];
                 let Ok(index) = u16::try_from(frame.captures.len()) else {
                     return Err(
@@ -158,7 +237,7 @@ impl Parser<'_> {
                     );
                 };
                 frame.captures.push(outer);
-                frame.captured.insert(name.into(), index);
+                frame.captured.insert(key, index);
                 index
             }
         };

@@ -209,10 +209,12 @@ impl Time {
     }
 
     /// Seconds east of UTC. The offset of a region depends on the day; a time without a date uses
-    /// that of the epoch.
+    /// the standard offset, as in Zeebe: the lower one of winter and summer.
     pub(crate) fn offset_seconds(&self) -> Option<i32> {
-        let local = (self.nano_of_day() / NANOS) as i64;
-        self.zone.offset_for_local(local)
+        // A year after the last rule change that the database knows.
+        const JANUARY_2040: i64 = 2_208_988_800;
+        let july = self.zone.offset_at(JANUARY_2040 + 182 * DAY_SECONDS);
+        self.zone.offset_at(JANUARY_2040).min(july)
     }
 
     /// Adds nanoseconds, wrapping around at midnight.
@@ -265,7 +267,9 @@ impl DateTime {
             day: zoned.day().unsigned_abs(),
         };
         let zone = match zoned.time_zone().iana_name() {
-            Some("UTC") | None => Zone::Offset(zoned.offset().seconds()),
+            None => Zone::Offset(zoned.offset().seconds()),
+            // Java calls these regions `GMT`.
+            Some(name @ ("GMT+0" | "GMT-0")) => Zone::parse(name).unwrap_or(Zone::Offset(0)),
             Some(_) => Zone::Region(zoned.time_zone().clone()),
         };
         let time = Time {

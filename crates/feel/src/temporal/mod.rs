@@ -17,4 +17,6 @@ pub use calendar::{Date, DateTime, Time};
 pub use duration::{DaysTimeDuration, YearsMonthsDuration};
 pub use zone::Zone;
 
-pub(crate) use parse::{parse_date, parse_date_time, parse_duration, parse_literal, parse_time};
+pub(crate) use parse::{
+    parse_date, parse_date_time, parse_duration, parse_java_duration, parse_literal, parse_time,
+};

@@ -103,7 +103,7 @@ impl<'a> Reader<'a> {
                 self.region_or(Zone::Offset(0))
             }
             Some('@') => {
-                let zone = Zone::region(&self.rest[1..])?;
+                let zone = Zone::parse(&self.rest[1..])?;
                 self.rest = "";
                 Some(zone)
             }
@@ -123,7 +123,7 @@ impl<'a> Reader<'a> {
             return Some(offset);
         };
         self.rest = "";
-        java_zone(name.strip_suffix(']')?)
+        Zone::parse(name.strip_suffix(']')?)
     }
 
     fn offset(&mut self) -> Option<i32> {
@@ -145,17 +145,6 @@ impl<'a> Reader<'a> {
 
 fn reader(text: &str) -> Option<Reader<'_>> {
     (text.len() <= TEXT_BYTES_MAX).then_some(Reader { rest: text })
-}
-
-/// A region, or one of Java's names for an offset, such as `GMT+01:00`.
-fn java_zone(name: &str) -> Option<Zone> {
-    Zone::region(name).or_else(|| {
-        let offset = name.strip_prefix("GMT").or(name.strip_prefix("UTC"))?;
-        let mut reader = reader(offset).filter(|_| !offset.contains('['))?;
-        let zone = reader.zone()?;
-        reader.end()?;
-        Some(zone)
-    })
 }
 
 /// Removes the sign that Java writes before a year of more than four digits.
@@ -193,7 +182,7 @@ pub(crate) fn parse_date_time(text: &str, dialect: Dialect) -> Option<DateTime> 
 pub(super) fn strict_date_time(text: &str) -> Option<DateTime> {
     if let Some((head, name)) = text.split_once('[') {
         let instant = strict_date_time(head).filter(|it| matches!(it.zone(), Zone::Offset(_)))?;
-        return instant.in_zone(java_zone(name.strip_suffix(']')?)?);
+        return instant.in_zone(Zone::parse(name.strip_suffix(']')?)?);
     }
     let mut reader = reader(text)?;
     let date = reader.date()?;
@@ -230,6 +219,23 @@ pub(crate) fn parse_duration(text: &str) -> Option<Value> {
         }
     }
     fields.finish(sign)
+}
+
+/// Parses the further forms of Java's `Duration`: lower case, plus signs and a decimal comma.
+pub(crate) fn parse_java_duration(text: &str) -> Option<Value> {
+    let text = reader(text)?.rest.to_ascii_uppercase().replace(',', ".");
+    let is_sign = |at: usize| match at {
+        0 => text.starts_with("+P"),
+        _ => {
+            text[..at].ends_with(char::is_alphabetic)
+                && text[at + 1..].starts_with(char::is_numeric)
+        }
+    };
+    let kept = text
+        .char_indices()
+        .filter(|(at, c)| *c != '+' || !is_sign(*at));
+    let plain: String = kept.map(|(_, c)| c).collect();
+    parse_duration(&plain).filter(|value| matches!(value, Value::DaysTimeDuration(_)))
 }
 
 /// The amount of a field, which may have its own sign.

@@ -56,7 +56,9 @@ impl Display for Zone {
                 }
                 Ok(())
             }
-            Zone::Region(_) => write!(f, "@{}", self.name().unwrap_or("UTC")),
+            Zone::Region(_) | Zone::NamedOffset { .. } => {
+                write!(f, "@{}", self.name().unwrap_or("UTC"))
+            }
         }
     }
 }

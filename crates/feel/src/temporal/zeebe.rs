@@ -72,6 +72,47 @@ pub(crate) fn write_months(duration: YearsMonthsDuration, out: &mut String) -> R
     write_field(size % 12, 'M', out)
 }
 
+/// The format of Java's `Duration`: no days, and a sign for each field.
+pub(crate) fn java_duration(duration: DaysTimeDuration) -> String {
+    let seconds = duration.total_seconds();
+    let mut text = format!(
+        "PT{}{}",
+        signed_field(seconds / 3600, 'H'),
+        signed_field(seconds / 60 % 60, 'M')
+    );
+    let nanos = duration.total_nanos() % 60_000_000_000;
+    if nanos != 0 || seconds == 0 {
+        let sign = if nanos < 0 { "-" } else { "" };
+        let rest = format!(
+            "{sign}{}.{:09}",
+            seconds.unsigned_abs() % 60,
+            nanos.abs() % 1_000_000_000
+        );
+        text.push_str(rest.trim_end_matches('0').trim_end_matches('.'));
+        text.push('S');
+    }
+    text
+}
+
+/// The format of Java's `Period`.
+pub(crate) fn java_period(duration: YearsMonthsDuration) -> String {
+    match duration.months() {
+        0 => "P0D".to_owned(),
+        months => format!(
+            "P{}{}",
+            signed_field(months / 12, 'Y'),
+            signed_field(months % 12, 'M')
+        ),
+    }
+}
+
+fn signed_field(amount: i64, unit: char) -> String {
+    match amount {
+        0 => String::new(),
+        _ => format!("{amount}{unit}"),
+    }
+}
+
 /// A field that is 0 is omitted.
 fn write_field(amount: u128, unit: char, out: &mut String) -> Result {
     match amount {

@@ -1,5 +1,7 @@
 //! The zone of a time: none, an offset, or a named region.
 
+use std::sync::Arc;
+
 use jiff::tz::TimeZone;
 
 /// The largest offset that FEEL accepts, 18 hours as in Java.
@@ -14,6 +16,8 @@ pub enum Zone {
     Offset(i32),
     /// A region of the time zone database.
     Region(TimeZone),
+    /// An offset with a name such as `GMT+07:00`, which Java treats like a region.
+    NamedOffset { name: Arc<str>, seconds: i32 },
 }
 
 impl Zone {
@@ -31,9 +35,29 @@ impl Zone {
         (zone.iana_name() == Some(name)).then_some(Zone::Region(zone))
     }
 
+    /// Parses the forms of Java's `ZoneId`: a region, an offset, or an offset after `UTC`, `GMT` or
+    /// `UT`. `GMT+7` is east of Greenwich, unlike the region `Etc/GMT+7`.
+    pub fn parse(id: &str) -> Option<Zone> {
+        let (prefix, offset) = id.split_at(id.find(['+', '-']).unwrap_or(id.len()));
+        let seconds = match (prefix, offset) {
+            ("UTC" | "GMT" | "UT", "") => 0,
+            ("" | "UTC" | "GMT" | "UT", _) => offset_seconds(offset)?,
+            _ => return Zone::region(id),
+        };
+        let offset = Zone::offset(seconds)?;
+        let name = match (prefix, seconds) {
+            ("", _) => return Some(offset),
+            ("UT", 0) => prefix.into(),
+            (_, 0) => return Zone::region(prefix),
+            _ => format!("{prefix}{offset}").into(),
+        };
+        Some(Zone::NamedOffset { name, seconds })
+    }
+
     pub fn name(&self) -> Option<&str> {
         match self {
             Zone::Region(zone) => zone.iana_name(),
+            Zone::NamedOffset { name, .. } => Some(name),
             _ => None,
         }
     }
@@ -42,7 +66,7 @@ impl Zone {
     pub(super) fn offset_at(&self, epoch_seconds: i64) -> Option<i32> {
         match self {
             Zone::Local => None,
-            Zone::Offset(seconds) => Some(*seconds),
+            Zone::Offset(seconds) | Zone::NamedOffset { seconds, .. } => Some(*seconds),
             Zone::Region(zone) => {
                 // Outside the years that the database covers, its nearest rule applies.
                 let range = jiff::Timestamp::MIN.as_second()..=jiff::Timestamp::MAX.as_second();
@@ -75,13 +99,34 @@ impl Zone {
     }
 }
 
+/// Parses a sign followed by `h`, `hh`, `hh:mm` or `hh:mm:ss`, with all colons or none.
+fn offset_seconds(text: &str) -> Option<i32> {
+    let (sign, rest) = text.as_bytes().split_first()?;
+    let fields = match *rest {
+        [h] => [[b'0', h], *b"00", *b"00"],
+        [h1, h2] => [[h1, h2], *b"00", *b"00"],
+        [h1, h2, m1, m2] | [h1, h2, b':', m1, m2] => [[h1, h2], [m1, m2], *b"00"],
+        [h1, h2, m1, m2, s1, s2] | [h1, h2, b':', m1, m2, b':', s1, s2] => {
+            [[h1, h2], [m1, m2], [s1, s2]]
+        }
+        _ => return None,
+    };
+    let mut seconds = 0;
+    for field in fields {
+        let [tens @ b'0'..=b'5', ones @ b'0'..=b'9'] = field else {
+            return None;
+        };
+        seconds = seconds * 60 + i32::from((tens - b'0') * 10 + (ones - b'0'));
+    }
+    Some(if *sign == b'-' { -seconds } else { seconds })
+}
+
 impl PartialEq for Zone {
     fn eq(&self, other: &Zone) -> bool {
         match (self, other) {
             (Zone::Local, Zone::Local) => true,
             (Zone::Offset(a), Zone::Offset(b)) => a == b,
-            (Zone::Region(_), Zone::Region(_)) => self.name() == other.name(),
-            _ => false,
+            _ => self.name().is_some() && self.name() == other.name(),
         }
     }
 }
