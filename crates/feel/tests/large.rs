@@ -115,3 +115,16 @@ fn extended_syntax_is_reported() {
         assert!(!is_extended(source), "{source}");
     }
 }
+
+#[test]
+fn items_without_a_result_cost_steps() {
+    for (function, item) in [
+        ("string join", "null"),
+        ("concatenate", "[]"),
+        ("context merge", "{}"),
+    ] {
+        let source =
+            format!("{{xs: for i in 1..100 return {item}, r: for x in xs return {function}(xs)}}");
+        assert!(evaluate(&source).unwrap().steps > 100 * 100, "{function}");
+    }
+}

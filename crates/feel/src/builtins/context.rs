@@ -85,6 +85,7 @@ fn put(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
         Value::Null => return Err(Refusal::Null("a key is a STRING".to_owned())),
         _ => args.one_or_list(1)?,
     };
+    evaluator.charge(keys.len() as u64)?;
     let mut path: Vec<(Option<Context>, Arc<str>)> = Vec::with_capacity(keys.len());
     let mut inner = Some(context.clone());
     for key in keys {
@@ -122,7 +123,7 @@ fn merge(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
         let context = context
             .as_context()
             .ok_or_else(|| Refusal::Null("can merge only CONTEXT items".to_owned()))?;
-        evaluator.charge_elements(context.len())?;
+        evaluator.charge_elements(context.len().max(1))?;
         entries.extend_from_slice(context.entries());
     }
     Ok(evaluator.context(entries)?)
@@ -132,6 +133,7 @@ fn merge(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
 /// rejects this.
 fn context(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
     let items = args.list(0)?;
+    evaluator.charge(items.len() as u64)?;
     let mut entries: Vec<(Arc<str>, Value)> = Vec::with_capacity(items.len());
     for item in items {
         let entry = item.as_context().and_then(|entry| {

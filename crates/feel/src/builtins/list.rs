@@ -104,7 +104,7 @@ fn concatenated(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer<Vec<Val
     if evaluator.dialect == Dialect::Zeebe {
         for part in args.items(0)? {
             let part = part.as_list().unwrap_or(std::slice::from_ref(part));
-            evaluator.charge_elements(part.len())?;
+            evaluator.charge_elements(part.len().max(1))?;
             items.extend_from_slice(part);
         }
         return Ok(items);

@@ -265,6 +265,7 @@ fn decoded(text: &str) -> Option<Vec<u8>> {
 /// Null items are skipped.
 fn string_join(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
     let items = args.list(0)?;
+    evaluator.charge(items.len() as u64)?;
     let delimiter = args.text_or(1, "")?;
     let mut joined = String::from(args.text_or(2, "")?);
     let mut first = true;
@@ -283,7 +284,7 @@ fn string_join(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
             joined.push_str(&delimiter);
         }
         first = false;
-        evaluator.charge_bytes(text.len() + delimiter.len() + 8)?;
+        evaluator.charge_bytes(text.len() + delimiter.len())?;
         joined.push_str(text);
     }
     joined.push_str(&args.text_or(3, "")?);
