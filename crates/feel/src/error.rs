@@ -6,6 +6,7 @@ use crate::json::JsonError;
 use crate::limits::{
     EVALUATION_DEPTH_MAX, EXPRESSION_DEPTH_MAX, MEMORY_BYTES_MAX, SOURCE_BYTES_MAX,
 };
+use crate::pattern::PatternLimit;
 use crate::value::ValueLimit;
 
 /// An expression that cannot be compiled.
@@ -87,6 +88,11 @@ pub enum Failure {
     TooDeep,
     #[error("{0}")]
     ValueLimit(ValueLimit),
+    #[error("the pattern '{pattern}' {limit}")]
+    Pattern {
+        pattern: Box<str>,
+        limit: PatternLimit,
+    },
     #[error("the hit policy of a decision table is violated: {violation}")]
     HitPolicy { violation: &'static str },
     #[error("expected a value of type '{expected}', but found a {found}")]
@@ -171,7 +177,7 @@ impl fmt::Display for Warning {
 /// Number of characters of the source that messages contain.
 const SHOWN_CHARS_MAX: usize = 500;
 
-fn shortened(source: &str) -> String {
+pub(crate) fn shortened(source: &str) -> String {
     match source.char_indices().nth(SHOWN_CHARS_MAX) {
         Some((at, _)) => format!("{}…", &source[..at]),
         None => source.to_owned(),

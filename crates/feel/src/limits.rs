@@ -56,14 +56,36 @@ pub const STEPS_OF_A_SERIES: u64 = 500;
 /// Fuel for a root or a power with an integer exponent.
 pub const STEPS_OF_A_PRODUCT_SERIES: u64 = 50;
 
-/// Fuel for compiling a regular expression, which can take milliseconds: at most 200 per
-/// evaluation.
-pub const STEPS_OF_A_PATTERN: u64 = 20_000;
+/// Bytes of a pattern's text. Its syntax tree and translations are many times as large.
+pub const PATTERN_SOURCE_BYTES_MAX: usize = 256 * 1024;
 
-/// Compiled regular expressions kept during an evaluation, for patterns in loops.
-pub const PATTERNS_MAX: usize = 8;
+/// Nesting of groups and classes in a pattern. `fancy-regex` allows 64 levels, and the translation
+/// adds some.
+pub const PATTERN_DEPTH_MAX: usize = 50;
 
-/// Bytes of a compiled regular expression.
-pub const REGEX_BYTES_MAX: usize = 1 << 20;
+/// Characters in the ranges of a pattern that ignores case; each is looked up in a table.
+pub const PATTERN_FOLDED_MAX: u64 = 4_000_000;
+
+/// Estimated bytes of a compiled pattern. Compiling cannot be interrupted.
+pub const PATTERN_BYTES_MAX: u64 = 32 * 1024 * 1024;
+
+/// Estimated bytes of the backtracking stack of one search, whatever the step limit is.
+pub const PATTERN_STACK_BYTES_MAX: u64 = 256 * 1024 * 1024;
+
+/// Estimated bytes of the patterns that a process keeps between evaluations, and of those that one
+/// evaluation keeps: 25 KiB each for a table of 5,000 rules.
+pub const PATTERN_CACHE_BYTES_MAX: u64 = 128 * 1024 * 1024;
+
+/// Bytes of a compiled pattern that cost one step.
+pub const PATTERN_BYTES_PER_STEP: u64 = 64;
+
+/// Reads of the text by the backtracking engine that cost one step.
+pub const PATTERN_READS_PER_STEP: u64 = 2;
+
+/// Fuel for compiling a pattern to an automaton, which can take milliseconds.
+pub const STEPS_OF_AN_AUTOMATON: u64 = 20_000;
+
+/// Bytes of such an automaton. A larger pattern is matched by backtracking alone.
+pub const AUTOMATON_BYTES_MAX: usize = 1 << 20;
 
 const _: () = assert!(EXPRESSION_DEPTH_MAX as u32 <= EVALUATION_DEPTH_MAX);

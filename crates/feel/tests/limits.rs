@@ -195,7 +195,7 @@ fn costly_functions_run_out_of_fuel() {
     for source in [
         "for x in 1..100000 return exp(x / 100000)",
         "for x in 1..100000 return x ** 0.3",
-        "for x in 1..1000 return matches(\"a\", \"a{1,100}\" + string(x))",
+        "for x in 1..100000 return matches(\"aaaaaaaaaaaa\", \"(a+)+(?=b)\" + string(x))",
         "{s: string join(for x in 1..200000 return \"0123456789\"), t: s + \"\", r: for x in 1..1000 return s = t}",
     ] {
         let cause = evaluate(source).unwrap_err().cause;

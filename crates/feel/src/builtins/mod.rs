@@ -31,7 +31,6 @@ use crate::value::{Value, ValueLimit};
 
 pub(crate) use agents::OF_FROM_AI;
 pub(crate) use args::Args;
-pub(crate) use pattern::Pattern;
 
 /// A function with its name and signatures.
 #[derive(Debug)]

@@ -20,12 +20,12 @@ use std::sync::Arc;
 
 use crate::ast::{Comparison, Judgement, Node, NodeId, Program};
 use crate::boxed::TableTrace;
-use crate::builtins::Pattern;
 use crate::dialect::Dialect;
 use crate::error::{EvaluationError, Failure, Warning, WarningKind};
 use crate::expression::{Environment, Evaluation, Scope};
 use crate::function::Function;
 use crate::limits::{EVALUATION_DEPTH_MAX, WARNINGS_MAX};
+use crate::pattern::Patterns;
 use crate::range::{End, Range};
 use crate::value::{Value, ValueLimit};
 
@@ -33,7 +33,7 @@ pub(crate) use membership::range_contains;
 
 /// The evaluation cannot continue.
 #[derive(Debug)]
-pub(crate) struct Stop(Box<Failure>);
+pub(crate) struct Stop(pub(crate) Box<Failure>);
 
 impl Stop {
     pub(crate) fn new(failure: Failure) -> Stop {
@@ -76,7 +76,7 @@ pub(crate) struct Evaluator<'e> {
     program: &'e Arc<Program>,
     scope: &'e dyn Scope,
     pub(crate) env: &'e Environment,
-    fuel: u64,
+    pub(crate) fuel: u64,
     /// Estimated memory of the created values that may still be alive.
     held_bytes: u64,
     depth: u32,
@@ -84,7 +84,7 @@ pub(crate) struct Evaluator<'e> {
     /// Variables that are read more than once; empty until the first of them is read.
     slots: Vec<Slot>,
     warnings: Vec<Warning>,
-    pub(crate) patterns: Vec<Pattern>,
+    pub(crate) patterns: Patterns,
     /// Number of random numbers drawn.
     draws: u64,
     /// The decision table, if the whole expression is one.
@@ -110,7 +110,7 @@ impl<'e> Evaluator<'e> {
             locals: Vec::new(),
             slots: Vec::new(),
             warnings: Vec::new(),
-            patterns: Vec::new(),
+            patterns: Patterns::default(),
             draws: 0,
             traced: None,
             trace: None,
