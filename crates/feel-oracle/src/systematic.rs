@@ -1,16 +1,6 @@
 //! Every operator, function and form of test, with every type of value.
 
-/// An expression or unary tests, with the information for the judge.
-pub(crate) struct Case {
-    /// The subject of the case; differences are counted by class.
-    pub(crate) class: String,
-    pub(crate) source: String,
-    /// For unary tests: an expression for the tested value.
-    pub(crate) input: Option<String>,
-}
-
-/// The variables of all cases.
-pub(crate) const VARIABLES: &str = r#"{"n":3,"f":2.5,"d":10.0,"s":"abc","yes":true,"z":null,"l":[3,1,2],"e":[],"c":{"a":1,"b":{"c":2},"z":null},"people":[{"name":"Ann","age":31,"tags":["x"]},{"name":"Bob","tags":[]},{"name":null,"age":7}],"two words":5}"#;
+use crate::case::{Case, Form};
 
 /// One value for each kind of behaviour.
 const VALUES: &[&str] = &[
@@ -196,6 +186,11 @@ const FUNCTIONS: &[&str] = &[
     "ends with",
     "trim",
     "to base64",
+    "from base64",
+    "to json",
+    "from json",
+    "is blank",
+    "partition",
     "date",
     "time",
     "date and time",
@@ -364,108 +359,106 @@ const TESTS: &[&str] = &[
 ];
 
 /// Expressions that do not fit into the tables above.
-const SINGLE: &str = include_str!("expressions.txt");
+const SINGLE: &str = include_str!("../cases/expressions.txt");
 
-fn case(class: String, source: String) -> Case {
-    Case {
-        class,
-        source,
-        input: None,
-    }
-}
-
-fn of_operators(add: &mut impl FnMut(Case)) {
+fn of_operators(add: &mut impl FnMut(String)) {
     for a in VALUES {
         for operator in OPERATORS {
             for b in VALUES {
-                add(case(
-                    format!("operator {operator}"),
-                    format!("({a}) {operator} ({b})"),
-                ));
+                add(format!("({a}) {operator} ({b})"));
             }
         }
-        add(case("negation".into(), format!("-({a})")));
-        add(case("if".into(), format!("if {a} then 1 else 2")));
+        add(format!("-({a})"));
+        add(format!("if {a} then 1 else 2"));
         for kind in ["list", "some", "every", "for"] {
             let source = match kind {
                 "list" => format!("[{a}, 1]"),
                 "for" => format!("for x in {a} return [x]"),
                 _ => format!("{kind} x in {a} satisfies x = 1"),
             };
-            add(case(kind.into(), source));
+            add(source);
         }
-        add(case("some".into(), format!("some x in [1,2] satisfies {a}")));
-        add(case("every".into(), format!("every x in [1,2] satisfies {a}")));
-        add(case("to variables".into(), format!("[({a})]")));
+        add(format!("some x in [1,2] satisfies {a}"));
+        add(format!("every x in [1,2] satisfies {a}"));
+        add(format!("[({a})]"));
         for property in PROPERTIES {
-            add(case(format!("path {property}"), format!("({a}).{property}")));
+            add(format!("({a}).{property}"));
         }
         for condition in CONDITIONS {
-            add(case("filter".into(), format!("({a})[{condition}]")));
+            add(format!("({a})[{condition}]"));
         }
         for kind in [
-            "number", "string", "boolean", "list", "context", "date", "time", "date and time",
-            "days and time duration", "years and months duration", "Any", "function",
+            "number",
+            "string",
+            "boolean",
+            "list",
+            "context",
+            "date",
+            "time",
+            "date and time",
+            "days and time duration",
+            "years and months duration",
+            "Any",
+            "function",
         ] {
-            add(case("instance of".into(), format!("({a}) instance of {kind}")));
+            add(format!("({a}) instance of {kind}"));
         }
     }
     for a in FEW {
         for b in FEW {
             for c in FEW {
-                add(case("between".into(), format!("({a}) between {b} and {c}")));
+                add(format!("({a}) between {b} and {c}"));
             }
-            add(case("for".into(), format!("for x in {a}..{b} return x")));
-            add(case("in range".into(), format!("2 in [{a}..{b}]")));
-            add(case("in range".into(), format!("({a}) in [1..{b}]")));
-            add(case("in tests".into(), format!("({a}) in ({b}, 2)")));
-            add(case("in tests".into(), format!("({a}) in (< {b}, 7)")));
+            add(format!("for x in {a}..{b} return x"));
+            add(format!("2 in [{a}..{b}]"));
+            add(format!("({a}) in [1..{b}]"));
+            add(format!("({a}) in ({b}, 2)"));
+            add(format!("({a}) in (< {b}, 7)"));
         }
     }
 }
 
-fn of_functions(add: &mut impl FnMut(Case)) {
+fn of_functions(add: &mut impl FnMut(String)) {
     for function in FUNCTIONS {
-        let class = format!("function {function}");
-        add(case(class.clone(), format!("{function}()")));
+        add(format!("{function}()"));
         for a in VALUES.iter().chain(RANGES) {
-            add(case(class.clone(), format!("{function}({a})")));
+            add(format!("{function}({a})"));
         }
         for a in PAIRED {
             for b in PAIRED {
-                add(case(class.clone(), format!("{function}({a}, {b})")));
+                add(format!("{function}({a}, {b})"));
             }
         }
         for a in ARGUMENTS {
             for b in ARGUMENTS {
                 for c in ARGUMENTS {
-                    add(case(class.clone(), format!("{function}({a}, {b}, {c})")));
+                    add(format!("{function}({a}, {b}, {c})"));
                 }
             }
         }
     }
 }
 
-fn of_tests(add: &mut impl FnMut(Case)) {
+pub(crate) fn cases() -> Vec<Case> {
+    let mut cases = Vec::new();
+    let mut add = |class, source| cases.push(Case::new(class, source, Form::Expression));
+    of_operators(&mut |source| add("operators", source));
+    of_functions(&mut |source| add("functions", source));
+    for line in SINGLE
+        .lines()
+        .filter(|line| !line.is_empty() && !line.starts_with("## "))
+    {
+        add("expressions", line.to_owned());
+    }
     for tests in TESTS {
         for input in VALUES {
-            add(Case {
-                class: format!("tests {tests}"),
-                source: (*tests).to_owned(),
-                input: Some((*input).to_owned()),
-            });
+            let input = (*input).to_owned();
+            cases.push(Case::new(
+                "unary tests",
+                (*tests).to_owned(),
+                Form::Tests { input },
+            ));
         }
     }
-}
-
-pub(crate) fn each(add: &mut impl FnMut(Case)) {
-    of_operators(add);
-    of_functions(add);
-    of_tests(add);
-    for line in SINGLE.lines().filter(|line| !line.is_empty()) {
-        match line.strip_prefix("## ") {
-            Some(_) => {}
-            None => add(case("single".into(), line.to_owned())),
-        }
-    }
+    cases
 }

@@ -5,12 +5,11 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.BufferedReader;
+import java.io.ByteArrayInputStream;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
@@ -34,23 +33,13 @@ import scala.Function1;
 import scala.Option;
 import scala.jdk.javaapi.CollectionConverters;
 
-/**
- * Answers the lines of feel-oracle with the libraries that Zeebe uses. It needs Java 17 and Maven:
- *
- * <pre>
- * cp -r tools/feel-oracle/judge /tmp/judge && cd /tmp/judge
- * mvn -q dependency:copy-dependencies -DoutputDirectory=lib
- * javac -cp 'lib/*' -d . Judge.java
- * java -Xss4m -cp 'lib/*:.' Judge < cases.jsonl > answers.jsonl
- * </pre>
- */
+/** Reads a case per line, and writes it with the outcome in the libraries that Zeebe uses. */
 public final class Judge {
   private static final JsonNodeFactory NODES = JsonNodeFactory.withExactBigDecimals(true);
   private static final ObjectMapper JSON = new ObjectMapper().setNodeFactory(NODES);
 
   private final FeelEngineApi feel;
   private final DmnEngine dmn = new DmnEngine.Builder().build();
-  private final Map<String, Object> models = new HashMap<>();
 
   private Judge() {
     var now = ZonedDateTime.ofInstant(Instant.ofEpochSecond(1_700_000_000), ZoneId.of("Etc/UTC"));
@@ -63,73 +52,61 @@ public final class Judge {
     var in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     var out = new PrintStream(System.out, false, StandardCharsets.UTF_8);
     for (String line; (line = in.readLine()) != null; ) {
-      out.println(JSON.writeValueAsString(judge.answer(JSON.readTree(line))));
+      var question = JSON.readTree(line);
+      var outcome = JSON.writeValueAsString(judge.answer(question));
+      out.println("{\"case\":" + line + ",\"zeebe\":" + outcome + "}");
     }
     out.flush();
   }
 
   private ObjectNode answer(JsonNode question) {
-    var answer = NODES.objectNode();
-    answer.set("id", question.get("id"));
-    var variables = question.has("ctx") ? (ObjectNode) question.get("ctx") : NODES.objectNode();
+    var source = question.get("source").asText();
+    var variables = (ObjectNode) question.get("variables");
     try {
-      if (question.has("file")) {
-        decide(question, variables, answer);
-      } else {
-        evaluate(question, new Entries(variables), answer);
-      }
+      return question.get("form").asText().equals("model")
+          ? decide(source, variables)
+          : evaluate(source, question.get("input"), new Entries(variables));
     } catch (Exception | StackOverflowError thrown) {
-      answer.put("failure", thrown.toString());
+      return problem("failed", thrown);
     }
-    return answer;
   }
 
-  private void evaluate(JsonNode question, Context variables, ObjectNode answer) {
-    boolean areTests = question.has("tests");
-    ParseResult parsed =
-        areTests
-            ? feel.parseUnaryTests(question.get("tests").asText())
-            : feel.parseExpression(question.get("expr").asText());
+  private static ObjectNode problem(String outcome, Object cause) {
+    var text = cause.toString();
+    return NODES.objectNode().put(outcome, text.substring(Math.max(0, text.length() - 160)));
+  }
+
+  private ObjectNode evaluate(String source, JsonNode input, Context variables) {
+    ParseResult parsed = input == null ? feel.parseExpression(source) : feel.parseUnaryTests(source);
     if (!parsed.isSuccess()) {
-      answer.put("parse", false).put("failure", parsed.toString());
-      return;
+      return problem("refused", parsed.failure().message());
     }
     EvaluationResult found;
-    if (areTests) {
-      Object input = feel.evaluateExpression(question.get("inputExpr").asText(), variables).result();
-      found = feel.evaluateWithInput(parsed.parsedExpression(), input, variables);
-    } else {
+    if (input == null) {
       found = feel.evaluate(parsed.parsedExpression(), variables);
-    }
-    if (found.isSuccess()) {
-      answer.set("result", write(found.result()));
     } else {
-      answer.put("failure", found.toString());
+      Object value = feel.evaluateExpression(input.asText(), variables).result();
+      found = feel.evaluateWithInput(parsed.parsedExpression(), value, variables);
     }
+    return found.isSuccess()
+        ? NODES.objectNode().set("value", write(found.result()))
+        : problem("failed", found.failure().message());
   }
 
-  private void decide(JsonNode question, ObjectNode variables, ObjectNode answer) throws Exception {
-    String file = question.get("file").asText();
-    if (!models.containsKey(file)) {
-      try (var stream = Files.newInputStream(Path.of(file))) {
-        var parsed = dmn.parse(stream);
-        models.put(file, parsed.isRight() ? parsed.toOption().get() : parsed.toString());
-      }
+  private ObjectNode decide(String xml, ObjectNode variables) {
+    var parsed = dmn.parse(new ByteArrayInputStream(xml.getBytes(StandardCharsets.UTF_8)));
+    if (parsed.isLeft()) {
+      return problem("refused", parsed);
     }
-    if (!(models.get(file) instanceof ParsedDmn model)) {
-      answer.put("parse", false).put("failure", models.get(file).toString());
-      return;
-    }
+    ParsedDmn model = parsed.toOption().get();
     Map<String, Object> entries = new HashMap<>();
-    variables.fields().forEachRemaining(entry -> entries.put(entry.getKey(), entry.getValue()));
-    var found = dmn.eval(model, question.get("decision").asText(), entries);
+    variables.properties().forEach(entry -> entries.put(entry.getKey(), entry.getValue()));
+    var found = dmn.eval(model, "asked", entries);
     if (found.isLeft()) {
-      answer.put("failure", found.toString());
-    } else if (found.toOption().get() instanceof DmnEngine.Result result) {
-      answer.set("result", write(result.value()));
-    } else {
-      answer.set("result", NODES.nullNode());
+      return problem("failed", found.swap().toOption().get().failure().message());
     }
+    Object value = found.toOption().get() instanceof DmnEngine.Result it ? it.value() : null;
+    return NODES.objectNode().set("value", write(value));
   }
 
   /** Variables as the engine reads them: a context is never equal to another one. */
