@@ -43,7 +43,7 @@ const LEVELS: &[&[&str]] = &[
     &["consumers", "recovery"],
     &["cluster"],
     &["broker"],
-    &["skep", "sim", "load"],
+    &["skep", "sim", "load", "feel-oracle"],
 ];
 
 /// Allowed dependencies within a level.
