@@ -15,7 +15,7 @@ use skep_partition::Event;
 use skep_protocol::node_message::{
     self, ManagementRequest, NodeAnswer, NodeMessage, NodeRequest, NodeStatus,
 };
-use skep_protocol::{Envelope, Index, NodeId, PartitionId, Tenant};
+use skep_protocol::{Envelope, Feature, FeatureLevel, Index, NodeId, PartitionId, Tenant};
 use skep_raft::{FetchedContent, Offer, PeerError, RaftPeers};
 use skep_transport::{Channel, GATEWAY_MIN, Handler, Identity, RequestError, SendError, Transport};
 use tokio::sync::{Notify, watch};
@@ -232,6 +232,18 @@ impl Peers {
         self.tell_all(&message);
     }
 
+    /// The level says nothing about standalone gateways, so they get the untagged form.
+    fn tell_status(&self, status: NodeStatus, level: FeatureLevel) {
+        let untagged = Bytes::from(NodeMessage::Status(status.clone()).encode());
+        let tagged = Bytes::from(NodeMessage::TaggedStatus(status).encode());
+        let connected = self.transport.get().map(Transport::connected);
+        for node in connected.unwrap_or_default() {
+            let reads_tags = node < GATEWAY_MIN && level.supports(Feature::TaggedNodeStatus);
+            let message = if reads_tags { &tagged } else { &untagged };
+            self.tell(node, NEWS, message.clone());
+        }
+    }
+
     fn tell_all(&self, message: &NodeMessage) {
         let message: Bytes = message.encode().into();
         let connected = self.transport.get().map(Transport::connected);
@@ -377,7 +389,7 @@ pub async fn tell_status(
                 .collect();
             let archives = local.journals.durable(|partition| view.leads(partition));
             status.exporters.extend(archives);
-            nodes.tell_all(&NodeMessage::Status(status));
+            nodes.tell_status(status, view.feature_level());
         }
         tokio::select! {
             () = changed => {}
@@ -433,7 +445,7 @@ impl NodeHandler {
                 }
             }
             NodeMessage::WithdrawWait(id) => self.local.remote_waits.withdraw(from, id),
-            NodeMessage::Status(status) => {
+            NodeMessage::Status(status) | NodeMessage::TaggedStatus(status) => {
                 if let Some(nodes) = self.nodes.upgrade() {
                     nodes.learn(&status.addresses);
                     if let Some(reason) = self.view.incompatibility(from, &status) {

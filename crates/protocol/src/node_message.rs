@@ -4,6 +4,7 @@ mod checked;
 mod features;
 mod job_wait;
 mod status;
+mod tagged_status;
 
 use prost::Message as _;
 
@@ -30,6 +31,8 @@ pub enum NodeMessage {
     },
     /// The node's status, sent regularly and after every change.
     Status(NodeStatus),
+    /// The same with tagged fields; it needs [`Feature::TaggedNodeStatus`](crate::Feature).
+    TaggedStatus(NodeStatus),
     /// A partition that had no activatable jobs of a type now has some.
     JobsAvailable {
         /// The partition.
@@ -320,6 +323,9 @@ impl NodeMessage {
                 status.encode(&mut out);
                 out
             }
+            NodeMessage::TaggedStatus(status) => {
+                [begin(16), tagged_status::encode(status)].concat()
+            }
             NodeMessage::JobsAvailable {
                 partition,
                 job_type,
@@ -359,6 +365,7 @@ impl NodeMessage {
                 },
             },
             4 => NodeMessage::WithdrawWait(reader.varint("wait id")?),
+            16 => return tagged_status::decode(reader.rest()).map(NodeMessage::TaggedStatus),
             kind => return Err(unknown("node message kind", kind)),
         };
         all_read(reader, message)

@@ -184,11 +184,8 @@ impl Identity {
         if crc32c::crc32c_append(begin, &bytes) != expected {
             return Err(HelloError::Damaged);
         }
-        let identity = take(&mut bytes).ok_or(HelloError::Damaged)?;
-        match bytes.is_empty() {
-            true => Ok(identity),
-            false => Err(HelloError::Damaged),
-        }
+        // The rest is for the tagged fields of later releases.
+        take(&mut bytes).ok_or(HelloError::Damaged)
     }
 
     /// Whether its texts fit into a handshake message.
@@ -248,6 +245,14 @@ mod tests {
             },
             address: "host:26502".to_owned(),
         }
+    }
+
+    #[test]
+    fn tagged_fields_of_later_releases_are_skipped() {
+        let known = identity(1).encode();
+        let mut longer = [&known[..known.len() - 4], &[1 << 3, 7]].concat();
+        longer.extend(crc32c::crc32c(&longer).to_le_bytes());
+        assert_eq!(Identity::decode(longer.into()), Ok(identity(1)));
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use prost::Message as _;
 use skep_config::Distribution;
-use skep_protocol::{CutId, Feature, FeatureLevel, Fence, NodeId};
+use skep_protocol::{CutId, Feature, Fence, NodeId};
 use thiserror::Error;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, info};

@@ -274,6 +274,24 @@ fn feature_levels_look_like_an_exporter_to_earlier_releases() {
     assert_eq!(NodeMessage::decode(&message.encode()), Ok(message));
 }
 
+#[test]
+fn tagged_status_keeps_all_fields_and_skips_unknown_ones() {
+    let NodeMessage::Status(mut status) = messages().remove(1) else {
+        panic!("the second sample is a status");
+    };
+    status.site = SiteRole::Standby;
+    status.message_partitions = 2;
+    status.features = Some(FeatureStatus {
+        supported: crate::FeatureLevel(6),
+        allowed: crate::FeatureLevel(5),
+        committed: crate::FeatureLevel(4),
+        is_new: true,
+    });
+    let message = NodeMessage::TaggedStatus(status);
+    let with_field_15 = [message.encode(), vec![15 << 3, 1]].concat();
+    assert_eq!(NodeMessage::decode(&with_field_15), Ok(message));
+}
+
 /// The worst that could happen in a cluster of two versions: a broker that executes a dry run.
 #[test]
 fn earlier_versions_do_not_know_dry_runs() {
