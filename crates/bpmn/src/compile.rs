@@ -9,6 +9,7 @@
 mod ad_hoc;
 mod events;
 mod expressions;
+mod mappings;
 mod tasks;
 
 use std::collections::BTreeMap;
@@ -18,11 +19,10 @@ use crate::document::{
     Document, Draft, DraftFlow, FlowNode, Index, child, content, event_definitions, event_type,
     extension, extensions, flag, non_empty, zeebe_children,
 };
-use crate::model::outside::of_mapping;
 use crate::model::{
     Element, ElementIndex, ElementKind, ElementType, EventBasedGateway, EventType,
-    ExecutionListener, Flow, FlowIndex, ForkingGateway, InputMapping, ListenerEvent, MultiInstance,
-    OutputMapping, Path, Process, Scope, Text, UserTaskForm,
+    ExecutionListener, Flow, FlowIndex, ForkingGateway, ListenerEvent, MultiInstance, Process,
+    Scope, Text, UserTaskForm,
 };
 use crate::validate::gateways::names;
 use skep_xml::Problems;
@@ -149,6 +149,7 @@ impl<'a> Compiler<'_, 'a> {
             incoming: flow_indexes(&node.incoming),
             outgoing: flow_indexes(&node.outgoing),
             boundary_events: element_indexes(&node.boundary_events),
+            outside: mappings::outside(inputs.as_ref()?),
             inputs: inputs?,
             outputs: outputs?,
             listeners: listeners?,
@@ -259,42 +260,6 @@ impl<'a> Compiler<'_, 'a> {
         })
     }
 
-    fn inputs(&mut self, node: &FlowNode<'a>) -> Option<Vec<InputMapping>> {
-        let inputs =
-            extensions(node.node, "ioMapping").flat_map(|mapping| zeebe_children(mapping, "input"));
-        let inputs: Vec<Option<InputMapping>> = inputs
-            .map(|input| {
-                let source = self.optional_text(Some(input), "source")?;
-                let target = path(non_empty(input, "target")?);
-                let outside = match &source {
-                    Some(Text::Expression(source)) => of_mapping(source, &target),
-                    _ => Vec::new(),
-                };
-                Some(InputMapping {
-                    source,
-                    target,
-                    outside,
-                })
-            })
-            .collect();
-        inputs.into_iter().collect()
-    }
-
-    fn outputs(&mut self, node: &FlowNode<'a>) -> Option<Vec<OutputMapping>> {
-        let outputs = extensions(node.node, "ioMapping")
-            .flat_map(|mapping| zeebe_children(mapping, "output"));
-        let outputs: Vec<Option<OutputMapping>> = outputs
-            .map(|output| {
-                let source = self.expression(output, "source")?;
-                Some(OutputMapping {
-                    source,
-                    target: path(non_empty(output, "target")?),
-                })
-            })
-            .collect();
-        outputs.into_iter().collect()
-    }
-
     fn listeners(&mut self, node: &FlowNode<'a>) -> Option<Vec<ExecutionListener>> {
         let listeners = extensions(node.node, "executionListeners")
             .flat_map(|listeners| zeebe_children(listeners, "executionListener"));
@@ -354,8 +319,4 @@ impl<'a> Compiler<'_, 'a> {
             },
         }))
     }
-}
-
-fn path(text: &str) -> Path {
-    text.split('.').map(Arc::from).collect()
 }

@@ -16,7 +16,6 @@ mod ad_hoc;
 mod element;
 mod events;
 mod gateways;
-mod mappings;
 mod multi_instance;
 pub(crate) mod outside;
 mod process;
@@ -33,7 +32,6 @@ pub use events::{
     Message, StartEvent, ThrowEvent, Timer, TimerSource, Trigger, VariableEvent,
 };
 pub use gateways::{EventBasedGateway, ForkingGateway};
-pub use mappings::{InputMapping, OutputMapping, Path};
 pub use multi_instance::MultiInstance;
 pub use outside::{OutsideValue, pointer, secrets_in};
 pub use process::{Flow, FlowIndex, Process, UserTaskForm};

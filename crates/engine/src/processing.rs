@@ -6,10 +6,10 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use skep_protocol::access::Rights;
+use skep_protocol::access::{IdSet, Permission, ResourceType, Rights};
 use skep_protocol::{
-    Actor, Command, Hierarchy, Intent, Key, OperationReference, Position, Record, RecordType,
-    RecordValue, Rejection, RequestId, Response, ResponseResult, Tenant,
+    Actor, Command, Hierarchy, Intent, Key, OperationReference, PartitionId, Position, Record,
+    RecordType, RecordValue, Rejection, RequestId, Response, ResponseResult, Tenant, values,
 };
 use skep_state::{EVALUATION_BYTES_MAX, LimitExceeded, Txn};
 
@@ -85,12 +85,18 @@ pub(crate) struct Processing<'a> {
     keys_given: Option<u64>,
     /// The same number before this evaluation.
     keys_given_before: u64,
+    /// Number of environments that expressions have used.
+    environments: u64,
+    /// Steps that expressions have taken.
+    pub expression_steps: u64,
     /// The results so far.
     pub outcome: Outcome,
     /// Follow-up commands that are not evaluated yet.
     pub follow_ups: VecDeque<FollowUp>,
     /// How many more of them this evaluation may begin.
     pub follow_ups_left: usize,
+    /// Commands for other partitions that are sent after the follow-up commands.
+    pub deferred: Vec<(PartitionId, Command)>,
     /// Set during the first step of a repeated evaluation.
     pub retry: Option<Retry>,
     /// Position of the command being evaluated.
@@ -130,9 +136,12 @@ impl<'a> Processing<'a> {
             hierarchies: Hierarchies::default(),
             keys_given: None,
             keys_given_before: 0,
+            environments: 0,
+            expression_steps: 0,
             outcome: Outcome::default(),
             follow_ups: VecDeque::new(),
             follow_ups_left: limits::FOLLOW_UPS_MAX,
+            deferred: Vec::new(),
             retry: None,
             source: Position::NONE,
             operation_reference: OperationReference::NONE,
@@ -142,6 +151,15 @@ impl<'a> Processing<'a> {
             request: None,
             continuation: None,
         }
+    }
+
+    /// The environment of the next expression. Each has its own seed: one command can evaluate
+    /// `uuid()` for many elements.
+    pub fn next_environment(&mut self) -> skep_feel::Environment {
+        self.environments += 1;
+        self.config
+            .environment(&self.context)
+            .fork(self.environments)
     }
 
     /// Uses the buffers of an earlier evaluation, before anything is evaluated.
@@ -185,6 +203,20 @@ impl<'a> Processing<'a> {
         if !self.tenant.is_default() {
             tenants::mark_in_use(self.txn);
             self.remembered.has_tenants = Some(true);
+        }
+    }
+
+    /// The processes on which the client has a permission, for later commands; `None` for all.
+    pub fn permitted_processes(&self, permission: Permission) -> Option<values::ProcessIds> {
+        match self
+            .rights
+            .as_ref()?
+            .ids(ResourceType::ProcessDefinition, permission)
+        {
+            IdSet::All => None,
+            IdSet::Only(ids) => Some(values::ProcessIds {
+                ids: ids.iter().cloned().collect(),
+            }),
         }
     }
 
@@ -238,6 +270,7 @@ impl<'a> Processing<'a> {
     pub fn is_long(&self) -> bool {
         self.outcome.records.len() > limits::FOLLOW_UP_RECORDS_MAX
             || self.bytes() > limits::FOLLOW_UP_BYTES_MAX
+            || self.expression_steps >= limits::EXPRESSION_STEPS_AT_ONCE
     }
 
     /// Appends a record and returns its position.
@@ -421,6 +454,11 @@ pub(crate) fn recorded(command: &Command) -> RecordValue {
         RecordValue::ProcessInstanceCreation(value) => value.without_past().into(),
         RecordValue::Document(value) => value.for_record().into(),
         RecordValue::Identity(value) => value.for_record().into(),
+        RecordValue::JobBatch(value) => values::JobBatch {
+            held: Vec::new(),
+            ..value.clone()
+        }
+        .into(),
         value => value.clone(),
     }
 }

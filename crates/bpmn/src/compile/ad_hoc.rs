@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use skep_feel::{Tagged, Value};
+use skep_feel::{MappingSource, Mappings, Tagged, Value};
 use skep_xml::Problems;
 
 use super::{Compiler, element_index, expressions};
@@ -15,7 +15,7 @@ use crate::document::{
 };
 use crate::model::{
     AdHocSubProcess, CollectedOutput, Element, ElementIndex, ElementKind, Flow, INNER_INSTANCE,
-    Scope, Text, ThrowEvent, Trigger,
+    Scope, ThrowEvent, Trigger,
 };
 
 impl<'a> Compiler<'_, 'a> {
@@ -143,8 +143,9 @@ fn inner_instance(sub_process: &Element, index: ElementIndex, scope: Scope) -> E
         incoming: Vec::new(),
         outgoing: Vec::new(),
         boundary_events: Vec::new(),
-        inputs: Vec::new(),
-        outputs: Vec::new(),
+        inputs: Mappings::default(),
+        outside: Vec::new(),
+        outputs: Mappings::default(),
         listeners: Vec::new(),
         multi_instance: None,
         is_for_compensation: false,
@@ -274,8 +275,8 @@ fn properties(node: Node<'_>) -> Option<String> {
 /// What the input mappings of an element expect from an AI agent.
 fn parameters(element: &Element) -> Result<Vec<String>, String> {
     let mut found = Vec::new();
-    for input in &element.inputs {
-        if let Some(Text::Expression(source)) = &input.source {
+    for input in element.inputs.as_slice() {
+        if let MappingSource::Expression(source) = &input.source {
             let tagged = source
                 .tagged()
                 .map_err(|error| format!("'{}': {error}", input.target.join(".")))?;

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use skep_feel::Mappings;
+
 use super::{
     AdHocSubProcess, BoundaryEvent, BusinessRuleTask, CallActivity, CatchEvent, EndEvent,
-    EventBasedGateway, FlowIndex, ForkingGateway, Header, InputMapping, Job, Message,
-    MultiInstance, Number, OutputMapping, ScriptTask, StartEvent, Text, ThrowEvent, Trigger,
-    UserTask,
+    EventBasedGateway, FlowIndex, ForkingGateway, Header, Job, Message, MultiInstance, Number,
+    OutsideValue, ScriptTask, StartEvent, Text, ThrowEvent, Trigger, UserTask,
 };
 
 /// Index of an element in its process.
@@ -31,9 +32,11 @@ pub struct Element {
     /// Boundary events attached to it.
     pub boundary_events: Vec<ElementIndex>,
     /// Input mappings, evaluated in order when the element is activated.
-    pub inputs: Vec<InputMapping>,
+    pub inputs: Mappings,
+    /// What the input mappings read from outside of the process.
+    pub outside: Vec<OutsideValue>,
     /// Output mappings, evaluated in order when the element completes.
-    pub outputs: Vec<OutputMapping>,
+    pub outputs: Mappings,
     /// Execution listeners, which create jobs before or after the element's work.
     pub listeners: Vec<ExecutionListener>,
     /// Set for a multi-instance activity.

@@ -3,18 +3,20 @@
 //! Variables are read only when an expression uses them, with a point read for each scope that has
 //! variables, innermost first.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::Arc;
 
 use skep_bpmn::model::{Number, Text};
-use skep_feel::{Environment, Evaluation, Expression, HOST, Scope, Value};
-use skep_protocol::{Key, names};
-use skep_state::Read;
+use skep_feel::{Environment, Evaluation, Expression, HOST, JsonError, Scope, Value};
+use skep_protocol::{Key, Rejection, names};
+use skep_state::{Read, StateError};
 
 use crate::behaviours::host_names::{HostNames, Secrets};
 use crate::behaviours::incidents::{Failure, Step, Stop};
 use crate::behaviours::variables;
+use crate::json::Document;
 use crate::parsed_variables::ParsedVariables;
 use crate::processing::Processing;
 use crate::tables;
@@ -31,6 +33,7 @@ struct Visible<'a> {
     host: Option<HostNames>,
     parsed: RefCell<&'a mut ParsedVariables>,
     failed: RefCell<Option<Stop>>,
+    steps: &'a Cell<u64>,
 }
 
 impl Visible<'_> {
@@ -38,11 +41,7 @@ impl Visible<'_> {
         for &scope in self.scopes {
             if let Some(variable) = tables::variables::get(self.state, scope, name)? {
                 let value = self.parsed.borrow_mut().parse(variable.value);
-                return value.map(Some).map_err(|error| {
-                    Failure::extract_value(format!(
-                        "Variable '{name}' cannot be read by expressions: {error}"
-                    ))
-                });
+                return value.map(Some).map_err(|error| unreadable(name, &error));
             }
         }
         Ok(None)
@@ -68,6 +67,65 @@ impl Scope for Visible<'_> {
     fn of_host(&self, path: &[Arc<str>]) -> Option<(Value, usize)> {
         self.or_fail(self.host.as_ref()?.value(self.state, path))
     }
+
+    fn count_steps(&self, steps: u64) {
+        self.steps.set(self.steps.get() + steps);
+    }
+}
+
+fn unreadable(name: &str, error: &JsonError) -> Stop {
+    Failure::extract_value(format!(
+        "Variable '{name}' cannot be read by expressions: {error}"
+    ))
+}
+
+/// The variables of a client's request.
+struct Requested<'a> {
+    values: BTreeMap<&'a str, Result<Value, JsonError>>,
+    host: &'a dyn Scope,
+    failed: Cell<Option<Stop>>,
+}
+
+impl Scope for Requested<'_> {
+    fn variable(&self, name: &str) -> Option<Value> {
+        let value = self.values.get(name)?.clone();
+        value
+            .inspect_err(|error| self.failed.set(Some(unreadable(name, error))))
+            .ok()
+    }
+
+    fn of_host(&self, path: &[Arc<str>]) -> Option<(Value, usize)> {
+        self.host.of_host(path)
+    }
+
+    fn count_steps(&self, steps: u64) {
+        self.host.count_steps(steps);
+    }
+}
+
+/// Provides the variables of a request, and cluster variables. The request is rejected if a
+/// variable that is read exceeds a limit.
+pub(crate) fn with_document<T>(
+    p: &mut Processing,
+    document: &Document,
+    read: impl FnOnce(&dyn Scope, &Environment) -> T,
+) -> Result<Result<T, Rejection>, StateError> {
+    let entries = document.entries.iter();
+    let values = entries.map(|(name, json)| (name.as_str(), Value::from_json(json)));
+    let step = with_visible(p, Key::NONE, Secrets::Unknown, |host, environment| {
+        let scope = Requested {
+            values: values.collect(),
+            host,
+            failed: Cell::new(None),
+        };
+        let value = read(&scope, environment);
+        scope.failed.into_inner().map_or(Ok(value), Err)
+    });
+    match step.flatten() {
+        Ok(value) => Ok(Ok(value)),
+        Err(Stop::Incident(failure)) => Ok(Err(Rejection::invalid_argument(failure.message))),
+        Err(Stop::State(error)) => Err(error),
+    }
 }
 
 /// Evaluates an expression in a scope.
@@ -83,10 +141,12 @@ pub(crate) fn evaluate(
 pub(crate) fn with_visible<T>(
     p: &mut Processing,
     scope: Key,
+    secrets: Secrets,
     read: impl FnOnce(&dyn Scope, &Environment) -> T,
 ) -> Step<T> {
     let scopes = variables::scopes(p, scope)?;
-    let host = HostNames::of(p, scope, Secrets::Unknown)?;
+    let host = HostNames::of(p, scope, secrets)?;
+    let environment = p.next_environment();
     let visible = Visible {
         state: &*p.txn,
         scopes: &scopes,
@@ -94,8 +154,8 @@ pub(crate) fn with_visible<T>(
         host: Some(host),
         parsed: RefCell::new(&mut p.remembered.parsed_variables),
         failed: RefCell::new(None),
+        steps: Cell::from_mut(&mut p.expression_steps),
     };
-    let environment = p.config.environment(&p.context);
     let value = read(&visible, &environment);
     match visible.failed.into_inner() {
         Some(stop) => Err(stop),
@@ -130,6 +190,7 @@ pub(crate) fn evaluate_as(
         true => Some(HostNames::of(p, scope, secrets)?),
         false => None,
     };
+    let environment = p.next_environment();
     let visible = Visible {
         state: &*p.txn,
         scopes: &scopes,
@@ -137,8 +198,8 @@ pub(crate) fn evaluate_as(
         host,
         parsed: RefCell::new(&mut p.remembered.parsed_variables),
         failed: RefCell::new(None),
+        steps: Cell::from_mut(&mut p.expression_steps),
     };
-    let environment = p.config.environment(&p.context);
     let evaluated = expression.evaluate(&visible, &environment);
     if let Some(stop) = visible.failed.into_inner() {
         return Err(stop);

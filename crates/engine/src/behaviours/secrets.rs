@@ -15,12 +15,7 @@ use crate::processing::{Processing, Result};
 /// The secrets in the variables that an element's input mappings create.
 pub(crate) fn of_job(p: &Processing, instance: &ElementInstance) -> Result<Vec<SecretPlace>> {
     let mut found = Vec::new();
-    for outside in instance
-        .element()
-        .inputs
-        .iter()
-        .flat_map(|input| &input.outside)
-    {
+    for outside in &instance.element().outside {
         let names: Vec<&str> = outside.names.iter().map(|name| &**name).collect();
         match names[..] {
             ["secrets", name] => found.push(SecretPlace {

@@ -6,6 +6,7 @@ use skep_protocol::values::{self, IncidentErrorType};
 use skep_protocol::{DecisionEvaluationIntent, Key};
 
 use crate::behaviours::bindings::{self, Bound};
+use crate::behaviours::host_names::Secrets;
 use crate::behaviours::incidents::{Failure, Step, Stop};
 use crate::behaviours::{decisions, events, expressions, lifecycle};
 use crate::instances::ElementInstance;
@@ -38,9 +39,12 @@ fn evaluate(p: &mut Processing, instance: &ElementInstance, called: &Decision) -
         element_instance_key: instance.key.0,
         ..Default::default()
     };
-    let intent = expressions::with_visible(p, instance.key, |variables, environment| {
-        decisions::evaluate(&found, variables, environment, &mut record)
-    })?;
+    let intent = expressions::with_visible(
+        p,
+        instance.key,
+        Secrets::Unknown,
+        |variables, environment| decisions::evaluate(&found, variables, environment, &mut record),
+    )?;
     let key: Key = p.next_key()?;
     p.event(key, intent, record.clone());
     match intent {

@@ -67,6 +67,32 @@ fn mappings_use_earlier_results_and_nested_targets() {
 }
 
 #[test]
+fn mappings_form_one_nested_context() {
+    let inputs = [("=o.id", "o.id"), ("=o.n + id", "o.n"), (r"a\nb", "o.text")];
+    let mut harness = Harness::with(&task_with(&inputs, &[]));
+    harness.create("p", r#"{"o":{"id":7,"n":1}}"#);
+    let task = harness.key_of("task");
+    assert_eq!(
+        harness.variables(task),
+        [r#"o={"id":7,"n":8,"text":"a\nb"}"#]
+    );
+}
+
+#[test]
+fn expressions_of_one_command_get_different_uuids() {
+    let builder = ProcessBuilder::new("p").start();
+    let first = builder.service_task("task", "work").output("=uuid()", "id");
+    let second = first
+        .service_task("after", "after")
+        .input("=uuid() = id", "same");
+    let mut harness = Harness::with(&second.end().xml());
+    harness.create("p", "{}");
+    harness.work("work", "{}");
+    let after = harness.key_of("after");
+    assert_eq!(harness.variables(after), ["same=false"]);
+}
+
+#[test]
 fn inputs_are_local_and_static_sources_are_texts() {
     let xml = task_with(
         &[("=a", "x"), ("=x + 1", "y"), ("5", "text"), ("=1", "n.m")],
