@@ -9,6 +9,7 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 
 use skep_auth::{AllowedHosts, AuthError, Authenticator};
+use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
 use skep_config::{
     Access, GatewayListenConfig, HttpConfig, ManagementConfig, SecretStoreConfig, ServerPort,
@@ -107,6 +108,7 @@ fn allowed_hosts(
 async fn listen_to_operators(
     (config, clients): (&ManagementConfig, Option<&GatewayListenConfig>),
     (address, tls): (SocketAddr, Option<&TlsConfig>),
+    monitor: &Arc<ProtectionMonitor>,
     certificates: &Certificates,
 ) -> Result<(Listener, SocketAddr), BrokerError> {
     let (what, variable) = ("management API", "MANAGEMENT_SERVER_PORT");
@@ -119,10 +121,10 @@ async fn listen_to_operators(
             (bound, tls),
             config.authentication.is_some(),
         ),
-        protection(config, clients, tls).await?,
+        protection(config, clients, tls, monitor).await?,
     );
     let with_rest = config.server_port == ServerPort::Shared && address == config.address;
-    report::management(config, (bound, tls), with_rest);
+    report::management(config, (bound, tls), with_rest, monitor.covers_management());
     Ok((listener.filtered(guard), bound))
 }
 
@@ -130,6 +132,7 @@ async fn protection(
     config: &ManagementConfig,
     clients: Option<&GatewayListenConfig>,
     tls: Option<&TlsConfig>,
+    monitor: &Arc<ProtectionMonitor>,
 ) -> Result<Protection, AuthError> {
     let is_read_only =
         |one: &Endpoint| config.endpoints.access_if_included(one.name()) == Access::ReadOnly;
@@ -138,6 +141,7 @@ async fn protection(
         has_authorizations: clients
             .is_some_and(|it| it.authentication.is_some() && it.security.checks.authorizations),
         has_mtls: tls.is_some_and(TlsConfig::is_mutual),
+        policy: monitor.clone(),
         exposure: exposure(config),
         read_only: Endpoint::ALL.into_iter().filter(is_read_only).collect(),
     })
@@ -155,15 +159,21 @@ fn rest_exposure(config: &ManagementConfig) -> Exposure {
     })
 }
 
-/// Serves the management API. If only `server.port` is configured, it is served on that port and on
-/// the default port.
+/// Serves the management API, and starts the monitor. If only `server.port` is configured, the API
+/// is served on that port and on the default port.
 pub async fn serve_management(
     (config, clients): (&ManagementConfig, Option<&GatewayListenConfig>),
     api: Api,
+    monitor: &Arc<ProtectionMonitor>,
     certificates: &Certificates,
     stopped: &watch::Receiver<bool>,
     servers: &mut Vec<JoinHandle<()>>,
 ) -> Result<SocketAddr, BrokerError> {
+    let until = shutdown::requested(stopped.clone());
+    servers.push(tokio::spawn(shutdown::unless(
+        until,
+        Arc::clone(monitor).run(),
+    )));
     let api = match config.endpoints.health_details {
         true => api,
         false => api.without_health_details(),
@@ -181,10 +191,18 @@ pub async fn serve_management(
         warn!(management = %config.address, "the management API does not share server.port with the REST API, because authentication is on. Set management.server.port to choose its port");
     }
     let given = (config.address, config.tls.as_ref());
-    let (listener, bound) = listen_to_operators((config, clients), given, certificates).await?;
+    let (listener, bound) =
+        listen_to_operators((config, clients), given, monitor, certificates).await?;
     serve(listener, api.clone());
     if let Some(HttpConfig { address, tls }) = &config.also {
-        match listen_to_operators((config, clients), (*address, tls.as_ref()), certificates).await {
+        match listen_to_operators(
+            (config, clients),
+            (*address, tls.as_ref()),
+            monitor,
+            certificates,
+        )
+        .await
+        {
             Ok((listener, _)) => serve(listener, api.alone()),
             Err(BrokerError::Listen { .. }) => {
                 info!(%address, "another program uses the default port of the management API")
@@ -199,7 +217,7 @@ pub async fn serve_management(
 /// addresses.
 pub async fn serve_clients(
     (gateway, of_management): (&GatewayListenConfig, &ManagementConfig),
-    (brokers, management): (Arc<Router>, &Api),
+    (monitor, management): (&Arc<ProtectionMonitor>, &Api),
     (calls, certificates): (Arc<CallStats>, &Certificates),
     stopped: &watch::Receiver<bool>,
     servers: &mut Vec<JoinHandle<()>>,
@@ -210,6 +228,7 @@ pub async fn serve_clients(
     )
     .await?;
     report::access(gateway);
+    let brokers = Arc::clone(&monitor.router);
     let operations = Operators {
         admin: management.admin(),
         router: Arc::clone(&brokers),
@@ -228,6 +247,7 @@ pub async fn serve_clients(
     let served_as = GatewayConfig {
         operations: Some(Arc::new(operations)),
         directory: Some(directory),
+        protection: Some(monitor.clone()),
         ..gateway_config(gateway, authenticator, calls)
     };
     callers::admit(management, &served_as);
@@ -246,7 +266,7 @@ pub async fn serve_clients(
         (gateway, certificates),
         of_management,
         served_as.clone(),
-        brokers.clone(),
+        monitor,
         stopped,
         servers,
     )
@@ -303,6 +323,7 @@ fn gateway_config(
     GatewayConfig {
         request_timeout: config.request_timeout,
         max_message_size: config.max_message_bytes,
+        initial_stream_window: config.initial_stream_window,
         long_polling: LongPollingConfig {
             enabled: polling.enabled,
             timeout: polling.timeout,
@@ -312,12 +333,14 @@ fn gateway_config(
         authenticator,
         checks: config.security.checks,
         directory: None,
+        protection: None,
         tenants_api: config.security.tenants_api,
         tenant_limits: NonZeroU32::new(config.security.tenant_rate_limit)
             .map(|limit| Arc::new(TenantLimits::new(limit))),
         console: config.rest.as_ref().is_some_and(|rest| rest.console),
         documents: config.documents.clone(),
         max_document_size: config.max_document_bytes,
+        unowned_documents_need_hash: config.unowned_documents_need_hash,
         secrets: match &config.secrets {
             SecretStoreConfig::None => SecretStore::None,
             SecretStoreConfig::Files(directory) => SecretStore::Files(directory.clone()),
@@ -334,7 +357,7 @@ async fn serve_rest(
     (config, certificates): (&GatewayListenConfig, &Certificates),
     management: &ManagementConfig,
     gateway: GatewayConfig,
-    brokers: Arc<Router>,
+    monitor: &Arc<ProtectionMonitor>,
     stopped: &watch::Receiver<bool>,
     servers: &mut Vec<JoinHandle<()>>,
 ) -> Result<Option<SocketAddr>, BrokerError> {
@@ -374,11 +397,12 @@ async fn serve_rest(
         allowed_hosts(&management.allowed_hosts, (bound, tls), clients.is_some()),
         Protection {
             exposure: rest_exposure(management),
-            ..protection(management, Some(config), tls).await?
+            ..protection(management, Some(config), tls, monitor).await?
         },
         port,
     ));
     let stopped = shutdown::requested(stopped.clone());
+    let brokers = Arc::clone(&monitor.router);
     servers.push(tokio::spawn(async move {
         skep_gateway::serve_rest(listener, gateway, brokers, stopped).await;
     }));

@@ -4,13 +4,10 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use skep_identity::Checks;
-
-use crate::authentication::broker_checks;
 use crate::http::{self, ManagementConfig, RestConfig, address};
 use crate::tls::{TlsConfig, TlsKeys};
 use crate::{
-    AuthenticationConfig, BackupConfig, ClusterConfig, ConfigError, ExporterConfig,
+    AuthenticationConfig, BackupConfig, ChecksConfig, ClusterConfig, ConfigError, ExporterConfig,
     ExportingConfig, FlowControlConfig, GlobalListenerConfig, IndexConfig, SecretStoreConfig,
     SecurityConfig, Source, StandbyConfig,
 };
@@ -38,6 +35,8 @@ pub struct BrokerConfig {
     pub boundary_keys_in_activity_scope: bool,
     /// Whether the record JOB COMPLETED has the variables of the worker.
     pub variables_in_job_completed: bool,
+    /// Steps after which the evaluation of an expression or decision fails.
+    pub expression_steps_max: u64,
     /// Whether the active instances of a process must have different business ids.
     pub has_unique_business_ids: bool,
     /// Limits for the load on each partition.
@@ -56,8 +55,8 @@ pub struct BrokerConfig {
     pub index: Option<IndexConfig>,
     /// The embedded gateway; `None` if disabled.
     pub gateway: Option<GatewayListenConfig>,
-    /// The checks that it requires of standalone gateways.
-    pub checks: Checks,
+    /// Its access checks, which it also requires of standalone gateways.
+    pub checks: ChecksConfig,
     /// The management API.
     pub management: ManagementConfig,
 }
@@ -84,6 +83,8 @@ pub struct GatewayListenConfig {
     pub request_timeout: Duration,
     /// Long polling for jobs.
     pub long_polling: LongPolling,
+    /// Unfinished jobs that a new job stream may hold; 0 derives the number from the job timeout.
+    pub initial_stream_window: usize,
     /// Its certificate; `None` without TLS.
     pub tls: Option<TlsConfig>,
     /// How clients authenticate, for gRPC and REST; `None` if they need not.
@@ -94,6 +95,8 @@ pub struct GatewayListenConfig {
     pub documents: Option<PathBuf>,
     /// Size of the largest document.
     pub max_document_bytes: u64,
+    /// Whether tenants need the content hash of a document that has no tenant.
+    pub unowned_documents_need_hash: bool,
     /// Where the secrets of jobs are.
     pub secrets: SecretStoreConfig,
     /// The REST API; `None` if disabled.
@@ -133,6 +136,8 @@ impl BrokerConfig {
         if index.is_none() {
             crate::index::check_not_needed(&exporters)?;
         }
+        let management = http::management(source, gateway.as_mut())?;
+        let below = "zeebe.broker.gateway";
         Ok(BrokerConfig {
             node_id,
             partitions_count,
@@ -150,6 +155,7 @@ impl BrokerConfig {
                 .boolean("camunda.processing.evaluateBoundaryEventCorrelationKeyInActivityScope")?,
             variables_in_job_completed: source
                 .boolean("camunda.processing.engine.job.includeVariablesInJobCompletedEvent")?,
+            expression_steps_max: crate::expressions::steps_max(source)?,
             has_unique_business_ids: source
                 .boolean("camunda.processInstanceCreation.businessIdUniquenessEnabled")?,
             flow_control: FlowControlConfig::from_source(source)?,
@@ -159,8 +165,8 @@ impl BrokerConfig {
             exporting: ExportingConfig::from_source(source)?,
             global_listeners: GlobalListenerConfig::from_source(source)?,
             index,
-            management: http::management(source, gateway.as_mut())?,
-            checks: broker_checks(source)?,
+            checks: ChecksConfig::from_source(source, below, gateway.as_ref(), &management)?,
+            management,
             gateway,
         })
     }
@@ -234,6 +240,7 @@ pub(crate) fn gateway_at(
         address,
         max_message_bytes: max_message_bytes as usize,
         request_timeout: source.duration(&key("cluster.requestTimeout"))?,
+        initial_stream_window: source.number(&key("jobStream.initialWindow"), 0, 10_000)? as usize,
         long_polling: LongPolling {
             enabled: source.boolean(&key("longPolling.enabled"))?,
             timeout: source.duration(&key("longPolling.timeout"))?,
@@ -246,6 +253,8 @@ pub(crate) fn gateway_at(
         authentication,
         documents: None,
         max_document_bytes,
+        unowned_documents_need_hash: source
+            .boolean(&format!("{documents}.requireHashWithoutTenant"))?,
         secrets: SecretStoreConfig::from_source(source)?,
         rest: http::rest(source)?,
     })

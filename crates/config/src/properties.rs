@@ -276,6 +276,11 @@ const BEFORE_BACKUPS: &[Property] = &[
         "How many times a request finds no jobs before it waits for an announcement.",
     ),
     key(
+        "zeebe.broker.gateway.jobStream.initialWindow",
+        "0",
+        "How many unfinished jobs a new job stream may hold, up to 10000. 0 means one for every 5 seconds of the job timeout, from 16 to 100.",
+    ),
+    key(
         "zeebe.broker.gateway.security.enabled",
         "false",
         "Whether the gateway uses TLS. It then needs a certificate and a key. docs/guides/security.md explains it.",
@@ -407,6 +412,11 @@ const AFTER_BACKUPS: &[Property] = &[
         "Document directory of an earlier release, which is imported once all brokers are upgraded. If not given, documents below the data directory of a single broker.",
     ),
     key(
+        "zeebe.broker.documents.requireHashWithoutTenant",
+        "false",
+        "With tenant checks: whether documents that were stored below feature level 4, and so have no tenant, can be read and deleted only with their contentHash.",
+    ),
+    key(
         "zeebe.broker.documents.maxSize",
         "100MB",
         "Largest document that clients may upload, from 1KB to 16GB.",
@@ -464,6 +474,11 @@ const AFTER_BACKUPS: &[Property] = &[
         "zeebe.gateway.documents.directory",
         "",
         "Document directory of an earlier release, which is imported once all brokers are upgraded.",
+    ),
+    key(
+        "zeebe.gateway.documents.requireHashWithoutTenant",
+        "false",
+        "With tenant checks: whether documents that were stored below feature level 4, and so have no tenant, can be read and deleted only with their contentHash.",
     ),
     key(
         "zeebe.gateway.documents.maxSize",
@@ -527,6 +542,11 @@ const AFTER_BACKUPS: &[Property] = &[
         "zeebe.gateway.longPolling.minEmptyResponses",
         "3",
         "How many times a request finds no jobs before it waits for an announcement.",
+    ),
+    key(
+        "zeebe.gateway.jobStream.initialWindow",
+        "0",
+        "How many unfinished jobs a new job stream may hold, up to 10000. 0 means one for every 5 seconds of the job timeout, from 16 to 100.",
     ),
     key(
         "zeebe.gateway.security.enabled",

@@ -7,7 +7,7 @@ use std::time::Duration;
 use skep_auth::Authenticator;
 use skep_identity::Checks;
 
-use crate::access::TenantLimits;
+use crate::access::{ProtectionGate, TenantLimits};
 use crate::call_stats::CallStats;
 use crate::identity::DirectoryFeed;
 use crate::operations::Operations;
@@ -22,10 +22,14 @@ pub struct GatewayConfig {
     pub max_message_size: usize,
     /// Settings of long polling.
     pub long_polling: LongPollingConfig,
+    /// Unfinished jobs that a new job stream may hold; 0 derives the number from the job timeout.
+    pub initial_stream_window: usize,
     /// Authenticates clients; without it, every client is accepted.
     pub authenticator: Option<Arc<Authenticator>>,
     /// What is checked for authenticated clients.
     pub checks: Checks,
+    /// Compares these checks with the cluster's; without it, they are taken to suffice.
+    pub protection: Option<Arc<dyn ProtectionGate>>,
     /// Whether the REST API has the routes of tenants.
     pub tenants_api: bool,
     /// The node's copy of users, roles and tenants; without it, each server keeps its own.
@@ -38,6 +42,8 @@ pub struct GatewayConfig {
     pub documents: Option<PathBuf>,
     /// Largest document to receive, in bytes.
     pub max_document_size: u64,
+    /// Whether tenants need the content hash of a document that has no tenant.
+    pub unowned_documents_need_hash: bool,
     /// Where the secrets of jobs are.
     pub secrets: SecretStore,
     /// Metrics of calls.
@@ -67,14 +73,17 @@ impl Default for GatewayConfig {
             request_timeout: Duration::from_secs(15),
             max_message_size: 4 << 20,
             long_polling: LongPollingConfig::default(),
+            initial_stream_window: 0,
             authenticator: None,
             checks: Checks::default(),
+            protection: None,
             tenants_api: true,
             directory: None,
             tenant_limits: None,
             console: true,
             documents: None,
             max_document_size: 100 << 20,
+            unowned_documents_need_hash: false,
             secrets: SecretStore::None,
             calls: Arc::default(),
             operations: None,

@@ -12,7 +12,7 @@ mod error;
 mod import;
 mod replicated;
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Once, OnceLock};
 
 use axum::body::Bytes;
 use futures::stream::BoxStream;
@@ -21,6 +21,7 @@ use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::StoredDocument;
 use skep_protocol::{Actor, DocumentIntent, Feature, RejectionType};
 use tokio::time::{Instant, sleep};
+use tracing::warn;
 
 use self::directory::Directory;
 pub use self::directory::{Head, Metadata, now};
@@ -38,6 +39,8 @@ pub struct Documents {
     directory: Option<Directory>,
     max_size: u64,
     max_message_size: u64,
+    unowned_need_hash: bool,
+    unowned_warning: Arc<Once>,
     /// When a request first found the cluster running at a lower feature level.
     lower_level_since: Arc<OnceLock<Instant>>,
 }
@@ -97,14 +100,21 @@ impl Documents {
             directory: config.documents.clone().map(Directory::new),
             max_size: config.max_document_size,
             max_message_size: config.max_message_size as u64,
+            unowned_need_hash: config.unowned_documents_need_hash,
+            unowned_warning: Arc::new(Once::new()),
             lower_level_since: Arc::default(),
         }
     }
 
-    /// The same, with the client that records name.
-    pub fn on_behalf_of(&self, actor: Option<Arc<Actor>>) -> Documents {
+    /// The same for a client, with its sorted tenants if it is restricted to them.
+    pub fn on_behalf_of(
+        &self,
+        actor: Option<Arc<Actor>>,
+        tenants: Option<Vec<String>>,
+    ) -> Documents {
         let mut documents = self.clone();
         documents.replicated.actor = actor;
+        documents.replicated.tenants = tenants.map(Arc::from);
         documents
     }
 
@@ -154,6 +164,9 @@ impl Documents {
 
     /// Begins an upload for the document with this id.
     pub async fn begin(&self, id: &str) -> Result<Upload, StoreError> {
+        if matches!(self.replicated.tenants.as_deref(), Some([])) {
+            return Err(StoreError::NoTenant);
+        }
         let mut limit = (self.max_size, "documents.maxSize");
         let target = match self.directory_in_use().await? {
             Some(directory) => {
@@ -187,10 +200,26 @@ impl Documents {
         };
         self.import(id).await?;
         let head = Head::new(id, transfer.hash(), upload.size, metadata);
-        transfer
-            .commit(DocumentIntent::Create, head.to_document())
-            .await?;
+        let document = StoredDocument {
+            tenant_ids: self.replicated.tenant_ids(),
+            ..head.to_document()
+        };
+        transfer.commit(DocumentIntent::Create, document).await?;
         Ok(head)
+    }
+
+    /// Checks access by the id alone. Earlier releases did not record whose a document is.
+    fn check_without_hash(&self, document: &StoredDocument) -> Result<(), StoreError> {
+        if self.replicated.tenants.is_none() || !document.tenant_ids.is_empty() {
+            return Ok(());
+        }
+        if self.unowned_need_hash {
+            return Err(StoreError::HashRequired);
+        }
+        self.unowned_warning.call_once(|| {
+            warn!("documents that were stored below feature level 4 have no tenant, and every tenant can access them by id; set documents.requireHashWithoutTenant=true to require their contentHash");
+        });
+        Ok(())
     }
 
     /// Imports the directory's file with this id, if there is one.
@@ -221,6 +250,9 @@ impl Documents {
                 (document, content)
             }
         };
+        if hash.is_none() {
+            self.check_without_hash(&document)?;
+        }
         match hash {
             Some(hash) if hash != document.content_hash => {
                 Err(StoreError::OtherHash(hash.to_owned()))
@@ -246,9 +278,16 @@ impl Documents {
         }
     }
 
-    /// Deletes the documents with this id.
-    pub async fn delete(&self, id: &str) -> Result<(), StoreError> {
+    /// Deletes the documents with this id. The hash counts only for a document without a tenant.
+    pub async fn delete(&self, id: &str, hash: Option<&str>) -> Result<(), StoreError> {
         let is_replicated = self.are_replicated().await?;
+        if is_replicated && self.unowned_need_hash && self.replicated.tenants.is_some() {
+            let hash = hash.unwrap_or_default();
+            let document = self.find(id, hash).await?;
+            if hash.is_empty() {
+                self.check_without_hash(&document)?;
+            }
+        }
         let Some(directory) = &self.directory else {
             return self.replicated.delete(id, None).await;
         };

@@ -3,11 +3,14 @@
 //! **Invariants**
 //! - Every command but DELETE is idempotent, so a gateway can repeat it after a leader change.
 //! - A command that changes nothing writes no record, even if it is rejected.
+//! - No answer depends on a document that shares no tenant with the command.
 //!
 //! **Absent on purpose**: hashing the content. Gateways compute and verify the hash.
 
 use skep_protocol::values::{DOCUMENT_TRANSFER_BYTES, StoredDocument};
-use skep_protocol::{Command, DocumentIntent, Intent, Key, RecordValue, Rejection, Response};
+use skep_protocol::{
+    Command, DocumentIntent, Feature, Intent, Key, RecordValue, Rejection, Response,
+};
 use skep_state::Read;
 
 use crate::due::Due;
@@ -93,7 +96,12 @@ fn append(p: &mut Processing, range: &StoredDocument) -> Result<Answer> {
 }
 
 fn create(p: &mut Processing, document: &StoredDocument) -> Result<Answer> {
-    match &unexpired(p, document)?[..] {
+    let document = &mut document.clone();
+    // The gateway always sends the tenants, because its knowledge of the level may be stale.
+    if !p.context.feature_level.supports(Feature::TenantDocuments) {
+        document.tenant_ids.clear();
+    }
+    match &visible(p, document)?[..] {
         [] => commit(p, document),
         found if found.iter().any(|it| it.upload_id == document.upload_id) => {
             Ok(Ok(document.for_record()))
@@ -109,7 +117,7 @@ fn create(p: &mut Processing, document: &StoredDocument) -> Result<Answer> {
 /// without an upload. A document with the same id and other content is kept beside the new one.
 fn import(p: &mut Processing, file: &StoredDocument) -> Result<Answer> {
     if !is_expired(p, file) && !documents::has_tombstone(p.txn, file)? {
-        let mut found = unexpired(p, file)?.into_iter();
+        let mut found = visible(p, file)?.into_iter();
         let Some(stored) = found.find(|it| it.content_hash == file.content_hash) else {
             return commit(
                 p,
@@ -163,7 +171,7 @@ fn abort(p: &mut Processing, value: &StoredDocument) -> Result<Answer> {
 }
 
 fn find(p: &mut Processing, wanted: &StoredDocument) -> Result<Answer> {
-    let mut found = unexpired(p, wanted)?;
+    let mut found = visible(p, wanted)?;
     if found.is_empty() {
         return Ok(Err(not_found(wanted)));
     }
@@ -173,7 +181,8 @@ fn find(p: &mut Processing, wanted: &StoredDocument) -> Result<Answer> {
         0 => Err(Rejection::invalid_argument(format!(
             "The document has another hash than '{hash}'"
         ))),
-        1 => Ok(found.swap_remove(0)),
+        count if count == 1 || !hash.is_empty() => Ok(found.swap_remove(0)),
+        _ if has_several_owners(&found) => Err(ambiguous(wanted)),
         count => Err(Rejection::invalid_state(format!(
             "{count} documents have the id '{}' after the import of document directories. Select one with the contentHash of its reference",
             wanted.document_id
@@ -195,7 +204,10 @@ fn fetch(p: &mut Processing, range: &StoredDocument) -> Result<Answer> {
 
 /// With `is_imported`, the command also names a file that may not be imported yet.
 fn delete(p: &mut Processing, wanted: &StoredDocument) -> Result<Answer> {
-    let found = unexpired(p, wanted)?;
+    let found = visible(p, wanted)?;
+    if has_several_owners(&found) {
+        return Ok(Err(ambiguous(wanted)));
+    }
     if wanted.is_imported && !documents::has_tombstone(p.txn, wanted)? {
         documents::put_tombstone(p.txn, wanted);
     } else if found.is_empty() {
@@ -223,10 +235,28 @@ fn discard(p: &mut Processing, value: &StoredDocument) -> Result<()> {
     documents::discard(p.txn, &value.upload_id, DOCUMENT_PIECES_REMOVED_MAX)
 }
 
-fn unexpired(p: &mut Processing, wanted: &StoredDocument) -> Result<Vec<StoredDocument>> {
+fn visible(p: &mut Processing, wanted: &StoredDocument) -> Result<Vec<StoredDocument>> {
     let mut found = documents::find(p.txn, &wanted.tenant_id, &wanted.document_id)?;
-    found.retain(|document| !is_expired(p, document));
+    found.retain(|document| !is_expired(p, document) && shares_tenant(wanted, document));
     Ok(found)
+}
+
+fn shares_tenant(wanted: &StoredDocument, document: &StoredDocument) -> bool {
+    let (callers, owners) = (&wanted.tenant_ids, &document.tenant_ids);
+    callers.is_empty()
+        || owners.is_empty()
+        || owners.iter().any(|id| callers.binary_search(id).is_ok())
+}
+
+fn has_several_owners(found: &[StoredDocument]) -> bool {
+    found.iter().filter(|it| !it.tenant_ids.is_empty()).count() > 1
+}
+
+fn ambiguous(wanted: &StoredDocument) -> Rejection {
+    Rejection::invalid_state(format!(
+        "Several of your tenants have a document with the id '{}'. Select one with the query parameter tenantId",
+        wanted.document_id
+    ))
 }
 
 fn is_expired(p: &Processing, document: &StoredDocument) -> bool {

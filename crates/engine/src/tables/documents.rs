@@ -4,7 +4,8 @@
 //! - A document refers to a committed upload, which refers back to it and never changes.
 //! - An upload has all pieces below its size, and no others. Only the last one may be short.
 //! - Every upload that is not committed has a deadline, so no content is left behind.
-//! - Several documents have the same id only if they were imported with different content.
+//! - Several documents have the same id only if they share no tenant, or were imported with
+//!   different content.
 //!
 //! A document is on the partition that takes messages with its id as correlation key.
 
@@ -49,7 +50,12 @@ fn id_key(kind: u32, tenant_id: &str, id: &str) -> TableKey {
 }
 
 fn key(kind: u32, document: &StoredDocument) -> TableKey {
-    id_key(kind, &document.tenant_id, &document.document_id).text(&document.content_hash)
+    let key = id_key(kind, &document.tenant_id, &document.document_id).text(&document.content_hash);
+    // Different tenants may store the same content under the same id.
+    match document.tenant_ids.first() {
+        Some(tenant) if kind == DOCUMENT => key.text(tenant),
+        _ => key,
+    }
 }
 
 fn upload_key(upload_id: &str) -> TableKey {

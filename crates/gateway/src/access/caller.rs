@@ -7,7 +7,7 @@ use std::time::SystemTime;
 
 use skep_auth::{Denied, Verified};
 use skep_identity::{Checks, Principal};
-use skep_protocol::access::{Permission, ResourceType, Rights};
+use skep_protocol::access::{IdSet, Permission, ResourceType, Rights};
 use skep_protocol::{Actor, Tenant};
 use tokio::time::timeout;
 
@@ -100,6 +100,23 @@ impl Caller {
                 Ok(tenant)
             }
         }
+    }
+
+    /// The tenant that a request names, or else all of the caller's, sorted. `None` if the caller is
+    /// not restricted to tenants.
+    pub fn selected_tenants(
+        &self,
+        request: &str,
+        id: Option<String>,
+    ) -> Result<Option<Vec<String>>, Failure> {
+        if let Some(id) = id {
+            return Ok(Some(vec![self.tenant(request, &id)?.id().to_owned()]));
+        }
+        let rights = self.borrowed_rights().filter(|_| self.checks().tenants);
+        Ok(match rights.map(|rights| &rights.tenants) {
+            Some(IdSet::Only(ids)) => Some(ids.iter().cloned().collect()),
+            Some(IdSet::All) | None => None,
+        })
     }
 
     /// Completes when its rights have changed, and fails when its credentials are no longer valid

@@ -7,7 +7,7 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use futures::TryStreamExt;
 use serde_json::{Value, json};
-use skep_protocol::RejectionType;
+use skep_protocol::{Feature, RejectionType};
 use skep_query::shown_instant;
 use tracing::warn;
 
@@ -16,6 +16,8 @@ use super::asked::{Answer, Asked};
 use super::older::Older;
 use super::problem::Problem;
 use super::shape::Schemas;
+use crate::commands::feature_gate;
+use crate::failure::Failure;
 use crate::stored_documents::{Documents, Download, Head, StoreError};
 
 /// The only store.
@@ -70,8 +72,10 @@ impl From<StoreError> for Problem {
         let detail = error.to_string();
         let (status, title) = match error {
             StoreError::Cluster(failure) => return failure.into(),
-            StoreError::NoDirectory => return Problem::forbidden(detail),
-            StoreError::OtherHash(_) => return Problem::invalid_argument(detail),
+            StoreError::NoDirectory | StoreError::NoTenant => return Problem::forbidden(detail),
+            StoreError::OtherHash(_) | StoreError::HashRequired => {
+                return Problem::invalid_argument(detail);
+            }
             StoreError::TooLarge { .. } => {
                 return Problem::of_http(StatusCode::PAYLOAD_TOO_LARGE, detail);
             }
@@ -100,7 +104,19 @@ impl From<StoreError> for Problem {
 /// The documents of the store that a request names.
 fn documents(asked: &Asked) -> Result<Documents, Problem> {
     check_store(asked.query("storeId"))?;
-    Ok(asked.documents.on_behalf_of(asked.actor()))
+    let tenants = (asked.caller).selected_tenants("a document request", asked.query("tenantId"))?;
+    Ok(asked.documents.on_behalf_of(asked.actor(), tenants))
+}
+
+/// The same for an upload, which must not silently lose the tenant that it names.
+fn destination(asked: &Asked) -> Result<Documents, Problem> {
+    if asked.query("tenantId").is_some() {
+        let level = asked.gateway.brokers.feature_level();
+        let feature = || "A document with a tenantId".to_owned();
+        feature_gate::require(level, Feature::TenantDocuments.level(), feature)
+            .map_err(Failure::from)?;
+    }
+    documents(asked)
 }
 
 fn check_store(store_id: Option<String>) -> Result<(), Problem> {
@@ -114,7 +130,7 @@ fn check_store(store_id: Option<String>) -> Result<(), Problem> {
 
 /// Stores a document.
 pub async fn create(mut asked: Asked, form: Form) -> Result<Stored, Problem> {
-    let documents = documents(&asked)?;
+    let documents = destination(&asked)?;
     // Clients encode a space as `+` here, but as `%20` in the path that they read the document from.
     asked.query = asked.query.replace('+', "%20");
     let id = asked.query("documentId").filter(|id| !id.is_empty());
@@ -129,7 +145,7 @@ pub async fn create(mut asked: Asked, form: Form) -> Result<Stored, Problem> {
 
 /// Stores several documents. Those that cannot be stored do not prevent the others.
 pub async fn create_all(asked: Asked, form: Form) -> Result<Stored, Problem> {
-    let documents = documents(&asked)?;
+    let documents = destination(&asked)?;
     let form = form
         .receive(&documents, &asked.gateway.config, Expected::Several)
         .await?;
@@ -206,7 +222,10 @@ pub async fn read(asked: Asked, (): ()) -> Result<Download, Problem> {
 
 /// Deletes a document.
 pub async fn delete(asked: Asked, (): ()) -> Result<(), Problem> {
-    Ok(documents(&asked)?.delete(asked.parameter(0)).await?)
+    let hash = asked.query("contentHash");
+    Ok(documents(&asked)?
+        .delete(asked.parameter(0), hash.as_deref())
+        .await?)
 }
 
 /// Refuses to make a link.

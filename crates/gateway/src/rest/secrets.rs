@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::http::StatusCode;
+use skep_protocol::Tenant;
 use skep_protocol::access::{Permission, ResourceType};
 
 use super::asked::{Asked, Json};
@@ -71,7 +72,13 @@ pub async fn resolve(
         message: "Expected the permission 'REVEAL' on resource type 'SECRET' for '*' or this reference, but the caller does not have it",
     });
     let names = references.iter().filter_map(name_of).collect();
-    let values = asked.gateway.config.secrets.read(names).await;
+    let tenant = tenant(&asked)?;
+    let values = asked
+        .gateway
+        .config
+        .secrets
+        .read(tenant.as_deref(), names)
+        .await;
     let mut answer = ResolvedSecrets {
         resolved: Vec::new(),
         errors: denied.collect(),
@@ -88,6 +95,10 @@ pub async fn resolve(
             None => NoSecret::Invalid,
         };
         let (code, message) = match error {
+            NoSecret::NotFound if tenant.is_none() => (
+                "NOT_FOUND",
+                "There is no shared secret with this name. For a tenant's secret, add the query parameter tenantId",
+            ),
             NoSecret::NotFound => ("NOT_FOUND", "There is no secret with this name"),
             NoSecret::Invalid => (
                 "INVALID_REFERENCE",
@@ -104,6 +115,17 @@ pub async fn resolve(
     Ok(Json(answer))
 }
 
+/// The tenant whose secrets a request reads besides the shared ones. A caller with several must
+/// name it: a shared connector runtime would otherwise give one tenant's secret to another's job.
+fn tenant(asked: &Asked) -> Result<Option<String>, Problem> {
+    let tenants = (asked.caller).selected_tenants("a secret request", asked.query("tenantId"))?;
+    Ok(match tenants.as_deref() {
+        None => Some(Tenant::DEFAULT_ID.to_owned()),
+        Some([only]) => Some(only.clone()),
+        Some(_) => None,
+    })
+}
+
 fn may(asked: &Asked, permission: Permission, reference: &str) -> bool {
     let required = asked
         .caller
@@ -113,7 +135,8 @@ fn may(asked: &Asked, permission: Permission, reference: &str) -> bool {
 
 /// Lists the references to the secrets that the caller may read.
 pub async fn list(asked: Asked, (): ()) -> Result<Json<ListedSecrets>, Problem> {
-    let names = asked.gateway.config.secrets.names().await;
+    let tenant = tenant(&asked)?;
+    let names = asked.gateway.config.secrets.names(tenant.as_deref()).await;
     let names = names.map_err(|error| {
         let detail = format!("The store of secrets can't be read: {}", error.kind());
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", detail)

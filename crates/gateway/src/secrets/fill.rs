@@ -5,8 +5,8 @@ use std::ops::Range;
 
 use futures::{StreamExt, stream};
 use serde_json::value::RawValue;
-use skep_protocol::values::{ActivatedJob, JobBatch, SecretPlace, SecretReference};
-use skep_protocol::{Command, Key, SecretReferenceIntent};
+use skep_protocol::values::{JobBatch, SecretPlace, SecretReference};
+use skep_protocol::{Command, Key, SecretReferenceIntent, Tenant};
 use tokio::time::Instant;
 use tracing::warn;
 
@@ -22,28 +22,29 @@ type Secrets = BTreeMap<String, Result<SecretValue, NoSecret>>;
 /// Puts secrets into the jobs of a batch. A job that does not get one of its secrets is taken out,
 /// and the engine is told, which raises an incident.
 pub async fn fill(gateway: &Gateway, batch: &mut JobBatch) {
-    let places = |activated: &ActivatedJob| -> Vec<SecretPlace> {
-        let job = activated.job.as_ref();
-        job.map(|job| job.secret_references.clone())
-            .unwrap_or_default()
-    };
-    let names: BTreeSet<String> = batch
-        .jobs
-        .iter()
-        .flat_map(places)
-        .map(|one| one.name)
-        .collect();
+    let mut names: BTreeMap<Tenant, BTreeSet<String>> = BTreeMap::new();
+    for job in batch.jobs.iter().flat_map(|activated| &activated.job) {
+        for place in &job.secret_references {
+            let of_tenant = names.entry(Tenant::from_stored(&job.tenant)).or_default();
+            of_tenant.insert(place.name.clone());
+        }
+    }
     if names.is_empty() {
         return;
     }
-    let secrets = gateway.config.secrets.read(names).await;
+    let mut secrets = BTreeMap::new();
+    for (tenant, names) in names {
+        let values = gateway.config.secrets.read(Some(tenant.id()), names).await;
+        secrets.insert(tenant, values);
+    }
     let mut failed = Vec::new();
     batch.jobs.retain_mut(|activated| {
-        let places = places(activated);
-        let Some(job) = activated.job.as_mut().filter(|_| !places.is_empty()) else {
+        let job = activated.job.as_mut();
+        let Some(job) = job.filter(|job| !job.secret_references.is_empty()) else {
             return true;
         };
-        match filled(&job.variables, &places, &secrets) {
+        let secrets = &secrets[&Tenant::from_stored(&job.tenant)];
+        match filled(&job.variables, &job.secret_references, secrets) {
             Ok(variables) => {
                 job.variables = variables;
                 true
@@ -171,7 +172,7 @@ mod tests {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_time()
             .build();
-        let secrets = runtime.unwrap().block_on(store.read(names));
+        let secrets = runtime.unwrap().block_on(store.read(None, names));
         filled(variables, places, &secrets).map_err(|missing| (missing.name, missing.path))
     }
 

@@ -1,5 +1,8 @@
 //! Where secrets are: in a directory with a file for each, as Kubernetes mounts them, or in
 //! environment variables.
+//!
+//! **Invariant**: a tenant's secrets are where no shared name leads, so neither a missing setting
+//! nor an earlier release can expose them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{ErrorKind, Read as _};
@@ -9,6 +12,11 @@ use crate::limits::{
     SECRET_BYTES_MAX, SECRET_NAME_CHARS_MAX, SECRET_READING_PAUSE, SECRET_READINGS_MAX,
     SECRETS_LISTED_MAX,
 };
+
+/// The subdirectory that has a directory for each tenant.
+const TENANT_DIRECTORY: &str = "tenants";
+/// What the variables of tenants begin with. No store may have such a prefix.
+const TENANT_PREFIX: &str = "SKEP_TENANT_";
 
 /// The store of secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -53,12 +61,17 @@ pub enum NoSecret {
 type Found = Result<SecretValue, NoSecret>;
 
 impl SecretStore {
-    /// The secrets with these names. One that can't be read is tried again for a while.
-    pub async fn read(&self, names: BTreeSet<String>) -> BTreeMap<String, Found> {
+    /// The secrets with these names: the tenant's own, or else the shared ones. One that can't be
+    /// read is tried again for a while.
+    pub async fn read(
+        &self,
+        tenant: Option<&str>,
+        names: BTreeSet<String>,
+    ) -> BTreeMap<String, Found> {
         let mut found = BTreeMap::new();
         let mut wanted = names;
         for attempt in 1..=SECRET_READINGS_MAX {
-            found.extend(self.read_once(std::mem::take(&mut wanted)).await);
+            found.extend(self.read_once(tenant, std::mem::take(&mut wanted)).await);
             let unreadable = found
                 .iter()
                 .filter(|(_, one)| **one == Err(NoSecret::Unreadable));
@@ -71,11 +84,19 @@ impl SecretStore {
         found
     }
 
-    async fn read_once(&self, names: BTreeSet<String>) -> Vec<(String, Found)> {
+    async fn read_once(
+        &self,
+        tenant: Option<&str>,
+        names: BTreeSet<String>,
+    ) -> Vec<(String, Found)> {
         let store = self.clone();
+        let own = self.of_tenant(tenant);
         let all_of = move || {
             let read = |name: String| {
-                let value = store.value(&name);
+                let value = match own.value(&name, &store) {
+                    Err(NoSecret::NotFound) => store.value(&name, &store),
+                    own => own,
+                };
                 (name, value)
             };
             names.into_iter().map(read).collect()
@@ -91,14 +112,30 @@ impl SecretStore {
         }
     }
 
-    fn value(&self, name: &str) -> Found {
+    /// The part of the store that only this tenant can read.
+    fn of_tenant(&self, tenant: Option<&str>) -> SecretStore {
+        match (self, tenant) {
+            (SecretStore::None, _) | (_, None | Some("." | "..")) => SecretStore::None,
+            (SecretStore::Files(directory), Some(tenant)) => {
+                SecretStore::Files(directory.join(TENANT_DIRECTORY).join(tenant))
+            }
+            (SecretStore::Variables(prefix), Some(tenant)) => {
+                SecretStore::Variables(format!("{TENANT_PREFIX}{tenant}_{prefix}"))
+            }
+        }
+    }
+
+    /// A secret in this part of the `whole` store.
+    fn value(&self, name: &str, whole: &SecretStore) -> Found {
         if !is_possible(name) {
             return Err(NoSecret::Invalid);
         }
-        match self {
-            SecretStore::None => Err(NoSecret::NotFound),
-            SecretStore::Files(directory) => file(directory, name),
-            SecretStore::Variables(prefix) => match std::env::var(format!("{prefix}{name}")) {
+        match (self, whole) {
+            (SecretStore::Files(directory), SecretStore::Files(root)) => {
+                file(root, &directory.join(name))
+            }
+            (SecretStore::None | SecretStore::Files(_), _) => Err(NoSecret::NotFound),
+            (SecretStore::Variables(prefix), _) => match std::env::var(format!("{prefix}{name}")) {
                 Ok(value) if !value.is_empty() => Ok(SecretValue(value)),
                 Ok(_) | Err(std::env::VarError::NotPresent) => Err(NoSecret::NotFound),
                 Err(std::env::VarError::NotUnicode(_)) => Err(NoSecret::Unreadable),
@@ -107,11 +144,15 @@ impl SecretStore {
     }
 
     /// The names of all secrets that clients can ask for, in order.
-    pub async fn names(&self) -> std::io::Result<Vec<String>> {
-        let store = self.clone();
-        let listed = tokio::task::spawn_blocking(move || store.list()).await;
-        let mut names = listed.map_err(std::io::Error::other)??;
+    pub async fn names(&self, tenant: Option<&str>) -> std::io::Result<Vec<String>> {
+        let (store, own) = (self.clone(), self.of_tenant(tenant));
+        let listed = tokio::task::spawn_blocking(move || match own.list() {
+            Err(error) if is_absent(&error) => store.list(),
+            own => Ok([own?, store.list()?].concat()),
+        });
+        let mut names = listed.await.map_err(std::io::Error::other)??;
         names.sort_unstable();
+        names.dedup();
         Ok(names)
     }
 
@@ -153,14 +194,18 @@ pub fn is_referable(name: &str) -> bool {
     is_possible(name) && name.chars().all(is_known)
 }
 
+fn is_absent(error: &std::io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory)
+}
+
 /// Reads a file, whose last line break does not count. Links may lead to other files of the
 /// directory, as in Kubernetes, but not elsewhere.
-fn file(directory: &Path, name: &str) -> Found {
-    let failed = |error: std::io::Error| match error.kind() {
-        ErrorKind::NotFound => NoSecret::NotFound,
-        _ => NoSecret::Unreadable,
+fn file(directory: &Path, path: &Path) -> Found {
+    let failed = |error: std::io::Error| match is_absent(&error) {
+        true => NoSecret::NotFound,
+        false => NoSecret::Unreadable,
     };
-    let path = directory.join(name).canonicalize().map_err(failed)?;
+    let path = path.canonicalize().map_err(failed)?;
     let inside = directory.canonicalize().map_err(failed)?;
     if !path.starts_with(inside) || !path.is_file() {
         return Err(NoSecret::NotFound);
@@ -208,7 +253,7 @@ mod tests {
         let asked = [
             "plain", "tls.crt", "mounted", "escaped", "folder", "gone", "../out", "..data", "",
         ];
-        let read = store.read(names(&asked)).await;
+        let read = store.read(None, names(&asked)).await;
         let shown = |name: &str| match &read[name] {
             Ok(value) => value.reveal().to_owned(),
             Err(error) => format!("{error:?}"),
@@ -218,20 +263,49 @@ mod tests {
         ];
         assert_eq!(asked.map(shown), expected);
         assert_eq!(
-            store.names().await.unwrap(),
+            store.names(None).await.unwrap(),
             ["escaped", "mounted", "plain"]
         );
         assert!(!format!("{read:?}").contains("a b"));
     }
 
     #[tokio::test]
+    async fn tenant_reads_its_own_secrets_before_shared_ones() {
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::create_dir_all(directory.path().join("tenants/north")).unwrap();
+        for path in ["A", "tenants/north/A", "tenants/north/B"] {
+            std::fs::write(directory.path().join(path), path).unwrap();
+        }
+        let store = SecretStore::Files(directory.path().to_owned());
+        for (tenant, expected) in [
+            (Some("north"), &["tenants/north/A", "tenants/north/B"][..]),
+            (Some("south"), &["A"]),
+            (Some("."), &["A"]),
+            (None, &["A"]),
+        ] {
+            let read = store
+                .read(tenant, names(&["A", "B", "../north/B", "tenants/north/B"]))
+                .await;
+            let values: Vec<_> = read.values().flatten().map(SecretValue::reveal).collect();
+            assert_eq!(values, expected);
+            assert_eq!(store.names(tenant).await.unwrap().len(), expected.len());
+        }
+    }
+
+    #[tokio::test]
     async fn variables_with_the_prefix_are_secrets() {
         // Cargo sets it for every test.
         let store = SecretStore::Variables("CARGO_PKG_".to_owned());
-        let read = store.read(names(&["NAME", "name", "NOTHING"])).await;
+        let read = store.read(None, names(&["NAME", "name", "NOTHING"])).await;
         assert_eq!(read["NAME"].as_ref().unwrap().reveal(), "skep-gateway");
         assert_eq!(read["name"], Err(NoSecret::NotFound));
         assert_eq!(read["NOTHING"], Err(NoSecret::NotFound));
-        assert!(store.names().await.unwrap().contains(&"NAME".to_owned()));
+        assert!(
+            store
+                .names(None)
+                .await
+                .unwrap()
+                .contains(&"NAME".to_owned())
+        );
     }
 }

@@ -38,6 +38,16 @@ pub enum StoreError {
     /// The client expects other content.
     #[error("The document has another hash than '{0}'")]
     OtherHash(String),
+    /// The document has no tenant, so only holders of its reference may access it.
+    #[error(
+        "The document has no tenant, and documents.requireHashWithoutTenant is set. Add the query parameter contentHash from its reference"
+    )]
+    HashRequired,
+    /// A new document would have no owner.
+    #[error(
+        "A document belongs to the tenants of its uploader, but the caller has none. Assign it to a tenant"
+    )]
+    NoTenant,
     /// The content exceeds the size limit.
     #[error("Expected a document of at most {limit} bytes ({setting})")]
     TooLarge {

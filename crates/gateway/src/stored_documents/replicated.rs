@@ -12,7 +12,7 @@ use axum::body::Bytes;
 use futures::stream::BoxStream;
 use futures::{StreamExt, stream};
 use skep_protocol::values::{DOCUMENT_TRANSFER_BYTES, StoredDocument};
-use skep_protocol::{Actor, Command, DocumentIntent, Key, PartitionId, RecordValue};
+use skep_protocol::{Actor, Command, DocumentIntent, Key, PartitionId, RecordValue, Tenant};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -36,6 +36,8 @@ pub struct Replicated {
     /// Time limit of each command, with its retries.
     pub timeout: Duration,
     pub actor: Option<Arc<Actor>>,
+    /// The caller's tenants, sorted; `None` without tenant checks.
+    pub tenants: Option<Arc<[String]>>,
     /// Commands wait here, and not in the partition's inbox ahead of those of other clients.
     queues: Arc<[Semaphore]>,
 }
@@ -46,6 +48,7 @@ impl Replicated {
             brokers,
             timeout: timeout.min(CLIENT_TIMEOUT_MAX),
             actor: None,
+            tenants: None,
             queues: (0..QUEUES)
                 .map(|_| Semaphore::new(DOCUMENT_COMMANDS_MAX))
                 .collect(),
@@ -108,10 +111,21 @@ impl Replicated {
         }
     }
 
+    /// The tenants that commands name.
+    pub fn tenant_ids(&self) -> Vec<String> {
+        match self.tenants.as_deref() {
+            None => vec![Tenant::DEFAULT_ID.to_owned()],
+            // An empty list would mean all tenants. No tenant has the empty id.
+            Some([]) => vec![String::new()],
+            Some(tenants) => tenants.to_vec(),
+        }
+    }
+
     /// The document with this id and, unless it is empty, this hash.
     pub async fn find(&self, id: &str, hash: &str) -> Result<StoredDocument, StoreError> {
         let wanted = StoredDocument {
             content_hash: hash.to_owned(),
+            tenant_ids: self.tenant_ids(),
             ..with_id(id)
         };
         self.send(DocumentIntent::Find, wanted).await
@@ -121,6 +135,7 @@ impl Replicated {
     pub async fn delete(&self, id: &str, file_hash: Option<String>) -> Result<(), StoreError> {
         let wanted = StoredDocument {
             is_imported: file_hash.is_some(),
+            tenant_ids: self.tenant_ids(),
             content_hash: file_hash.unwrap_or_default(),
             ..with_id(id)
         };
@@ -154,6 +169,7 @@ impl Replicated {
             replicated: self.clone(),
             next: StoredDocument {
                 offset: 0,
+                tenant_ids: Vec::new(),
                 ..document.for_record()
             },
             hasher: blake3::Hasher::new(),

@@ -13,7 +13,7 @@ pub struct StoredDocument {
     /// The id that clients know.
     #[prost(string, tag = "1")]
     pub document_id: String,
-    /// Its tenant; empty for the default tenant.
+    /// Always empty; see `tenant_ids`.
     #[prost(string, tag = "2")]
     pub tenant_id: String,
     /// Identifies the content. The sender chooses it, and never uses it for other content.
@@ -43,6 +43,10 @@ pub struct StoredDocument {
     /// A range of the content.
     #[prost(bytes = "bytes", tag = "11")]
     pub content: Bytes,
+    /// The tenants that own it, sorted; none if it was stored below feature level 4. In FIND and
+    /// DELETE, the caller's tenants; none from a gateway of an earlier release.
+    #[prost(string, repeated, tag = "12")]
+    pub tenant_ids: Vec<String>,
 }
 
 impl StoredDocument {
@@ -52,6 +56,7 @@ impl StoredDocument {
         StoredDocument {
             document_id: self.document_id.clone(),
             tenant_id: self.tenant_id.clone(),
+            tenant_ids: self.tenant_ids.clone(),
             upload_id: self.upload_id.clone(),
             content_hash: self.content_hash.clone(),
             content_type: String::new(),

@@ -5,6 +5,8 @@ mod changes;
 mod identity;
 mod matrix;
 mod objects;
+mod protection;
+mod tenant_data;
 mod upgrade;
 mod workers;
 
