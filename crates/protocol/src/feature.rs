@@ -13,9 +13,6 @@ macro_rules! features {
         }
 
         impl Feature {
-            /// Every feature.
-            pub const ALL: &[Feature] = &[$(Feature::$name,)*];
-
             /// The lowest level that supports this feature.
             pub const fn level(self) -> FeatureLevel {
                 match self {
@@ -67,8 +64,12 @@ features! {
     /// Listing the tokens that wait at joins.
     WaitingJoins = V3,
 
-    /// Models with FEEL syntax or DMN versions that level 3 cannot read.
+    /// Incidents for conditional events whose condition exceeds a limit.
+    ConditionIncidents = V4,
+    /// Models with FEEL syntax, DMN versions or sizes that level 3 rejects.
     ExtendedModelSyntax = V4,
+    /// Activations that name the jobs which a stream already holds.
+    HeldJobs = V4,
     /// Messages that queue behind a busy subscription.
     MessageQueues = V4,
     /// Users who change their own password.

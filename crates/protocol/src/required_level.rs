@@ -1,8 +1,8 @@
 //! The feature level that each command requires.
 
 use crate::{
-    CheckpointIntent, Command, FeatureLevel, Intent, JobIntent, ProcessInstanceIntent, RecordValue,
-    ValueType,
+    CheckpointIntent, Command, Feature, FeatureLevel, IdentityIntent, Intent, JobIntent,
+    MessageSubscriptionIntent, ProcessInstanceIntent, RecordValue, ValueType,
 };
 
 impl Command {
@@ -51,6 +51,9 @@ const fn level_of_value_type(value_type: ValueType) -> FeatureLevel {
 /// Intents that are newer than their value type.
 const fn level_of_intent(intent: Intent) -> FeatureLevel {
     match intent {
+        Intent::Identity(IdentityIntent::ChangePassword) => Feature::OwnPasswordChange.level(),
+        Intent::Identity(IdentityIntent::Protect) => Feature::RecordedProtection.level(),
+        Intent::MessageSubscription(MessageSubscriptionIntent::Dequeue) => FeatureLevel::V4,
         Intent::Checkpoint(CheckpointIntent::ClearState) => FeatureLevel::V3,
         Intent::Job(JobIntent::Update)
         | Intent::ProcessInstance(ProcessInstanceIntent::Suspend | ProcessInstanceIntent::Resume) => {
@@ -63,6 +66,7 @@ const fn level_of_intent(intent: Intent) -> FeatureLevel {
 /// Fields that an earlier release would silently ignore, highest level first.
 fn level_of_fields(value: &RecordValue) -> FeatureLevel {
     match value {
+        RecordValue::JobBatch(batch) if !batch.held.is_empty() => FeatureLevel::V4,
         RecordValue::Checkpoint(checkpoint) if checkpoint.generation > 0 => FeatureLevel::V3,
         RecordValue::BatchOperationCreation(creation)
             if !creation.tenant_ids.is_empty() || !creation.permitted_ids.is_empty() =>
@@ -96,5 +100,30 @@ fn has_fields_of_zeebe_8_10(value: &RecordValue) -> bool {
             !deletion.instance_history.is_empty() || !deletion.decision_history.is_empty()
         }
         _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Without an arm in [`level_of_intent`], a new command has the level of its value type.
+    #[test]
+    fn unreleased_commands_require_the_open_level() {
+        let path = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../testdata/golden/feature-levels.txt"
+        );
+        let golden = std::fs::read_to_string(path).expect("the file is in the repository");
+        for intent in Intent::ALL.iter().filter(|intent| !intent.is_event()) {
+            let item = format!(" intent {}.{} ", intent.value_type().name(), intent.name());
+            let listed = golden
+                .lines()
+                .find_map(|line| line.split_once(&item)?.0.parse().ok());
+            let listed = FeatureLevel(listed.expect("tidy checks that it is listed"));
+            let required = level_of_intent(*intent).max(level_of_value_type(intent.value_type()));
+            let released = FeatureLevel::RELEASED;
+            assert_eq!(required.max(released), listed.max(released), "{item}");
+        }
     }
 }

@@ -6,6 +6,7 @@ mod dependencies;
 mod documents;
 mod durable;
 mod layers;
+mod levels;
 mod modules;
 mod notices;
 mod purity;
@@ -23,7 +24,8 @@ Usage: cargo run --package xtask -- tidy|notices
   tidy    checks the layers of the crates and of the engine's modules, modules that use each other
           in a circle, who may name which library, licences and sources of libraries, what pure
           crates must not use, sizes of files, what the documents claim about tests, their links and
-          the length of their lines, and that files are replaced through skep_system::durable
+          the length of their lines, that files are replaced through skep_system::durable, and that
+          every stored or sent code has a feature level
   notices prints the third-party notices that ./distribution packs
 
 Exit codes: 0 in order, 1 something is not, 2 wrong arguments.";
@@ -69,6 +71,7 @@ fn tidy() -> ExitCode {
     problems.extend(circles::problems(&repository));
     problems.extend(purity::problems(&repository));
     problems.extend(durable::problems(&repository));
+    problems.extend(levels::problems(&repository));
     problems.extend(sizes::problems(&repository));
     match dependencies::problems(repository.root()) {
         Ok(found) => problems.extend(found),
