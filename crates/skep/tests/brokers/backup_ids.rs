@@ -159,8 +159,8 @@ fn point_in_time_recovery_passes_through_resets() {
 }
 
 #[test]
-#[ignore = "needs an earlier build's program: tools/previous-build"]
-fn an_upgrade_recovers_from_an_id_of_the_previous_release() {
+#[ignore = "needs release 6db3a4c5, which ./test campaign builds"]
+fn level_2_release_leaves_an_id_that_an_upgrade_resets() {
     let previous = std::env::var("SKEP_PREVIOUS_PROGRAM").unwrap();
     let cluster = Cluster::new(3, 2, 3);
     let start = |place: &Place| {

@@ -71,13 +71,13 @@ fn rollback_works_until_the_level_rises() {
         place
             .command(crate::common::SKEP)
             .arg("broker")
-            .env(MAX_LEVEL, "2"),
+            .env(MAX_LEVEL, FeatureLevel::RELEASED.to_string()),
     );
     deploy(&place);
     place.take_backup(1);
     let created = create(&place, 1);
     await_recorded(&place, 1, &created);
-    assert_eq!(level_of(&place), Some(FeatureLevel::V2));
+    assert_eq!(level_of(&place), Some(FeatureLevel::RELEASED));
     assert_eq!(held.stop(), Some(0));
     let rolled_back = start_previous(&place, "the broker is running");
     let created = created.and(create(&place, 1));
@@ -96,7 +96,7 @@ fn rollback_works_until_the_level_rises() {
         .unwrap();
     assert!(!refused.status.success(), "{}", text_of(&refused));
     place.skep(&["restore", "--to", "now"]);
-    start_previous(&place, "this version knows up to 1").kill();
+    start_previous(&place, "this version knows up to 3").kill();
 }
 
 #[test]
@@ -123,12 +123,12 @@ fn raised_cluster_keeps_old_gateways_but_no_old_broker() {
     [embedded, standalone]
         .into_iter()
         .for_each(evaluate_conditions);
-    assert_eq!(level_of(first), Some(FeatureLevel::V2));
+    assert_eq!(level_of(first), Some(FeatureLevel::RELEASED));
 
     let upgraded = begin(second);
     cluster.places.iter().for_each(await_latest);
     upgraded.kill();
-    let _old = start_previous(second, "supports only level 2");
+    let _old = start_previous(second, "supports only level 3");
     [embedded, standalone]
         .into_iter()
         .for_each(evaluate_conditions);

@@ -69,4 +69,5 @@ mod sign_in;
 mod sinks;
 mod standby;
 mod tour;
+mod upgrade_recovery;
 mod workers;

@@ -73,7 +73,12 @@ fn the_backup_of_an_earlier_build_can_be_restored() {
         let output = place.run(&["restore", "--backupId=1"]);
         let text = crate::common::text_of(&output);
         assert!(output.status.success(), "{text}");
-        assert!(text.contains("contains no uploaded documents"), "{text}");
+        let predates_documents = !archive.ends_with("d2d9676e.tar.gz");
+        assert_eq!(
+            text.contains("contains no uploaded documents"),
+            predates_documents,
+            "{text}"
+        );
         let broker = place.start();
         goes_on(&place, broker, 5, 15);
     }

@@ -179,7 +179,7 @@ fn rolling_upgrade_loses_and_duplicates_nothing() {
     mixed.replace(&runtime, 1, SKEP);
     mixed.kill_and_start(2, &previous);
     for place in &mixed.cluster.places[..2] {
-        assert_eq!(level_of(place), Some(FeatureLevel::V2));
+        assert_eq!(level_of(place), Some(FeatureLevel::RELEASED));
     }
     mixed.upgrade(2);
     mixed.cluster.places.iter().for_each(await_latest);

@@ -1,4 +1,4 @@
-//! Authorizations while a broker of the previous release, which checks none, leads a partition.
+//! Authorizations while a broker of release 6db3a4c5, which checks none, leads a partition.
 
 use serde_json::json;
 
@@ -28,8 +28,8 @@ fn with_ann((mut place, api): (Place, Api)) -> (Place, Api) {
 }
 
 #[test]
-#[ignore = "needs an earlier build's program: tools/previous-build"]
-fn previous_release_executes_no_command_unchecked() {
+#[ignore = "needs release 6db3a4c5, which ./test campaign builds"]
+fn level_2_release_executes_no_command_unchecked() {
     let mut places = Cluster::new(2, 1, 1).places;
     let (beside, embedded) = with_ann(secured(places.remove(1)));
     let mut old = places.remove(0);

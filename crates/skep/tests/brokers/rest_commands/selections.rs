@@ -195,8 +195,8 @@ fn batches_with_leader(program: &str, status_if_different: u16) {
 }
 
 #[test]
-#[ignore = "needs an earlier build's program: tools/previous-build"]
-fn batches_that_an_old_broker_gets_wrong_are_refused() {
+#[ignore = "needs release 6db3a4c5, which ./test campaign builds"]
+fn level_2_release_gets_no_batch_that_it_gets_wrong() {
     batches_with_leader(&previous(), 503);
 }
 

@@ -108,19 +108,27 @@ fn settings_that_differ_from_the_primary_are_reported() {
 }
 
 #[test]
-#[ignore = "needs an earlier build's program: tools/previous-build"]
-fn previous_release_and_restores_refuse_standby_data() {
+#[ignore = "needs release 6db3a4c5, which ./test campaign builds"]
+fn level_2_release_refuses_standby_data() {
+    let previous = std::env::var("SKEP_PREVIOUS_PROGRAM").unwrap();
+    refuses_standby_data(
+        &previous,
+        &["false", "if-empty", "true"],
+        "skep-standby-data",
+    );
+}
+
+#[test]
+fn restore_refuses_standby_data() {
+    refuses_standby_data(SKEP, &["true"], "has the data of a standby");
+}
+
+fn refuses_standby_data(program: &str, restores: &[&str], reason: &str) {
     let a = primary(1, 1);
     let mut b = standby_of(&a, 1, 1);
     let _old = a.start();
     start_standby(&b).remove(0).stop();
-    let previous = std::env::var("SKEP_PREVIOUS_PROGRAM").unwrap();
-    for (program, restore, reason) in [
-        (previous.as_str(), "false", "skep-standby-data"),
-        (previous.as_str(), "if-empty", "skep-standby-data"),
-        (previous.as_str(), "true", "skep-standby-data"),
-        (SKEP, "true", "has the data of a standby"),
-    ] {
+    for restore in restores {
         let mut command = b.places[0].command(program);
         command.arg("broker").env("ZEEBE_RESTORE", restore);
         let output = command
