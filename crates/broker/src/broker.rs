@@ -20,6 +20,7 @@ use skep_cluster::drain::coordinator::announce;
 use skep_cluster::fence::FenceFile;
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::partition::Partitions;
+use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
 use skep_cluster::{batch_operations, first_election, global_listeners};
 use skep_config::BrokerConfig;
@@ -76,6 +77,7 @@ pub struct Listening {
 pub struct Apis {
     pub stop: watch::Sender<bool>,
     pub servers: Vec<JoinHandle<()>>,
+    pub monitor: Arc<ProtectionMonitor>,
 }
 
 /// A running broker.
@@ -133,9 +135,9 @@ impl Broker {
             exporters: Arc::clone(&exporters),
             exporter_control: crate::exporter_control::open(&config, &data, &router, &exporters)?,
         };
-        let (node, management) =
-            management_api(&shared, (&store, &keeper, &metrics), &identity, loggers);
-        node.site.look().await;
+        let node = managed(&shared, store, &keeper, &metrics, &identity);
+        let (management, monitor) = management_api(&config, &node, loggers);
+        node.site.check_start().await?;
         let (replicas, waiting) = start_replicas(&shared, receivers).await;
         let disk_watch = start_disk_watch(&config, &data, &log, &router.local.partitions)?;
         let ((stop, stopped), misplaced) = (watch::channel(false), watch::Sender::new(None));
@@ -146,7 +148,7 @@ impl Broker {
                 &config,
                 port,
                 place,
-                &router,
+                &monitor,
                 Some(&exporters),
                 (&management, &certificates),
                 stopped,
@@ -154,7 +156,7 @@ impl Broker {
         }
         servers.extend(waiting.map(|waiting| tokio::spawn(waiting.start(stopped.clone()))));
         let counted = (Arc::clone(&metrics.calls), &certificates);
-        let (listening, apis) = serve(&config, (Api::clone(&management), counted), router).await?;
+        let (listening, apis) = serve(&config, (Api::clone(&management), counted), monitor).await?;
         node.is_listening.store(true, Ordering::Release);
         servers.extend(watch_site(&config, &node, &stopped));
         Ok(Broker {
@@ -189,10 +191,11 @@ impl Broker {
     /// Waits until every partition has a leader or has failed: from then on clients are served.
     pub async fn settled(&self) {
         self.local.partitions.settled().await;
+        self.apis.monitor.cleared().await;
     }
 
-    /// Waits until this broker must stop, either because its data does not belong here or because
-    /// it needs a restart, and returns the reason.
+    /// Waits until this broker must stop, because its data does not belong here, it lacks an
+    /// access check, or it needs a restart, and returns the reason.
     pub async fn unfit(&self) -> String {
         let mut misplaced = self.misplaced.subscribe();
         tokio::select! {
@@ -200,6 +203,7 @@ impl Broker {
                 told.ok().and_then(|told| told.clone()).unwrap_or_default()
             }
             reason = log_failed(&self.log) => reason,
+            reason = self.apis.monitor.refused() => reason,
         }
     }
 
@@ -355,33 +359,35 @@ fn managed(
 }
 
 fn management_api(
-    shared: &Shared,
-    (store, keeper, metrics): (&Option<StoreOfBroker>, &Arc<KeeperSettings>, &Arc<Metrics>),
-    identity: &Arc<Keeper>,
+    config: &BrokerConfig,
+    node: &Arc<ManagedNode>,
     loggers: Arc<dyn Loggers>,
-) -> (Arc<ManagedNode>, Arc<Api>) {
-    let node = managed(shared, store.clone(), keeper, metrics, identity);
-    let exposure = exposure(&shared.config.management);
-    let time_limit = request_timeout(&shared.config);
-    let admin = Arc::new(AdminService::new(&node, &shared.config, time_limit));
-    let api = Api::of_broker(node.clone(), admin, loggers, &exposure, time_limit);
-    (node, Arc::new(api))
+) -> (Arc<Api>, Arc<ProtectionMonitor>) {
+    let monitor = ProtectionMonitor::new(&node.router, config.checks);
+    let exposure = exposure(&config.management);
+    let time_limit = request_timeout(config);
+    let admin = Arc::new(AdminService::new(node, config, time_limit));
+    let node = monitor.report_in(node.clone());
+    let api = Api::of_broker(node, admin, loggers, &exposure, time_limit);
+    (Arc::new(api), monitor)
 }
 
 /// Serves operators and clients; certificates can be renewed at any time.
 pub async fn serve(
     config: &BrokerConfig,
     (api, (calls, certificates)): (Api, (Arc<CallStats>, &Arc<Certificates>)),
-    router: Arc<Router>,
+    monitor: Arc<ProtectionMonitor>,
 ) -> Result<(Listening, Apis), BrokerError> {
     let mut apis = Apis {
         stop: watch::Sender::new(false),
         servers: Vec::new(),
+        monitor: Arc::clone(&monitor),
     };
     let (stopped, servers) = (&apis.stop.subscribe(), &mut apis.servers);
     let management = serve_management(
         (&config.management, config.gateway.as_ref()),
         api.clone(),
+        &monitor,
         certificates,
         stopped,
         servers,
@@ -396,7 +402,7 @@ pub async fn serve(
         let counted = (calls, &**certificates);
         let (gateway, rest) = serve_clients(
             (clients, &config.management),
-            (router, &api),
+            (&monitor, &api),
             counted,
             stopped,
             servers,

@@ -4,11 +4,11 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use skep_cluster::access_checks::AccessChecks;
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::metrics::request_stats::RequestStats;
 use skep_cluster::partition::{Partition, Partitions};
 use skep_cluster::peers::{NodeHandler, Peers, tell_status};
+use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
 use skep_cluster::topology::ClusterView;
 use skep_config::{BrokerConfig, ClusterConfig, InternalConfig};
@@ -106,11 +106,12 @@ pub fn join(
     config: &BrokerConfig,
     port: InternalPort<'_>,
     (incarnation, misplaced): ([u8; 16], watch::Sender<Option<String>>),
-    router: &Router,
+    monitor: &ProtectionMonitor,
     exporters: Option<&Arc<Exporters>>,
     (management, certificates): (&Arc<Api>, &Certificates),
     stopped: watch::Receiver<bool>,
 ) -> Result<JoinHandle<()>, BrokerError> {
+    let router = &monitor.router;
     let InternalPort {
         config: internal,
         listener,
@@ -137,7 +138,7 @@ pub fn join(
         exporters: exporters.cloned(),
         management: Arc::downgrade(management),
         own: identity.clone(),
-        checks: Arc::new(AccessChecks::of_broker(config)),
+        checks: Arc::clone(&monitor.peers),
         misplaced,
     };
     let contacts = &internal.contacts;

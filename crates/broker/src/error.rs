@@ -16,6 +16,9 @@ pub enum BrokerError {
     /// The data directory cannot be used.
     #[error("{0}")]
     DataDirectory(String),
+    /// The settings lack an access check that the data requires.
+    #[error("{0}")]
+    Unprotected(String),
     /// The data directory cannot be opened.
     #[error(transparent)]
     Open(#[from] skep_data_dir::OpenError),

@@ -10,6 +10,7 @@ use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::metrics::request_stats::RequestStats;
 use skep_cluster::partition::Partitions;
 use skep_cluster::peers::{NodeHandler, Peers};
+use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
 use skep_cluster::topology::ClusterView;
 use skep_config::GatewayConfig;
@@ -31,7 +32,7 @@ use crate::{BrokerError, Listening};
 /// A running gateway.
 pub struct Gateway {
     listening: Listening,
-    router: Arc<Router>,
+    monitor: Arc<ProtectionMonitor>,
     servers: Vec<JoinHandle<()>>,
     stop: watch::Sender<bool>,
 }
@@ -49,10 +50,8 @@ impl Gateway {
         let certificates = Arc::new(Certificates::default());
         let metrics = GatewayMetrics::new(&certificates, None);
         let calls = Arc::clone(&metrics.calls);
-        let checks = config.clients.security.checks;
-        let checks = AccessChecks::new(router.own, checks.authorizations, checks.tenants);
-        let checks =
-            Arc::new(checks.with_authentication(Some(config.clients.authentication.is_some())));
+        let monitor = ProtectionMonitor::new(&router, config.checks);
+        let checks = Arc::clone(&monitor.peers);
         let admin = Arc::new(GatewayAdmin {
             checks: Arc::clone(&checks),
             router: Arc::clone(&router),
@@ -63,19 +62,25 @@ impl Gateway {
         servers.push(tokio::spawn(unless(requested(stopped.clone()), watching)));
         let link = crate::operations::link(&router, None, time_limit);
         let exposure = exposure(&config.management);
-        let api = Api::of_gateway(admin, link, loggers, &exposure, time_limit);
+        let api = Api::of_gateway(
+            monitor.report_in(admin),
+            link,
+            loggers,
+            &exposure,
+            time_limit,
+        );
         let management = serve_management(
             (&config.management, Some(&config.clients)),
             api.clone(),
+            &monitor,
             &certificates,
             &stopped,
             &mut servers,
         )
         .await?;
-        let brokers = Arc::clone(&router);
         let clients = serve_clients(
             (&config.clients, &config.management),
-            (brokers, &api),
+            (&monitor, &api),
             (calls, &certificates),
             &stopped,
             &mut servers,
@@ -90,7 +95,7 @@ impl Gateway {
         };
         Ok(Gateway {
             listening,
-            router,
+            monitor,
             servers,
             stop,
         })
@@ -103,8 +108,9 @@ impl Gateway {
 
     /// Waits until a broker is found.
     pub async fn settled(&self) {
-        let view = &self.router.view;
+        let view = &self.monitor.router.view;
         view.until(|| health(view).started).await;
+        self.monitor.settle().await;
     }
 
     /// Stops in order: accepts no more calls, then finishes the open ones.

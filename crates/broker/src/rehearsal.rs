@@ -237,6 +237,8 @@ fn alone(config: &BrokerConfig, partitions: u32, directory: &Path) -> BrokerConf
     config.backup.store = None;
     config.exporters.clear();
     config.gateway = None;
+    config.checks.disabled = !config.checks.enabled;
+    config.checks.serves_clients = false;
     config.management.address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     config.management.tls = None;
     config.management.also = None;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use skep_admin::standby_steps::{Report, Step};
 use skep_admin::{Admin, Reply, Request, RequestError, Response, StandbyStep};
+use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
 use skep_cluster::standby::{Standby, StandbyError};
 use skep_config::BrokerConfig;
@@ -67,8 +68,9 @@ impl StandbyBroker {
         });
         let counted = (Arc::clone(&node.metrics.calls), &certificates);
         let exposure = exposure(&config.management);
+        let monitor = ProtectionMonitor::new(&router, config.checks);
         let api = Arc::new(Api::of_broker(
-            node.clone(),
+            monitor.report_in(node.clone()),
             node,
             loggers,
             &exposure,
@@ -78,9 +80,9 @@ impl StandbyBroker {
         if let Some(port) = cluster::listen_to_nodes(config).await? {
             let place = (STANDBY_INCARNATION, watch::Sender::new(None));
             let served = (&api, &*certificates);
-            cluster::join(config, port, place, &router, None, served, stopped)?;
+            cluster::join(config, port, place, &monitor, None, served, stopped)?;
         }
-        let (listening, apis) = serve(config, (Api::clone(&api), counted), router).await?;
+        let (listening, apis) = serve(config, (Api::clone(&api), counted), monitor).await?;
         Ok(StandbyBroker {
             listening,
             standby,

@@ -7,8 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use skep_config::BrokerConfig;
+use skep_config::{BrokerConfig, ChecksConfig};
 use skep_protocol::NodeId;
+use skep_protocol::values::check;
 use skep_transport::GATEWAY_MIN;
 use tracing::{error, warn};
 
@@ -17,13 +18,18 @@ const HEADER: [u8; 2] = [1, 10];
 
 /// The bit and the setting of each check.
 const SETTINGS: [(u8, &str); 2] = [
-    (1, "camunda.security.authorizations.enabled=true"),
-    (2, "camunda.security.multiTenancy.checksEnabled=true"),
+    (
+        check::AUTHORIZATIONS,
+        "camunda.security.authorizations.enabled=true",
+    ),
+    (
+        check::TENANTS,
+        "camunda.security.multiTenancy.checksEnabled=true",
+    ),
 ];
 
-/// Bits for a node that serves clients with, or without, credentials. Released configurations may
-/// mix the two, so a difference is only logged.
-const AUTHENTICATES: u8 = 4;
+/// The bit of a node that serves clients without credentials. An operator may choose that for some
+/// nodes, so a difference is only logged.
 const IS_OPEN: u8 = 8;
 
 /// The checks of this node and of the connected ones.
@@ -42,19 +48,16 @@ fn missing(required: u8, actual: u8) -> Option<String> {
     (!missing.is_empty()).then(|| missing.join(" and "))
 }
 
-/// The checks of a broker, as a primary records them in the backup store.
-pub fn protection(config: &BrokerConfig) -> u8 {
-    AccessChecks::of_broker(config).own & !IS_OPEN
-}
-
-/// The settings that a standby broker lacks of the primary's [`protection`].
+/// The settings that a standby broker lacks of the checks that its primary has recorded.
 pub(crate) fn missing_protection(primary: u8, config: &BrokerConfig) -> Option<String> {
-    let own = AccessChecks::of_broker(config).own;
-    let is_exposed = primary & AUTHENTICATES != 0 && own & IS_OPEN != 0;
+    let own = config.checks;
+    let is_exposed = primary & !own.enabled & check::AUTHENTICATION != 0 && own.serves_clients;
     let method = is_exposed.then(|| "camunda.security.authentication.method".to_owned());
+    let lacks_operators = own.missing(primary & check::OPERATORS) != 0;
     method
         .into_iter()
-        .chain(missing(primary, own))
+        .chain(missing(primary, own.enabled))
+        .chain(lacks_operators.then(|| "management.server.authentication.mode".to_owned()))
         .reduce(|a, b| format!("{a} and {b}"))
 }
 
@@ -71,30 +74,21 @@ pub(crate) fn declared_in(payload: &[u8]) -> Option<u8> {
 
 impl AccessChecks {
     /// For a node that is configured with these checks.
-    pub fn new(node: NodeId, authorizations: bool, tenants: bool) -> AccessChecks {
+    pub fn new(node: NodeId, checks: ChecksConfig) -> AccessChecks {
+        let is_open = checks.serves_clients && checks.enabled & check::AUTHENTICATION == 0;
         AccessChecks {
             node,
-            own: u8::from(authorizations) | (u8::from(tenants) << 1),
+            own: checks.enabled | if is_open { IS_OPEN } else { 0 },
             peers: Mutex::default(),
         }
     }
 
-    /// For a broker.
-    pub fn of_broker(config: &BrokerConfig) -> AccessChecks {
-        let (checks, clients) = (config.checks, config.gateway.as_ref());
-        AccessChecks::new(
-            NodeId(config.node_id),
-            checks.authorizations,
-            checks.tenants,
-        )
-        .with_authentication(clients.map(|it| it.authentication.is_some()))
-    }
-
-    /// Adds whether the node's clients need credentials; `None` if it serves none.
-    #[must_use]
-    pub fn with_authentication(mut self, is_required: Option<bool>) -> AccessChecks {
-        self.own |= is_required.map_or(0, |is| if is { AUTHENTICATES } else { IS_OPEN });
-        self
+    /// The checks that any connected broker makes.
+    pub(crate) fn of_brokers(&self) -> u8 {
+        self.peers()
+            .range(..GATEWAY_MIN)
+            .fold(0, |all, (_, checks)| all | checks)
+            & !IS_OPEN
     }
 
     /// Why a connected broker refuses this standalone gateway, if one does.
@@ -107,7 +101,7 @@ impl AccessChecks {
     }
 
     fn differs_in_authentication(&self, checks: u8) -> bool {
-        let both = AUTHENTICATES | IS_OPEN;
+        let both = check::AUTHENTICATION | IS_OPEN;
         (self.own | checks) & both == both
     }
 
@@ -154,7 +148,7 @@ impl AccessChecks {
     /// Why the requests of a node are refused, if they are. Brokers are always served, because they
     /// differ during a rolling restart.
     pub(crate) fn refusal_of(&self, peer: NodeId) -> Option<String> {
-        if self.own & !(AUTHENTICATES | IS_OPEN) == 0 || peer < GATEWAY_MIN {
+        if self.own & (check::AUTHORIZATIONS | check::TENANTS) == 0 || peer < GATEWAY_MIN {
             return None;
         }
         let checks = self.peers().get(&peer).copied().unwrap_or(0);
@@ -168,13 +162,22 @@ impl AccessChecks {
 mod tests {
     use super::*;
 
+    fn node(id: NodeId, enabled: u8) -> AccessChecks {
+        AccessChecks::new(
+            id,
+            ChecksConfig {
+                enabled,
+                serves_clients: true,
+                ..ChecksConfig::default()
+            },
+        )
+    }
+
     #[test]
     fn open_gateway_is_reported_but_refused_only_for_a_missing_check() {
         for has_checks in [false, true] {
-            let broker =
-                AccessChecks::new(NodeId(0), has_checks, false).with_authentication(Some(true));
-            let gateway =
-                AccessChecks::new(GATEWAY_MIN, false, false).with_authentication(Some(false));
+            let broker = node(NodeId(0), u8::from(has_checks) | check::AUTHENTICATION);
+            let gateway = node(GATEWAY_MIN, 0);
             broker.record(GATEWAY_MIN, gateway.own);
             gateway.record(NodeId(0), broker.own);
             assert!(broker.differs_in_authentication(gateway.own));
@@ -188,12 +191,13 @@ mod tests {
     fn gateway_is_served_only_while_it_declares_all_checks_of_the_broker() {
         let all = [(false, false), (true, false), (false, true), (true, true)];
         for (required, actual) in all.into_iter().flat_map(|a| all.map(|b| (a, b))) {
-            let broker = AccessChecks::new(NodeId(0), required.0, required.1);
+            let broker = node(NodeId(0), u8::from(required.0) + 2 * u8::from(required.1));
             let undeclared = broker.refusal_of(GATEWAY_MIN);
             assert_eq!(undeclared.is_some(), required.0 || required.1);
             assert_eq!(broker.refusal_of(NodeId(1)), None);
 
-            let declaration = AccessChecks::new(GATEWAY_MIN, actual.0, actual.1).declaration();
+            let declaration =
+                node(GATEWAY_MIN, u8::from(actual.0) + 2 * u8::from(actual.1)).declaration();
             // No other request may take this kind.
             assert!(skep_protocol::node_message::NodeRequest::decode(&declaration).is_err());
             broker.record(GATEWAY_MIN, declared_in(&declaration).unwrap());

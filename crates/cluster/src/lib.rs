@@ -19,6 +19,7 @@ pub mod metrics;
 pub mod partition;
 pub mod peer_identity;
 pub mod peers;
+pub mod protection;
 mod remote_waits;
 pub mod requests;
 mod rights_cache;

@@ -56,11 +56,12 @@ impl Reads {
 
     /// Why nothing may be read here, if that is so.
     pub(crate) fn exposure(&self) -> Option<String> {
-        let recorded = recorded_protection(&self.follower);
-        exposure(
-            recorded.unwrap_or_else(|| self.data.protection()),
-            &self.config,
-        )
+        exposure(self.protection(), &self.config)
+    }
+
+    /// The checks of the primary.
+    pub(crate) fn protection(&self) -> u8 {
+        recorded_protection(&self.follower).unwrap_or_else(|| self.data.protection())
     }
 
     /// Tells the gateways what they need to route reads, and remembers the primary's checks for a

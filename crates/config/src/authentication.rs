@@ -10,6 +10,7 @@ use crate::{ConfigError, OidcConfig, Source, UserConfig, initialization, users};
 pub(crate) const METHOD: &str = "camunda.security.authentication.method";
 pub(crate) const UNPROTECTED: &str = "camunda.security.authentication.unprotectedApi";
 pub(crate) const AUTHORIZATIONS: &str = "camunda.security.authorizations.enabled";
+pub(crate) const MANAGEMENT_MODE: &str = "management.server.authentication.mode";
 pub(crate) const TENANT_CHECKS: &str = "camunda.security.multiTenancy.checksEnabled";
 
 /// Spring profiles with which Camunda requires authentication.
@@ -25,6 +26,17 @@ enum Mode {
     None,
     Basic,
     Oidc,
+}
+
+/// Who may use the management API.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ManagementMode {
+    /// Everybody, as in Camunda.
+    None,
+    /// Everybody may read; changes need permissions.
+    Permissions,
+    /// Operators, and callers with permissions.
+    Basic,
 }
 
 /// How clients authenticate.
@@ -76,24 +88,48 @@ impl AuthenticationConfig {
     pub(crate) fn of_management(
         source: &Source,
     ) -> Result<Option<AuthenticationConfig>, ConfigError> {
-        let mode_key = "management.server.authentication.mode";
         let users_key = "management.server.authentication.basic.users";
-        let text = source.text(mode_key)?;
-        match (mode(source, mode_key), source.given(users_key)?) {
-            (Ok(Some(Mode::None)), _) | (Ok(None), None) => Ok(None),
-            (Ok(None), Some(_)) => Err(without_mode(&with_variable(users_key), mode_key, "BASIC")),
-            (Ok(Some(Mode::Basic)), Some(_)) => Ok(Some(AuthenticationConfig::Basic(
+        match (management_mode(source)?, source.given(users_key)?) {
+            (Some(ManagementMode::Basic), Some(_)) => Ok(Some(AuthenticationConfig::Basic(
                 users::listed(source, users_key)?,
             ))),
-            (Ok(Some(Mode::Basic)), None) => Err(ConfigError::Incomplete(format!(
-                "{mode_key} is BASIC, but there are no users: set {} to NAME:PASSWORD.",
+            (Some(ManagementMode::Basic), None) => Err(ConfigError::Incomplete(format!(
+                "{MANAGEMENT_MODE} is BASIC, but there are no users: set {} to NAME:PASSWORD.",
                 with_variable(users_key)
             ))),
-            (Ok(Some(Mode::Oidc)) | Err(_), _) => {
-                Err(source.wrong(mode_key, &text, "NONE or BASIC"))
-            }
+            (Some(ManagementMode::None), _) | (_, None) => Ok(None),
+            (_, Some(_)) => Err(without_mode(
+                &with_variable(users_key),
+                MANAGEMENT_MODE,
+                "BASIC",
+            )),
         }
     }
+}
+
+/// The mode that the user has set for the management API.
+pub(crate) fn management_mode(source: &Source) -> Result<Option<ManagementMode>, ConfigError> {
+    if !source.is_explicit(MANAGEMENT_MODE)? {
+        return Ok(None);
+    }
+    let text = source.text(MANAGEMENT_MODE)?;
+    match text.trim().to_ascii_uppercase().as_str() {
+        "NONE" => Ok(Some(ManagementMode::None)),
+        "PERMISSIONS" => Ok(Some(ManagementMode::Permissions)),
+        "BASIC" => Ok(Some(ManagementMode::Basic)),
+        _ => Err(source.wrong(MANAGEMENT_MODE, &text, "PERMISSIONS, NONE or BASIC")),
+    }
+}
+
+/// Whether a setting, and not the absence of all, lets clients in without credentials.
+pub(crate) fn is_explicitly_open(source: &Source, below: &str) -> bool {
+    let keys = [
+        &format!("{below}.security.authentication.mode"),
+        METHOD,
+        UNPROTECTED,
+    ];
+    client_mode(source, below) == Ok(Mode::None)
+        && keys.iter().any(|key| source.is_explicit(key) == Ok(true))
 }
 
 /// The checks of the gateway whose keys are below `below`.
@@ -184,8 +220,11 @@ fn client_mode(source: &Source, below: &str) -> Result<Mode, ConfigError> {
             {
                 return Ok(Mode::Basic);
             }
-            let active = source.profiles("")?;
-            match PROFILES.iter().find(|profile| active.contains(**profile)) {
+            match source
+                .profiles()
+                .iter()
+                .find(|name| PROFILES.contains(&name.as_str()))
+            {
                 Some(profile) => Err(without_mode(
                     &format!("The profile {profile}"),
                     METHOD,
@@ -208,7 +247,10 @@ fn asking(source: &Source, role: &str) -> Option<&'static str> {
 
 fn chosen_below(source: &Source, section: &str) -> Option<&'static str> {
     let mut keys = PROPERTIES.iter().map(|property| property.key);
-    keys.find(|key| key.starts_with(section) && source.is_chosen(key) != Ok(false))
+    let is_disabled = |key: &str| key.ends_with("Enabled") && source.switch(key) == Ok(Some(false));
+    keys.find(|key| {
+        key.starts_with(section) && !is_disabled(key) && source.is_chosen(key) != Ok(false)
+    })
 }
 
 fn without_mode(given: &str, mode_key: &str, modes: &str) -> ConfigError {

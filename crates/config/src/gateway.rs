@@ -4,7 +4,7 @@ use crate::broker::gateway_at;
 use crate::cluster::contacts;
 use crate::http::{address, management};
 use crate::tls::{TlsConfig, TlsKeys};
-use crate::{ConfigError, GatewayListenConfig, ManagementConfig, Source};
+use crate::{ChecksConfig, ConfigError, GatewayListenConfig, ManagementConfig, Source};
 
 /// All settings of a standalone gateway.
 #[derive(Debug, Clone)]
@@ -17,6 +17,8 @@ pub struct GatewayConfig {
     pub tls: Option<TlsConfig>,
     /// Settings for its clients.
     pub clients: GatewayListenConfig,
+    /// Its access checks.
+    pub checks: ChecksConfig,
     /// The management API.
     pub management: ManagementConfig,
 }
@@ -32,11 +34,18 @@ impl GatewayConfig {
         let documents = source.optional_text("zeebe.gateway.documents.directory")?;
         let mut clients = gateway_at(source, "zeebe.gateway", "zeebe.gateway.documents", address)?;
         clients.documents = documents.map(Into::into);
+        let management = management(source, Some(&mut clients))?;
         Ok(GatewayConfig {
             cluster_name: source.text("zeebe.gateway.cluster.clusterName")?,
             contacts: contacts(source, "zeebe.gateway.cluster.initialContactPoints")?,
             tls: TlsConfig::from_source(source, &TlsKeys::of_zeebe("zeebe.gateway.cluster"))?,
-            management: management(source, Some(&mut clients))?,
+            checks: ChecksConfig::from_source(
+                source,
+                "zeebe.gateway",
+                Some(&clients),
+                &management,
+            )?,
+            management,
             clients,
         })
     }

@@ -1,4 +1,4 @@
-//! Configuration: turns a YAML file and the environment, with Zeebe's names, into a typed and
+//! Configuration: turns files and the environment, with Zeebe's names, into a typed and
 //! checked value.
 //!
 //! **Invariants**
@@ -6,12 +6,13 @@
 //!   that is missing there, but would configure Zeebe, is reported and never silently ignored.
 //!   `config/application.yaml` is generated from that list, and a test checks this.
 //! - A setting that asks for protection takes effect or is an error.
-//! - The environment overrides the file, and later documents of the file override earlier ones.
+//! - Where two sources set a key, the same one wins as in Spring Boot 3.5.
 //! - Placeholders in values are resolved as Spring does it, or refused by name.
 //! - A [`Secret`] is never printed.
 //!
 //! **Absent on purpose**: the use of the values, and other crates apart from the types of identity.
 
+mod access_checks;
 mod authentication;
 mod backup;
 mod backup_store;
@@ -23,6 +24,7 @@ mod encoding;
 mod endpoints;
 mod error;
 mod exporters;
+mod expressions;
 mod flow_control;
 mod gateway;
 mod global_listeners;
@@ -31,6 +33,7 @@ mod ignored;
 mod index;
 mod initialization;
 mod keeper;
+mod limits;
 mod names;
 mod oidc;
 mod partitioning;
@@ -50,7 +53,8 @@ mod unquoted;
 mod users;
 mod warnings;
 
-pub use authentication::AuthenticationConfig;
+pub use access_checks::ChecksConfig;
+pub use authentication::{AuthenticationConfig, ManagementMode};
 pub use backup::{BackupConfig, UploadFrom, UploadLimits};
 pub use backup_store::{
     AzureKeys, AzureStoreConfig, BackupKeyConfig, BackupStoreConfig, GcsStoreConfig,
@@ -69,12 +73,12 @@ pub use http::{HttpConfig, ManagementConfig, RestConfig, ServerPort};
 pub use index::{IndexConfig, RetentionRule};
 pub use keeper::{BackupRetention, KeeperConfig, Recurrence};
 pub use names::variable_of;
-pub use oidc::{OidcClientConfig, OidcConfig};
+pub use oidc::{OidcClientConfig, OidcConfig, OidcLogoutConfig};
 pub use partitioning::Distribution;
 pub use secret::Secret;
 pub use secret_store::SecretStoreConfig;
 pub use security::SecurityConfig;
-pub use source::Source;
+pub use source::{Source, adds_sources};
 pub use standby::StandbyConfig;
 pub use tls::TlsConfig;
 pub use users::UserConfig;

@@ -46,6 +46,36 @@ fn broker(settings: &str) -> BrokerConfig {
     first
 }
 
+#[test]
+fn only_an_explicit_setting_drops_a_required_check() {
+    use skep_protocol::values::check::{AUTHORIZATIONS, OF_CLIENTS, OPERATORS, TENANTS};
+    let zeebe = "zeebe.broker.gateway.security.authentication";
+    for (settings, missing) in [
+        ("", OF_CLIENTS | OPERATORS),
+        ("zeebe.broker.gateway.enable=false", OPERATORS),
+        ("@authentication.method=none", OPERATORS),
+        ("@authentication.unprotected-api=true", OPERATORS),
+        (&format!("{zeebe}.mode=NONE"), OPERATORS),
+        (
+            &format!("{zeebe}.mode=BASIC {zeebe}.basic.users=a:b"),
+            AUTHORIZATIONS | TENANTS | OPERATORS,
+        ),
+        ("@authorizations.enabled=true", TENANTS | OPERATORS),
+        (
+            "@authorizations.enabled=true @multi-tenancy.checks-enabled=false",
+            OPERATORS,
+        ),
+        ("management.server.authentication.mode=NONE", OF_CLIENTS),
+    ] {
+        let checks = broker(&settings.replace('@', "camunda.security.")).checks;
+        assert_eq!(checks.missing(u8::MAX), missing, "{settings}");
+    }
+    refused(
+        "management.server.authentication.mode=PERMISSIONS",
+        "authorizations are off",
+    );
+}
+
 #[track_caller]
 fn refused(settings: &str, named: &str) {
     for source in spellings(settings) {
@@ -138,14 +168,14 @@ fn protection_is_not_lost_to_another_name_or_place() {
         ("CAMUNDA_API_GRPC_SSL_ENABLED", "true", "overridden"),
         (
             "JAVA_OPTS",
-            "-Xmx1g -Dcamunda.security.authentication.method=basic",
-            "JAVA_OPTS",
+            "-Xmx1g -Dcamunda.security.authentication.methd=basic",
+            "authentication.method",
         ),
-        ("JAVA_OPTS", "-Dserver.ssl.enabled=true", "JAVA_OPTS"),
+        ("JAVA_OPTS", "-Dserver.ssl.bundle=a", "PEM files"),
         (
             "SPRING_APPLICATION_JSON",
             r#"{"server": {"ssl.key-store": "a"}}"#,
-            "does not read",
+            "PEM files",
         ),
     ] {
         let variables = [
@@ -365,7 +395,12 @@ $OIDC $USER > identity provider
 $OIDC %groups-claim=g #groups[0].group-id=a > groups come from tokens
 $OIDC %username-claim=$..a > JSONPath
 $OIDC %required-claims=roles > roles=skep-user
-$OIDC $CLIENT %token-uri=https://a > authorizationUri
+$OIDC $CLIENT %token-uri=a > https URL
+$OIDC $CLIENT %id-token-algorithm=HS256 > RS256
+$OIDC $CLIENT %client-authentication-method=private_key_jwt > client_secret_basic
+$OIDC $CLIENT %prefer-id-token-claims=true > audiences
+$OIDC %organization-id=a > requiredClaims
+$OIDC %clock-skew=2d > one day
 $OIDC $CLIENT %authorize-request.additional-parameters.state=a > other than
 $USER #default-roles.admin.users[0]=other > user 'other'
 $USER #default-roles.admins.users=demo > readonly-admin
@@ -442,4 +477,42 @@ fn parameters_for_the_provider_keep_their_names() {
         oidc.client.unwrap().parameters,
         [("domain_hint".into(), "a".into())]
     );
+}
+
+#[test]
+fn camundas_optional_oidc_settings_are_accepted() {
+    let read = |settings: &str| {
+        let gateway = broker(&security(&format!("$OIDC $CLIENT {settings}"))).gateway;
+        match gateway.unwrap().authentication {
+            Some(AuthenticationConfig::Oidc(oidc)) => oidc,
+            other => panic!("{other:?}"),
+        }
+    };
+    let oidc = read(
+        "%clock-skew=PT0S %client-name=A %user-info-enabled=true %id-token-algorithm=RS256 %client-authentication-method=client_secret_post %additional-jwk-set-uris[0]=https://b",
+    );
+    assert!(oidc.clock_skew.is_zero());
+    assert_eq!(oidc.additional_keys, ["https://b"]);
+    assert_eq!(oidc.client.unwrap().posts_secret, Some(true));
+    for (settings, redirect) in [
+        ("%token-uri=https://b", None),
+        ("%idp-logout-enabled=true", Some("https://a/post-logout")),
+        (
+            "%end-session-endpoint-uri=https://b",
+            Some("https://a/post-logout"),
+        ),
+        (
+            "%end-session-endpoint-uri=https://b %idp-logout-enabled=false",
+            None,
+        ),
+        ("%post-logout-redirect-uri=/bye", Some("https://a/bye")),
+        (
+            "%idp-logout-enabled=true %post-logout-redirect-enabled=false",
+            Some(""),
+        ),
+    ] {
+        let logout = read(settings).client.unwrap().logout;
+        let found = logout.map(|it| it.redirect.unwrap_or_default());
+        assert_eq!(found.as_deref(), redirect, "{settings}");
+    }
 }

@@ -21,11 +21,11 @@ fn initial_password_is_read_as_written_or_refused_without_being_shown() {
             .security;
         Ok::<_, ConfigError>(security.initialization.users[0].password.clone())
     };
+    for password in ["007", "1.50", "0x1F", "1e3", "True"] {
+        assert_eq!(read(password).unwrap(), password);
+    }
     for (passwords, advice) in [
-        (
-            &["007", "1.50", "0x1F", "1e3", "True", "[zq]"][..],
-            "users[0] is invalid: its password",
-        ),
+        (&["[zq]"][..], "users[0] is invalid: its password"),
         (
             &["abc,zq", "abc,123", "abc,zq: "],
             "users[0] is invalid: it has a key",
@@ -47,9 +47,12 @@ fn initial_password_is_read_as_written_or_refused_without_being_shown() {
 #[test]
 fn broker_without_a_gateway_requires_the_configured_checks() {
     let disabled = ("ZEEBE_BROKER_GATEWAY_ENABLE", "false");
-    assert!(!config(&[disabled]).unwrap().checks.authorizations);
+    assert_eq!(config(&[disabled]).unwrap().checks.enabled, 0);
     let enabled = ("CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED", "true");
-    assert!(config(&[disabled, enabled]).unwrap().checks.authorizations);
+    assert_eq!(
+        config(&[disabled, enabled]).unwrap().checks.enabled,
+        skep_protocol::values::check::AUTHORIZATIONS
+    );
 }
 
 #[test]

@@ -9,6 +9,7 @@
 
 mod cache;
 mod caller;
+mod gate;
 mod rule;
 mod tenant_limits;
 
@@ -21,6 +22,7 @@ use tokio::time::timeout;
 
 use self::cache::RightsCache;
 pub use self::caller::Caller;
+pub use self::gate::ProtectionGate;
 pub use self::rule::Rule;
 pub use self::tenant_limits::TenantLimits;
 use crate::config::GatewayConfig;

@@ -41,7 +41,7 @@ impl IdentityRecovery {
             false => self.feed().snapshot().await,
         };
         let directory = directory.map_err(|failure| failure.text())?;
-        Ok((directory.head.version > 0).then(|| directory.encode()))
+        Ok(directory.head.had_entries().then(|| directory.encode()))
     }
 
     /// Replaces the directory, once for each restore.

@@ -48,7 +48,7 @@ mod sign_in;
 mod skipped_workers;
 mod stored_documents;
 
-pub use access::{Rule, TenantLimits};
+pub use access::{ProtectionGate, Rule, TenantLimits};
 pub use brokers::{
     BrokerError, BrokerInfo, Brokers, Health, JobWaits, JobsAvailable, Leader, PartitionInfo, Role,
     Topology, Withdrawal,

@@ -110,13 +110,26 @@ impl Services {
                 }
                 match too_much {
                     Some(status) => call.refuse(status),
-                    None => self.admit(call, client),
+                    None => self.pass_gate(call, client),
                 }
             }
             _ if let Some(status) = too_much => call.refuse(status),
             health::SERVICE => self.health.start(call),
             _ => call.refuse(Status::unimplemented("The gateway has no such service")),
         }
+    }
+
+    fn pass_gate<'a>(&'a self, call: Call<'a>, client: &Client) -> Running<'a> {
+        let Some(gate) = self.gateway.config.gate(|| rpc::rule(call.route().1)) else {
+            return self.admit(call, client);
+        };
+        let client = client.clone();
+        Box::pin(async move {
+            match gate.await {
+                Ok(()) => self.admit(call, &client).await,
+                Err(failure) => call.refuse(failure.into()).await,
+            }
+        })
     }
 
     /// Starts a call of the gateway service. The health service needs no credentials.

@@ -5,7 +5,7 @@
 //! - The initial setup never opens again.
 
 use prost::Message;
-use skep_protocol::values::{Identity, IdentityDelta};
+use skep_protocol::values::{Identity, IdentityDelta, Protection};
 use skep_protocol::{IdentityIntent, Rejection, RejectionType};
 
 use crate::defaults::{ADMIN, is_built_in};
@@ -71,12 +71,14 @@ impl Directory {
             (IdentityIntent::Create, [entry]) => edit.create(entry, command, keys)?,
             (IdentityIntent::Update, [entry]) => edit.update(entry, command)?,
             (IdentityIntent::Delete, [entry]) => edit.delete(entry)?,
+            (IdentityIntent::ChangePassword, [old, new]) => edit.change_password(old, new)?,
             (IdentityIntent::SetUp, [user]) => {
                 self.check_setup()?;
                 edit.create(user, command, keys)?;
                 let membership = Entry::membership(Kind::Role, ADMIN, Kind::User, &user.id);
                 edit.create(&membership, command, keys)?;
             }
+            (IdentityIntent::Protect, []) => edit.protect(command),
             (IdentityIntent::Initialize, entries) => {
                 for entry in entries {
                     edit.initialize(entry, command, keys);
@@ -89,6 +91,11 @@ impl Directory {
             }
         }
         Ok(edit)
+    }
+
+    /// The access checks with which the data is served.
+    pub fn protection(&self) -> Protection {
+        Protection::of(&self.head, self.stored_after(""))
     }
 
     /// Checks that the first administrator can still be created without credentials.
@@ -111,6 +118,13 @@ impl Directory {
         markers(entry).iter().all(|marker| self.contains(marker))
     }
 
+    /// The hash of the password that a configured user had before choosing its own. It distinguishes
+    /// that change from an edit of the configuration.
+    pub fn assigned_password_hash(&self, user: &Entry) -> Option<&str> {
+        let marker = self.get(Kind::Marker, &user.path())?;
+        Some(&*marker.password_hash).filter(|hash| !hash.is_empty())
+    }
+
     /// Whether the entry exists; for an authorization, whether all its permissions do.
     pub fn contains(&self, entry: &Entry) -> bool {
         match entry.kind() {
@@ -123,7 +137,7 @@ impl Directory {
     }
 
     /// Another authorization that gives the owner this permission on the same resource.
-    fn duplicate(&self, entry: &Entry, permission: u8) -> Option<&Entry> {
+    pub(crate) fn duplicate(&self, entry: &Entry, permission: u8) -> Option<&Entry> {
         self.similar(entry)
             .find(|other| other.id != entry.id && other.permissions.contains(&permission))
     }
@@ -215,8 +229,44 @@ impl Edit {
         if entry.encoded_len() > before.encoded_len() {
             self.directory.check_room()?;
         }
+        if entry.password_hash != before.password_hash {
+            self.set_assigned_password(&entry, "");
+        }
         self.write(Event::Updated, entry);
         Ok(())
+    }
+
+    /// Replaces only the hash that the gateway has verified, so that an administrator's concurrent
+    /// reset is never overwritten.
+    fn change_password(&mut self, old: &Entry, new: &Entry) -> Result<(), Rejection> {
+        let mut user = self
+            .directory
+            .find(&Entry::new(Kind::User, &old.id))?
+            .clone();
+        if user.password_hash != old.password_hash {
+            return Err(Rejection::invalid_state(
+                "Another request has changed the password. Sign in with the new password, or ask an administrator",
+            ));
+        }
+        if self.directory.assigned_password_hash(&user).is_none() {
+            self.set_assigned_password(&user, &old.password_hash);
+        }
+        user.password_hash.clone_from(&new.password_hash);
+        self.write(Event::Updated, user);
+        Ok(())
+    }
+
+    /// See [`Directory::assigned_password_hash`].
+    fn set_assigned_password(&mut self, user: &Entry, hash: &str) {
+        if let Some(marker) = self.directory.get(Kind::Marker, &user.path())
+            && marker.password_hash != hash
+        {
+            let marker = Entry {
+                password_hash: hash.to_owned(),
+                ..marker.clone()
+            };
+            self.write(Event::Updated, marker);
+        }
     }
 
     fn delete(&mut self, entry: &Entry) -> Result<(), Rejection> {
@@ -237,6 +287,7 @@ impl Edit {
             }
             dependents().for_each(|dependent| self.remove(dependent));
         }
+        self.set_assigned_password(entry, "");
         self.remove(entry);
         Ok(())
     }
@@ -259,6 +310,17 @@ impl Edit {
         }
     }
 
+    fn protect(&mut self, command: &Identity) {
+        let before = self.directory.protection();
+        let mut after = before
+            .without(command.disabled.unwrap_or_default())
+            .with(command.head.protection.unwrap_or_default());
+        if after != before {
+            after.versions += 1;
+            self.directory.head.protection = Some(after);
+        }
+    }
+
     /// Makes the range that a page covers equal to the page.
     fn replace(&mut self, page: &Identity) {
         let before = self.directory.clone();
@@ -266,6 +328,13 @@ impl Edit {
             return;
         }
         self.directory.head.is_replacing = true;
+        if let Some(mut kept) = page.head.protection {
+            // The restored data needs its own checks too.
+            if before.head.version > 0 {
+                kept = kept.with(before.protection());
+            }
+            self.directory.head.protection = Some(kept);
+        }
         let paths: Vec<_> = page.entries.iter().map(Entry::path).collect();
         let mut bytes = 0;
         for entry in before.stored_after(page.after()) {
@@ -322,7 +391,7 @@ fn check_changeable(entry: &Entry) -> Result<(), Rejection> {
 }
 
 /// Each permission has its own marker, so that configuring another brings no revoked one back.
-fn markers(entry: &Entry) -> Vec<Entry> {
+pub(crate) fn markers(entry: &Entry) -> Vec<Entry> {
     match entry.kind() {
         Kind::Authorization => entry
             .permissions
@@ -333,7 +402,7 @@ fn markers(entry: &Entry) -> Vec<Entry> {
     }
 }
 
-fn permission_marker(entry: &Entry, permission: u8) -> Entry {
+pub(crate) fn permission_marker(entry: &Entry, permission: u8) -> Entry {
     Entry::new(
         Kind::Marker,
         &format!("{}{}{permission}", entry.kind, scope(entry)),

@@ -457,3 +457,93 @@ fn grant_that_can_never_match_is_refused() {
         );
     }
 }
+
+#[test]
+fn each_edit_of_the_configuration_names_its_command() {
+    let rule = |value: &str| Entry {
+        claim_name: "roles".to_owned(),
+        claim_value: value.to_owned(),
+        ..entity(MappingRule, "staff")
+    };
+    let first = [
+        grant(Client, "app", &[P::Create, P::Read]),
+        grant(Client, "old", &[P::Read]),
+        entity(User, "ann"),
+        rule("all"),
+        Entry::membership(Role, ADMIN, Client, "auth0|7"),
+    ];
+    let mut directory = Directory::default();
+    assert_eq!(directory.drift(&first), []);
+    for entry in first.clone() {
+        change(&mut directory, Initialize, entry).unwrap();
+    }
+    change(&mut directory, Create, entity(User, "unconfigured")).unwrap();
+    assert_eq!(directory.drift(&first), []);
+
+    let commands = |drift: Vec<Drift>| Vec::from_iter(drift.into_iter().map(|it| it.command));
+    let second = [grant(Client, "app", &[P::Read]), rule("ann's")];
+    assert_eq!(
+        commands(directory.drift(&second)),
+        [
+            "user delete ann",
+            "role unassign admin --client 'auth0|7'",
+            "authorization update 1 --permission READ",
+            "authorization delete 2",
+            r"mapping-rule update staff --claim-value 'ann'\''s'",
+        ]
+    );
+    for entry in [&Entry::new(Kind::Authorization, "2"), &first[2], &first[4]] {
+        change(&mut directory, Delete, entry.clone()).unwrap();
+    }
+    assert_eq!(directory.drift(&second).len(), 2);
+    assert_eq!(
+        commands(directory.drift(&first)),
+        [
+            "authorization create --client old --type MESSAGE --resource paid --permission READ",
+            "user create ann --name Name",
+            "role assign admin --client 'auth0|7'",
+        ]
+    );
+}
+
+#[test]
+fn own_password_change_never_overwrites_a_reset() {
+    let ann = |hash: &str| Entry {
+        password_hash: hash.to_owned(),
+        ..Entry::new(User, "ann")
+    };
+    let replace = |directory: &Directory, old, new| {
+        let command = Identity {
+            entries: vec![ann(old), ann(new)],
+            ..Identity::default()
+        };
+        let edit = directory.edit(IdentityIntent::ChangePassword, &command, &mut || 1);
+        edit.map(|it| it.directory).map_err(|it| it.rejection_type)
+    };
+    let mut directory = Directory::default();
+    change(&mut directory, Initialize, ann("first")).unwrap();
+    directory = replace(&directory, "first", "second").unwrap();
+    directory = replace(&directory, "second", "third").unwrap();
+    assert_eq!(directory.password_hash("ann"), Some("third"));
+    assert_eq!(directory.assigned_password_hash(&ann("")), Some("first"));
+    change(&mut directory, Update, ann("reset")).unwrap();
+    assert_eq!(directory.assigned_password_hash(&ann("")), None);
+    assert_eq!(replace(&directory, "third", "fourth"), Err(InvalidState));
+}
+
+#[test]
+fn restore_unites_the_kept_and_the_restored_protection() {
+    let command = |brokers| {
+        let mut command = Identity::default();
+        command.head.protection.get_or_insert_default().brokers = brokers;
+        command.head.restore_id = "one".to_owned();
+        command
+    };
+    let edit = Directory::default().edit(IdentityIntent::Protect, &command(2), &mut || 1);
+    let mut restored = edit.unwrap().directory;
+    restored.head.version = 1;
+    assert!(!restored.head.had_entries());
+    let edit = restored.edit(IdentityIntent::Replace, &command(4), &mut || 1);
+    let united = edit.unwrap().directory.protection();
+    assert_eq!((united.brokers, united.covers_management), (6, true));
+}

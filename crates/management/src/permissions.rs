@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
 use axum::extract::{Request, State};
+use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
@@ -65,6 +66,47 @@ pub trait Callers: Send + Sync + 'static {
     ) -> BoxFuture<'a, Result<(), (u16, String)>>;
 }
 
+/// What the cluster's recorded protection requires of this node's management port.
+pub trait Policy: Send + Sync + 'static {
+    /// Whether changes need permissions. An error is the reason why the node must serve nothing.
+    fn requires_permissions(&self) -> BoxFuture<'_, Result<bool, String>>;
+
+    /// Whether the node has a gateway, without which it cannot check permissions.
+    fn has_gateway(&self) -> bool;
+}
+
+/// Marks a request that the node's settings would admit without credentials.
+#[derive(Clone)]
+pub(crate) struct Anonymous {
+    pub policy: Arc<dyn Policy>,
+    /// Applies if the policy requires permissions.
+    pub required: Option<Required>,
+}
+
+const NO_GATEWAY: &str = "This request needs a permission, which a broker without a gateway cannot check. Send it to a standalone gateway, or set management.server.authentication.mode to BASIC, or to NONE for an open port";
+
+async fn check(callers: &LateCallers, head: &Parts) -> Result<(), (u16, String)> {
+    let mut required = head.extensions.get::<Required>().copied();
+    if let Some(anonymous) = head.extensions.get::<Anonymous>() {
+        let policy = &anonymous.policy;
+        if policy
+            .requires_permissions()
+            .await
+            .map_err(|reason| (503, reason))?
+        {
+            required = required.or(anonymous.required);
+        }
+        if required.is_some() && !policy.has_gateway() {
+            return Err((403, NO_GATEWAY.to_owned()));
+        }
+    }
+    match (required, callers.get()) {
+        (None, _) => Ok(()),
+        (Some(required), Some(callers)) => callers.check(&head.headers, required).await,
+        (Some(_), None) => Err((503, "The node is starting".to_owned())),
+    }
+}
+
 /// Set when the gateway starts, which is after the management API.
 pub(crate) type LateCallers = Arc<OnceLock<Box<dyn Callers>>>;
 
@@ -75,17 +117,12 @@ pub(crate) async fn enforce(
     next: Next,
 ) -> Response {
     let (head, body) = request.into_parts();
-    let checked = match (head.extensions.get::<Required>(), callers.get()) {
-        (None, _) => Ok(()),
-        (Some(required), Some(callers)) => callers.check(&head.headers, *required).await,
-        (Some(_), None) => Err((503, "The node is starting".to_owned())),
-    };
-    let Err((status, mut text)) = checked else {
+    let Err((status, mut text)) = check(&callers, &head).await else {
         return next.run(Request::from_parts(head, body)).await;
     };
     let status = StatusCode::from_u16(status).unwrap_or(StatusCode::FORBIDDEN);
     if status == StatusCode::SERVICE_UNAVAILABLE {
-        text.push_str(". Users of management.server.authentication.basic.users are admitted during an outage too");
+        text.push_str(". Users of management.server.authentication.basic.users are admitted during an outage too, if every node has management.server.authentication.mode=BASIC");
     }
     let mut response = refuse(&head, status, &text);
     if status == StatusCode::UNAUTHORIZED {
@@ -107,8 +144,24 @@ mod tests {
     use crate::endpoints::ROUTES;
     use crate::{Api, Exposure, Protection};
 
-    /// What a port makes of a request without credentials: a status, a permission, or nothing.
-    fn verdict(has_operators: bool, has_authorizations: bool, method: &str, path: &str) -> String {
+    struct NewBroker;
+
+    impl Policy for NewBroker {
+        fn requires_permissions(&self) -> BoxFuture<'_, Result<bool, String>> {
+            Box::pin(async { Ok(true) })
+        }
+
+        fn has_gateway(&self) -> bool {
+            false
+        }
+    }
+
+    fn guard(
+        has_operators: bool,
+        has_authorizations: bool,
+        method: &str,
+        path: &str,
+    ) -> (Option<Response>, Parts) {
         let operator = User {
             name: "operator".to_owned(),
             password: "sesame".to_owned(),
@@ -117,6 +170,7 @@ mod tests {
             operators: has_operators.then(|| Arc::new(Authenticator::basic(&[operator]))),
             has_authorizations,
             has_mtls: false,
+            policy: Arc::new(NewBroker),
             exposure: Exposure::of(|_| true),
             read_only: Vec::new(),
         };
@@ -125,6 +179,28 @@ mod tests {
             .uri(path.replace(['{', '}'], ""));
         let (mut head, ()) = request.body(()).unwrap().into_parts();
         let refusal = Api::guard(None, protection).refusal(&mut head, ([127, 0, 0, 1], 1).into());
+        (refusal, head)
+    }
+
+    #[tokio::test]
+    async fn new_cluster_admits_no_change_without_a_permission() {
+        for path in ROUTES
+            .iter()
+            .map(|route| route.path)
+            .chain(["/actuator/loggers/ROOT"])
+        {
+            for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
+                let (_, head) = guard(false, false, method, path);
+                let is_open = method == "GET" && !path.starts_with("/actuator/standby/");
+                let checked = check(&LateCallers::default(), &head).await;
+                assert_eq!(checked.is_ok(), is_open, "{method} {path}");
+            }
+        }
+    }
+
+    /// What the settings make of a request without credentials: a status, a permission, or nothing.
+    fn verdict(has_operators: bool, has_authorizations: bool, method: &str, path: &str) -> String {
+        let (refusal, head) = guard(has_operators, has_authorizations, method, path);
         match (refusal, head.extensions.get::<Required>()) {
             (Some(refusal), _) => refusal.status().as_str().to_owned(),
             (None, Some(it)) => format!("{} `{}`", it.resource_type, it.permission),

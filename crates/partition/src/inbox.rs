@@ -34,6 +34,8 @@ pub enum Event {
     Fence(Fence),
     /// An event from consensus.
     Consensus(ConsensusEvent),
+    /// Writes the applied state to the store soon, so that a restart finds it without a quorum.
+    Flush,
     /// A frozen layer is durable in the store.
     Flushed(FlushTicket),
     /// An upload has ended.

@@ -238,6 +238,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 checkpoint_id,
                 result,
             } => self.backup_ended(checkpoint_id, result),
+            Event::Flush => self.rotated_at = 0,
             Event::Inspect(look) => look(&self.inspect()),
             Event::Freeze(frozen) => frozen(self.freeze_content()),
             Event::HoldBack { attempt, held } => self.hold_back(attempt, held),

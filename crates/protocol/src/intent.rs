@@ -143,7 +143,7 @@ intents! {
         Create = 0 "CREATE" command, Created = 1 "CREATED" event, Correlating = 2 "CORRELATING" event,
         Correlate = 3 "CORRELATE" command, Correlated = 4 "CORRELATED" event, Reject = 5 "REJECT" command,
         Rejected = 6 "REJECTED" event, Delete = 7 "DELETE" command, Deleted = 8 "DELETED" event,
-        Migrate = 9 "MIGRATE" command, Migrated = 10 "MIGRATED" event,
+        Migrate = 9 "MIGRATE" command, Migrated = 10 "MIGRATED" event, Dequeue = 11 "DEQUEUE" command,
     }
     /// A message subscription on the process instance's partition.
     ProcessMessageSubscription = 12, "PROCESS_MESSAGE_SUBSCRIPTION", ProcessMessageSubscriptionIntent {
@@ -376,7 +376,7 @@ intents! {
     Identity = 252, "IDENTITY", IdentityIntent {
         Create = 0 "CREATE" command, Update = 1 "UPDATE" command, Delete = 2 "DELETE" command, SetUp = 3 "SET_UP" command,
         Initialize = 4 "INITIALIZE" command, Replace = 5 "REPLACE" command, Apply = 6 "APPLY" command,
-        Fetch = 7 "FETCH" command, Changed = 8 "CHANGED" event,
+        Fetch = 7 "FETCH" command, Changed = 8 "CHANGED" event, ChangePassword = 9 "CHANGE_PASSWORD" command, Protect = 10 "PROTECT" command,
     }
     /// The deletion of all data, in test mode. Zeebe has no such value type.
     Purge = 253, "PURGE", PurgeIntent {

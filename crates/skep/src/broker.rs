@@ -7,9 +7,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use skep_broker::{Broker, BrokerError, Listening, StandbyBroker, check_primary, settle_data};
-use skep_config::{BrokerConfig, GatewayListenConfig};
+use skep_config::{BrokerConfig, GatewayListenConfig, ManagementMode};
 use skep_data_dir::{DataDirState, inspect_data_dir};
 use skep_management::Loggers;
+use skep_protocol::values::check;
 use skep_recovery::standby::{Role, settle as settle_role};
 use tracing::{info, warn};
 
@@ -325,7 +326,11 @@ fn open_to_others(config: &BrokerConfig, listening: Listening) -> String {
     let gateway =
         config.gateway.as_ref().is_some_and(lets_everybody_in) && clients.into_iter().any(is_open);
     let management = &config.management;
-    let is_protected = management.authentication.is_some()
+    // An upgraded cluster reports its open port itself.
+    let has_permissions = config.checks.enabled & check::AUTHORIZATIONS != 0
+        && config.checks.management != Some(ManagementMode::None);
+    let is_protected = has_permissions
+        || management.authentication.is_some()
         || management.tls.as_ref().is_some_and(|tls| tls.is_mutual());
     let what = match (gateway, is_open(listening.management) && !is_protected) {
         (true, true) => "gateway and the management API",

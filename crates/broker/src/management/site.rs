@@ -10,7 +10,6 @@ use skep_admin::standby::{ChangeOutcome, ChangeReport, SiteRole, StandbyStatus};
 use skep_admin::{GetPartitions, PartitionReport, Rejoin, Reply, RequestError};
 use skep_backup::history::{History, Timeline};
 use skep_backup_service::store::OwnedStore;
-use skep_cluster::access_checks::protection;
 use skep_cluster::drain::coordinator::{flush, idle_cut};
 use skep_cluster::fence::{self, FenceFile};
 use skep_cluster::router::Router;
@@ -25,6 +24,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, warn};
 
+use crate::BrokerError;
 use crate::management::recovery::{KEEPING, REPORT_TIMEOUT};
 use crate::management::report;
 use crate::operations::admin_of;
@@ -74,7 +74,7 @@ impl PrimarySite {
         let options = WatchOptions {
             lease: config.standby.lease,
             heartbeat_interval: config.standby.heartbeat_interval,
-            protection: protection(config),
+            protection: config.checks.enabled,
             lacks_archive: config.backup.continuous.is_none(),
         };
         let store = member.owned.as_ref().map(|owned| owned.unguarded());
@@ -110,6 +110,14 @@ impl PrimarySite {
                 "the backup store does not answer; starting without knowing whether a standby was promoted"
             );
         }
+    }
+
+    /// Reads the history, and fails if the broker lacks access checks that it records.
+    pub async fn check_start(&self) -> Result<(), BrokerError> {
+        self.look().await;
+        let recorded = self.watch.as_deref().map_or(0, Watch::recorded_protection);
+        let refusal = self.member.config.checks.refusal(recorded);
+        refusal.map_or(Ok(()), |reason| Err(BrokerError::Unprotected(reason)))
     }
 
     /// Follows the history, until it is dropped.

@@ -49,6 +49,7 @@ pub fn management(
     config: &ManagementConfig,
     (address, tls): (SocketAddr, Option<&TlsConfig>),
     with_rest: bool,
+    needs_permissions: bool,
 ) {
     let name = if with_rest {
         "management API and REST API"
@@ -60,7 +61,7 @@ pub fn management(
         warn!(%address, "the management API is unprotected on the clients' port: every REST client can delete backups and restore the cluster. Set management.server.port to separate the two");
     }
     let is_protected = config.authentication.is_some() || tls.is_some_and(TlsConfig::is_mutual);
-    if !is_protected && !address.ip().to_canonical().is_loopback() {
+    if !is_protected && !needs_permissions && !address.ip().to_canonical().is_loopback() {
         warn!(%address, "the management API is unprotected on a public address: any host that reaches it can delete backups and restore the cluster. Set management.server.authentication.mode=BASIC, or management.server.address=127.0.0.1");
     }
 }

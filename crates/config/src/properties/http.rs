@@ -54,7 +54,7 @@ pub(super) const PROPERTIES: &[Property] = &[
     key(
         "management.server.authentication.mode",
         "NONE",
-        "BASIC makes the management API require credentials, except for health probes and metrics. Set it on every broker and gateway.",
+        "BASIC makes the management API require credentials, except for health probes and metrics. PERMISSIONS requires them only for changes, from users and clients of the cluster. A new cluster with authorizations does so unless NONE is set explicitly. Set it on every broker and gateway.",
     ),
     list(secret(
         "management.server.authentication.basic.users",

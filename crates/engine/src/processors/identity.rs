@@ -8,7 +8,9 @@ use skep_identity::{Edit, Entry, Event, Kind};
 use skep_protocol::preview::Preview;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::Identity;
-use skep_protocol::{Command, IdentityIntent, Intent, Key, RecordValue, Rejection, RejectionType};
+use skep_protocol::{
+    Command, Feature, IdentityIntent, Intent, Key, RecordValue, Rejection, RejectionType,
+};
 use skep_state::Read;
 
 use crate::behaviours::{channel, distribution};
@@ -80,7 +82,8 @@ fn evaluate(
         _ => identity::load(p.txn)?,
     };
     // Only the first key of an evaluation reads the state.
-    let mut first = Some(p.next_key()?);
+    let needs_keys = intent != IdentityIntent::Protect;
+    let mut first = needs_keys.then(|| p.next_key()).transpose()?;
     let mut keys = || {
         first
             .take()
@@ -88,7 +91,24 @@ fn evaluate(
             .expect("the key counter is in memory")
             .0
     };
-    let edit = directory.edit(intent, value, &mut keys);
+    let mut edit = directory.edit(intent, value, &mut keys);
+    if let Ok(edit) = &mut edit {
+        let protection = &mut edit.directory.head.protection;
+        if !p
+            .context
+            .feature_level
+            .supports(Feature::RecordedProtection)
+        {
+            // A restore can bring a kept directory to data of a lower level.
+            *protection = None;
+        } else if directory.head.version == 0
+            && intent != IdentityIntent::Replace
+            && !edit.events.is_empty()
+        {
+            // Only a directory that an earlier release has begun lacks the record.
+            protection.get_or_insert(directory.protection());
+        }
+    }
     p.remembered.directory = Some(directory);
     Ok(edit)
 }

@@ -71,6 +71,8 @@ pub fn fetch(state: &dyn Read, query: &Identity) -> Result<Identity, StateError>
     let mut bytes = 0;
     if query.after.is_none() {
         let mut reached = query.head.clone();
+        // A gateway of an earlier release drops this field. The digest covers it.
+        reached.protection = answer.head.protection;
         while reached != answer.head
             && bytes < PAGE_BYTES
             && let Some(delta) =

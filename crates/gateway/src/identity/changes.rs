@@ -27,7 +27,7 @@ impl DirectoryFeed {
         deadline: Instant,
     ) -> Result<Entry, Failure> {
         // The configured entries come first.
-        if !self.confirmed().is_ok_and(|known| known.head.version > 0) {
+        if !self.confirmed().is_ok_and(|known| known.head.had_entries()) {
             self.refresh().await?;
         }
         let command = Command::new(Key::NONE, intent, change).given_by(actor);

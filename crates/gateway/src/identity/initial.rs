@@ -1,7 +1,7 @@
-//! Applies `camunda.security.initialization`.
+//! Applies `camunda.security.initialization`, and reports the edits that it does not apply.
 
-use skep_auth::hash_password;
-use skep_identity::{Directory, Entry, Initialization, Kind};
+use skep_auth::{hash_password, verify_password};
+use skep_identity::{Directory, Drift, Entry, Initialization, Kind};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{Identity, IdentityHead};
 use skep_protocol::{Command, Feature, IdentityIntent, Key};
@@ -13,6 +13,7 @@ use crate::brokers::Brokers;
 use crate::limits::DIRECTORY_POLL_INTERVAL;
 
 /// The configured entries.
+#[derive(Clone)]
 pub struct Initial {
     config: Initialization,
     /// A user gets its hash when it is first needed.
@@ -37,12 +38,8 @@ impl Initial {
             return false;
         }
         let pending = self.pending(stored).await;
-        if pending.is_empty() && self.complete.replace(stored.head.clone()).is_none() {
-            for entry in self.entries.iter().filter(|entry| !stored.contains(entry)) {
-                warn!(
-                    "the configured {entry} was deleted in the cluster, and is not created again"
-                );
-            }
+        if pending.is_empty() {
+            self.complete = Some(stored.head.clone());
         }
         if !brokers.feature_level().supports(Feature::Identity)
             || !brokers.topology().has_leader(DEPLOYMENT_PARTITION)
@@ -65,6 +62,23 @@ impl Initial {
         done > 0
     }
 
+    /// Warns of each difference between the configuration and `stored`.
+    pub async fn report_drift(&self, stored: &Directory) {
+        for drift in stored.drift(&self.entries) {
+            warn!("{drift}");
+        }
+        // The entries begin with the users, in the same order.
+        for (user, entry) in self.config.users.iter().zip(&self.entries) {
+            if let Some(hash) = stored.password_hash(&user.username)
+                && hash != entry.password_hash
+                && !has_hash(&user.password, Some(hash)).await
+                && !has_hash(&user.password, stored.assigned_password_hash(entry)).await
+            {
+                warn!("{}", Drift::of_password(entry));
+            }
+        }
+    }
+
     /// The directory that requests are checked against. Until anything is stored, as below feature
     /// level 3, that is the configured one.
     pub fn shown(&self, stored: &Directory) -> Directory {
@@ -73,7 +87,7 @@ impl Initial {
             key += 1;
             key
         };
-        while stored.head.version == 0 && done < self.entries.len() {
+        while !stored.head.had_entries() && done < self.entries.len() {
             let command = self.command(&self.entries[done..]);
             done += command.entries.len();
             let edit = directory.edit(IdentityIntent::Initialize, &command, &mut keys);
@@ -113,5 +127,15 @@ impl Initial {
             |entry: &&Entry| external.users.contains(&entry.owner_id) == command.external_users;
         (command.entries, _) = first_page(entries.iter().take_while(is_alike));
         command
+    }
+}
+
+async fn has_hash(password: &str, hash: Option<&str>) -> bool {
+    let Some(hash) = hash else { return false };
+    loop {
+        // Hashing fails only after a wait for its turn.
+        if let Ok(matches) = verify_password(password, hash).await {
+            return matches;
+        }
     }
 }

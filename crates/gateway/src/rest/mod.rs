@@ -239,6 +239,9 @@ async fn serve(
     let answered = async {
         let is_operator = head.extensions.get::<Operator>().is_some();
         let rule = route.map_or(Rule::Diagnostic, |route| route.rule);
+        if let Some(gate) = config.gate(|| rule) {
+            gate.await?;
+        }
         let caller = if is_operator || rule == Rule::Open {
             Caller::UNCHECKED
         } else {
@@ -267,6 +270,7 @@ async fn serve(
         let asked = Asked {
             gateway: Arc::clone(&served.gateway),
             caller,
+            client: head.extensions.remove(),
             queries: Arc::clone(&served.queries),
             live: Arc::clone(&served.live),
             documents: Arc::clone(&served.documents),

@@ -16,7 +16,7 @@ use skep_auth::{AllowedHosts, Authenticator, Denied, Operator, Peer, is_cross_si
 use skep_tls::RequestFilter;
 
 use crate::endpoints::{Endpoint, Exposure, ROUTES};
-use crate::permissions::Rule;
+use crate::permissions::{Anonymous, Policy, Rule};
 use crate::responses::json_response;
 use crate::routes::Api;
 
@@ -50,6 +50,8 @@ pub struct Protection {
     pub has_authorizations: bool,
     /// Whether the port admits only clients with a certificate.
     pub has_mtls: bool,
+    /// Decides for a port without operators and client certificates.
+    pub policy: Arc<dyn Policy>,
     /// The exposed endpoints.
     pub exposure: Exposure,
     /// Endpoints that accept only requests that change nothing.
@@ -144,6 +146,16 @@ impl Guard {
         from: SocketAddr,
     ) -> Option<Response> {
         let protection = &self.protection;
+        if let Some(rule) = rule
+            && protection.operators.is_none()
+            && !protection.has_mtls
+        {
+            let is_guarded = !head.method.is_safe() || matches!(rule, Rule::Standby);
+            head.extensions.insert(Anonymous {
+                policy: Arc::clone(&protection.policy),
+                required: is_guarded.then(|| rule.required(&head.method, from)),
+            });
+        }
         let Some(rule) = rule.filter(|_| protection.has_authorizations) else {
             return self.unauthenticated(head, from);
         };
@@ -153,7 +165,7 @@ impl Guard {
                     && self.unauthenticated(head, from).is_none()
             }
             None if matches!(rule, Rule::Standby) => protection.has_mtls,
-            // As in Camunda, `/actuator` is open and a restore is not: it can bring back old rights.
+            // The policy may leave `/actuator` open, but not a restore: it can bring back old rights.
             None => {
                 protection.has_mtls
                     || head.method.is_safe()

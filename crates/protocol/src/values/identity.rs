@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use super::{CommandDistribution, RecordValue};
+use super::{CommandDistribution, Protection, RecordValue};
 use crate::access::{Permission, ResourceType, TaskProperty};
 use crate::{Command, CommandDistributionIntent, IdentityIntent, Key, PartitionId};
 
@@ -285,6 +285,9 @@ pub struct Identity {
     /// Consecutive changes.
     #[prost(message, repeated, tag = "7")]
     pub deltas: Vec<IdentityDelta>,
+    /// The checks that `PROTECT` removes. It adds those of `head`.
+    #[prost(message, optional, tag = "10")]
+    pub disabled: Option<Protection>,
 }
 
 /// A version of the directory.
@@ -305,6 +308,9 @@ pub struct IdentityHead {
     /// Whether a replacement is incomplete.
     #[prost(bool, tag = "5")]
     pub is_replacing: bool,
+    /// The access checks with which the data is served.
+    #[prost(message, optional, tag = "6")]
+    pub protection: Option<Protection>,
 }
 
 /// The difference between two consecutive versions.

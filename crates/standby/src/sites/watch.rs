@@ -131,6 +131,15 @@ impl Watch {
         Some((Arc::clone(&state.head), log?))
     }
 
+    /// The access checks of the current timeline, as last read.
+    pub fn recorded_protection(&self) -> u8 {
+        self.state()
+            .head
+            .history
+            .current()
+            .map_or(0, |it| it.protection)
+    }
+
     /// Runs until it is dropped.
     pub async fn run(self: Arc<Self>) {
         let looking = async {
