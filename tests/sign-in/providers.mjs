@@ -34,7 +34,7 @@ const SHAPES = {
 
 /** Starts a provider. What it does follows the fields of the result. */
 async function provider(t, product) {
-  const state = { ...SHAPES[product], account: "ada", seconds: 600 };
+  const state = { ...SHAPES[product], account: "ada", seconds: 600, logins: 0, logouts: 0 };
   const server = http.createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   t.after(() => server.close().closeAllConnections());
@@ -47,7 +47,7 @@ async function provider(t, product) {
     clients: [
       { client_id: "skep", grant_types: ["authorization_code", "refresh_token"], redirect_uris: [`${site}/sso-callback`] },
       { client_id: "worker", grant_types: ["client_credentials"], redirect_uris: [], response_types: [] },
-    ].map((client) => ({ ...client, client_secret: "honey" })),
+    ].map((client) => ({ ...client, client_secret: "honey", post_logout_redirect_uris: [`${site}/post-logout`] })),
     jwks: { keys: [key] },
     cookies: { keys: [randomUUID()] },
     extraParams: ["audience"],
@@ -66,10 +66,12 @@ async function provider(t, product) {
       },
     },
   });
+  oidc.on("end_session.success", () => state.logouts++);
   const answer = oidc.callback();
   server.on("request", async (request, response) => {
     if (state.hasNewSecret) Object.assign(request.headers, basic("skep:expired"));
     if (!request.url.startsWith("/interaction/")) return answer(request, response);
+    state.logins++;
     const accountId = state.account;
     const grant = new oidc.Grant({ accountId, clientId: "skep" });
     grant.addOIDCScope("openid profile offline_access");
@@ -104,8 +106,17 @@ for (const product of Object.keys(SHAPES)) {
     assert.deepEqual([me.username, me.roles], [product === "Auth0" ? "auth0|ada" : "ada", ["admin"]]);
     await ada.expect(201, "/v2/roles", role);
     await ada.expect(204, `/v2/roles/clerk/users/${encodeURIComponent(me.username)}`, undefined, "PUT");
-    await ada.expect(204, "/sign-out", {});
+    // Auth0's recipe keeps the provider's session.
+    const { json: logout } = await ada.expect(product === "Auth0" ? 204 : 200, "/sign-out", {});
     await ada.expect(401, ME);
+    if (logout) {
+      const [, action, xsrf] = (await ada.expect(200, logout.url)).text.match(/action="(.*?)".*?value="(.*?)"/s);
+      const confirmed = await ada.expect(303, action, new URLSearchParams({ xsrf, logout: "yes" }));
+      assert.equal(await ada.visit(confirmed.headers.location), "/sign-in");
+      assert.equal(idp.logouts, 1);
+    }
+    assert.equal(await ada.visit("/sign-in/start"), "/");
+    assert.equal(idp.logins, 2);
 
     const form = new URLSearchParams({ grant_type: "client_credentials" });
     const token = await new Client(basic("worker:honey")).expect(200, new URL("/token", idp.issuer), form);

@@ -34,10 +34,30 @@ enum Kind {
     Oidc(Arc<Provider>, Option<Arc<CodeFlow>>),
 }
 
-/// How far a check gets without computing a password hash.
+/// A password that a user has entered, and the request that carries it.
+#[derive(Clone, Copy)]
+pub struct Login<'a> {
+    /// The user.
+    pub username: &'a str,
+    /// In plain text.
+    pub password: &'a str,
+    /// The request's headers, which can name the client of a proxy.
+    pub headers: &'a HeaderMap,
+    /// The request's connection.
+    pub peer: &'a Peer,
+}
+
+impl Login<'_> {
+    fn secret(&self) -> String {
+        BASE64_STANDARD.encode(format!("{}:{}", self.username, self.password))
+    }
+}
+
+/// How far a check gets without waiting.
 enum Checked<'a> {
     Done(Verified),
     Pending(&'a Arc<Users>, Credentials, Attempt, &'a [u8]),
+    UnknownKey(&'a Provider, Attempt, &'a [u8]),
 }
 
 impl fmt::Debug for Authenticator {
@@ -79,8 +99,8 @@ impl Authenticator {
         Authenticator { proxies, ..self }
     }
 
-    /// Checks a request without waiting. `None` if that takes a password hash: then bring the
-    /// directory up to date, and call [`Authenticator::check`].
+    /// Checks a request without waiting. `None` if that takes a password hash or new keys: then
+    /// bring the directory up to date, and call [`Authenticator::check`].
     pub fn check_cached(
         &self,
         headers: &HeaderMap,
@@ -90,7 +110,7 @@ impl Authenticator {
         let secret = self.secret(headers);
         match secret.and_then(|secret| self.begin(secret, (headers, peer), directory)) {
             Ok(Checked::Done(verified)) => Some(Ok(verified)),
-            Ok(Checked::Pending(..)) => None,
+            Ok(Checked::Pending(..) | Checked::UnknownKey(..)) => None,
             Err(denied) => Some(Err(denied)),
         }
     }
@@ -110,7 +130,7 @@ impl Authenticator {
     pub fn check_configured(&self, headers: &HeaderMap, peer: &Peer) -> Result<Verified, Denied> {
         match self.begin(self.secret(headers)?, (headers, peer), None)? {
             Checked::Done(verified) => Ok(verified),
-            Checked::Pending(_, _, attempt, _) => {
+            Checked::Pending(_, _, attempt, _) | Checked::UnknownKey(_, attempt, _) => {
                 self.failures.count(&attempt);
                 Err(Denied::Unknown)
             }
@@ -139,8 +159,18 @@ impl Authenticator {
             // Tokens cannot be guessed: the limit only saves the work of checking signatures.
             Kind::Oidc(provider, _) => match provider.cached(&attempt.digest) {
                 Some(verified) => Ok(verified),
-                None if peer.is_known() => provider.check(secret),
-                None => admit().and_then(|()| provider.check(secret)),
+                None => {
+                    if !peer.is_known() {
+                        admit()?;
+                    }
+                    let may_lack_key = provider.may_lack_key(secret);
+                    match provider.check(secret) {
+                        Err(Denied::Token) if may_lack_key => {
+                            return Ok(Checked::UnknownKey(provider, attempt, secret));
+                        }
+                        result => result,
+                    }
+                }
             },
             Kind::Basic(_)
                 if let Some(verified) = peer.verified(&attempt)
@@ -172,6 +202,11 @@ impl Authenticator {
     ) -> Result<Verified, Denied> {
         let (users, given, attempt, secret) = match checked {
             Checked::Done(verified) => return Ok(verified),
+            Checked::UnknownKey(provider, attempt, token) => {
+                let result = provider.with_current_keys(token, Provider::check).await;
+                self.failures.record(&attempt, token, peer, &result);
+                return result;
+            }
             Checked::Pending(users, given, attempt, secret) => (users, given, attempt, secret),
         };
         let directory = directory.ok_or(Denied::Unavailable)?;
@@ -212,27 +247,41 @@ impl Authenticator {
         }
     }
 
+    /// Checks an entered password, within the limit of failed attempts.
+    pub async fn check_login(
+        &self,
+        login: Login<'_>,
+        directory: Option<&Directory>,
+    ) -> Result<Verified, Denied> {
+        // A session proves the password on its connection without knowing it. If that exempted the
+        // right guess from the limit, the holder of a cookie could guess at any rate.
+        let (secret, peer) = (login.secret(), login.peer.unproved());
+        let checked = self.begin(secret.as_bytes(), (login.headers, &peer), directory)?;
+        self.finish(checked, &peer, directory).await
+    }
+
     /// Signs somebody in by user and password. Returns what the browser has to keep.
     pub async fn sign_in(
         &self,
-        (name, password): (&str, &str),
-        (headers, peer): (&HeaderMap, &Peer),
+        login: Login<'_>,
         directory: Option<&Directory>,
     ) -> Result<String, Denied> {
         let Kind::Basic(users) = &self.kind else {
             return Err(Denied::Scheme("Bearer"));
         };
-        let secret = BASE64_STANDARD.encode(format!("{name}:{password}"));
-        let checked = self.begin(secret.as_bytes(), (headers, peer), directory)?;
-        let verified = self.finish(checked, peer, directory).await?;
-        let given = Credentials::decode(secret.as_bytes())?;
+        let verified = self.check_login(login, directory).await?;
+        let given = Credentials::decode(login.secret().as_bytes())?;
         users.seal(&given, &verified).await.ok_or(Denied::Unknown)
     }
 
     /// Begins to sign somebody in at the identity provider, who wants to go to the path `to` then.
-    pub async fn begin_sign_in(&self, to: &str) -> Result<Begun, SignInError> {
+    pub async fn begin_sign_in(
+        &self,
+        to: &str,
+        has_signed_out: bool,
+    ) -> Result<Begun, SignInError> {
         match &self.kind {
-            Kind::Oidc(_, Some(flow)) => flow.begin(to).await,
+            Kind::Oidc(_, Some(flow)) => flow.begin(to, has_signed_out).await,
             _ => Err(SignInError::NotOffered),
         }
     }
@@ -256,6 +305,14 @@ impl Authenticator {
             self.failures.count(&attempt);
         }
         ended
+    }
+
+    /// Where a browser ends this session at the identity provider, if that is configured.
+    pub async fn logout_url(&self, session: &str) -> Option<String> {
+        match &self.kind {
+            Kind::Oidc(provider, Some(flow)) => flow.logout_url(provider, session).await,
+            _ => None,
+        }
     }
 
     /// Opens what a browser has kept. Fails with [`Denied::Missing`] if the session is over, or was

@@ -95,6 +95,26 @@ impl NameClaims {
     }
 }
 
+/// A warning if the provider has left claims out of a token, as Entra ID does above 200 groups
+/// (OpenID Connect Core 1.0, section 5.6.2).
+pub(crate) fn overage_warning(claims: &Value) -> Option<String> {
+    let distributed = claims["_claim_names"]
+        .as_object()
+        .into_iter()
+        .flat_map(|names| names.keys().map(String::as_str));
+    let flagged = claims.get("hasgroups").map(|_| "groups");
+    let missing = Vec::from_iter(
+        distributed
+            .chain(flagged)
+            .filter(|name| claims[*name].is_null()),
+    );
+    let caller = USUAL_NAMES
+        .iter()
+        .find_map(|name| claims[name].as_str())
+        .unwrap_or_default();
+    (!missing.is_empty()).then(|| format!("the token of {caller:?} only refers to the claims {missing:?} (_claim_names or hasgroups), so they grant nothing. Entra ID does this above 200 groups: emit only the groups assigned to the application, or use app roles"))
+}
+
 /// Providers omit the claim for a caller without groups, and some unwrap a list of one.
 fn groups(claims: &Value, name: &str) -> Result<Vec<String>, String> {
     let items = match claim(claims, name) {
@@ -114,6 +134,15 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn groups_left_out_of_a_token_are_reported() {
+        let warning =
+            overage_warning(&json!({"sub": "ada", "_claim_names": {"groups": "src1"}})).unwrap();
+        assert!(warning.contains("ada") && warning.contains(r#"["groups"]"#));
+        assert!(overage_warning(&json!({"hasgroups": true})).is_some());
+        assert_eq!(overage_warning(&json!({"sub": "ada"})), None);
+    }
 
     #[test]
     fn token_names_a_client_unless_the_user_is_preferred() {

@@ -9,31 +9,29 @@
 //!   gets an access token with it, and caches that.
 
 use std::collections::HashMap;
-use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use base64::Engine;
-use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use blake3::Hash;
 use quick_cache::sync::Cache;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use tokio::sync::OnceCell;
+use tokio::time::timeout;
 use tracing::warn;
 
-use crate::fetch::Documents;
-use crate::limits::{CACHED_TOKENS_MAX, SESSION_BYTES_TARGET};
-use crate::oidc::{Provider, unchecked_claims};
+use crate::client::{Client, ClientOptions, Tokens};
+use crate::limits::{CACHED_TOKENS_MAX, SESSION_BYTES_TARGET, SIGN_OUT_WAIT};
+use crate::oidc::{Provider, header, unchecked_claims};
 use crate::seal::{LateSealer, Sealer, random};
 use crate::session::{Session, now};
 use crate::{Denied, Resumed};
 
 /// How long somebody may take to sign in at the provider, in seconds.
 pub const SIGN_IN_SECONDS: u64 = 600;
-/// How long the provider's description is used.
-const DESCRIPTION_TIME: Duration = Duration::from_secs(300);
 /// How long before its end a token is renewed, in seconds.
 const EARLY_SECONDS: u64 = 10;
 /// How long a renewed token is kept for requests that still have the old one.
@@ -42,29 +40,6 @@ const RENEWAL_TIME: Duration = Duration::from_secs(60);
 const RENEWALS_MAX: usize = 10_000;
 
 const PURPOSE: &str = "sign-in";
-
-/// As whom the cluster is known to the provider.
-#[derive(Clone, Default)]
-pub struct ClientOptions {
-    /// The client's id.
-    pub id: String,
-    /// The client's secret, unless it is a public client.
-    pub secret: Option<String>,
-    /// What to ask for; it contains `openid`.
-    pub scope: String,
-    /// Where the provider sends people back to.
-    pub redirect: String,
-    /// Further parameters of the authorization request, such as `audience`.
-    pub parameters: Vec<(String, String)>,
-    /// The authorization and token endpoints, if they are not found through the issuer.
-    pub endpoints: Option<(String, String)>,
-}
-
-impl fmt::Debug for ClientOptions {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.id)
-    }
-}
 
 /// Why somebody cannot sign in at the provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
@@ -116,22 +91,6 @@ struct Attempt {
     until: u64,
 }
 
-/// The provider's description.
-#[derive(Clone, Deserialize)]
-struct Endpoints {
-    authorization_endpoint: String,
-    token_endpoint: String,
-    #[serde(default)]
-    token_endpoint_auth_methods_supported: Vec<String>,
-}
-
-#[derive(Deserialize)]
-struct Tokens {
-    access_token: String,
-    id_token: Option<String>,
-    refresh_token: Option<String>,
-}
-
 #[derive(Clone, Deserialize)]
 struct IdClaims {
     nonce: Option<String>,
@@ -143,12 +102,9 @@ struct Renewal {
     session: OnceCell<Option<Session>>,
 }
 
-/// The cluster as the provider's client.
+/// Starts, renews and ends sessions.
 pub(crate) struct CodeFlow {
-    options: ClientOptions,
-    description: String,
-    documents: Documents,
-    known: Mutex<Option<(Instant, Endpoints)>>,
+    client: Client,
     sealer: LateSealer,
     /// By the hash of the token that renews.
     renewals: Mutex<HashMap<Hash, Arc<Renewal>>>,
@@ -158,12 +114,8 @@ pub(crate) struct CodeFlow {
 
 impl CodeFlow {
     pub fn new(options: ClientOptions, issuer: &str) -> CodeFlow {
-        let issuer = issuer.trim_end_matches('/');
         CodeFlow {
-            options,
-            description: format!("{issuer}/.well-known/openid-configuration"),
-            documents: Documents::new(),
-            known: Mutex::default(),
+            client: Client::new(options, issuer),
             sealer: LateSealer::default(),
             renewals: Mutex::default(),
             headers: Cache::new(CACHED_TOKENS_MAX),
@@ -171,12 +123,12 @@ impl CodeFlow {
     }
 
     fn is_secure(&self) -> bool {
-        self.options.redirect.starts_with("https:")
+        self.client.options.redirect.starts_with("https:")
     }
 
     /// The key for cookies. Without a secret other gateways cannot have the same.
     async fn sealer(&self) -> Result<&Sealer, SignInError> {
-        let ClientOptions { id, secret, .. } = self.options.clone();
+        let ClientOptions { id, secret, .. } = self.client.options.clone();
         let make = move || match secret {
             Some(secret) => Sealer::of(secret.as_bytes(), &id),
             None => Sealer::random(),
@@ -184,31 +136,8 @@ impl CodeFlow {
         self.sealer.get(make).await.ok_or(SignInError::Unavailable)
     }
 
-    async fn endpoints(&self) -> Result<Endpoints, SignInError> {
-        if let Some((authorization_endpoint, token_endpoint)) = self.options.endpoints.clone() {
-            return Ok(Endpoints {
-                authorization_endpoint,
-                token_endpoint,
-                token_endpoint_auth_methods_supported: Vec::new(),
-            });
-        }
-        let known = || self.known.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((read, endpoints)) = &*known()
-            && read.elapsed() < DESCRIPTION_TIME
-        {
-            return Ok(endpoints.clone());
-        }
-        let read = self.documents.get::<Endpoints>(&self.description).await;
-        let endpoints = read.map_err(|error| {
-            warn!(address = self.description, %error, "nobody can sign in, since the identity provider's description cannot be read");
-            SignInError::Unavailable
-        })?;
-        *known() = Some((Instant::now(), endpoints.clone()));
-        Ok(endpoints)
-    }
-
     /// Begins to sign somebody in who wants to go to the path `to` then.
-    pub async fn begin(&self, to: &str) -> Result<Begun, SignInError> {
+    pub async fn begin(&self, to: &str, has_signed_out: bool) -> Result<Begun, SignInError> {
         let text = || BASE64_URL_SAFE_NO_PAD.encode(random::<32>());
         let attempt = Attempt {
             state: text(),
@@ -218,24 +147,18 @@ impl CodeFlow {
             until: now() + SIGN_IN_SECONDS,
         };
         let challenge = digest(&SHA256, attempt.verifier.as_bytes());
-        let mut query = form(&[
-            ("response_type", "code"),
-            ("client_id", &self.options.id),
-            ("redirect_uri", &self.options.redirect),
-            ("scope", &self.options.scope),
-            ("state", &attempt.state),
+        let fields = [
+            ("state", &*attempt.state),
             ("nonce", &attempt.nonce),
             ("code_challenge", &BASE64_URL_SAFE_NO_PAD.encode(challenge)),
             ("code_challenge_method", "S256"),
-        ]);
-        for (name, value) in &self.options.parameters {
-            query += &format!("&{}={}", escaped(name), escaped(value));
-        }
-        let page = self.endpoints().await?.authorization_endpoint;
-        let separator = if page.contains('?') { '&' } else { '?' };
+        ];
         let plain = serde_json::to_vec(&attempt).expect("texts and a number can be written");
         Ok(Begun {
-            address: format!("{page}{separator}{query}"),
+            address: self
+                .client
+                .authorization_url(&fields, has_signed_out)
+                .await?,
             cookie: self.sealer().await?.seal(PURPOSE, &plain),
             is_secure: self.is_secure(),
         })
@@ -260,17 +183,9 @@ impl CodeFlow {
             warn!(error, "the identity provider has refused a sign-in");
             SignInError::Refused
         })?;
-        let tokens = self
-            .tokens(&[
-                ("grant_type", "authorization_code"),
-                ("code", code),
-                ("redirect_uri", &self.options.redirect),
-                ("code_verifier", &attempt.verifier),
-            ])
-            .await?;
+        let tokens = self.client.redeem(code, &attempt.verifier).await?;
         let id_token = tokens.id_token.as_deref().unwrap_or_default();
-        let claims = provider
-            .claims::<IdClaims>(id_token.as_bytes(), std::slice::from_ref(&self.options.id));
+        let claims = self.id_claims(provider, id_token.as_bytes()).await;
         let claims = claims.map_err(|denied| {
             warn!(reason = %denied, "sign-in failed: the identity provider's ID token is missing or invalid");
             SignInError::Token(denied)
@@ -278,7 +193,7 @@ impl CodeFlow {
         if claims.nonce.as_ref() != Some(&attempt.nonce) {
             return Err(SignInError::Expired);
         }
-        let session = with_tokens(provider, tokens, None)?;
+        let session = self.session(provider, tokens, None).await?;
         let session = self.seal(session, sealer);
         if session.len() > SESSION_BYTES_TARGET {
             warn!(
@@ -331,12 +246,8 @@ impl CodeFlow {
         // A task of its own goes on when the browser has left the page.
         let renewing = tokio::spawn(async move {
             let renew = || async {
-                let fields = [
-                    ("grant_type", "refresh_token"),
-                    ("refresh_token", &*refresh),
-                ];
-                let tokens = flow.tokens(&fields).await.ok()?;
-                with_tokens(&provider, tokens, Some(&session)).ok()
+                let tokens = flow.client.renew(&refresh).await.ok()?;
+                flow.session(&provider, tokens, Some(&session)).await.ok()
             };
             renewal.session.get_or_init(renew).await.clone()
         });
@@ -344,6 +255,9 @@ impl CodeFlow {
     }
 
     fn seal(&self, mut session: Session, sealer: &Sealer) -> String {
+        if session.id_token.is_some() && session.seal(sealer).len() > SESSION_BYTES_TARGET {
+            session.id_token = None;
+        }
         if session.id.is_none() {
             let whole = session.seal(sealer);
             if whole.len() <= SESSION_BYTES_TARGET || session.refresh.is_none() {
@@ -376,90 +290,87 @@ impl CodeFlow {
         })
     }
 
-    /// Asks the provider for tokens.
-    async fn tokens(&self, fields: &[(&str, &str)]) -> Result<Tokens, SignInError> {
-        let endpoints = self.endpoints().await?;
-        let methods = &endpoints.token_endpoint_auth_methods_supported;
-        let has = |name: &str| methods.iter().any(|method| method == name);
-        let in_form = has("client_secret_post") && !has("client_secret_basic");
-        let id = &self.options.id;
-        let mut fields = fields.to_vec();
-        // RFC 8707 has this parameter in both requests.
-        let resources = self
-            .options
-            .parameters
-            .iter()
-            .filter(|(name, _)| name == "resource");
-        fields.extend(resources.map(|(name, value)| (&**name, &**value)));
-        let mut authorization = None;
-        match &self.options.secret {
-            Some(secret) if !in_form => {
-                let both = format!("{}:{}", escaped(id), escaped(secret));
-                authorization = Some(format!("Basic {}", BASE64_STANDARD.encode(both)));
-            }
-            Some(secret) => fields.extend([("client_id", &**id), ("client_secret", secret)]),
-            None => fields.push(("client_id", id)),
+    /// The address that ends a session at the provider, if that is configured.
+    pub async fn logout_url(
+        self: &Arc<Self>,
+        provider: &Arc<Provider>,
+        cookie: &str,
+    ) -> Option<String> {
+        self.client.options.logout.as_ref()?;
+        let mut session = Session::open(self.sealer().await.ok()?, cookie);
+        // Some providers require the ID token. If the cookie had no space for it, a renewal has one.
+        if let Some(partial) = session.take_if(|it| it.id_token.is_none()) {
+            session = timeout(SIGN_OUT_WAIT, self.renewed(provider, &partial))
+                .await
+                .unwrap_or_default();
         }
-        let address = &endpoints.token_endpoint;
-        let answer = self.documents.post(address, authorization, form(&fields));
-        answer.await.map_err(|error| {
-            warn!(%address, %error, "the identity provider gives no token to somebody who signs in");
-            SignInError::Refused
-        })
+        let id_token = session.and_then(|it| it.id_token);
+        self.client.logout_url(id_token.as_deref()).await
     }
-}
 
-/// The session with these tokens, which continues `earlier` if that is given.
-fn with_tokens(
-    provider: &Provider,
-    tokens: Tokens,
-    earlier: Option<&Session>,
-) -> Result<Session, SignInError> {
-    let checked = provider.check(tokens.access_token.as_bytes());
-    // Some providers have access tokens that only they can read.
-    let id_token = tokens
-        .id_token
-        .filter(|token| checked.is_err() && provider.check(token.as_bytes()).is_ok());
-    let token = match (checked, id_token) {
-        (Ok(_), _) => tokens.access_token,
-        (Err(_), Some(id_token)) => id_token,
-        (Err(denied), None) => {
+    async fn id_claims(&self, provider: &Provider, token: &[u8]) -> Result<IdClaims, Denied> {
+        let options = &self.client.options;
+        let found = header(token)?.alg;
+        if let Some(required) = &options.id_token_algorithm
+            && required.parse().ok() != Some(found)
+        {
+            warn!(
+                "an ID token is signed with {found:?}, but oidc.idTokenAlgorithm is {required}: change it, or the client at the provider"
+            );
+            return Err(Denied::Token);
+        }
+        let audiences = std::slice::from_ref(&options.id);
+        provider
+            .with_current_keys(token, |provider, token| provider.claims(token, audiences))
+            .await
+    }
+
+    /// The token that authenticates a session's requests.
+    async fn bearer<'a>(&self, provider: &Provider, tokens: &'a Tokens) -> Result<&'a str, Denied> {
+        let check = |token: &'a str| async move {
+            let checked = provider.with_current_keys(token.as_bytes(), Provider::check);
+            checked.await.map(|_| token)
+        };
+        let id_token = tokens.id_token.as_deref().unwrap_or_default();
+        if self.client.options.prefers_id_token {
+            return check(id_token).await;
+        }
+        match check(&tokens.access_token).await {
+            // Some providers have access tokens that only they can read.
+            Err(denied) => check(id_token).await.or(Err(denied)),
+            valid => valid,
+        }
+    }
+
+    /// The session with these tokens, which continues `earlier` if that is given.
+    async fn session(
+        &self,
+        provider: &Provider,
+        tokens: Tokens,
+        earlier: Option<&Session>,
+    ) -> Result<Session, SignInError> {
+        let token = self.bearer(provider, &tokens).await.map_err(|denied| {
             let is_opaque = unchecked_claims(tokens.access_token.as_bytes()).is_null();
             let advice = is_opaque.then_some("the access token is no JWT: request the audience with oidc.scope or oidc.authorizeRequest");
             warn!(reason = %denied, advice, "somebody has signed in at the identity provider, whose token is not valid for this cluster");
-            return Err(SignInError::Token(denied));
+            SignInError::Token(denied)
+        })?;
+        let mut session = Session::new(format!("Bearer {token}"), tokens.refresh_token);
+        session.id_token = tokens
+            .id_token
+            .filter(|_| self.client.options.logout.is_some());
+        if let Some(earlier) = earlier.cloned() {
+            session.refresh = session.refresh.or(earlier.refresh);
+            session.id_token = session.id_token.or(earlier.id_token);
+            session.until = earlier.until;
+            session.id = earlier.id;
         }
-    };
-    let known = earlier.and_then(|earlier| earlier.refresh.clone());
-    let mut session = Session::new(format!("Bearer {token}"), tokens.refresh_token.or(known));
-    if let Some(earlier) = earlier {
-        session.until = earlier.until;
-        session.id = earlier.id;
+        Ok(session)
     }
-    Ok(session)
 }
 
 /// When the token in a header expires, in seconds since 1970; 0 if it does not say so.
 fn expiry(authorization: &str) -> u64 {
     let claims = unchecked_claims(authorization.as_bytes());
     claims["exp"].as_f64().unwrap_or_default() as u64
-}
-
-/// Names and values as a form has them.
-fn form(fields: &[(&str, &str)]) -> String {
-    let field = |(name, value): &(&str, &str)| format!("{name}={}", escaped(value));
-    fields.iter().map(field).collect::<Vec<_>>().join("&")
-}
-
-fn escaped(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => {
-                escaped.push(char::from(byte));
-            }
-            _ => escaped.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    escaped
 }

@@ -10,6 +10,7 @@ use serde::de::DeserializeOwned;
 use skep_http_client::{
     Client, ClientIdentity, Connector, Protocol, Proxies, ProxyUse, Tls, causes,
 };
+use thiserror::Error;
 
 use crate::limits::PROVIDER_ERROR_CHARS_MAX;
 
@@ -17,6 +18,16 @@ use crate::limits::PROVIDER_ERROR_CHARS_MAX;
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Largest document. A provider's keys take a few kilobytes.
 const DOCUMENT_BYTES_MAX: usize = 1 << 20;
+
+/// Why a request has returned no document.
+#[derive(Debug, Error)]
+pub(crate) enum FetchError {
+    /// The provider objects to the parameters; others may succeed.
+    #[error("{0}")]
+    Parameters(String),
+    #[error("{0}")]
+    Other(String),
+}
 
 /// An HTTP client that trusts the system's certificates, or those named by `SSL_CERT_FILE` and
 /// `SSL_CERT_DIR`.
@@ -33,7 +44,9 @@ impl Documents {
 
     /// Reads the document at an address.
     pub(crate) async fn get<T: DeserializeOwned>(&self, address: &str) -> Result<T, String> {
-        self.read(Request::get(address), Bytes::new()).await
+        self.read(Request::get(address), Bytes::new())
+            .await
+            .map_err(|error| error.to_string())
     }
 
     /// Sends a form, and reads the document that answers it. No error contains the form.
@@ -42,7 +55,7 @@ impl Documents {
         address: &str,
         authorization: Option<String>,
         form: String,
-    ) -> Result<T, String> {
+    ) -> Result<T, FetchError> {
         let kind = "application/x-www-form-urlencoded";
         let mut request = Request::post(address).header(header::CONTENT_TYPE, kind);
         if let Some(authorization) = authorization {
@@ -51,24 +64,35 @@ impl Documents {
         self.read(request, form.into()).await
     }
 
-    async fn read<T: DeserializeOwned>(&self, request: Builder, body: Bytes) -> Result<T, String> {
+    async fn read<T: DeserializeOwned>(
+        &self,
+        request: Builder,
+        body: Bytes,
+    ) -> Result<T, FetchError> {
         let request = request
             .header(header::ACCEPT, "application/json")
             .body(body)
-            .map_err(|error| error.to_string())?;
+            .map_err(|error| FetchError::Other(error.to_string()))?;
         let answer = self
             .0
             .fetch(request, DOCUMENT_BYTES_MAX)
             .await
-            .map_err(|error| causes(&error))?;
+            .map_err(|error| FetchError::Other(causes(&error)))?;
         if answer.status() != StatusCode::OK {
             let body: serde_json::Value = serde_json::from_slice(answer.body()).unwrap_or_default();
             let reason = provider_error(|name| body[name].as_str().map(str::to_owned));
             let reason = reason.map_or_else(String::new, |reason| format!(": {reason}"));
-            return Err(format!("the answer is {}{reason}", answer.status()));
+            let text = format!("the answer is {}{reason}", answer.status());
+            return Err(match answer.status() {
+                StatusCode::BAD_REQUEST if body["error"] != "invalid_grant" => {
+                    FetchError::Parameters(text)
+                }
+                _ => FetchError::Other(text),
+            });
         }
-        serde_json::from_slice(answer.body())
-            .map_err(|error| format!("it is not the JSON that is expected: {error}"))
+        serde_json::from_slice(answer.body()).map_err(|error| {
+            FetchError::Other(format!("it is not the JSON that is expected: {error}"))
+        })
     }
 }
 

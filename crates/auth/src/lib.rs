@@ -9,8 +9,7 @@
 //! - No error or log shows a secret, or anything of a token that the provider has not signed.
 //! - A session needs no state on the server: any node with the same configuration can open what a
 //!   browser keeps.
-//! - Checking waits only for a password that is not cached. Keys are fetched in the background, and
-//!   a token without a matching key is refused.
+//! - Checking waits only for a password that is not cached, or for a signing key that is not loaded.
 //! - An unavailable identity provider does not prevent a start.
 //! - Only signatures by a private key are accepted (RSA, ECDSA, EdDSA); `none` and shared secrets
 //!   never are.
@@ -21,8 +20,10 @@ mod authenticator;
 mod basic;
 mod browser;
 mod claims;
+mod client;
 mod code_flow;
 mod fetch;
+mod keys;
 mod limits;
 mod oidc;
 mod password;
@@ -34,15 +35,17 @@ mod verified;
 
 use thiserror::Error;
 
-pub use authenticator::Authenticator;
+pub use authenticator::{Authenticator, Login};
 pub use basic::User;
 pub use browser::{AllowedHosts, is_cross_site};
 pub use claims::{ClaimMapping, NameClaims};
-pub use code_flow::{Begun, ClientOptions, Ended, SIGN_IN_SECONDS, SignInError};
+pub use client::{ClientOptions, LogoutOptions};
+pub use code_flow::{Begun, Ended, SIGN_IN_SECONDS, SignInError};
 pub use fetch::provider_error;
+pub use keys::KeySource;
 pub use limits::PASSWORD_BYTES_MAX;
-pub use oidc::{KeySource, OidcOptions};
-pub use password::{hash_password, hash_password_blocking};
+pub use oidc::OidcOptions;
+pub use password::{hash_password, hash_password_blocking, verify_password};
 pub use peer::Peer;
 pub use session::SESSION_TIME;
 pub use verified::Verified;

@@ -36,3 +36,10 @@ pub(crate) const SESSION_BYTES_MAX: u64 = 64 << 10;
 
 /// Characters of an identity provider's error message that are logged.
 pub(crate) const PROVIDER_ERROR_CHARS_MAX: usize = 500;
+
+/// How long a token with an unknown key waits for the provider's keys; below the usual request
+/// timeout.
+pub(crate) const KEY_RELOAD_WAIT: Duration = Duration::from_secs(5);
+
+/// How long each request to the provider may delay a sign-out, during which the cookie still works.
+pub(crate) const SIGN_OUT_WAIT: Duration = Duration::from_secs(3);

@@ -1,45 +1,29 @@
 //! Tokens of an identity provider (OpenID Connect Core 1.0, OpenID Connect Discovery 1.0).
 
-use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use blake3::Hash;
 use jsonwebtoken::errors::ErrorKind;
-use jsonwebtoken::jwk::{Jwk, JwkSet};
-use jsonwebtoken::{Algorithm, DecodingKey, Validation, decode, decode_header};
+use jsonwebtoken::{Algorithm, DecodingKey, Header, Validation, decode, decode_header};
 use quick_cache::sync::Cache;
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinHandle;
-use tokio::time::{sleep, timeout};
-use tracing::{info, warn};
+use tracing::warn;
 
-use crate::claims::ClaimMapping;
-use crate::code_flow::ClientOptions;
-use crate::fetch::Documents;
+use crate::claims::{ClaimMapping, overage_warning};
+use crate::client::ClientOptions;
+use crate::keys::{KeySource, Keys};
 use crate::limits::{CACHED_FAILURES_MAX, CACHED_TOKENS_MAX};
 use crate::session::now;
 use crate::verified::{Validity, Verified};
 use crate::{AuthError, Denied};
 
-/// Longest time between two refreshes of the keys.
-const REFRESH_INTERVAL: Duration = Duration::from_secs(300);
-/// Shortest time between two refreshes, however many tokens name an unknown key.
-const REFRESH_PAUSE: Duration = Duration::from_secs(10);
-/// Pause between attempts while there are no keys at all.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
-/// How long a start waits for the keys. An unavailable provider does not prevent a start.
-const START_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longest token that is checked.
 const TOKEN_BYTES_MAX: usize = 16 << 10;
-/// Tolerated difference between clocks, in seconds.
-const LEEWAY_SECONDS: u64 = 60;
 /// Accepted algorithms: those that sign with a private key.
 const ALGORITHMS: [Algorithm; 9] = [
     Algorithm::RS256,
@@ -63,19 +47,14 @@ pub struct OidcOptions {
     pub audience: String,
     /// Where to read the keys, if not through the issuer.
     pub keys: Option<KeySource>,
+    /// Further sources of keys.
+    pub additional_keys: Vec<KeySource>,
+    /// The tolerated difference between clocks.
+    pub clock_skew: Duration,
     /// As whom the cluster lets people sign in with a browser; without it they cannot.
     pub client: Option<ClientOptions>,
     /// How a token names its caller.
     pub claims: ClaimMapping,
-}
-
-/// Source of the keys (JWK set, RFC 7517).
-#[derive(Debug, Clone)]
-pub enum KeySource {
-    /// An address.
-    Address(String),
-    /// A file.
-    File(PathBuf),
 }
 
 /// The provider with its current keys.
@@ -84,26 +63,12 @@ pub(crate) struct Provider {
     issuers: Vec<String>,
     audiences: Vec<String>,
     mapping: ClaimMapping,
+    leeway_seconds: u64,
     /// By the digest of the token, with the generation of the keys that have verified it.
     verified: Cache<Hash, (u64, Verified)>,
-    /// Digests of the reasons for refusals that have been logged.
+    /// Digests of the warnings that have been logged.
     logged: Cache<Hash, ()>,
     refreshing: JoinHandle<()>,
-}
-
-#[derive(Default)]
-struct Keys {
-    /// `None` until the keys have been read.
-    known: RwLock<Option<Vec<Jwk>>>,
-    /// Counts the changes of `known`, so that a withdrawn key ends its cached tokens.
-    generation: AtomicU64,
-    /// Notified when a token names an unknown key.
-    wanted: Notify,
-}
-
-#[derive(Deserialize)]
-struct Discovery {
-    jwks_uri: String,
 }
 
 /// The claims of a token or of its header, without any check; null if it is malformed.
@@ -127,21 +92,14 @@ impl Drop for Provider {
 impl Provider {
     pub(crate) async fn open(options: OidcOptions) -> Result<Provider, AuthError> {
         crate::signatures::install();
-        let reader = Reader::new(&options)?;
         let keys = Arc::new(Keys::default());
-        if let KeySource::File(_) = reader.source {
-            keys.set(reader.read().await?);
-        }
-        let (told, asked) = oneshot::channel();
-        let refreshing = tokio::spawn(refresh(reader, Arc::clone(&keys), told));
-        // A provider that works answers within this time; otherwise the background task keeps
-        // asking.
-        let _ = timeout(START_TIMEOUT, asked).await;
+        let refreshing = keys.start(&options).await?;
         Ok(Provider {
             keys,
             issuers: elements(&options.issuer),
             audiences: elements(&options.audience),
             mapping: options.claims,
+            leeway_seconds: options.clock_skew.as_secs(),
             verified: Cache::new(CACHED_TOKENS_MAX),
             logged: Cache::new(CACHED_FAILURES_MAX),
             refreshing,
@@ -155,35 +113,70 @@ impl Provider {
     /// The caller of the token with this digest, if it has been verified and is still valid.
     pub(crate) fn cached(&self, digest: &Hash) -> Option<Verified> {
         let (generation, verified) = self.verified.get(digest)?;
-        let is_valid = generation == self.keys.generation.load(Ordering::Acquire)
+        let is_valid = generation == self.keys.generation()
             && matches!(verified.validity, Validity::Until(end) if now() < end);
         is_valid.then_some(verified)
     }
 
     /// Checks a token.
     pub(crate) fn check(&self, token: &[u8]) -> Result<Verified, Denied> {
-        let generation = self.keys.generation.load(Ordering::Acquire);
+        let generation = self.keys.generation();
         let claims: Value = self.claims(token, &self.audiences)?;
         let expiry = claims["exp"].as_f64().unwrap_or_default() as u64;
+        if let Some(warning) = overage_warning(&claims) {
+            self.warn_once(&warning);
+        }
         let principal = self.mapping.principal(claims).map_err(|reason| {
             self.log_refusal(&reason);
             Denied::Claim
         })?;
         let verified = Verified {
             principal: Arc::new(principal),
-            validity: Validity::Until(expiry.saturating_add(LEEWAY_SECONDS)),
+            validity: Validity::Until(expiry.saturating_add(self.leeway_seconds)),
         };
         let entry = (generation, verified.clone());
         self.verified.insert(blake3::hash(token), entry);
         Ok(verified)
     }
 
-    /// Logs each reason once, since clients repeat their requests.
+    /// Whether a refused token may be signed with a key that has not been loaded yet.
+    pub(crate) fn may_lack_key(&self, token: &[u8]) -> bool {
+        let is_unknown = |id: String| self.keys.of(Some(&id)).is_none_or(|keys| keys.is_empty());
+        header(token).is_ok_and(|header| header.kid.is_none_or(is_unknown))
+    }
+
+    /// Runs a check, and repeats it with reloaded keys if the token's key is unknown: providers
+    /// sign with a new key as soon as they publish it.
+    pub(crate) async fn with_current_keys<T>(
+        &self,
+        token: &[u8],
+        check: impl Fn(&Provider, &[u8]) -> Result<T, Denied>,
+    ) -> Result<T, Denied> {
+        // Determined first, since a refresh can finish during the check.
+        let may_lack_key = self.may_lack_key(token);
+        match check(self, token) {
+            Err(Denied::Token) if may_lack_key => {}
+            result => return result,
+        }
+        let reloaded = self.keys.reload().await;
+        match check(self, token) {
+            Err(Denied::Token) => reloaded.and(Err(Denied::Token)),
+            result => result,
+        }
+    }
+
     fn log_refusal(&self, reason: &str) {
-        let digest = blake3::hash(reason.as_bytes());
+        self.warn_once(&format!(
+            "a token that the identity provider has signed is refused: {reason}"
+        ));
+    }
+
+    /// Logs each warning once, since clients repeat their requests.
+    fn warn_once(&self, warning: &str) {
+        let digest = blake3::hash(warning.as_bytes());
         if !self.logged.contains_key(&digest) {
             self.logged.insert(digest, ());
-            warn!("a token that the identity provider has signed is refused: {reason}");
+            warn!("{warning}");
         }
     }
 
@@ -193,20 +186,10 @@ impl Provider {
         token: &[u8],
         audiences: &[String],
     ) -> Result<C, Denied> {
-        if token.len() > TOKEN_BYTES_MAX {
-            return Err(Denied::Token);
-        }
-        let header = decode_header(token).map_err(|_| Denied::Token)?;
-        if !ALGORITHMS.contains(&header.alg) {
-            return Err(Denied::Token);
-        }
+        let header = header(token)?;
         let candidates = self.keys.of(header.kid.as_deref()).ok_or(Denied::NoKeys)?;
-        if candidates.is_empty() {
-            self.keys.wanted.notify_one();
-            return Err(Denied::Token);
-        }
         let mut validation = Validation::new(header.alg);
-        validation.leeway = LEEWAY_SECONDS;
+        validation.leeway = self.leeway_seconds;
         validation.validate_nbf = true;
         validation.set_issuer(&self.issuers);
         validation.set_audience(audiences);
@@ -243,118 +226,14 @@ fn reason(kind: &ErrorKind) -> Denied {
     }
 }
 
-impl Keys {
-    fn set(&self, keys: JwkSet) {
-        let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
-        if known.as_ref() != Some(&keys.keys) {
-            *known = Some(keys.keys);
-            self.generation.fetch_add(1, Ordering::Release);
-        }
+/// The header of a token whose size and algorithm are acceptable.
+pub(crate) fn header(token: &[u8]) -> Result<Header, Denied> {
+    if token.len() > TOKEN_BYTES_MAX {
+        return Err(Denied::Token);
     }
-
-    /// Keys that may have signed a token: the one that it names, or all. `None` if no keys have
-    /// been read yet.
-    fn of(&self, id: Option<&str>) -> Option<Vec<Jwk>> {
-        let known = self.known.read().unwrap_or_else(PoisonError::into_inner);
-        let fits = |key: &&Jwk| id.is_none() || key.common.key_id.as_deref() == id;
-        Some(known.as_ref()?.iter().filter(fits).cloned().collect())
+    let header = decode_header(token).map_err(|_| Denied::Token)?;
+    if !ALGORITHMS.contains(&header.alg) {
+        return Err(Denied::Token);
     }
-
-    fn are_known(&self) -> bool {
-        let known = self.known.read().unwrap_or_else(PoisonError::into_inner);
-        known.is_some()
-    }
-}
-
-/// Reads the keys from their source.
-struct Reader {
-    documents: Documents,
-    source: KeySource,
-    /// Whether the source is the provider's configuration document, which says where the keys are.
-    described: bool,
-}
-
-impl Reader {
-    fn new(options: &OidcOptions) -> Result<Reader, AuthError> {
-        let issuer = options.issuer.split(',').next().unwrap_or_default();
-        let issuer = issuer.trim().trim_end_matches('/');
-        let description = format!("{issuer}/.well-known/openid-configuration");
-        let source = options.keys.clone();
-        let described = source.is_none();
-        let source = source.unwrap_or(KeySource::Address(description));
-        let documents = Documents::new();
-        Ok(Reader {
-            documents,
-            source,
-            described,
-        })
-    }
-
-    async fn read(&self) -> Result<JwkSet, AuthError> {
-        let keys = self.read_source().await;
-        keys.map_err(|reason| failed(&self.source, reason))
-    }
-
-    async fn read_source(&self) -> Result<JwkSet, String> {
-        match &self.source {
-            KeySource::Address(address) if self.described => {
-                let found: Discovery = self.documents.get(address).await?;
-                let keys = self.documents.get(&found.jwks_uri).await;
-                keys.map_err(|reason| format!("its keys at {}: {reason}", found.jwks_uri))
-            }
-            KeySource::Address(address) => self.documents.get(address).await,
-            KeySource::File(path) => {
-                let path = path.clone();
-                let read = tokio::task::spawn_blocking(move || std::fs::read(path)).await;
-                let bytes = read
-                    .map_err(|error| error.to_string())?
-                    .map_err(|error| error.to_string())?;
-                serde_json::from_slice(&bytes).map_err(|error| error.to_string())
-            }
-        }
-    }
-}
-
-fn failed(source: &KeySource, reason: String) -> AuthError {
-    let from = match source {
-        KeySource::Address(address) => address.clone(),
-        KeySource::File(path) => path.display().to_string(),
-    };
-    AuthError::Keys { from, reason }
-}
-
-/// Refreshes the keys regularly, and when a token names an unknown key. If that fails, the known
-/// keys stay valid. `told` is notified after the first attempt.
-async fn refresh(reader: Reader, keys: Arc<Keys>, told: oneshot::Sender<()>) {
-    let (mut told, mut last_failure) = (Some(told), String::new());
-    loop {
-        let failure = match reader.read().await {
-            Ok(read) => {
-                keys.set(read);
-                String::new()
-            }
-            Err(error) => error.to_string(),
-        };
-        // Log each cause once: it may last for hours.
-        match (failure.is_empty(), keys.are_known()) {
-            _ if failure == last_failure => {}
-            (true, _) => info!("loaded the keys of the identity provider"),
-            (false, true) => {
-                warn!(error = %failure, "the keys of the identity provider could not be refreshed; the earlier ones stay in use")
-            }
-            (false, false) => {
-                warn!(error = %failure, "the keys of the identity provider could not be loaded; clients are refused until it answers");
-            }
-        }
-        last_failure = failure;
-        // The receiver has gone if the first attempt took too long.
-        told.take().map(|told| told.send(()));
-        if keys.are_known() {
-            sleep(REFRESH_PAUSE).await;
-            // A missing key and the end of the interval have the same effect.
-            let _ = timeout(REFRESH_INTERVAL, keys.wanted.notified()).await;
-        } else {
-            sleep(FIRST_PAUSE).await;
-        }
-    }
+    Ok(header)
 }

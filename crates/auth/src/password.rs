@@ -69,6 +69,12 @@ pub fn hash_password_blocking(password: &str) -> String {
     hash.expect("no password has 4 GiB").to_string()
 }
 
+/// Whether a password has this hash. Failures are not counted, so it is not for requests.
+pub async fn verify_password(password: &str, hash: &str) -> Result<bool, Denied> {
+    let (password, hash) = (password.to_owned(), hash.to_owned());
+    in_turn(move || verify(&password, Some(&hash))).await
+}
+
 /// Whether a password has this hash. Without one it takes as long, so that the time does not reveal
 /// which users exist.
 pub(crate) fn verify(password: &str, hash: Option<&str>) -> bool {

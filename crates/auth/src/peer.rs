@@ -53,6 +53,11 @@ impl Peer {
         Peer { address, proved }
     }
 
+    /// The same address without the connection's exemption from the limit.
+    pub(crate) fn unproved(&self) -> Peer {
+        Peer::new(self.address)
+    }
+
     fn proved(&self) -> MutexGuard<'_, Option<Proved>> {
         self.proved.lock().unwrap_or_else(PoisonError::into_inner)
     }

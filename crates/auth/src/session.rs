@@ -31,6 +31,9 @@ pub(crate) struct Session {
     /// Under which id gateways cache the header that the cookie lacks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<u64>,
+    /// Identifies the provider's session at a logout.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id_token: Option<String>,
 }
 
 /// Seconds since 1970.
@@ -47,6 +50,7 @@ impl Session {
             refresh,
             until: now() + SESSION_TIME.as_secs(),
             id: None,
+            id_token: None,
         }
     }
 

@@ -109,11 +109,16 @@ fn checked(authenticator: &Authenticator, value: &str, peer: &Peer) -> Result<()
         .map(drop)
 }
 
+async fn awaited(authenticator: &Authenticator, value: &str) -> Result<(), Denied> {
+    let headers = HeaderMap::from_iter([(header::AUTHORIZATION, value.parse().unwrap())]);
+    authenticator.check(&headers, &peer(), None).await.map(drop)
+}
+
 async fn authenticator(issuer: &str) -> Authenticator {
     let options = OidcOptions {
         issuer: format!("{issuer}, https://second.example"),
         audience: "console-api, zeebe-api".to_owned(),
-        keys: None,
+        clock_skew: Duration::from_secs(60),
         ..OidcOptions::default()
     };
     Authenticator::oidc(options).await.unwrap()
@@ -164,28 +169,51 @@ async fn only_a_valid_token_of_the_provider_is_authenticated() {
 }
 
 #[tokio::test]
-async fn a_new_key_of_the_provider_is_found() {
+async fn first_token_with_a_new_key_is_accepted() {
     let (old, new) = (Key::new("old"), Key::new("new"));
     let keys = Arc::new(Mutex::new(json!({"keys": [old.public()]})));
     let issuer = provider(Arc::clone(&keys)).await;
     let authenticator = authenticator(&issuer).await;
     let token = new.sign(&claims(&issuer));
-    assert_eq!(checked(&authenticator, &token, &peer()), Err(Denied::Token));
+    assert_eq!(awaited(&authenticator, &token).await, Err(Denied::Token));
     let withdrawn = old.sign(&claims(&issuer));
     assert_eq!(checked(&authenticator, &withdrawn, &peer()), Ok(()));
     *keys.lock().unwrap() = json!({"keys": [new.public()]});
-    let found = async {
-        while checked(&authenticator, &token, &peer()).is_err() {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(60), found)
-        .await
-        .expect("the new key is read when a token names it");
+    assert_eq!(awaited(&authenticator, &token).await, Ok(()));
     assert_eq!(
-        checked(&authenticator, &withdrawn, &peer()),
+        awaited(&authenticator, &withdrawn).await,
         Err(Denied::Token)
     );
+    *keys.lock().unwrap() = Value::Null;
+    assert_eq!(
+        awaited(&authenticator, &withdrawn).await,
+        Err(Denied::NoKeys)
+    );
+    assert_eq!(awaited(&authenticator, &token).await, Ok(()));
+}
+
+#[tokio::test]
+async fn additional_keys_and_the_clock_skew_apply() {
+    let keys = [Key::new("a"), Key::new("b")];
+    let serve = |key: &Key| provider(Arc::new(Mutex::new(json!({"keys": [key.public()]}))));
+    let issuer = serve(&keys[0]).await;
+    let options = OidcOptions {
+        issuer: issuer.clone(),
+        audience: "zeebe-api".to_owned(),
+        additional_keys: vec![KeySource::Address(serve(&keys[1]).await + "/keys")],
+        clock_skew: Duration::from_secs(1),
+        ..OidcOptions::default()
+    };
+    let authenticator = Authenticator::oidc(options).await.unwrap();
+    for key in keys {
+        let mut claims = claims(&issuer);
+        assert_eq!(awaited(&authenticator, &key.sign(&claims)).await, Ok(()));
+        claims["exp"] = json!(now() - 5);
+        assert_eq!(
+            awaited(&authenticator, &key.sign(&claims)).await,
+            Err(Denied::Time)
+        );
+    }
 }
 
 #[tokio::test]

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use http::{HeaderMap, header};
-use skep_auth::{Authenticator, Denied, Peer, User, Verified, hash_password_blocking};
+use skep_auth::{Authenticator, Denied, Login, Peer, User, Verified, hash_password_blocking};
 use skep_identity::{Directory, Entry, Kind};
 
 fn with_ada(password: &str) -> Directory {
@@ -109,11 +109,14 @@ async fn configured_user_hides_a_stored_one() {
 #[tokio::test]
 async fn session_opens_on_any_gateway_until_the_hash_changes() {
     let [one, two] = [(); 2].map(|()| Authenticator::basic(&[]));
-    let (directory, from) = (with_ada("honey"), (&HeaderMap::new(), &peer()));
-    let session = one
-        .sign_in(("ada", "honey"), from, Some(&directory))
-        .await
-        .unwrap();
+    let directory = with_ada("honey");
+    let login = Login {
+        username: "ada",
+        password: "honey",
+        headers: &HeaderMap::new(),
+        peer: &peer(),
+    };
+    let session = one.sign_in(login, Some(&directory)).await.unwrap();
     let resumed = two.resume(&session, Some(&directory)).await.unwrap();
     assert_eq!(resumed.authorization, headers("ada:honey")["authorization"]);
     for changed in [with_ada("honey"), Directory::default()] {
@@ -126,4 +129,31 @@ async fn session_opens_on_any_gateway_until_the_hash_changes() {
         two.resume(&session, None).await.err(),
         Some(Denied::Unavailable)
     );
+}
+
+#[tokio::test]
+async fn session_does_not_exempt_entered_passwords_from_the_limit() {
+    let gateway = Authenticator::basic(&[User {
+        name: "ada".to_owned(),
+        password: "honey".to_owned(),
+    }]);
+    let (headers, peer) = (&headers("ada:honey"), &peer());
+    let right = Login {
+        username: "ada",
+        password: "honey",
+        headers,
+        peer,
+    };
+    for round in 0..1000 {
+        gateway.check(headers, peer, None).await.unwrap();
+        let wrong = Login {
+            password: &round.to_string(),
+            ..right
+        };
+        gateway.check_login(wrong, None).await.unwrap_err();
+        if gateway.check_login(right, None).await.err() == Some(Denied::TooOften) {
+            return;
+        }
+    }
+    panic!("the right guess is recognizable at any rate");
 }

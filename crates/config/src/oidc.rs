@@ -1,9 +1,11 @@
 //! An OpenID Connect provider: which of its tokens are accepted, and console sign-in.
 
+use std::time::Duration;
+
 use crate::names::{squashed, with_variable};
 use crate::patterns::PARAMETERS;
 use crate::source::Origin;
-use crate::{ConfigError, Secret, Source};
+use crate::{ConfigError, Secret, Source, units};
 
 pub(crate) const GROUPS_CLAIM: &str = "camunda.security.authentication.oidc.groupsClaim";
 pub(crate) const REQUIRED_CLAIMS: &str = "camunda.security.authentication.oidc.requiredClaims";
@@ -21,6 +23,14 @@ const OWN_PARAMETERS: [&str; 9] = [
     "state",
 ];
 
+/// The signature algorithms that `skep-auth` verifies.
+const ALGORITHMS: [&str; 9] = [
+    "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA",
+];
+
+/// Covers a clock in the wrong time zone. More would only keep expired tokens valid.
+const CLOCK_SKEW_MAX: Duration = Duration::from_secs(24 * 60 * 60);
+
 /// An identity provider.
 #[derive(Debug, Clone)]
 pub struct OidcConfig {
@@ -30,6 +40,10 @@ pub struct OidcConfig {
     pub audience: String,
     /// Address or file of the provider's keys; `None` to find them through the first issuer.
     pub keys: Option<String>,
+    /// Addresses or files of further keys.
+    pub additional_keys: Vec<String>,
+    /// The tolerated difference between clocks.
+    pub clock_skew: Duration,
     /// As whom the cluster lets people sign in with a browser; `None` if they cannot.
     pub client: Option<OidcClientConfig>,
     /// The claim that names a user; `None` if callers are named for the audit log only.
@@ -57,8 +71,29 @@ pub struct OidcClientConfig {
     pub redirect: String,
     /// Further parameters of the authorization request.
     pub parameters: Vec<(String, String)>,
-    /// The authorization and token endpoints; `None` to find them through the issuer.
-    pub endpoints: Option<(String, String)>,
+    /// Overrides the discovered authorization endpoint.
+    pub authorization_endpoint: Option<String>,
+    /// Overrides the discovered token endpoint.
+    pub token_endpoint: Option<String>,
+    /// Whether the secret is sent in the form instead of a header; `None` to discover it.
+    pub posts_secret: Option<bool>,
+    /// The required signature algorithm of ID tokens.
+    pub id_token_algorithm: Option<String>,
+    /// Whether sessions use the ID token instead of the access token.
+    pub prefers_id_token: bool,
+    /// Whether the first sign-in after a sign-out asks for credentials.
+    pub reauthenticates: bool,
+    /// How the provider's session is ended; `None` if it is kept.
+    pub logout: Option<OidcLogoutConfig>,
+}
+
+/// Logout at the identity provider.
+#[derive(Debug, Clone)]
+pub struct OidcLogoutConfig {
+    /// Overrides the discovered logout endpoint.
+    pub endpoint: Option<String>,
+    /// Where the provider redirects the browser afterwards.
+    pub redirect: Option<String>,
 }
 
 /// A key that has only Camunda's name.
@@ -101,6 +136,8 @@ impl OidcConfig {
             issuer: needed("issuer")?,
             audience: needed("audience")?,
             keys: source.optional_text(&format!("{below}.jwkSet"))?,
+            additional_keys: source.list(&of_camunda("additionalJwkSetUris"))?,
+            clock_skew: clock_skew(source)?,
             client: client(source, below)?,
             username_claim: claim(&of_camunda("usernameClaim"))?.or(subject),
             client_id_claim,
@@ -135,10 +172,11 @@ fn client(source: &Source, below: &str) -> Result<Option<OidcClientConfig>, Conf
         let text = format!("{id_key} is given, so {redirect_key} must be given, too.");
         ConfigError::Incomplete(text)
     })?;
-    if !is_address(&redirect) || !BACK.iter().any(|path| redirect.ends_with(path)) {
+    let base = BACK.iter().find_map(|path| redirect.strip_suffix(path));
+    let Some(base) = base.filter(|base| is_address(base)) else {
         let expected = "the console's address with the path /sign-in/back, such as https://skep.example.com/sign-in/back";
         return Err(source.wrong(&redirect_key, &redirect, expected));
-    }
+    };
     let scope_key = key("scope");
     let scope = match source.is_explicit("camunda.security.authentication.method")?
         && !source.is_explicit(&scope_key)?
@@ -149,34 +187,101 @@ fn client(source: &Source, below: &str) -> Result<Option<OidcClientConfig>, Conf
     if !scope.split(' ').any(|one| one == "openid") {
         return Err(source.wrong(&scope_key, &scope, "scopes with openid among them"));
     }
-    let grant_key = of_camunda("grantType");
-    let grant = source.text(&grant_key)?;
-    if grant.trim() != "authorization_code" {
-        return Err(source.wrong(&grant_key, &grant, "authorization_code"));
-    }
+    choice(source, "grantType", &["authorization_code"])?;
     let secret = source.optional_text(&key("clientSecret"))?;
     Ok(Some(OidcClientConfig {
+        parameters: parameters(source)?,
+        authorization_endpoint: endpoint(source, "authorizationUri")?,
+        token_endpoint: endpoint(source, "tokenUri")?,
+        posts_secret: posts_secret(source)?,
+        id_token_algorithm: choice(source, "idTokenAlgorithm", &ALGORITHMS)?.map(str::to_owned),
+        prefers_id_token: prefers_id_token(source, &key("audience"), &id)?,
+        reauthenticates: source.switch(&of_camunda("idpLogoutEnabled"))? != Some(false),
+        logout: logout(source, base)?,
         id,
         secret: secret.as_deref().map(Secret::new),
         scope,
         redirect,
-        parameters: parameters(source)?,
-        endpoints: endpoints(source)?,
     }))
 }
 
-fn endpoints(source: &Source) -> Result<Option<(String, String)>, ConfigError> {
-    let [first, second] = ["authorizationUri", "tokenUri"].map(of_camunda);
-    let address = |key: &str| match source.optional_text(key)? {
-        Some(text) if !is_address(&text) => Err(source.wrong(key, &text, "an http or https URL")),
-        text => Ok(text),
+fn clock_skew(source: &Source) -> Result<Duration, ConfigError> {
+    let key = of_camunda("clockSkew");
+    let text = source.text(&key)?;
+    let skew = units::duration(&text).filter(|skew| *skew <= CLOCK_SKEW_MAX);
+    skew.ok_or_else(|| source.wrong(&key, &text, "a duration of at most one day, such as 60s"))
+}
+
+fn choice(
+    source: &Source,
+    name: &str,
+    choices: &[&'static str],
+) -> Result<Option<&'static str>, ConfigError> {
+    let key = of_camunda(name);
+    let find = |text: String| {
+        let found = choices
+            .iter()
+            .find(|it| it.eq_ignore_ascii_case(text.trim()));
+        found
+            .copied()
+            .ok_or_else(|| source.wrong(&key, &text, &choices.join(" or ")))
     };
-    match (address(&first)?, address(&second)?) {
-        (Some(authorization), Some(token)) => Ok(Some((authorization, token))),
-        (None, None) => Ok(None),
-        _ => Err(ConfigError::Incomplete(format!(
-            "Set both {first} and {second}, or neither."
-        ))),
+    source.optional_text(&key)?.map(find).transpose()
+}
+
+fn posts_secret(source: &Source) -> Result<Option<bool>, ConfigError> {
+    let methods = ["client_secret_basic", "client_secret_post", "none"];
+    let method = choice(source, "clientAuthenticationMethod", &methods)?;
+    Ok(method
+        .filter(|it| *it != "none")
+        .map(|it| it == "client_secret_post"))
+}
+
+fn prefers_id_token(source: &Source, audience_key: &str, id: &str) -> Result<bool, ConfigError> {
+    let key = of_camunda("preferIdTokenClaims");
+    let prefers = source.boolean(&key)?;
+    if prefers && !source.list(audience_key)?.iter().any(|it| it == id) {
+        return Err(ConfigError::Incomplete(format!(
+            "{key} is true, but ID tokens would be refused: add the client id '{id}' to {}.",
+            of_camunda("audiences")
+        )));
+    }
+    Ok(prefers)
+}
+
+/// Off by default, unlike in Camunda: a provider refuses the logout until its redirect is
+/// registered. `base` is the console's address.
+fn logout(source: &Source, base: &str) -> Result<Option<OidcLogoutConfig>, ConfigError> {
+    let endpoint = endpoint(source, "endSessionEndpointUri")?;
+    let key = of_camunda("postLogoutRedirectUri");
+    let given = source.optional_text(&key)?;
+    let is_enabled = source.switch(&of_camunda("idpLogoutEnabled"))?;
+    if !is_enabled.unwrap_or(endpoint.is_some() || given.is_some()) {
+        return Ok(None);
+    }
+    let text = given.as_deref().unwrap_or("/post-logout");
+    let redirect = match text.starts_with('/') {
+        true => format!("{base}{text}"),
+        false => text.replace("{baseUrl}", base),
+    };
+    if !is_address(&redirect) || redirect.contains('{') {
+        return Err(source.wrong(
+            &key,
+            text,
+            "a URL or a path, with no placeholder except {baseUrl}",
+        ));
+    }
+    let redirect = source
+        .boolean(&of_camunda("postLogoutRedirectEnabled"))?
+        .then_some(redirect);
+    Ok(Some(OidcLogoutConfig { endpoint, redirect }))
+}
+
+fn endpoint(source: &Source, name: &str) -> Result<Option<String>, ConfigError> {
+    let key = of_camunda(name);
+    match source.optional_text(&key)? {
+        Some(text) if !is_address(&text) => Err(source.wrong(&key, &text, "an http or https URL")),
+        text => Ok(text),
     }
 }
 

@@ -34,6 +34,10 @@ const NAMESPACES: &[(&str, &str)] = &[
     ("camunda.security.multiTenancy", TENANTS),
     ("camunda.security.httpHeaders", "Skep's response headers are fixed: set others in a reverse proxy"),
     ("camunda.security.transportLayerSecurity", "TLS uses PEM files: camunda.security.transportLayerSecurity.cluster.certificateChainPath and .certificatePrivateKeyPath"),
+    ("camunda.security.authentication.oidc.assertion", "Skep signs no client assertions: use camunda.security.authentication.oidc.clientSecret"),
+    ("camunda.security.authentication.oidc.organizationId", "Tokens are restricted with camunda.security.authentication.oidc.requiredClaims"),
+    ("camunda.security.authentication.oidc.userInfoAugmentation", "Skep reads claims only from tokens: have the provider add them there, and remove this setting"),
+    ("camunda.security.authentication.providers", "One provider is configured below camunda.security.authentication.oidc"),
     ("camunda.security.authentication.oidc", "OIDC is configured with camunda.security.authentication.oidc.issuerUri, .audiences and .jwkSetUri"),
     ("camunda.security", AUTHENTICATION),
     ("camunda.identity", AUTHENTICATION),
@@ -82,7 +86,12 @@ const WORDS: &[(&[&str], &[&str], &str)] = &[
 ];
 
 /// Keys that restrict nothing, or ask for what Skep always does.
-const HARMLESS: [&str; 2] = [
+const HARMLESS: &[&str] = &[
+    "camunda.security.authentication.oidc.clientName",
+    "camunda.security.authentication.oidc.registrationId",
+    "camunda.security.authentication.oidc.userInfoEnabled",
+    "camunda.security.authentication.oidc.userInfoUri",
+    "camunda.security.authentication.oidc.diagnostics.enabled",
     "camunda.security.csrf.enabled",
     "camunda.security.authentication.authenticationRefreshInterval",
 ];
@@ -128,7 +137,7 @@ impl Source {
     /// Refuses the settings that ask for protection and would have no effect.
     pub fn check_protection(&self) -> Result<(), ConfigError> {
         let mut all = self.settings();
-        all.extend(self.unsupported_settings()?);
+        all.extend(self.unsupported_settings());
         let mut problems = Vec::new();
         for setting in &all {
             let is_off = setting.value.eq_ignore_ascii_case("none")
@@ -236,7 +245,7 @@ fn problem(
 
 fn not_read(name: &str, place: &str) -> String {
     format!(
-        "{name} is set in {place}, which Skep does not read: move it to application.yaml or to an environment variable."
+        "{name} is set in {place}, which Skep does not read: remove it, or add the file to SPRING_CONFIG_ADDITIONALLOCATION."
     )
 }
 

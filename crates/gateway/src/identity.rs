@@ -82,6 +82,7 @@ impl DirectoryFeed {
     /// Follows the directory, and logs each of its warnings when it begins to apply.
     pub async fn report(self: Arc<Self>, checks: Checks) {
         let (mut versions, mut logged) = (self.subscribe(), Vec::new());
+        let mut is_compared = false;
         versions.mark_changed();
         while versions.changed().await.is_ok() {
             let warnings = self
@@ -92,6 +93,12 @@ impl DirectoryFeed {
                 warn!("{warning}");
             }
             logged = warnings;
+            if !is_compared && let Some(stored) = self.last().filter(|it| it.head.version > 0) {
+                // A copy, so that hashing delays no read.
+                let initial = self.reader.lock().await.initial.clone();
+                initial.report_drift(&stored).await;
+                is_compared = true;
+            }
         }
     }
 

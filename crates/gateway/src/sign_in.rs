@@ -5,7 +5,8 @@
 //! | `POST /sign-in` | with user and password, as JSON or as a form |
 //! | `GET /sign-in/start?then=PATH` | leads to the identity provider |
 //! | `GET /sign-in/back`, or Camunda's `/sso-callback` | the provider leads back to it |
-//! | `POST /sign-out` | forgets the session |
+//! | `POST /sign-out` | forgets the session, and names the provider's logout page |
+//! | `GET /post-logout` | that page leads back to it |
 //!
 //! **Invariants**
 //! - A cookie counts only in place of the `authorization` header, and is checked like it.
@@ -24,7 +25,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header}
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
 use skep_auth::{
-    Authenticator, Denied, Resumed, SESSION_TIME, SIGN_IN_SECONDS, SignInError, SignInWay,
+    Authenticator, Denied, Login, Resumed, SESSION_TIME, SIGN_IN_SECONDS, SignInError, SignInWay,
     provider_error,
 };
 use tokio::time::{Instant, timeout};
@@ -51,6 +52,14 @@ const SESSION: Cookie = Cookie {
 const ATTEMPT: Cookie = Cookie {
     name: "skep-sign-in",
     time: Duration::from_secs(SIGN_IN_SECONDS),
+    same_site: SameSite::Lax,
+};
+
+/// Set from a sign-out until the next sign-in, which then asks for credentials even if the
+/// provider's session has survived. Browsers keep no cookie longer.
+const SIGNED_OUT: Cookie = Cookie {
+    name: "skep-signed-out",
+    time: Duration::from_secs(400 * 24 * 60 * 60),
     same_site: SameSite::Lax,
 };
 
@@ -100,7 +109,8 @@ impl SignIn {
             (&Method::GET, "/sign-in/back" | "/sso-callback", SignInWay::Oidc) => {
                 Ok(self.back(request).await)
             }
-            (&Method::POST, "/sign-out", _) => sign_out(request.headers()),
+            (&Method::POST, "/sign-out", _) => self.sign_out(request).await,
+            (&Method::GET, "/post-logout", _) => Ok(see_other("/sign-in")),
             _ => return Err(request),
         };
         let mut response = answered.unwrap_or_else(|problem| problem.at(&path).into_response());
@@ -128,14 +138,18 @@ impl SignIn {
         let Client(peer) = client(&head);
         self.refresh().await;
         let directory = self.directory.current().ok();
-        let (given, from) = ((&*username, &*password), (&head.headers, &**peer));
+        let login = Login {
+            username: &username,
+            password: &password,
+            headers: &head.headers,
+            peer,
+        };
         let session = self
             .authenticator
-            .sign_in(given, from, directory.as_deref())
+            .sign_in(login, directory.as_deref())
             .await;
         let session = session.map_err(|denied| refused(denied, &self.authenticator))?;
-        let is_secure = origin::is_secure(&head.headers);
-        let kept = SESSION.set(&session, is_secure)?;
+        let kept = session_cookies(&session, &head.headers)?;
         Ok(match is_form {
             true => with_cookies(see_other("/"), kept),
             false => with_cookies(StatusCode::NO_CONTENT.into_response(), kept),
@@ -145,9 +159,10 @@ impl SignIn {
     async fn start(&self, request: Request) -> Response {
         let (head, _) = request.into_parts();
         let to = parameter(&head, "then").filter(|to| to.len() <= VIEW_BYTES_MAX && is_view(to));
-        let begun = self
-            .authenticator
-            .begin_sign_in(to.as_deref().unwrap_or("/"));
+        let begun = self.authenticator.begin_sign_in(
+            to.as_deref().unwrap_or("/"),
+            SIGNED_OUT.of(&head.headers).is_some(),
+        );
         let begun = match begun.await {
             Ok(begun) => begun,
             Err(error) => return failed(error),
@@ -178,10 +193,32 @@ impl SignIn {
         match SESSION.set(&ended.session, ended.is_secure) {
             Ok(mut kept) => {
                 kept.extend(ATTEMPT.header(cookie.is_secure, 0, None));
+                if let Some(mark) = SIGNED_OUT.of(&head.headers) {
+                    kept.extend(SIGNED_OUT.header(mark.is_secure, 0, None));
+                }
                 with_cookies(see_other(&ended.to), kept)
             }
             Err(_) => failed(SignInError::Refused),
         }
+    }
+
+    async fn sign_out(&self, request: Request) -> Result<Response, Problem> {
+        let headers = request.into_parts().0.headers;
+        origin::check(&headers)?;
+        let session = SESSION.of(&headers).map(|it| it.value).unwrap_or_default();
+        let answer = match self.authenticator.logout_url(&session).await {
+            url if has_form(&headers) => see_other(url.as_deref().unwrap_or("/sign-in")),
+            Some(url) => {
+                let body = serde_json::json!({"url": url}).to_string();
+                ([(header::CONTENT_TYPE, "application/json")], body).into_response()
+            }
+            None => StatusCode::NO_CONTENT.into_response(),
+        };
+        let mut cookies = SESSION.forget();
+        if self.way == SignInWay::Oidc {
+            cookies.extend(SIGNED_OUT.set("1", is_secure(&headers))?);
+        }
+        Ok(with_cookies(answer, cookies))
     }
 
     /// Gives a request with a session the `authorization` header that stands for it.
@@ -273,13 +310,13 @@ fn client(head: &Parts) -> &Client {
     client.expect("each request has its connection's")
 }
 
-fn sign_out(headers: &HeaderMap) -> Result<Response, Problem> {
-    origin::check(headers)?;
-    let answer = match has_form(headers) {
-        true => see_other("/sign-in"),
-        false => StatusCode::NO_CONTENT.into_response(),
-    };
-    Ok(with_cookies(answer, SESSION.forget()))
+/// The cookies that store a session, in answer to a request with these headers.
+pub(crate) fn session_cookies(session: &str, headers: &HeaderMap) -> Result<Renewed, Problem> {
+    SESSION.set(session, is_secure(headers))
+}
+
+fn is_secure(headers: &HeaderMap) -> bool {
+    origin::is_secure(headers) || SESSION.of(headers).is_some_and(|it| it.is_secure)
 }
 
 fn has_form(headers: &HeaderMap) -> bool {
@@ -287,7 +324,7 @@ fn has_form(headers: &HeaderMap) -> bool {
     kind.is_some_and(|kind| kind.starts_with(b"application/x-www-form-urlencoded"))
 }
 
-fn with_cookies(mut response: Response, cookies: Vec<HeaderValue>) -> Response {
+pub(crate) fn with_cookies(mut response: Response, cookies: Vec<HeaderValue>) -> Response {
     for cookie in cookies {
         response.headers_mut().append(header::SET_COOKIE, cookie);
     }

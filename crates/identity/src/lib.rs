@@ -11,6 +11,7 @@
 mod claims;
 mod defaults;
 mod directory;
+mod drift;
 mod edit;
 mod explain;
 mod initialization;
@@ -22,6 +23,7 @@ mod validate;
 pub use claims::{InvalidClaim, check_claim, claim, matches as claim_matches};
 pub use defaults::{ADMIN, RECOVERY_ACTOR, is_built_in};
 pub use directory::Directory;
+pub use drift::Drift;
 pub use edit::{Edit, Event};
 pub use explain::{Explanation, Grant, Question};
 pub use initialization::{External, InitialUser, Initialization, InvalidInitialization};

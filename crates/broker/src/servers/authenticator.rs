@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use skep_auth::{
-    AuthError, Authenticator, ClaimMapping, ClientOptions, KeySource, NameClaims, OidcOptions, User,
+    AuthError, Authenticator, ClaimMapping, ClientOptions, KeySource, LogoutOptions, NameClaims,
+    OidcOptions, User,
 };
 use skep_config::{AuthenticationConfig, OidcConfig, UserConfig};
 use skep_tls::IpNet;
@@ -33,17 +34,25 @@ fn options(config: OidcConfig) -> OidcOptions {
     OidcOptions {
         issuer: config.issuer,
         audience: config.audience,
-        keys: config.keys.map(|keys| match keys.contains("://") {
-            true => KeySource::Address(keys),
-            false => KeySource::File(keys.into()),
-        }),
+        keys: config.keys.map(key_source),
+        additional_keys: config.additional_keys.into_iter().map(key_source).collect(),
+        clock_skew: config.clock_skew,
         client: config.client.map(|client| ClientOptions {
             id: client.id,
             secret: client.secret.map(|secret| secret.reveal().to_owned()),
             scope: client.scope,
             redirect: client.redirect,
             parameters: client.parameters,
-            endpoints: client.endpoints,
+            authorization_endpoint: client.authorization_endpoint,
+            token_endpoint: client.token_endpoint,
+            posts_secret: client.posts_secret,
+            id_token_algorithm: client.id_token_algorithm,
+            prefers_id_token: client.prefers_id_token,
+            reauthenticates: client.reauthenticates,
+            logout: client.logout.map(|logout| LogoutOptions {
+                endpoint: logout.endpoint,
+                redirect: logout.redirect,
+            }),
         }),
         claims: ClaimMapping {
             names: config.username_claim.map(|username| NameClaims {
@@ -54,5 +63,12 @@ fn options(config: OidcConfig) -> OidcOptions {
             groups: config.groups_claim,
             required: config.required_claims,
         },
+    }
+}
+
+fn key_source(place: String) -> KeySource {
+    match place.contains("://") {
+        true => KeySource::Address(place),
+        false => KeySource::File(place.into()),
     }
 }

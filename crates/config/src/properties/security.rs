@@ -41,12 +41,57 @@ pub(super) const PROPERTIES: &[Property] = &[
     key(
         "camunda.security.authentication.oidc.authorizationUri",
         "",
-        "The identity provider's authorization endpoint, with tokenUri. If not given, both are found through the issuer.",
+        "The identity provider's authorization endpoint. If not given, it is found through the issuer.",
     ),
     key(
         "camunda.security.authentication.oidc.tokenUri",
         "",
-        "The identity provider's token endpoint.",
+        "The identity provider's token endpoint. If not given, it is found through the issuer.",
+    ),
+    key(
+        "camunda.security.authentication.oidc.idpLogoutEnabled",
+        "",
+        "Whether signing out ends the session at the identity provider. If not given, it does only with endSessionEndpointUri or postLogoutRedirectUri. Unless it is false, the next sign-in asks for credentials.",
+    ),
+    key(
+        "camunda.security.authentication.oidc.endSessionEndpointUri",
+        "",
+        "The identity provider's logout endpoint. If not given, it is found through the issuer.",
+    ),
+    key(
+        "camunda.security.authentication.oidc.postLogoutRedirectEnabled",
+        "true",
+        "Whether the identity provider redirects the browser after a logout.",
+    ),
+    key(
+        "camunda.security.authentication.oidc.postLogoutRedirectUri",
+        "",
+        "The URL or console path of that redirect, which must be registered at the provider. If not given, /post-logout.",
+    ),
+    key(
+        "camunda.security.authentication.oidc.clockSkew",
+        "60s",
+        "How far the clocks of a gateway and the identity provider may differ, up to one day.",
+    ),
+    list(key(
+        "camunda.security.authentication.oidc.additionalJwkSetUris",
+        "",
+        "URLs or files with further signing keys of the identity provider.",
+    )),
+    key(
+        "camunda.security.authentication.oidc.clientAuthenticationMethod",
+        "",
+        "How the client secret is sent: client_secret_basic, client_secret_post, or none for a public client. If not given, the provider's metadata decides.",
+    ),
+    key(
+        "camunda.security.authentication.oidc.idTokenAlgorithm",
+        "",
+        "The signature algorithm that ID tokens must have at sign-in, such as RS256. If not given, any supported one.",
+    ),
+    key(
+        "camunda.security.authentication.oidc.preferIdTokenClaims",
+        "false",
+        "Whether console sessions use the ID token instead of the access token. The client id must then be one of the audiences.",
     ),
     key(
         "camunda.security.authentication.oidc.grantType",

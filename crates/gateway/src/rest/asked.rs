@@ -21,6 +21,7 @@ use super::search::Indexes;
 use super::shape::{Schemas, Shape};
 use crate::access::Caller;
 use crate::commands::{Gateway, Terms};
+use crate::incoming::Client;
 use crate::limits::CLIENT_TIMEOUT_MAX;
 use crate::queries::Queries;
 use crate::stored_documents::Documents;
@@ -32,6 +33,8 @@ const JSON: &str = "application/json";
 pub struct Asked {
     pub gateway: Arc<Gateway>,
     pub caller: Caller,
+    /// Its connection.
+    pub client: Option<Client>,
     /// What runs and has run.
     pub queries: Arc<dyn Queries>,
     /// Those who listen for changes.

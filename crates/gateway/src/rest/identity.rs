@@ -4,6 +4,7 @@ mod bodies;
 mod entities;
 mod explanation;
 mod own;
+mod password;
 mod searches;
 
 use std::sync::Arc;
@@ -100,6 +101,7 @@ pub fn routes() -> Vec<Route> {
         Route::new(Method::POST, "/groups/{groupId}/roles/search", Rule::Filtered(ResourceType::Group, Read), "Find the roles of a group", searches::roles_of_group),
         Route::new(Method::GET, "/authentication/me", Rule::Authenticated, "Who the client is", own::me),
         Route::new(Method::GET, "/authentication/me/permissions", Rule::Authenticated, "The client's effective permissions", own::permissions),
+        Route::new(Method::PUT, "/authentication/me/password", Rule::Authenticated, "Change the client's own password", password::change),
         Route::new(Method::POST, "/authentication/me/authorizations/search", Rule::Authenticated, "Find the client's authorizations", searches::own_authorizations),
     ];
     routes.extend(routes_of::<UserRequest>());

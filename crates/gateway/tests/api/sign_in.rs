@@ -3,11 +3,12 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::provider::Provider;
 use crate::support::rest::Rest;
 use crate::support::{Fake, echo};
-use skep_auth::{Authenticator, ClientOptions, OidcOptions, User};
+use skep_auth::{Authenticator, ClientOptions, LogoutOptions, OidcOptions, User};
 use skep_gateway::GatewayConfig;
 
 const JSON: &str = "content-type: application/json";
@@ -252,15 +253,26 @@ async fn other_sites_cannot_send_commands_without_a_session() {
 }
 
 async fn at_provider(provider: &Provider, secret: Option<&str>) -> Arc<Authenticator> {
+    as_client(
+        provider,
+        ClientOptions {
+            secret: secret.map(str::to_owned),
+            ..ClientOptions::default()
+        },
+    )
+    .await
+}
+
+async fn as_client(provider: &Provider, client: ClientOptions) -> Arc<Authenticator> {
     let options = OidcOptions {
+        clock_skew: Duration::from_secs(60),
         issuer: provider.issuer.clone(),
         audience: "zeebe-api".to_owned(),
         client: Some(ClientOptions {
             id: "console".to_owned(),
-            secret: secret.map(str::to_owned),
             scope: "openid profile".to_owned(),
             redirect: "http://x/sign-in/back".to_owned(),
-            ..ClientOptions::default()
+            ..client
         }),
         ..OidcOptions::default()
     };
@@ -407,4 +419,76 @@ async fn session_with_a_large_token_works_on_every_gateway() {
         1,
         "the second gateway gets a token once"
     );
+}
+
+#[tokio::test]
+async fn renewal_is_repeated_without_a_refused_scope() {
+    let provider = Provider::start(None).await;
+    provider.refuse_scope();
+    provider.issue_expired_tokens();
+    let rest = with_provider(&provider, None).await;
+    let mut browser = Browser::default();
+    sign_in(&mut browser, &rest, &provider).await;
+    browser
+        .call(&rest, "GET", "/v2/authentication/me", "")
+        .await;
+    assert_eq!(provider.renewed(), 1);
+}
+
+#[tokio::test]
+async fn only_the_sign_in_after_a_sign_out_asks_for_credentials() {
+    let provider = Provider::start(None).await;
+    let client = ClientOptions {
+        reauthenticates: true,
+        ..ClientOptions::default()
+    };
+    let rest = gateway(as_client(&provider, client).await).await;
+    let mut browser = Browser::default();
+    assert_eq!(
+        browser.own(&rest, "POST", "/sign-out", "").await.status(),
+        "204"
+    );
+    for asks in [true, false] {
+        let start = browser.call(&rest, "GET", "/sign-in/start", "").await;
+        assert_eq!(start.0.contains("&prompt=login"), asks);
+        sign_in(&mut browser, &rest, &provider).await;
+    }
+}
+
+#[tokio::test]
+async fn logout_has_an_id_token_even_if_no_cookie_can_hold_it() {
+    let provider = Provider::start(None).await;
+    let client = ClientOptions {
+        logout: Some(LogoutOptions {
+            endpoint: None,
+            redirect: None,
+        }),
+        ..ClientOptions::default()
+    };
+    let rest = gateway(as_client(&provider, client).await).await;
+    let mut browser = Browser::default();
+    for renewals in [0, 1] {
+        assert!(sign_in(&mut browser, &rest, &provider).await.0.len() < 4096);
+        let Page(_, body) = browser.own(&rest, "POST", "/sign-out", "").await;
+        assert!(
+            body.contains("/logout?client_id=console&id_token_hint=eyJ"),
+            "{body}"
+        );
+        assert_eq!(provider.renewed(), renewals);
+        provider.issue_large_tokens();
+    }
+}
+
+#[tokio::test]
+async fn id_token_needs_the_configured_algorithm() {
+    let provider = Provider::start(None).await;
+    for (algorithm, page) in [("ES256", "/incidents"), ("RS256", "/sign-in?failed=token")] {
+        let client = ClientOptions {
+            id_token_algorithm: Some(algorithm.to_owned()),
+            ..ClientOptions::default()
+        };
+        let rest = gateway(as_client(&provider, client).await).await;
+        let back = sign_in(&mut Browser::default(), &rest, &provider).await;
+        assert_eq!(back.header("location"), Some(page));
+    }
 }

@@ -32,6 +32,8 @@ pub enum IdentityCommand {
     Authorization(AuthorizationAction),
     /// Show the caller's groups, roles and tenants.
     Whoami(Reading),
+    /// Change the caller's own password. The new one is read from the terminal or standard input.
+    ChangePassword(ConnectionArguments),
     /// Explain why a caller may or may not do something; exits with code 6 if it may not.
     Explain(Explain),
     /// List workers that were denied jobs for lack of a permission.

@@ -23,6 +23,7 @@ Examples:
   skep identity authorization create --user ann --type PROCESS_DEFINITION --resource order \\
     --permission CREATE_PROCESS_INSTANCE,READ_PROCESS_INSTANCE
   skep identity explain PROCESS_DEFINITION CREATE_PROCESS_INSTANCE order --user ann --tenant north
+  skep identity change-password --username ann
   skep identity recover-admin ann --set-password";
 
 /// Runs a subcommand.
@@ -42,6 +43,7 @@ pub async fn run(command: IdentityCommand) -> Result<(), Failure> {
         IdentityCommand::MappingRule(action) => MAPPING_RULES.run(action, None).await,
         IdentityCommand::Authorization(action) => entities::authorizations(action).await,
         IdentityCommand::Whoami(reading) => questions::whoami(&reading).await,
+        IdentityCommand::ChangePassword(connection) => password::change(connection).await,
         IdentityCommand::Explain(arguments) => questions::explain(&arguments).await,
         IdentityCommand::SkippedWorkers(reading) => questions::skipped_workers(&reading).await,
         IdentityCommand::RecoverAdmin(arguments) => recover::run(arguments).await,

@@ -1,12 +1,36 @@
-//! Reads a new password: twice and without echo from a terminal, otherwise from standard input.
+//! Password entry, and the change of the caller's own password.
 
 use std::io::{self, IsTerminal, Read};
 
+use http::Method;
+use serde_json::json;
 use skep_auth::PASSWORD_BYTES_MAX;
 
 use crate::failure::{Code, Failure};
+use crate::instances::{Api, ConnectionArguments};
+use crate::output;
 
-/// Reads and checks it.
+/// Changes the caller's password. On a terminal, it asks for the current one unless that is given.
+pub async fn change(mut connection: ConnectionArguments) -> Result<(), Failure> {
+    let credentials = &mut connection.credentials;
+    if credentials.username.is_some() && credentials.password.is_none() && io::stdin().is_terminal()
+    {
+        credentials.password = ask("Current password: ").ok();
+    }
+    let (Some(_), Some(current)) = (&credentials.username, &credentials.password) else {
+        return Err(Failure::new(
+            Code::Usage,
+            "give --username, and the current password on the terminal or in CAMUNDA_BASIC_AUTH_PASSWORD",
+        ));
+    };
+    let body = json!({"currentPassword": current, "newPassword": read()?});
+    let api = Api::unscoped(&connection).await?;
+    api.command(Method::PUT, "/authentication/me/password", &body)
+        .await??;
+    output::print_line(format_args!("Changed the password"))
+}
+
+/// Reads a new password: twice and without echo from a terminal, otherwise from standard input.
 pub fn read() -> Result<String, Failure> {
     let usage = |text| Failure::new(Code::Usage, text);
     let read = match io::stdin().is_terminal() {
@@ -24,13 +48,13 @@ pub fn read() -> Result<String, Failure> {
     Ok(password.to_owned())
 }
 
-fn prompt() -> io::Result<String> {
+fn ask(question: &str) -> io::Result<String> {
     let terminal = console::Term::stderr();
-    let ask = |question| {
-        terminal
-            .write_str(question)
-            .and_then(|()| terminal.read_secure_line())
-    };
+    terminal.write_str(question)?;
+    terminal.read_secure_line()
+}
+
+fn prompt() -> io::Result<String> {
     let password = ask("New password: ")?;
     match ask("Repeat it: ")? == password {
         true => Ok(password),

@@ -35,6 +35,8 @@ struct Seen {
     /// Tokens that renew others, each of them once.
     refresh: Vec<String>,
     renewed: usize,
+    /// Whether a renewal must omit the scope; otherwise it must have it.
+    refuses_scope: bool,
     confuses_nonces: bool,
     groups: Vec<String>,
     /// For how many seconds tokens are valid.
@@ -95,6 +97,10 @@ impl Provider {
         format!("/sign-in/back?state={}&code={code}", fields["state"])
     }
 
+    pub fn refuse_scope(&self) {
+        self.state.seen.lock().unwrap().refuses_scope = true;
+    }
+
     pub fn confuse_nonces(&self) {
         self.state.seen.lock().unwrap().confuses_nonces = true;
     }
@@ -144,6 +150,7 @@ impl State {
                 "issuer": self.issuer,
                 "jwks_uri": format!("{}/keys", self.issuer),
                 "authorization_endpoint": format!("{}/authorize", self.issuer),
+                "end_session_endpoint": format!("{}/logout", self.issuer),
                 "token_endpoint": format!("{}/token", self.issuer),
             })),
             "/keys" => Some(json!({"keys": [self.key()]})),
@@ -201,6 +208,7 @@ impl State {
                 assert_eq!(BASE64_URL_SAFE_NO_PAD.encode(given), challenge);
                 nonce
             }
+            "refresh_token" if fields.contains_key("scope") == seen.refuses_scope => return None,
             "refresh_token" => {
                 let place = seen
                     .refresh

@@ -59,7 +59,7 @@ fn setup_works_once_and_exports_no_password() {
 
 #[test]
 fn identity_is_searched_explained_and_kept_over_a_restart() {
-    let (place, api) = secured(Place::without_store(2));
+    let (mut place, api) = secured(Place::without_store(2));
     let broker = place.start();
     api.create_south();
     api.create_user("ann", "north");
@@ -99,8 +99,10 @@ fn identity_is_searched_explained_and_kept_over_a_restart() {
 
     api.admin("DELETE /v2/tenants/north/users/admin", "");
     broker.kill();
+    place.set("CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD", "edited");
     let mut broker = place.start();
     broker.line("membership of user 'admin' in tenant 'north' was deleted");
+    broker.line("skep identity user update admin --set-password");
     let members = api.admin("POST /v2/tenants/north/users/search", "");
     assert_eq!(column(&members, "username"), ["ann"]);
     assert_eq!(explain("ann", "north").1["allowed"], true);
