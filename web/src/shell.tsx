@@ -2,14 +2,14 @@
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { OWN_PERMISSIONS } from "./access/guard.tsx";
-import { rights, setReadOnly } from "./access/rights.ts";
+import { setReadOnly } from "./access/rights.ts";
 import { isPerTenant, mayOpen } from "./access/views.ts";
 import { call } from "./api/client.ts";
 import { leaderlessPartitions } from "./api/leaders.ts";
 import { features } from "./api/me.ts";
 import { useFreshness, useLoaded } from "./live.ts";
 import { go, usePlace } from "./router.ts";
+import { Account } from "./ui/account.tsx";
 import { type Site, SiteBanner } from "./ui/standby.tsx";
 import { TenantSelect } from "./ui/tenant.tsx";
 import { duration } from "./ui/time.tsx";
@@ -107,7 +107,7 @@ export function Shell({ children, roleChanged }: Properties) {
           ))}
         </nav>
         <footer>
-          {!isSigningIn && <User />}
+          {!isSigningIn && <Account />}
           <Theme />
         </footer>
       </aside>
@@ -122,6 +122,7 @@ export function Shell({ children, roleChanged }: Properties) {
         </header>
         <main id="main" tabIndex={-1}>
           {site && <SiteBanner site={site} isOutdated={!!siteError} />}
+          {!isSigningIn && features().managementPortOpen && <OpenPortNotice />}
           {leaderless.length > 0 && (
             <p class="notice" role="alert">
               No leader for {leaderless.length > 1 ? "partitions" : "partition"}{" "}
@@ -197,30 +198,15 @@ function Live({ lacksLeader, isStandby }: { lacksLeader: boolean; isStandby: boo
   );
 }
 
-/** Who is signed in, where people have to. */
-function User() {
-  const name = rights().username;
-  if (!name) return null;
-  const leave = async () => {
-    // Drafts of tasks must not stay behind for the next user.
-    sessionStorage.clear();
-    await fetch("/sign-out", { method: "POST", headers: { "X-Skep-Request": "1" } });
-    location.assign("/sign-in");
-  };
+function OpenPortNotice() {
   return (
-    <span>
-      <a href={OWN_PERMISSIONS} title="My permissions">
-        {name}
-      </a>
-      {features().canLogout && (
-        <>
-          {" · "}
-          <button type="button" class="plain" onClick={leave}>
-            Sign out
-          </button>
-        </>
-      )}
-    </span>
+    <section class="notice" aria-label="Open management port">
+      <p>
+        <strong>The management port is open.</strong> It accepts changes, such as the deletion of
+        backups, without credentials. Set <code>management.server.authentication.mode</code> to{" "}
+        <code>PERMISSIONS</code> or <code>BASIC</code>, or to <code>NONE</code> to keep it open.
+      </p>
+    </section>
   );
 }
 

@@ -42,6 +42,8 @@ interface Options {
   isOneOfMany?: boolean;
   /** Status 401 is left to the caller, instead of opening the sign-in page. */
   staysOnPage?: boolean;
+  /** It is the change that `replaceSession` waits for. */
+  replacesSession?: boolean;
 }
 
 /** Sends a request to a path below `/v2`, and gives the JSON of its answer. */
@@ -51,7 +53,19 @@ export async function call<T>(method: string, path: string, options: Options = {
   return (text ? JSON.parse(text) : undefined) as T;
 }
 
-/** The same for answers that are no JSON. */
+/** The latest request that replaces the session cookie. */
+let replacement = { done: Promise.resolve(), isPending: false };
+
+/** Holds back the requests that get status 401 during `change`, and repeats them afterwards. */
+export function replaceSession(change: Promise<void>): Promise<void> {
+  const finish = () => {
+    replacement = { ...replacement, isPending: false };
+  };
+  replacement = { done: change.then(finish, finish), isPending: true };
+  return change;
+}
+
+/** Like `call`, for answers that are no JSON. */
 export async function callForText(path: string, signal?: AbortSignal): Promise<string> {
   return (await send("GET", path, { signal })).text();
 }
@@ -99,6 +113,7 @@ async function send(method: string, path: string, options: Options): Promise<Res
     const body = inTenant(selectedTenant(), path, options.body);
     request.body = body instanceof FormData ? body : write(body);
   }
+  const before = replacement;
   const response = await fetch(`/v2${path}`, request).catch((error: unknown) => {
     if (error instanceof DOMException) throw error;
     throw new Problem(0, "Not reachable", "The broker does not answer. Is it running?");
@@ -106,6 +121,11 @@ async function send(method: string, path: string, options: Options): Promise<Res
   if (response.ok) {
     if (!options.isOneOfMany && !isQuestion(method, path)) noteChange();
     return response;
+  }
+  const overlaps = before.isPending || before !== replacement;
+  if (response.status === 401 && overlaps && !options.replacesSession) {
+    await replacement.done;
+    return send(method, path, options);
   }
   if (
     response.status === 401 &&

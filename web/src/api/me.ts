@@ -17,6 +17,9 @@ interface Me {
 
 /** What the cluster manages and can grant. */
 interface Features {
+  canChangePassword: boolean;
+  /** Whether an upgraded cluster still accepts management changes without credentials. */
+  managementPortOpen: boolean;
   managesUsers: boolean;
   managesGroups: boolean;
   tenantsApiEnabled: boolean;
@@ -45,9 +48,10 @@ async function refresh(signal: AbortSignal): Promise<void> {
     tenants: granted.multiTenancyEnabled ? me.tenants.map(({ tenantId }) => tenantId) : null,
     grants: granted.authorizationsEnabled ? granted.permissions : null,
   };
+  const isPortUnchanged = known.managementPortOpen === granted.managementPortOpen;
   known = { ...granted, canLogout: me.canLogout };
   if (rightsVersion() > 0) {
-    if (JSON.stringify(next) === JSON.stringify(rights())) return;
+    if (isPortUnchanged && JSON.stringify(next) === JSON.stringify(rights())) return;
     // Somebody else has signed in, in another tab. Nothing on this page is theirs.
     if (next.username !== rights().username) return location.reload();
   }

@@ -370,3 +370,68 @@ test("a task worker has only an inbox with their own tasks", async () => {
     assert.deepEqual(refused, []);
   });
 });
+
+test("account: a new password keeps only this session", async () => {
+  const user = await createUser("pat");
+  await as(user, "/", async (page) => {
+    await link(page, user).click();
+    await button(page, "Change password").click();
+    const save = async (current: string, repeated: string) => {
+      await page.getByLabel("Current password").fill(current);
+      await page.getByLabel("New password", { exact: true }).fill("linden");
+      await page.getByLabel("Repeat new password").fill(repeated);
+      await button(page, "Save").click();
+    };
+    await save(password, "lime");
+    await sees(page, "do not match");
+    await save("heather", "linden");
+    await sees(page, "current password is wrong");
+    await isAccessible(page);
+    await picture(page, "change-password");
+    // The new cookie arrives only after a background request has failed with the old one.
+    await page.route("**/me/password", async (route) => {
+      const request = route.request();
+      const refusal = page.waitForResponse((response) => response.status() === 401);
+      const headers = await request.allHeaders();
+      const answer = await fetch(request.url(), {
+        method: "PUT",
+        headers,
+        body: request.postData(),
+      });
+      await refusal;
+      await route.fulfill({ status: answer.status, headers: Object.fromEntries(answer.headers) });
+    });
+    await save(password, "linden");
+    await sees(page, "Password changed.");
+    await page.reload();
+    await button(page, "Change password").waitFor();
+    await assert.rejects(api("GET", "/topology", undefined, `${user}:${password}`), /401/);
+  });
+});
+
+test("account: signing out opens the provider's logout page", () =>
+  as("root", "/", async (page) => {
+    await page.route("**/sign-out", (route) => route.fulfill({ status: 502 }));
+    await button(page, "Sign out").click();
+    await page.getByText("You are still signed in").waitFor();
+    await page.route("**/sign-out", (route) => route.fulfill({ json: { url: "/identity/me" } }));
+    await button(page, "Sign out").click();
+    await button(page, "Change password").waitFor();
+  }));
+
+test("an open management port is shown until it is closed", () =>
+  as("root", "/", async (page) => {
+    const json = {
+      ...(await api<object>("GET", "/authentication/me/permissions")),
+      managementPortOpen: true,
+    };
+    await page.route("**/me/permissions", (route) => route.fulfill({ json }));
+    const notice = page.getByRole("region", { name: "Open management port" });
+    await notice.waitFor();
+    await isAccessible(page);
+    await page.setViewportSize({ width: 390, height: 844 });
+    await fitsScreen(page);
+    await picture(page, "open-port");
+    json.managementPortOpen = false;
+    await notice.waitFor({ state: "detached" });
+  }));

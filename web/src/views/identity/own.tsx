@@ -4,6 +4,7 @@ import { rights } from "../../access/rights.ts";
 import { Head } from "../../ui/head.tsx";
 import { Empty, Title } from "../../ui/parts.tsx";
 import { Explain } from "./explain.tsx";
+import { ChangePassword } from "./password.tsx";
 import { resourceOf } from "./resources.tsx";
 
 export function OwnPermissions({ query }: { query: URLSearchParams }) {
@@ -11,7 +12,7 @@ export function OwnPermissions({ query }: { query: URLSearchParams }) {
   const facts = { User: username && [username], Groups: groups, Roles: roles, Tenants: tenants };
   return (
     <>
-      <Title>My permissions</Title>
+      <Title actions={<ChangePassword />}>My permissions</Title>
       <dl class="facts">
         {Object.entries(facts).flatMap(([label, ids]) =>
           ids
