@@ -19,13 +19,13 @@ pub struct EngineConfig {
     pub time_zone: TimeZone,
     /// Whether clients may set the clock.
     pub controls_clock: bool,
-    /// Rules that can be kept as earlier versions of Zeebe had them.
+    /// Configurable rules of execution.
     pub rules: Rules,
     /// Whether the active instances of a process must have different business ids.
     pub has_unique_business_ids: bool,
 }
 
-/// Rules that Zeebe has changed, and that a configuration can keep as they were.
+/// Configurable rules of execution.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rules {
     /// Whether the correlation key of a boundary event is evaluated in the scope of its activity,
@@ -33,6 +33,8 @@ pub struct Rules {
     pub boundary_keys_in_activity_scope: bool,
     /// Whether the event that a job is completed has the variables of its worker.
     pub variables_in_job_completed: bool,
+    /// Steps after which the evaluation of an expression or decision fails.
+    pub expression_steps_max: u64,
 }
 
 impl Default for Rules {
@@ -40,6 +42,7 @@ impl Default for Rules {
         Rules {
             boundary_keys_in_activity_scope: true,
             variables_in_job_completed: false,
+            expression_steps_max: skep_feel::limits::FUEL_DEFAULT,
         }
     }
 }
@@ -49,6 +52,7 @@ impl EngineConfig {
     pub(crate) fn environment(&self, context: &Context) -> Environment {
         let mut environment = Environment::at_epoch_millis(context.time, context.seed);
         environment.now = environment.now.with_time_zone(self.time_zone.clone());
+        environment.fuel = self.rules.expression_steps_max;
         environment
     }
 }

@@ -71,6 +71,9 @@ pub const DUE_COMMANDS_MAX: usize = 256;
 /// Number of unacknowledged commands sent again at once, per target.
 pub const RESEND_MAX: usize = 256;
 
+/// Total size after which no further command is sent again at once, since each may be a deployment.
+pub const RESEND_BYTES_MAX: usize = 16 << 20;
+
 /// Number of compiled processes, and of compiled decision requirements graphs, kept in memory:
 /// ten for each of a thousand tenants, which share none.
 pub const COMPILED_PROCESSES_MAX: usize = 10_000;
@@ -79,9 +82,14 @@ pub const COMPILED_PROCESSES_MAX: usize = 10_000;
 /// model takes a small multiple of its XML.
 pub const COMPILED_RESOURCE_BYTES_MAX: usize = 64 << 20;
 
-/// Largest size that a deployment may add to the log and the state: one batch, Zeebe's largest
-/// message.
+/// Largest total size of a deployment's resources: Zeebe's largest message.
 pub const DEPLOYMENT_BYTES_MAX: usize = 4 << 20;
+
+/// Largest size that a deployment may add to the log and the state, which have at least three copies
+/// of each resource. Below feature level 4 it is [`DEPLOYMENT_BYTES_MAX`].
+pub const DEPLOYMENT_WRITTEN_BYTES_MAX: usize = 16 << 20;
+
+const _: () = assert!(DEPLOYMENT_WRITTEN_BYTES_MAX < skep_state::EVALUATION_BYTES_MAX);
 
 /// Largest total size of a message's variables when it is correlated to several processes at once.
 /// Each process gets a copy, which is in two or three records each, and all of them have to fit
@@ -106,16 +114,31 @@ pub const CONDITIONS_AT_ONCE: usize = 100;
 /// condition: reading 1 MiB of JSON takes some milliseconds.
 pub const CONDITION_BYTES_AT_ONCE: usize = 4 << 20;
 
-/// Steps of expressions after which the remaining conditions are evaluated later: what a single
-/// expression may take, about a tenth of a second.
-pub const CONDITION_STEPS_AT_ONCE: u64 = skep_feel::limits::FUEL_DEFAULT;
+/// Steps of expressions after which the remaining conditions and follow-up commands are evaluated
+/// later: about a tenth of a second.
+pub const EXPRESSION_STEPS_AT_ONCE: u64 = 3_000_000;
 
-/// Steps of expressions for all conditional start events that a client has evaluated with one
-/// request.
-pub const CONDITIONAL_STARTS_STEPS_MAX: u64 = 4 * CONDITION_STEPS_AT_ONCE;
+/// Steps of expressions after which a client's request evaluates no further conditional start event,
+/// unless the step limit of an expression is higher.
+pub const CONDITIONAL_STARTS_STEPS_MAX: u64 = 16_000_000;
 
 /// Conditional start events that a client can have evaluated with one request: some 100 ms of work.
 pub const CONDITIONAL_STARTS_MAX: usize = 10_000;
+
+/// Messages of one correlation key in flight, from which new ones are queued. Each new message is
+/// compared with all of them.
+pub const DELIVERIES_PER_KEY_MAX: usize = 64;
+
+/// Queued messages of one correlation key, from which new ones are refused unless their time to live
+/// exceeds the queue's delay. It covers an election at a thousand messages per second.
+pub const QUEUED_MESSAGES_MAX: u64 = 10_000;
+
+/// The same in bytes: eight of the largest messages.
+pub const QUEUED_MESSAGE_BYTES_MAX: u64 = 32 << 20;
+
+/// Delay of a queue from which publishers do not wait for their turn, so that a partition without a
+/// leader does not slow them down.
+pub const MESSAGE_QUEUE_STALL_MS: i64 = 2_000;
 
 /// Messages that expire with one command: Zeebe's batch limit.
 pub const EXPIRE_MESSAGES_MAX: usize = 100;

@@ -4,6 +4,21 @@ use super::{Property, key, list};
 
 pub(super) const PROPERTIES: &[Property] = &[
     key(
+        "camunda.expression.maxSteps",
+        "",
+        "Steps after which the evaluation of an expression or decision fails, at least 10000. The partition processes no other command during an evaluation. If neither this nor the timeout is given, 50000000; if both are, the lower limit applies. The same on all brokers.",
+    ),
+    key(
+        "camunda.expression.timeout",
+        "",
+        "The same limit as a duration, as in Zeebe: each millisecond allows 10000 steps, so Zeebe's default of 5s equals Skep's default. No time is measured, so a result never depends on the load.",
+    ),
+    key(
+        "zeebe.broker.experimental.engine.expression.timeout",
+        "",
+        "The name of camunda.expression.timeout in Zeebe 8.6 and 8.7.",
+    ),
+    key(
         "camunda.processing.evaluateBoundaryEventCorrelationKeyInActivityScope",
         "true",
         "Whether the correlation key of a boundary event is evaluated with the input mappings of its activity. false as up to Zeebe 8.9. The same on all brokers.",

@@ -25,6 +25,7 @@ use skep_protocol::{Command, OperationReference, PartitionId, RecordValue};
 use skep_state::{Read, StateError};
 
 use crate::behaviours::deployments;
+use crate::limits::RESEND_BYTES_MAX;
 use crate::outcome::Send;
 use crate::processing::{Processing, Result};
 use crate::tables::channels;
@@ -56,6 +57,26 @@ pub(crate) fn send(p: &mut Processing, target: PartitionId, command: Command) ->
     Ok(())
 }
 
+/// Like [`send`], but another partition gets the command after those of the follow-up commands.
+pub(crate) fn defer(p: &mut Processing, target: PartitionId, command: Command) {
+    match target == p.config.partition {
+        true => p.follow_up(command),
+        false => p
+            .deferred
+            .push((target, command.in_tenant(p.tenant.clone()))),
+    }
+}
+
+/// Sends the deferred commands.
+pub(crate) fn send_deferred(p: &mut Processing) -> Result<()> {
+    for (target, command) in std::mem::take(&mut p.deferred) {
+        let current = std::mem::replace(&mut p.tenant, command.tenant.clone());
+        send(p, target, command)?;
+        p.tenant = current;
+    }
+    Ok(())
+}
+
 /// Partitions that have not acknowledged all commands.
 pub fn targets_with_undelivered(
     state: &dyn Read,
@@ -63,7 +84,8 @@ pub fn targets_with_undelivered(
     channels::unacknowledged(state)
 }
 
-/// The oldest commands that `target` has not acknowledged, in order, up to `limit`.
+/// The oldest commands that `target` has not acknowledged, in order, up to `limit` and about
+/// [`RESEND_BYTES_MAX`].
 pub fn undelivered(
     state: &dyn Read,
     target: PartitionId,
@@ -71,17 +93,20 @@ pub fn undelivered(
 ) -> std::result::Result<Vec<Send>, StateError> {
     let channel = channels::get(state, target)?;
     let numbers = channel.acknowledged + 1..=channel.sent;
-    numbers
-        .take(limit)
-        .map(|number| {
-            let command = with_content(state, channels::kept(state, target, number)?)?;
-            Ok(Send {
-                target,
-                number,
-                command,
-            })
-        })
-        .collect()
+    let (mut sends, mut bytes) = (Vec::new(), 0);
+    for number in numbers.take(limit) {
+        let command = with_content(state, channels::kept(state, target, number)?)?;
+        bytes += command.value.encoded_len();
+        sends.push(Send {
+            target,
+            number,
+            command,
+        });
+        if bytes >= RESEND_BYTES_MAX {
+            break;
+        }
+    }
+    Ok(sends)
 }
 
 /// Removes the resources of a deployment. They are in the state already, and the outbox must not

@@ -4,16 +4,15 @@
 //! **Invariant**: each partition has the conditional start events of the latest version of each
 //! process, so whichever is asked gives the same answer.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use skep_bpmn::model::{Element, Trigger};
-use skep_feel::{Environment, Expression, Failure, Value};
+use skep_feel::{Environment, Expression, Scope};
 use skep_protocol::access::{Permission, ResourceType};
 use skep_protocol::values::{BpmnElementType, ConditionalSubscription, StartedInstance};
 use skep_protocol::{ConditionalSubscriptionIntent as Intent, Key, Rejection, RejectionType};
 
-use crate::behaviours::{conditions, instances};
+use crate::behaviours::{conditions, expressions, instances};
 use crate::definitions::Definition;
 use crate::json::Document;
 use crate::limits;
@@ -74,7 +73,7 @@ pub(crate) fn evaluate(
     variables: &str,
     document: &Document,
 ) -> Result<std::result::Result<Vec<StartedInstance>, Rejection>> {
-    let mut met = match &definition {
+    let met = match &definition {
         Some(definition) => starts(definition),
         None => subscriptions::starts(p.txn, &p.tenant, limits::CONDITIONAL_STARTS_MAX + 1)?,
     };
@@ -84,23 +83,13 @@ pub(crate) fn evaluate(
             limits::CONDITIONAL_STARTS_MAX
         ))));
     }
-    let environment = p.config.environment(&p.context);
-    let entries = document.entries.iter();
-    // Expressions cannot use values that are nested too deeply.
-    let values: BTreeMap<&str, Value> = entries
-        .filter_map(|(name, json)| Some((name.as_str(), Value::from_json(json).ok()?)))
-        .collect();
-    let mut steps = 0;
-    met.retain(|start| {
-        steps < limits::CONDITIONAL_STARTS_STEPS_MAX
-            && is_true(start, &values, &environment, &mut steps)
-    });
-    if steps >= limits::CONDITIONAL_STARTS_STEPS_MAX {
-        return Ok(Err(too_much(
-            "Expected to evaluate conditional start events, but their conditions take too long together. \
-             Name a process definition, or send fewer variables",
-        )));
-    }
+    let met = expressions::with_document(p, document, |variables, environment| {
+        with_true_condition(met, variables, environment)
+    })?;
+    let met = match met.flatten() {
+        Ok(met) => met,
+        Err(rejection) => return Ok(Err(rejection)),
+    };
     if let Some(rights) = &p.rights {
         let (resource, permission) = (
             ResourceType::ProcessDefinition,
@@ -132,30 +121,39 @@ fn too_much(reason: impl Into<String>) -> Rejection {
 }
 
 /// Definitions are not compiled for this: there may be many, and most conditions are false.
-fn is_true(
-    start: &ConditionalSubscription,
-    values: &BTreeMap<&str, Value>,
+fn with_true_condition(
+    starts: Vec<ConditionalSubscription>,
+    variables: &dyn Scope,
     environment: &Environment,
-    steps: &mut u64,
-) -> bool {
-    let text = start.condition.strip_prefix('=');
-    let Some(Ok(condition)) = text.map(Expression::parse) else {
-        return false;
-    };
-    let variable = |name: &str| values.get(name).cloned();
-    match condition.evaluate(&variable, environment) {
-        Ok(evaluation) => {
-            *steps += evaluation.steps;
-            evaluation.value.as_bool() == Some(true)
+) -> std::result::Result<Vec<ConditionalSubscription>, Rejection> {
+    let (mut met, mut steps) = (Vec::new(), 0);
+    for start in starts {
+        if steps >= limits::CONDITIONAL_STARTS_STEPS_MAX.max(environment.fuel) {
+            return Err(too_much(
+                "Expected to evaluate conditional start events, but their conditions take too long together. \
+                 Name a process definition, or send fewer variables",
+            ));
         }
-        // It may have failed because it took too many.
-        Err(error) => {
-            if matches!(error.cause, Failure::OutOfFuel { .. }) {
-                *steps += environment.fuel;
+        let Some(Ok(condition)) = start.condition.strip_prefix('=').map(Expression::parse) else {
+            continue;
+        };
+        match condition.evaluate(variables, environment) {
+            Ok(evaluation) => {
+                steps += evaluation.steps;
+                if evaluation.value.as_bool() == Some(true) {
+                    met.push(start);
+                }
             }
-            false
+            Err(error) if error.cause.is_limit() => {
+                return Err(Rejection::invalid_argument(format!(
+                    "Expected to evaluate the condition of start event '{}' of process '{}', but {error}",
+                    start.catch_event_id, start.bpmn_process_id
+                )));
+            }
+            Err(_) => {}
         }
     }
+    Ok(met)
 }
 
 fn start(

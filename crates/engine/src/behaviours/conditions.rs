@@ -7,20 +7,25 @@
 //! - There is no memory: a condition that stays true triggers its event after each such change.
 //! - Whoever waits in a scope that another event interrupts is not asked any more.
 //! - A condition that fails, or has no truth value, is not true.
+//! - A condition that exceeds a limit is undecided: its subscription is marked, and the waiting
+//!   element instance has an incident until no marked subscription is left or it stops waiting.
 //! - A process in which no condition reads a variable pays nothing for its changes.
 
 use std::collections::BTreeSet;
 
 use skep_bpmn::model::{Condition, Element, Trigger, VariableEvent};
-use skep_protocol::values::{ConditionalSubscription, VariableChange};
-use skep_protocol::{Command, ConditionalSubscriptionIntent as Intent, Key};
+use skep_protocol::values::{ConditionalSubscription, IncidentErrorType, VariableChange};
+use skep_protocol::{Command, ConditionalSubscriptionIntent as Intent, Feature, Key};
 
 use crate::behaviours::expressions;
-use crate::behaviours::incidents::Stop;
+use crate::behaviours::host_names::Secrets;
+use crate::behaviours::incidents::{self, Failure, Stop};
 use crate::instances::ElementInstance;
 use crate::limits;
 use crate::processing::{Processing, Result};
 use crate::tables::conditional_subscriptions::{self as subscriptions, Concerned};
+use crate::tables::element_instances::ElementState;
+use crate::tables::incidents as stored_incidents;
 
 /// The subscription for a conditional event.
 pub(crate) fn subscription(event: &Element, condition: &Condition) -> ConditionalSubscription {
@@ -63,10 +68,10 @@ pub(crate) fn open(
     interrupting: bool,
 ) -> Result<()> {
     let key = p.next_key()?;
-    let subscription = subscription_of(instance, event, condition, interrupting);
+    let mut subscription = subscription_of(instance, event, condition, interrupting);
     keep(p, instance, key, &subscription)?;
     p.event(key, Intent::Created, subscription.clone());
-    if evaluate(p, instance.key, condition)?.is_true {
+    if evaluate(p, instance, key, &mut subscription)? {
         p.follow_up(Command::new(key, Intent::Trigger, subscription));
     }
     Ok(())
@@ -82,27 +87,96 @@ fn scopes(p: &mut Processing, instance: &ElementInstance) -> Result<Vec<Key>> {
     Ok(found)
 }
 
-/// The result of a condition.
-#[derive(Debug, Clone, Copy, Default)]
-struct Evaluated {
-    is_true: bool,
-    /// The work that it took, in steps of FEEL.
-    steps: u64,
+fn condition_of<'a>(
+    instance: &'a ElementInstance,
+    subscription: &ConditionalSubscription,
+) -> Option<&'a Condition> {
+    match instance
+        .process
+        .element_by_id(&subscription.catch_event_id)?
+        .trigger()?
+    {
+        Trigger::Condition(condition) => Some(condition),
+        _ => None,
+    }
 }
 
-fn evaluate(p: &mut Processing, scope: Key, condition: &Condition) -> Result<Evaluated> {
-    match expressions::evaluate(p, scope, &condition.expression) {
-        Ok(evaluation) => Ok(Evaluated {
-            is_true: evaluation.value.as_bool() == Some(true),
-            steps: evaluation.steps,
-        }),
-        // It may have failed because it took too many.
-        Err(Stop::Incident(_)) => Ok(Evaluated {
-            is_true: false,
-            steps: limits::CONDITION_STEPS_AT_ONCE,
-        }),
-        Err(Stop::State(error)) => Err(error),
+/// Whether the condition of a stored subscription is true. Updates its mark and the incident.
+fn evaluate(
+    p: &mut Processing,
+    instance: &ElementInstance,
+    key: Key,
+    subscription: &mut ConditionalSubscription,
+) -> Result<bool> {
+    let Some(condition) = condition_of(instance, subscription) else {
+        return Ok(false);
+    };
+    let evaluated =
+        expressions::with_visible(
+            p,
+            instance.key,
+            Secrets::Unknown,
+            |scope, env| match condition.expression.evaluate(scope, env) {
+                Ok(evaluation) => Ok(evaluation.value.as_bool() == Some(true)),
+                Err(error) if error.cause.is_limit() => {
+                    Err(Failure::extract_value(error.to_string()))
+                }
+                Err(_) => Ok(false),
+            },
+        );
+    let reason = match evaluated.flatten() {
+        Ok(is_true) => {
+            if std::mem::take(&mut subscription.exceeds_limit) {
+                subscriptions::update(p.txn, key, subscription);
+                resolve_if_decided(p, instance)?;
+            }
+            return Ok(is_true);
+        }
+        Err(Stop::State(error)) => return Err(error),
+        Err(Stop::Incident(failure)) => failure.message,
+    };
+    // An older leader would not resolve the incident when the element completes.
+    if p.context
+        .feature_level
+        .supports(Feature::ConditionIncidents)
+        && instance.state != ElementState::Completing
+    {
+        subscription.exceeds_limit = true;
+        subscriptions::update(p.txn, key, subscription);
+        let event = &subscription.catch_event_id;
+        let message = format!("The condition of event '{event}' cannot be evaluated: {reason}");
+        incidents::raise(
+            p,
+            instance,
+            Key::NONE,
+            Failure::new(IncidentErrorType::ConditionError, message),
+        )?;
     }
+    Ok(false)
+}
+
+/// Evaluates the undecided conditions of an element instance again, after its incident is resolved.
+pub(crate) fn retry(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
+    for (key, mut subscription) in subscriptions::of(p.txn, instance.key)? {
+        if subscription.exceeds_limit && evaluate(p, instance, key, &mut subscription)? {
+            p.follow_up(Command::new(key, Intent::Trigger, subscription));
+        }
+    }
+    Ok(())
+}
+
+fn resolve_if_decided(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
+    let open = subscriptions::of(p.txn, instance.key)?;
+    if open.iter().any(|(_, it)| it.exceeds_limit) {
+        return Ok(());
+    }
+    if let Some(key) = stored_incidents::of_owner(p.txn, instance.key)?
+        && let Some(incident) = stored_incidents::get(p.txn, key)?
+        && incident.error_type() == IncidentErrorType::ConditionError
+    {
+        incidents::resolve(p, key, incident);
+    }
+    Ok(())
 }
 
 /// Stores a subscription of an element instance.
@@ -126,6 +200,9 @@ pub(crate) fn forget(
 ) -> Result<()> {
     let scopes = scopes(p, instance)?;
     subscriptions::delete(p.txn, key, subscription, &scopes);
+    if subscription.exceeds_limit {
+        resolve_if_decided(p, instance)?;
+    }
     Ok(())
 }
 
@@ -157,9 +234,11 @@ pub(crate) fn migrate(
     let Some(Trigger::Condition(condition)) = event.trigger() else {
         return Ok(());
     };
-    let after = subscription_of(instance, event, condition, interrupting);
-    forget(p, instance, key, before)?;
-    keep(p, instance, key, &after)?;
+    let mut after = subscription_of(instance, event, condition, interrupting);
+    after.exceeds_limit = before.exceeds_limit;
+    let scopes = scopes(p, instance)?;
+    subscriptions::delete(p.txn, key, before, &scopes);
+    subscriptions::insert(p.txn, key, &after, &scopes);
     p.event(key, Intent::Migrated, after);
     Ok(())
 }
@@ -219,12 +298,13 @@ pub(crate) fn trigger_next(
     let room = limits::CONDITION_BYTES_AT_ONCE / (bytes + 1);
     let count = room.clamp(1, limits::CONDITIONS_AT_ONCE);
     let found = subscriptions::concerned(p.txn, &rest.changes, Key(rest.reached), count + 1)?;
-    let (mut interrupted, mut steps) = (BTreeSet::new(), 0);
+    let mut interrupted = BTreeSet::new();
+    let steps_max = p.expression_steps + limits::EXPRESSION_STEPS_AT_ONCE;
     for (index, (key, concerned)) in found.into_iter().enumerate() {
         if command.is_some_and(|command| key > command) {
             return Ok(());
         }
-        if index == count || steps >= limits::CONDITION_STEPS_AT_ONCE {
+        if index == count || p.expression_steps >= steps_max {
             let command = match command {
                 Some(command) => command,
                 None => p.next_key()?,
@@ -236,9 +316,7 @@ pub(crate) fn trigger_next(
         if is_inside(p, concerned.element_instance, &interrupted)? {
             continue;
         }
-        let (subscription, evaluated) = look_at(p, key, concerned)?;
-        steps += evaluated.steps;
-        if evaluated.is_true {
+        if let Some(subscription) = look_at(p, key, concerned)? {
             if subscription.interrupting {
                 interrupted.insert(concerned.element_instance);
             }
@@ -263,23 +341,19 @@ fn is_inside(p: &mut Processing, instance: Key, scopes: &BTreeSet<Key>) -> Resul
     Ok(false)
 }
 
-/// Evaluates the condition of a subscription if it heeds the changes.
+/// The subscription, if its condition heeds the changes and is true.
 fn look_at(
     p: &mut Processing,
     key: Key,
     concerned: Concerned,
-) -> Result<(ConditionalSubscription, Evaluated)> {
+) -> Result<Option<ConditionalSubscription>> {
     let instance = p.existing_instance(concerned.element_instance)?;
-    let subscription = subscriptions::get(p.txn, instance.key, key)?.unwrap_or_default();
-    let event = instance.process.element_by_id(&subscription.catch_event_id);
-    let Some(Trigger::Condition(condition)) = event.and_then(Element::trigger) else {
-        return Ok((subscription, Evaluated::default()));
+    let mut subscription = subscriptions::get(p.txn, instance.key, key)?.unwrap_or_default();
+    let Some(condition) = condition_of(&instance, &subscription) else {
+        return Ok(None);
     };
     let is_heeded = (concerned.by_new && condition.heeds(VariableEvent::Create))
         || (concerned.by_updated && condition.heeds(VariableEvent::Update));
-    let evaluated = match is_heeded {
-        true => evaluate(p, instance.key, condition)?,
-        false => Evaluated::default(),
-    };
-    Ok((subscription, evaluated))
+    let is_true = is_heeded && evaluate(p, &instance, key, &mut subscription)?;
+    Ok(is_true.then_some(subscription))
 }

@@ -10,7 +10,7 @@ use skep_bpmn::model::{Condition, Element, ElementKind, EventType, Trigger};
 
 use crate::behaviours::incidents::Step;
 use crate::behaviours::timers::{self, Schedule};
-use crate::behaviours::{conditions, expressions, messages, signals};
+use crate::behaviours::{conditions, expressions, incidents, messages, signals};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 
@@ -224,6 +224,22 @@ fn prepare<'a>(
 /// Closes all subscriptions of an element instance.
 pub(crate) fn close(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
     close_those(p, instance, &|_| true)
+}
+
+/// Resolves the incident about a condition, or the next time of a cycle, when an element instance
+/// stops waiting for it.
+pub(crate) fn stop_waiting(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
+    for awaited in awaited(instance) {
+        let is_evaluated_again = match awaited.event.trigger() {
+            Some(Trigger::Condition(_)) => true,
+            Some(Trigger::Timer(_)) => !awaited.interrupting,
+            _ => false,
+        };
+        if is_evaluated_again {
+            return incidents::resolve_of(p, instance.key);
+        }
+    }
+    Ok(())
 }
 
 /// Closes the subscriptions of the event sub-processes of a scope.

@@ -1,9 +1,9 @@
 //! DECISION_EVALUATION: evaluates a decision for a client.
 
-use skep_feel::Value;
 use skep_protocol::{Command, Key, RecordValue, Rejection, values};
 
 use crate::behaviours::decisions::{self, Found};
+use crate::behaviours::expressions;
 use crate::json::Document;
 use crate::processing::{Processing, Result};
 
@@ -33,13 +33,16 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         element_instance_key: Key::NONE.0,
         ..Default::default()
     };
-    let variables = |name: &str| {
-        let entry = document.entries.iter().find(|(own, _)| own == name)?;
-        // Expressions cannot use values that are nested too deeply.
-        Value::from_json(&entry.1).ok()
+    let evaluated = expressions::with_document(p, &document, |variables, environment| {
+        decisions::evaluate(&found, variables, environment, &mut record)
+    })?;
+    let intent = match evaluated {
+        Ok(intent) => intent,
+        Err(rejection) => {
+            p.reject(command, rejection);
+            return Ok(());
+        }
     };
-    let environment = p.config.environment(&p.context);
-    let intent = decisions::evaluate(&found, &variables, &environment, &mut record);
     let key = p.next_key()?;
     p.event(key, intent, record.clone());
     p.respond(key, intent, record);

@@ -3,7 +3,7 @@
 use skep_protocol::values::{self, IncidentErrorType};
 use skep_protocol::{Command, IncidentIntent, Key, ProcessInstanceIntent, Rejection};
 
-use crate::behaviours::banned;
+use crate::behaviours::{banned, conditions};
 use crate::behaviours::{incidents as behaviour, jobs as jobs_behaviour, task_listeners};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
@@ -90,10 +90,11 @@ fn repeat(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
         ElementState::Terminating if instance.is_process() => {
             ProcessInstanceIntent::ContinueTerminatingElement
         }
-        // A change of the element's user task may wait for a listener. Otherwise the incident
-        // occurred outside of the element's own steps, which continue by themselves.
+        // A change of the element's user task may wait for a listener, and a condition may be
+        // undecided. The element's own steps continue by themselves.
         ElementState::Created | ElementState::Activated | ElementState::Terminating => {
-            return task_listeners::repeat(p, instance);
+            task_listeners::repeat(p, instance)?;
+            return conditions::retry(p, instance);
         }
     };
     p.follow_up(Command::new(instance.key, intent, instance.value()));

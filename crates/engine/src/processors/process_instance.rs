@@ -4,7 +4,7 @@ use skep_bpmn::model::ElementKind;
 use skep_protocol::values;
 use skep_protocol::{Command, Intent, Key, ProcessInstanceIntent, RecordValue, Rejection};
 
-use crate::behaviours::{calls, incidents, joins, lifecycle, listeners};
+use crate::behaviours::{calls, incidents, joins, lifecycle, listeners, subscriptions};
 use crate::elements;
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
@@ -172,6 +172,7 @@ fn complete(p: &mut Processing, command: &Command) -> Result<()> {
         return Ok(());
     }
     if instance.state == ElementState::Activated {
+        subscriptions::stop_waiting(p, &instance)?;
         lifecycle::completing(p, &instance);
     }
     let step = elements::complete(p, &instance);

@@ -69,6 +69,15 @@ fn entries(
     })
 }
 
+/// Replaces a subscription of an element instance by one that reads the same variables.
+pub(crate) fn update(txn: &mut dyn Txn, key: Key, subscription: &ConditionalSubscription) {
+    put(
+        txn,
+        &of_instance(instance(subscription)).i64(key.0),
+        subscription,
+    );
+}
+
 /// Adds a subscription of an element instance; `scopes` are that one and those around it.
 pub(crate) fn insert(
     txn: &mut dyn Txn,

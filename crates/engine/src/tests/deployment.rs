@@ -271,10 +271,9 @@ fn a_deployment_fits_into_a_batch() {
         let rest = bpmn(&format!("{head}{tail}{body}")).len();
         bpmn(&format!("{head}{}{tail}{body}", "x".repeat(bytes - rest)))
     };
-    // The resource is in the command, in the state and in one event.
-    let largest = limits::DEPLOYMENT_BYTES_MAX / 3;
+    let largest = limits::DEPLOYMENT_BYTES_MAX;
     let mut world = World::new(1, 0);
-    for bytes in [largest + 1, limits::DEPLOYMENT_BYTES_MAX + 1] {
+    for bytes in [largest + 1, 2 * largest] {
         let rejection = refused(&mut world, &[("p.bpmn", &padded(bytes))]);
         assert_eq!(
             rejection.rejection_type,

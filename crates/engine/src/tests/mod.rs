@@ -15,6 +15,8 @@ mod definitions;
 mod deletion;
 mod deployment;
 mod evaluate;
+mod extended_models;
+mod message_queues;
 mod messages;
 mod process_side;
 mod purge;

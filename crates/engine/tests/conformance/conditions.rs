@@ -292,6 +292,7 @@ fn records_have_the_condition_and_who_waits() {
         element_type: BpmnElementType::ServiceTask.into(),
         changes: Vec::new(),
         reached: 0,
+        exceeds_limit: false,
     };
     assert_eq!(opened, [expected]);
 }
@@ -363,7 +364,7 @@ fn a_change_reaches_hundreds_some_at_a_time() {
 
 #[test]
 fn slow_conditions_do_not_hold_up_a_partition_together() {
-    // Each takes too many steps, and so is not true.
+    // Each takes too many steps, and so is undecided.
     let slow = conditional("=count(for i in 1..x return i) = 1", "");
     let process = ProcessBuilder::new("p")
         .start()
@@ -494,4 +495,76 @@ fn former_version_takes_over_when_the_latest_is_deleted() {
     let former = versions[0].process_definition_key;
     let answer = evaluate(&mut harness, Key::NONE, r#"{"x":5}"#);
     assert_eq!(started(answer), [former]);
+}
+
+#[test]
+fn condition_beyond_a_limit_is_an_incident_while_it_waits() {
+    let process = guarded(true, "")
+        .boundary("other", "task", &conditional("=true", ""))
+        .attribute("cancelActivity", "false")
+        .end_at("once");
+    for ending in ["complete", "trigger", "cancel"] {
+        let (mut harness, instance) = created(&process, r#"{"x":1e7000}"#);
+        let (key, incident) = harness.incidents()[0].clone();
+        assert!(incident.error_message.contains("out of range"));
+        harness.resolve(key).unwrap();
+        assert_ne!(harness.incidents().last().unwrap().0, key);
+        assert_eq!(harness.count("once COMPLETED"), 1);
+        match ending {
+            "complete" => harness.work("work", "{}"),
+            "trigger" => set(&mut harness, instance, r#"{"x":11}"#),
+            _ => drop(harness.cancel(instance).unwrap()),
+        }
+        assert_eq!(
+            harness
+                .events(skep_protocol::IncidentIntent::Resolved)
+                .len(),
+            2,
+            "{ending}"
+        );
+        harness.assert_clean();
+    }
+}
+
+#[test]
+fn start_condition_beyond_a_limit_rejects_the_request() {
+    let mut harness = Harness::by_rules(skep_engine::Rules {
+        expression_steps_max: 100,
+        ..Default::default()
+    });
+    harness.deploy(&started_if("a", &["=every i in 1..x satisfies true"]));
+    for (variables, named) in [
+        (r#"{"x":100}"#, "camunda.expression.maxSteps"),
+        (r#"{"x":1e7000}"#, "Variable 'x'"),
+    ] {
+        let (_, reason) = refusal(evaluate(&mut harness, Key::NONE, variables));
+        assert!(reason.contains(named), "{reason}");
+    }
+    assert_eq!(
+        started(evaluate(
+            &mut harness,
+            Key::NONE,
+            r#"{"x":1,"unread":1e7000}"#
+        ))
+        .len(),
+        1
+    );
+}
+
+#[test]
+fn incident_of_a_timer_cycle_ends_with_its_element() {
+    let cycle = "<bpmn:timerEventDefinition><bpmn:timeCycle>=x</bpmn:timeCycle></bpmn:timerEventDefinition>";
+    let process = ProcessBuilder::new("p")
+        .start()
+        .service_task("task", "work")
+        .end()
+        .boundary("event", "task", cycle)
+        .attribute("cancelActivity", "false")
+        .end_at("reacted");
+    let (mut harness, instance) = created(&process, r#"{"x":"R/PT1S"}"#);
+    set(&mut harness, instance, r#"{"x":1e7000}"#);
+    harness.advance(1_000);
+    assert_eq!(harness.incidents().len(), 1);
+    harness.work("work", "{}");
+    harness.assert_clean();
 }

@@ -392,3 +392,13 @@ fn dry_run_of_a_decision_has_the_result_of_an_evaluation() {
         assert_eq!(*tried, answered(harness.ask(command)));
     }
 }
+
+#[test]
+fn unreadable_variable_rejects_the_evaluation() {
+    let mut harness = Harness::new();
+    harness
+        .deploy_resources(&[("g.dmn", &graph("g", "1"))])
+        .unwrap();
+    let rejection = evaluate(&mut harness, "risk", -1, r#"{"age":1e7000}"#).unwrap_err();
+    assert!(rejection.reason.contains("Variable 'age'"), "{rejection:?}");
+}

@@ -101,6 +101,7 @@ fn messages() -> Vec<(Intent, RecordValue)> {
         deadline: 1_795_527_464_123,
         variables: text("{\"amount\":3}"),
         business_id: String::new(),
+        is_queued: false,
     };
     let subscription = MessageSubscription {
         process_instance_key: 1,
@@ -225,6 +226,7 @@ fn conditions() -> Vec<(Intent, RecordValue)> {
         element_type: BpmnElementType::IntermediateCatchEvent.into(),
         changes: Vec::new(),
         reached: 0,
+        exceeds_limit: false,
     };
     let evaluation = ConditionalEvaluation {
         process_definition_key: 5,

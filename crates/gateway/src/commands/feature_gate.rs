@@ -23,6 +23,10 @@ pub fn check_command(current: FeatureLevel, command: &Command) -> Result<(), Bro
             let content = &resource.resource;
             for (required, newer) in [
                 (
+                    Feature::ExtendedModelSyntax.level(),
+                    skep_bpmn::newer_than_third_release(content),
+                ),
+                (
                     Feature::LenientModels.level(),
                     skep_bpmn::newer_than_second_release(content),
                 ),

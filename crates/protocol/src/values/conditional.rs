@@ -44,6 +44,10 @@ pub struct ConditionalSubscription {
     /// turn.
     #[prost(int64, tag = "12")]
     pub reached: i64,
+    /// Whether the latest evaluation has exceeded a limit, and is repeated when the incident of the
+    /// element instance is resolved. Since feature level 4.
+    #[prost(bool, tag = "13")]
+    pub exceeds_limit: bool,
 }
 
 /// A change of a variable that conditions read.

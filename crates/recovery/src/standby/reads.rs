@@ -141,6 +141,7 @@ impl StandbyData {
             rules: Rules {
                 boundary_keys_in_activity_scope: config.boundary_keys_in_activity_scope,
                 variables_in_job_completed: config.variables_in_job_completed,
+                expression_steps_max: config.expression_steps_max,
             },
             has_unique_business_ids: config.has_unique_business_ids,
         })

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use skep_bpmn::{Problem, Supported, model, quote};
 use skep_dmn::{Dialect, Model};
 use skep_feel::Environment;
-use skep_protocol::{Rejection, RejectionType, names, routing::DEPLOYMENT_PARTITION, values};
+use skep_protocol::{
+    Feature, Rejection, RejectionType, names, routing::DEPLOYMENT_PARTITION, values,
+};
 
 use crate::behaviours::forms::FormHead;
 use crate::behaviours::linked_resources::ResourceHead;
@@ -49,7 +51,7 @@ pub(super) fn check(
         .iter()
         .map(|resource| resource.resource.len())
         .sum();
-    check_size(content)?;
+    check_size(content, limits::DEPLOYMENT_BYTES_MAX)?;
     let environment = p.config.environment(&p.context);
     let mut problems = Vec::new();
     let mut parsed = Parsed::new();
@@ -67,8 +69,46 @@ pub(super) fn check(
     if !problems.is_empty() {
         return Err(Rejection::invalid_argument(describe(&problems)));
     }
-    check_size(written_bytes(&deployment.resources, &parsed))?;
+    let written = written_bytes(&deployment.resources, &parsed);
+    check_size(written, limits::DEPLOYMENT_WRITTEN_BYTES_MAX)?;
+    if !p
+        .context
+        .feature_level
+        .supports(Feature::ExtendedModelSyntax)
+    {
+        check_size(written, limits::DEPLOYMENT_BYTES_MAX).map_err(|mut rejection| {
+            rejection
+                .reason
+                .push_str(", or upgrade all brokers first: feature level 4 allows more");
+            rejection
+        })?;
+        check_syntax(&deployment.resources, &parsed)?;
+    }
     Ok(parsed)
+}
+
+/// Refuses models that a broker below feature level 4 could not read. The gateway may be of that
+/// release, and no gateway compiles decisions.
+fn check_syntax(
+    resources: &[values::DeploymentResource],
+    parsed: &Parsed,
+) -> std::result::Result<(), Rejection> {
+    for (resource, content) in resources.iter().zip(parsed) {
+        let syntax = match content {
+            Content::Decisions(model) => model.extended_syntax().map(str::to_owned),
+            Content::Processes(_) => None,
+            Content::Form(_) | Content::Plain(_) => continue,
+        };
+        if let Some(newer) =
+            syntax.or_else(|| skep_bpmn::newer_than_third_release(&resource.resource))
+        {
+            return Err(Rejection::invalid_state(format!(
+                "Expected to deploy '{}', but it has {newer}, which needs feature level 4; upgrade all brokers first",
+                quote(&resource.resource_name)
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Size of the resources in the log and the state: each is in the command, in the state, and in an
@@ -84,16 +124,15 @@ fn written_bytes(resources: &[values::DeploymentResource], parsed: &Parsed) -> u
     resources.iter().zip(parsed).map(of).sum()
 }
 
-fn check_size(bytes: usize) -> std::result::Result<(), Rejection> {
-    if bytes <= limits::DEPLOYMENT_BYTES_MAX {
+fn check_size(bytes: usize, max: usize) -> std::result::Result<(), Rejection> {
+    if bytes <= max {
         return Ok(());
     }
     Err(Rejection::new(
         RejectionType::ExceededBatchRecordSize,
         format!(
-            "Expected to deploy resources whose records take at most {} bytes, but they take {bytes}. Deploy fewer or smaller \
-             resources at once",
-            limits::DEPLOYMENT_BYTES_MAX
+            "Expected to deploy resources whose records take at most {max} bytes, but they take {bytes}. Deploy fewer or smaller \
+             resources at once"
         ),
     ))
 }
