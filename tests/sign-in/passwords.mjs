@@ -63,5 +63,13 @@ test("passwords", async (t) => {
     for (const password of "abc") await new Client(basic(`bob:${password}`), "127.0.0.4").expect(401, ME);
     await new Client(basic("ada:honey-1"), "127.0.0.4").expect(200, ME);
   });
+
+  await t.test("wrong current passwords count as failed logins", async () => {
+    let round = 0;
+    const client = new Client(basic("cy:honey-6"), "127.0.0.5");
+    const wrong = () => client.send(`${ME}/password`, { currentPassword: `${round++}`, newPassword: "x" }, "PUT");
+    const burst = () => Promise.all(Array.from({ length: 12 }, wrong));
+    await until("429", async () => (await burst()).some(({ status }) => status === 429));
+  });
   assert.doesNotMatch(log.text, /honey|argon2/);
 });
