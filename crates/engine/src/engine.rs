@@ -15,7 +15,9 @@ use skep_state::{LimitExceeded, Read, StateError, Txn};
 
 use crate::access::{self, Admission, Refusal};
 use crate::banned::Banned;
-use crate::behaviours::{banned, batch_operations, messages, start_requests, suspension};
+use crate::behaviours::{
+    banned, batch_operations, channel, message_queues, messages, start_requests, suspension,
+};
 use crate::definitions::Definitions;
 use crate::due::Due;
 use crate::processing::{Buffers, Processing, Result, recorded};
@@ -479,7 +481,7 @@ fn evaluate(
         subject = subject.of_follow_up(&next.command, p);
         step(p, &next.command, subject, watched)?;
     }
-    Ok(())
+    channel::send_deferred(p)
 }
 
 /// Evaluates one command, unless something holds it back.
@@ -583,6 +585,7 @@ fn give_up(
     }
     banned::forget_due(p, &failed.command);
     batch_operations::gave_up(p, &failed.command, &rejection.reason)?;
+    message_queues::gave_up(p, &failed.command, &rejection)?;
     start_requests::gave_up(p, &failed.command)?;
     banned::give_message_back(p, &failed.command)
 }

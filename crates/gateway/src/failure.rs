@@ -131,6 +131,7 @@ impl Failure {
                 // clients do not retry.
                 RejectionType::ExceededBatchRecordSize => Code::InvalidArgument,
                 RejectionType::Forbidden => Code::PermissionDenied,
+                RejectionType::ResourceExhausted => Code::ResourceExhausted,
             },
             Failure::Broker(error) => match error {
                 BrokerError::PartitionLeaderMismatch { .. }

@@ -30,7 +30,8 @@ pub(crate) enum Drained {
 impl Drained {
     /// What is known once this activation has got fewer jobs than it wanted.
     pub fn by(activation: &JobBatch) -> Drained {
-        match (activation.fills_secrets, activation.with_lease) {
+        let takes_any = activation.fills_secrets && activation.held.is_empty();
+        match (takes_any, activation.with_lease) {
             (false, _) => Drained::No,
             (true, false) => Drained::Unleased,
             (true, true) => Drained::All,

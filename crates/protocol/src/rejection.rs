@@ -20,6 +20,8 @@ pub enum RejectionType {
     ExceededBatchRecordSize = 6,
     /// The caller lacks a permission, or names a tenant that is not its own.
     Forbidden = 7,
+    /// A queue is full, so the client should retry. Only in answers, from feature level 4.
+    ResourceExhausted = 8,
 }
 
 impl RejectionType {
@@ -33,6 +35,7 @@ impl RejectionType {
             RejectionType::ProcessingError => "PROCESSING_ERROR",
             RejectionType::ExceededBatchRecordSize => "EXCEEDED_BATCH_RECORD_SIZE",
             RejectionType::Forbidden => "FORBIDDEN",
+            RejectionType::ResourceExhausted => "RESOURCE_EXHAUSTED",
         }
     }
 
@@ -51,6 +54,7 @@ impl RejectionType {
             5 => RejectionType::ProcessingError,
             6 => RejectionType::ExceededBatchRecordSize,
             7 => RejectionType::Forbidden,
+            8 => RejectionType::ResourceExhausted,
             _ => return None,
         })
     }

@@ -417,6 +417,7 @@ impl World {
             deadline: -1,
             variables: "{\"from\":\"message\"}".to_owned(),
             business_id: String::new(),
+            is_queued: false,
         };
         let command = Command::new(Key::NONE, MessageIntent::Publish, message);
         self.submit_in(tenant, target, command);

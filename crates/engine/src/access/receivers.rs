@@ -9,7 +9,7 @@ use skep_protocol::{Key, names, values};
 use crate::behaviours::correlations;
 use crate::limits::SIGNAL_CHECKS_MAX;
 use crate::processing::{Processing, Result};
-use crate::tables::{message_subscriptions, signal_subscriptions};
+use crate::tables::signal_subscriptions;
 
 type Checked = std::result::Result<(), Forbidden>;
 
@@ -50,9 +50,7 @@ pub(super) fn of_message(
         ..values::Message::default()
     };
     let receivers = correlations::receivers(p, &message)?;
-    for key in receivers.subscriptions {
-        let waiting = message_subscriptions::get(p.txn, key)?;
-        let waiting = waiting.expect("a waiting subscription is found by its key");
+    for (_, waiting) in &receivers.subscriptions {
         if let Err(forbidden) = rights.require(PROCESS, CATCH, &waiting.bpmn_process_id) {
             return Ok(Err(forbidden));
         }

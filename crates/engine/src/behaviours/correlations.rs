@@ -21,7 +21,7 @@ use crate::tables::message_subscriptions;
 /// The receivers of a new message.
 pub(crate) struct Receivers {
     /// The longest waiting subscription of each process.
-    pub subscriptions: Vec<Key>,
+    pub subscriptions: Vec<(Key, values::MessageSubscription)>,
     /// Start events of the processes without a waiting instance.
     pub starts: Vec<(Key, values::MessageStartEventSubscription)>,
 }
@@ -30,6 +30,15 @@ impl Receivers {
     /// Number of processes that receive the message.
     pub fn count(&self) -> usize {
         self.subscriptions.len() + self.starts.len()
+    }
+
+    /// The ids of these processes.
+    pub fn processes(&self) -> impl Iterator<Item = &String> {
+        let waiting = self
+            .subscriptions
+            .iter()
+            .map(|(_, one)| &one.bpmn_process_id);
+        waiting.chain(self.starts.iter().map(|(_, one)| &one.bpmn_process_id))
     }
 }
 
@@ -43,14 +52,16 @@ pub(crate) fn wrong_business_id(message: &values::Message) -> Option<Rejection> 
 pub(crate) fn receivers(p: &Processing, message: &values::Message) -> Result<Receivers> {
     let waiting = message_subscriptions::waiting(p.txn, &p.tenant, message)?;
     let mut taken = Vec::with_capacity(waiting.len());
-    for &key in &waiting {
+    let mut subscriptions = Vec::with_capacity(waiting.len());
+    for key in waiting {
         let subscription = message_subscriptions::get(p.txn, key)?
             .expect("a waiting subscription is found by its key");
-        taken.push(subscription.bpmn_process_id);
+        taken.push(subscription.bpmn_process_id.clone());
+        subscriptions.push((key, subscription));
     }
     let starts = message_starts::matching(p, message, &taken)?;
     Ok(Receivers {
-        subscriptions: waiting,
+        subscriptions,
         starts,
     })
 }
@@ -58,9 +69,8 @@ pub(crate) fn receivers(p: &Processing, message: &values::Message) -> Result<Rec
 /// Refuses a message that would take too much with all of its receivers.
 pub(crate) fn check_size(
     message: &values::Message,
-    receivers: &Receivers,
+    count: usize,
 ) -> std::result::Result<(), Rejection> {
-    let count = receivers.count();
     let bytes = message.variables.len().saturating_mul(count);
     if bytes <= limits::CORRELATION_BYTES_MAX {
         return Ok(());
@@ -78,7 +88,7 @@ pub(crate) fn check_size(
 
 /// What a new message has started.
 #[derive(Debug, Default)]
-pub(crate) struct Started {
+struct Started {
     /// The first instance on this partition.
     pub first: Option<Key>,
     /// Number of instances that another partition was asked to start.
@@ -86,7 +96,7 @@ pub(crate) struct Started {
 }
 
 /// Starts the instances that a new message starts.
-pub(crate) fn start(
+fn start(
     p: &mut Processing,
     starts: Vec<(Key, values::MessageStartEventSubscription)>,
     message_key: Key,
@@ -100,6 +110,43 @@ pub(crate) fn start(
         }
     }
     Ok(started)
+}
+
+/// Sends a published message to its receivers.
+pub(crate) fn deliver(
+    p: &mut Processing,
+    key: Key,
+    message: &values::Message,
+    receivers: Receivers,
+) -> Result<()> {
+    for (subscription, _) in receivers.subscriptions {
+        messages::correlate(p, subscription, key, message)?;
+    }
+    start(p, receivers.starts, key, message).map(drop)
+}
+
+/// The same for a message that a client waits for.
+pub(crate) fn deliver_awaited(
+    p: &mut Processing,
+    key: Key,
+    mut waiting: AwaitedCorrelation,
+    receivers: Receivers,
+) -> Result<()> {
+    if receivers.count() == 0 {
+        fail(p, key, &waiting, nobody_waits(&waiting.message));
+        return Ok(());
+    }
+    for (subscription, _) in &receivers.subscriptions {
+        messages::correlate_awaited(p, *subscription, key, &waiting.message)?;
+    }
+    let started = start(p, receivers.starts, key, &waiting.message)?;
+    if let Some(instance) = started.first {
+        succeed(p, key, &waiting, instance);
+        return Ok(());
+    }
+    waiting.in_flight = (receivers.subscriptions.len() + started.requested) as u32;
+    awaited::set(p.txn, key, &waiting);
+    Ok(())
 }
 
 /// Writes that a message is no longer kept.
@@ -127,27 +174,34 @@ pub(crate) fn value(
     }
 }
 
-/// Holds the answer back until an instance accepts the message, which is in flight to this many.
-pub(crate) fn wait(p: &mut Processing, key: Key, message: values::Message, in_flight: usize) {
-    let waiting = AwaitedCorrelation {
+/// Holds the answer back until an instance accepts the message.
+pub(crate) fn wait(p: &mut Processing, key: Key, message: values::Message) -> AwaitedCorrelation {
+    let mut waiting = AwaitedCorrelation {
         gateway: p.request.map_or(0, |request| request.gateway),
         request: p.request.map_or(0, |request| request.request),
         message,
-        in_flight: in_flight as u32,
+        in_flight: 0,
     };
+    // The variables are stored once the message is in flight.
+    let variables = std::mem::take(&mut waiting.message.variables);
     awaited::create(p.txn, key, &waiting);
+    waiting.message.variables = variables;
+    waiting
 }
 
 /// An instance has accepted a message that a client waits for: the first one is the answer.
 pub(crate) fn accepted(p: &mut Processing, key: Key, process_instance: Key) -> Result<()> {
-    let Some(waiting) = awaited::get(p.txn, key)? else {
-        return Ok(());
-    };
+    if let Some(waiting) = awaited::get(p.txn, key)? {
+        succeed(p, key, &waiting, process_instance);
+    }
+    Ok(())
+}
+
+fn succeed(p: &mut Processing, key: Key, waiting: &AwaitedCorrelation, process_instance: Key) {
     let correlated = value(key, &waiting.message, process_instance);
     let intent = MessageCorrelationIntent::Correlated;
     p.event(key, intent, correlated.clone());
-    end(p, key, &waiting, Ok(Command::new(key, intent, correlated)));
-    Ok(())
+    end(p, key, waiting, Ok(Command::new(key, intent, correlated)));
 }
 
 /// An instance has refused a message that a client waits for.
@@ -195,11 +249,20 @@ fn try_next(
         awaited::set(p.txn, key, &waiting);
         return Ok(());
     }
+    fail(p, key, &waiting, nobody_waits(&waiting.message));
+    Ok(())
+}
+
+/// Answers a client whose message has reached no instance.
+pub(crate) fn fail(
+    p: &mut Processing,
+    key: Key,
+    waiting: &AwaitedCorrelation,
+    rejection: Rejection,
+) {
     let refused = value(key, &waiting.message, Key::NONE);
     p.event(key, MessageCorrelationIntent::NotCorrelated, refused);
-    let rejection = nobody_waits(&waiting.message);
-    end(p, key, &waiting, Err(rejection));
-    Ok(())
+    end(p, key, waiting, Err(rejection));
 }
 
 /// The rejection of a message that no instance waits for.

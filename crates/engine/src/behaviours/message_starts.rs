@@ -20,12 +20,14 @@ use skep_protocol::{
 };
 
 use crate::behaviours::{
-    business_ids, distribution, instances, messages as correlation, start_names, start_requests,
+    business_ids, distribution, instances, message_queues, messages as correlation, start_names,
+    start_requests,
 };
 use crate::definitions::Definition;
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::Given;
+use crate::tables::message_queues::{self as queues, DeliveryId};
 use crate::tables::{
     business_ids as business_ids_table, message_start_events as start_events,
     message_subscriptions, messages, processes,
@@ -212,6 +214,12 @@ fn request(
             &message.correlation_key,
             message_key,
         );
+        let id = DeliveryId {
+            correlation_key: &message.correlation_key,
+            message: message_key,
+            process_id,
+        };
+        message_queues::begin_delivery(p, id, Key::NONE, &message.business_id);
     }
     let mut others_wait = false;
     for other in business_ids_table::messages(p.txn, &p.tenant, &message.business_id)? {
@@ -408,7 +416,10 @@ pub(crate) fn business_id_is_free(p: &mut Processing, ended: &ElementInstance) -
         let Some(message) = messages::get(p.txn, key)? else {
             continue;
         };
-        if message.deadline <= p.now() || messages::is_correlated(p.txn, key, &process_id)? {
+        if message.deadline <= p.now()
+            || messages::is_correlated(p.txn, key, &process_id)?
+            || queues::contains(p.txn, &p.tenant, &message.correlation_key, key)?
+        {
             continue;
         }
         let starts = matching(p, &message, &[])?.into_iter();

@@ -18,7 +18,8 @@
 //! ```
 //!
 //! **Invariants**
-//! - A message is correlated to at most one instance per process id, and never after its deadline.
+//! - A message is correlated to at most one instance per process id. After its deadline, it is
+//!   correlated only from a queue ([`super::message_queues`]).
 //! - A message with a business id is correlated only to instances that have had the same one when
 //!   they began to wait.
 //! - A subscription with a message in flight (*busy*) gets no other message. If its element refuses
@@ -30,10 +31,11 @@ use skep_protocol::{
 };
 use skep_state::Read;
 
-use crate::behaviours::{channel, distribution};
+use crate::behaviours::{channel, distribution, message_queues};
 use crate::due::Due;
 use crate::limits;
 use crate::processing::{Processing, Result};
+use crate::tables::message_queues::{self as queues, DeliveryId};
 use crate::tables::{
     message_subscriptions, messages, process_message_subscriptions as subscriptions,
 };
@@ -149,7 +151,11 @@ pub(crate) fn to_message_side(
         message_name: subscription.message_name.clone(),
         correlation_key: subscription.correlation_key.clone(),
         message_key: subscription.message_key,
-        variables: String::new(),
+        // The message's side has no copy of a message without a time to live.
+        variables: match intent == MessageSubscriptionIntent::Reject && !subscription.is_awaited {
+            true => subscription.variables.clone(),
+            false => String::new(),
+        },
         interrupting: subscription.interrupting,
         correlating: false,
         process_subscription_key: key.0,
@@ -226,6 +232,12 @@ fn send(
         Some(message_key),
     );
     messages::mark_correlated(p.txn, message_key, &subscription.bpmn_process_id)?;
+    let id = DeliveryId {
+        correlation_key: &message.correlation_key,
+        message: message_key,
+        process_id: &subscription.bpmn_process_id,
+    };
+    message_queues::begin_delivery(p, id, key, &message.business_id);
     subscription.is_awaited = is_awaited;
     let value = values::MessageSubscription {
         variables: message.variables.clone(),
@@ -255,6 +267,10 @@ pub(crate) fn oldest_buffered(
     let Some(key) = oldest.key else {
         return Ok(None);
     };
+    // Then all later messages are queued too.
+    if queues::contains(p.txn, &p.tenant, queue.correlation_key, key)? {
+        return Ok(None);
+    }
     let message = messages::get(p.txn, key)?.expect("what is found by name is found by key");
     Ok(Some((key, message)))
 }

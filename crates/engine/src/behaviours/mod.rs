@@ -34,6 +34,7 @@ pub(crate) mod lifecycle;
 pub(crate) mod linked_resources;
 pub(crate) mod listeners;
 pub(crate) mod mappings;
+pub(crate) mod message_queues;
 pub(crate) mod message_starts;
 pub(crate) mod messages;
 pub(crate) mod repetitions;

@@ -61,7 +61,13 @@ pub(crate) fn answer(
         ..without_variables(request)
     };
     let answer = Command::new(key, intent, answer);
-    channel::send(p, distribution::partition_of(key), answer)
+    let target = distribution::partition_of(key);
+    if intent != RequestIntent::Start {
+        return channel::send(p, target, answer);
+    }
+    // Queued messages must find the subscriptions of the new instance.
+    channel::defer(p, target, answer);
+    Ok(())
 }
 
 /// The request for records: its command has the variables.
@@ -80,6 +86,13 @@ pub(crate) fn release(
     partition: PartitionId,
     release: values::MessageStartCorrelationKeyLockRelease,
 ) -> Result<()> {
+    // An instance that ends at once must be reported as started first.
+    if p.deferred
+        .iter()
+        .any(|(_, answer)| answer.intent == RequestIntent::Start.into())
+    {
+        channel::send_deferred(p)?;
+    }
     let key = Key(release.process_instance_key);
     let release = Command::new(key, ReleaseIntent::Release, release);
     channel::send(p, partition, release)

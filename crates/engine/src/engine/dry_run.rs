@@ -31,7 +31,7 @@ use crate::processing::Processing;
 use crate::processors::{batch_operation_execution, identity};
 use crate::remembered::Remembered;
 use crate::subject::{Subject, Unwatched};
-use crate::tables::channels;
+use crate::tables::{channels, message_queues};
 use crate::{Context, EngineConfig};
 
 /// What a command would do, or why it would be rejected.
@@ -50,6 +50,7 @@ impl Engine {
     /// The creation of a batch operation stands for what the operation does to one item, whose key
     /// the command has. A COMMAND_DISTRIBUTION command asks how far the other partitions have applied
     /// the commands of this one. A signal is only checked against the rights of its sender.
+    /// A MESSAGE_SUBSCRIPTION command asks whether the message with its key is still queued.
     ///
     /// # Errors
     /// If the state cannot be read. The caller must stop the replica.
@@ -64,6 +65,15 @@ impl Engine {
         }
         if let RecordValue::CommandDistribution(_) = command.value {
             return backlogs(txn).map(Ok);
+        }
+        if let RecordValue::MessageSubscription(value) = &command.value {
+            let key = &value.correlation_key;
+            return Ok(
+                match message_queues::contains(txn, &command.tenant, key, command.key)? {
+                    true => Ok(Preview::default()),
+                    false => Err(Rejection::not_found("The message is not queued")),
+                },
+            );
         }
         let is_signal = matches!(command.value, RecordValue::Signal(_));
         let is_decision = command.intent == DecisionEvaluationIntent::Evaluate.into();

@@ -1,7 +1,10 @@
 //! JOB_BATCH: activates jobs for a worker.
 
+mod held;
 mod rotation;
 mod turn;
+
+use std::collections::BTreeSet;
 
 use prost::Message;
 use skep_protocol::values::{self, ActivatedJob, IncidentErrorType, JobBatch, JobKind};
@@ -30,6 +33,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         truncated: false,
         ..value.clone()
     };
+    held::update(p, &mut batch)?;
     let mut rotation = Rotation::new(p, command, value, key)?;
     collect(p, key, &mut rotation, &mut batch)?;
     rotation.end(p);
@@ -56,6 +60,7 @@ fn for_record(batch: &mut JobBatch) -> JobBatch {
     let taken: SmallVec<[String; 8]> = documents(batch).map(std::mem::take).collect();
     let mut copy = batch.clone();
     copy.skipped.clear();
+    copy.held.clear();
     for ((original, copied), text) in documents(batch).zip(documents(&mut copy)).zip(taken) {
         if text.len() <= limits::JOB_VARIABLES_RECORDED_BYTES_MAX {
             copied.clone_from(&text);
@@ -67,7 +72,7 @@ fn for_record(batch: &mut JobBatch) -> JobBatch {
 
 fn invalid(value: &JobBatch) -> Option<Rejection> {
     let lead = "Expected to activate job batch with";
-    let reason = if value.max_jobs_to_activate < 1 {
+    let reason = if value.max_jobs_to_activate < 1 && value.held.is_empty() {
         format!(
             "{lead} max jobs to activate to be greater than zero, but it was '{}'",
             value.max_jobs_to_activate
@@ -98,6 +103,7 @@ fn collect(
     let (mut bytes, mut call_count) = (0, 0);
     let (mut skipped, mut skipped_bytes) = (0, 0);
     let mut collector = variables::Collector::new(&batch.fetch_variables);
+    let held: BTreeSet<i64> = batch.held.iter().map(|job| job.key).collect();
     while batch.jobs.len() < wanted {
         if batch.jobs.len() >= limits::JOBS_AT_ONCE_MAX
             || call_count >= limits::CALLS_AT_ONCE_MAX
@@ -123,7 +129,9 @@ fn collect(
             continue;
         }
         p.tenant = Tenant::from_stored(&before.job.tenant);
-        if !batch.fills_secrets && !before.job.secret_references.is_empty() {
+        if held.contains(&key.0)
+            || (!batch.fills_secrets && !before.job.secret_references.is_empty())
+        {
             rotation.turn().leave();
             continue;
         }

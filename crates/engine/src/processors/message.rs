@@ -4,10 +4,11 @@ use skep_protocol::{
     Command, Intent, Key, MessageBatchIntent, MessageIntent, RecordValue, Rejection, values,
 };
 
-use crate::behaviours::{correlations, messages as correlation};
+use crate::behaviours::correlations;
+use crate::behaviours::message_queues::{self, Turn};
 use crate::json::Document;
 use crate::processing::{Processing, Result};
-use crate::tables::messages;
+use crate::tables::{message_queues as queues, messages};
 
 /// Evaluates a MESSAGE or MESSAGE_BATCH command.
 pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
@@ -45,11 +46,9 @@ fn publish(p: &mut Processing, command: &Command, message: &values::Message) -> 
         p.reject(command, rejection);
         return Ok(());
     }
-    let receivers = correlations::receivers(p, message)?;
-    if let Err(rejection) = correlations::check_size(message, &receivers) {
-        p.reject(command, rejection);
+    let Some(turn) = message_queues::admit(p, command, message)? else {
         return Ok(());
-    }
+    };
     let key = p.next_key()?;
     let deadline = p.now().saturating_add(message.time_to_live);
     let message = values::Message {
@@ -59,6 +58,7 @@ fn publish(p: &mut Processing, command: &Command, message: &values::Message) -> 
     p.event(key, MessageIntent::Published, message.clone());
     let answer = values::Message {
         variables: String::new(),
+        is_queued: matches!(turn, Turn::Later { is_stalled: false }),
         ..message.clone()
     };
     p.respond(key, MessageIntent::Published, answer);
@@ -66,10 +66,11 @@ fn publish(p: &mut Processing, command: &Command, message: &values::Message) -> 
     if is_buffered {
         messages::insert(p.txn, &p.tenant, key, &message);
     }
-    for subscription in receivers.subscriptions {
-        correlation::correlate(p, subscription, key, &message)?;
-    }
-    correlations::start(p, receivers.starts, key, &message)?;
+    let Turn::Now(receivers) = turn else {
+        let queued = message_queues::entry(p, key, message);
+        return queues::push(p.txn, &p.tenant, &queued);
+    };
+    correlations::deliver(p, key, &message, receivers)?;
     if !is_buffered {
         correlations::expired(p, key, &message);
     }

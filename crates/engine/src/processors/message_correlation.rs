@@ -1,13 +1,14 @@
-//! MESSAGE_CORRELATION: correlates a message at once, and answers with the instance that received it.
+//! MESSAGE_CORRELATION: correlates a message, and answers with the instance that received it.
 //! The message is not buffered.
 
-use skep_protocol::{
-    Command, Key, MessageCorrelationIntent, MessageIntent, RecordValue, Rejection, values,
-};
+use skep_protocol::access::Permission;
+use skep_protocol::{Command, Key, MessageCorrelationIntent, MessageIntent, RecordValue, values};
 
-use crate::behaviours::{correlations, messages};
+use crate::behaviours::correlations;
+use crate::behaviours::message_queues::{self, Turn};
 use crate::json::Document;
 use crate::processing::{Processing, Result};
+use crate::tables::message_queues::{self as queues, Queued};
 
 /// Evaluates a MESSAGE_CORRELATION command.
 pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
@@ -22,55 +23,36 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         deadline: p.now(),
         variables: value.variables.clone(),
         business_id: value.business_id.clone(),
+        is_queued: false,
     };
-    match check(p, &message)? {
-        Ok(receivers) => correlate(p, message, receivers),
-        Err(rejection) => {
-            p.reject(command, rejection);
+    let invalid = Document::from_client(&message.variables).err();
+    if let Some(rejection) = invalid.or_else(|| correlations::wrong_business_id(&message)) {
+        p.reject(command, rejection);
+        return Ok(());
+    }
+    match message_queues::admit(p, command, &message)? {
+        Some(Turn::Now(receivers)) if receivers.count() == 0 => {
+            p.reject(command, correlations::nobody_waits(&message));
             Ok(())
         }
+        Some(turn) => correlate(p, message, turn),
+        None => Ok(()),
     }
 }
 
-fn check(
-    p: &Processing,
-    message: &values::Message,
-) -> Result<std::result::Result<correlations::Receivers, Rejection>> {
-    if let Err(rejection) = Document::from_client(&message.variables) {
-        return Ok(Err(rejection));
-    }
-    if let Some(rejection) = correlations::wrong_business_id(message) {
-        return Ok(Err(rejection));
-    }
-    let receivers = correlations::receivers(p, message)?;
-    if receivers.count() == 0 {
-        return Ok(Err(correlations::nobody_waits(message)));
-    }
-    Ok(correlations::check_size(message, &receivers).map(|()| receivers))
-}
-
-fn correlate(
-    p: &mut Processing,
-    message: values::Message,
-    receivers: correlations::Receivers,
-) -> Result<()> {
+fn correlate(p: &mut Processing, message: values::Message, turn: Turn) -> Result<()> {
     let key = p.next_key()?;
     p.event(key, MessageIntent::Published, message.clone());
     let correlating = correlations::value(key, &message, Key::NONE);
     p.event(key, MessageCorrelationIntent::Correlating, correlating);
-    let in_flight = receivers.subscriptions.len();
-    for subscription in receivers.subscriptions {
-        messages::correlate_awaited(p, subscription, key, &message)?;
+    let waiting = correlations::wait(p, key, message);
+    if let Turn::Now(receivers) = turn {
+        return correlations::deliver_awaited(p, key, waiting, receivers);
     }
-    let started = correlations::start(p, receivers.starts, key, &message)?;
-    let Some(instance) = started.first else {
-        correlations::wait(p, key, message, in_flight + started.requested);
-        return Ok(());
+    let queued = Queued {
+        may_start: p.permitted_processes(Permission::CreateProcessInstance),
+        may_update: p.permitted_processes(Permission::UpdateProcessInstance),
+        ..message_queues::entry(p, key, waiting.message)
     };
-    let correlated = correlations::value(key, &message, instance);
-    let intent = MessageCorrelationIntent::Correlated;
-    p.event(key, intent, correlated.clone());
-    correlations::expired(p, key, &message);
-    p.respond(key, intent, correlated);
-    Ok(())
+    queues::push(p.txn, &p.tenant, &queued)
 }

@@ -6,7 +6,7 @@ use skep_protocol::{
     MessageStartProcessInstanceRequestIntent as RequestIntent, RecordValue, values,
 };
 
-use crate::behaviours::{correlations, message_starts, start_requests};
+use crate::behaviours::{correlations, message_queues, message_starts, start_requests};
 use crate::processing::{Processing, Result};
 
 /// Evaluates a command of either value type.
@@ -15,7 +15,9 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         (
             Intent::MessageStartProcessInstanceRequest(intent),
             RecordValue::MessageStartProcessInstanceRequest(request),
-        ) => handshake(p, command, intent, request),
+        ) => {
+            message_queues::end_delivery(p, command, |p, _| handshake(p, command, intent, request))
+        }
         (
             Intent::MessageStartCorrelationKeyLockRelease(ReleaseIntent::Release),
             RecordValue::MessageStartCorrelationKeyLockRelease(release),

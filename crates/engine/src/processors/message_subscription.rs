@@ -1,13 +1,14 @@
-//! MESSAGE_SUBSCRIPTION: the message's side of a subscription. All commands come from the process
-//! instance's side, and refer to the subscription by its key there.
+//! MESSAGE_SUBSCRIPTION: the message's side of a subscription. All commands but DEQUEUE come from
+//! the process instance's side, and refer to the subscription by its key there.
 
 use skep_protocol::{
     Command, Intent, Key, MessageSubscriptionIntent, ProcessMessageSubscriptionIntent, RecordValue,
     Rejection, values,
 };
 
-use crate::behaviours::{correlations, distribution, messages as correlation};
+use crate::behaviours::{correlations, distribution, message_queues, messages as correlation};
 use crate::processing::{Processing, Result};
+use crate::tables::message_queues::Delivery;
 use crate::tables::{message_subscriptions as subscriptions, messages};
 
 /// Evaluates a MESSAGE_SUBSCRIPTION command.
@@ -18,10 +19,15 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     match command.intent {
         Intent::MessageSubscription(MessageSubscriptionIntent::Create) => create(p, command, value),
         Intent::MessageSubscription(MessageSubscriptionIntent::Correlate) => {
-            correlated(p, command, value)
+            message_queues::end_delivery(p, command, |p, _| correlated(p, command, value))
         }
         Intent::MessageSubscription(MessageSubscriptionIntent::Reject) => {
-            rejected(p, command, value)
+            message_queues::end_delivery(p, command, |p, delivery| {
+                rejected(p, command, value, delivery)
+            })
+        }
+        Intent::MessageSubscription(MessageSubscriptionIntent::Dequeue) => {
+            message_queues::dequeue(p, &value.correlation_key)
         }
         Intent::MessageSubscription(MessageSubscriptionIntent::Delete) => delete(p, command, value),
         Intent::MessageSubscription(MessageSubscriptionIntent::Migrate) => {
@@ -100,6 +106,7 @@ fn rejected(
     p: &mut Processing,
     command: &Command,
     value: &values::MessageSubscription,
+    delivery: Option<Delivery>,
 ) -> Result<()> {
     if value.is_awaited {
         return correlations::refused(p, command, value);
@@ -108,6 +115,10 @@ fn rejected(
     let process_id = &value.bpmn_process_id;
     let buffered = messages::get(p.txn, message_key)?;
     let Some(message) = buffered.filter(|message| message.deadline > p.now()) else {
+        if let Some(delivery) = delivery {
+            record_refusal(p, value);
+            return message_queues::requeue(p, value, delivery);
+        }
         let reason = format!(
             "Expected to correlate message with key '{message_key}' again, but it has expired"
         );
@@ -122,15 +133,20 @@ fn rejected(
         return Ok(());
     }
     correlation::take_back(p, message_key, correlation::queue_of(value));
-    p.event(
-        Key(value.process_subscription_key),
-        MessageSubscriptionIntent::Rejected,
-        value.clone(),
-    );
+    record_refusal(p, value);
     match subscriptions::waiting_of(p.txn, &p.tenant, &message, process_id)? {
         Some(next) => correlation::correlate(p, next, message_key, &message),
         None => Ok(()),
     }
+}
+
+fn record_refusal(p: &mut Processing, value: &values::MessageSubscription) {
+    let key = Key(value.process_subscription_key);
+    let value = values::MessageSubscription {
+        variables: String::new(),
+        ..value.clone()
+    };
+    p.event(key, MessageSubscriptionIntent::Rejected, value);
 }
 
 /// The instance was migrated to another process. A message in flight counts as received by both

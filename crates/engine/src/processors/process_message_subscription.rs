@@ -116,7 +116,12 @@ fn correlate(
         }
     };
     let answer = correlation::to_message_side(command.key, value, intent);
-    channel::send(p, PartitionId(value.subscription_partition), answer)?;
+    let target = PartitionId(value.subscription_partition);
+    match taken {
+        // Queued messages must find the subscriptions that this one opens and closes.
+        true => channel::defer(p, target, answer),
+        false => channel::send(p, target, answer)?,
+    }
     if is_gone {
         close_orphan(p, command, value)?;
     }

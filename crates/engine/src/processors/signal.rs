@@ -1,6 +1,6 @@
 //! SIGNAL: broadcasts a signal of a client, a process instance or another partition.
 
-use skep_protocol::access::{IdSet, Permission, ResourceType};
+use skep_protocol::access::Permission;
 use skep_protocol::{Command, Key, RecordValue, Rejection, SignalIntent, names, values};
 
 use crate::behaviours::{distribution, signals};
@@ -60,15 +60,9 @@ fn check(signal: &values::Signal) -> std::result::Result<(), Rejection> {
 /// Adds the sender's permissions, because the broadcast continues in later commands and on other
 /// partitions.
 fn restricted(p: &Processing, mut signal: values::Signal) -> values::Signal {
-    if let Some(rights) = &p.rights {
-        let permitted = |permission| match rights.ids(ResourceType::ProcessDefinition, permission) {
-            IdSet::All => None,
-            IdSet::Only(ids) => Some(values::ProcessIds {
-                ids: ids.iter().cloned().collect(),
-            }),
-        };
-        signal.may_start = permitted(Permission::CreateProcessInstance);
-        signal.may_update = permitted(Permission::UpdateProcessInstance);
+    if p.rights.is_some() {
+        signal.may_start = p.permitted_processes(Permission::CreateProcessInstance);
+        signal.may_update = p.permitted_processes(Permission::UpdateProcessInstance);
     }
     signal
 }

@@ -1,7 +1,7 @@
 //! Requests that wait until a message is correlated, by the message's key.
 //!
-//! **Invariant**: a request is here while its message is in flight to at least one process
-//! instance. The first instance that accepts it ends the wait.
+//! **Invariant**: a request is here while its message is queued, or in flight to at least one
+//! process instance. The first instance that accepts it ends the wait.
 
 use prost::Message;
 use skep_protocol::{Key, RequestId, values};

@@ -33,6 +33,7 @@ pub mod incidents;
 pub mod jobs;
 pub mod keys;
 pub(crate) mod lists;
+pub(crate) mod message_queues;
 pub(crate) mod message_start_events;
 pub(crate) mod message_subscriptions;
 pub(crate) mod messages;
@@ -123,6 +124,12 @@ pub mod prefix {
     pub const RETURNED_INSTANCES: u8 = 37;
     /// Buffered messages that were restored with a process instance.
     pub const INBOXES: u8 = 110;
+    /// Messages in flight: (correlation key, message, process id).
+    pub const MESSAGE_DELIVERIES: u8 = 111;
+    /// Sizes of the queues of messages, by correlation key.
+    pub const MESSAGE_QUEUES: u8 = 112;
+    /// Messages that wait for deliveries: (correlation key, message, process id or nothing).
+    pub const QUEUED_MESSAGES: u8 = 113;
     /// User tasks managed by the engine, by key.
     pub const USER_TASKS: u8 = 35;
 

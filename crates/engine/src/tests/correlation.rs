@@ -116,6 +116,7 @@ pub fn assert_nothing_is_left(world: &World, seed: u64) {
     let tables = (prefix::ELEMENT_INSTANCES..=prefix::CONTINUATIONS)
         .chain(prefix::MESSAGE_SUBSCRIPTIONS..=prefix::PROCESS_MESSAGE_SUBSCRIPTIONS)
         .chain(prefix::MESSAGE_STARTED_INSTANCES..=prefix::MESSAGE_STARTED_BY_INSTANCE)
+        .chain(prefix::MESSAGE_DELIVERIES..=prefix::QUEUED_MESSAGES)
         .chain([prefix::OUTBOX]);
     for table in tables {
         for id in 1..=PARTITIONS {

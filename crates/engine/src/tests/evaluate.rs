@@ -11,6 +11,7 @@ use crate::remembered::Remembered;
 use crate::{Context, EngineConfig, Outcome, Rules, TimeZone};
 
 pub struct Evaluator {
+    pub feature_level: skep_protocol::FeatureLevel,
     config: EngineConfig,
     definitions: Definitions,
     banned: Banned,
@@ -52,6 +53,7 @@ impl Evaluator {
 
     fn configured(config: EngineConfig) -> Evaluator {
         Evaluator {
+            feature_level: skep_protocol::FeatureLevel::LATEST,
             engine: Engine::new(config.clone()),
             shadow: Engine::new(config.clone()),
             definitions: Definitions::default(),
@@ -73,7 +75,7 @@ impl Evaluator {
             seed: 1,
             first_position: first,
             key_floor: 0,
-            feature_level: skep_protocol::FeatureLevel::LATEST,
+            feature_level: self.feature_level,
         };
         let (definitions, banned) = (&mut self.definitions, &mut self.banned);
         let remembered = &mut self.remembered;
@@ -100,7 +102,7 @@ impl Evaluator {
             seed: 1,
             first_position: first,
             key_floor: 0,
-            feature_level: skep_protocol::FeatureLevel::LATEST,
+            feature_level: self.feature_level,
         };
         let mut again = content.clone();
         let outcome = self
@@ -125,7 +127,7 @@ impl Evaluator {
             seed: 1,
             first_position: Position(1),
             key_floor: 0,
-            feature_level: skep_protocol::FeatureLevel::LATEST,
+            feature_level: self.feature_level,
         };
         self.engine
             .dry_run(command, &mut content.clone(), &context)

@@ -35,6 +35,7 @@ fn message(name: &str, id: &str, time_to_live: i64) -> values::Message {
         deadline: -1,
         variables: format!("{{\"of\":\"{name}\"}}"),
         business_id: String::new(),
+        is_queued: false,
     }
 }
 
@@ -129,7 +130,16 @@ impl Side {
             message_key: message.0,
             ..subscription(number, process, true)
         };
-        sent(&self.receive(intent, value), ProcessSide::Correlate)
+        let mut receivers = sent(&self.receive(intent, value), ProcessSide::Correlate);
+        while let Some(next) = self
+            .world
+            .partition(1)
+            .evaluator
+            .next(self.world.content(1), self.world.time)
+        {
+            receivers.extend(sent(&self.world.evaluate(1, next), ProcessSide::Correlate));
+        }
+        receivers
     }
 
     fn due(&self) -> Due {
@@ -266,9 +276,10 @@ fn message_goes_to_the_longest_waiting_instance_per_process() {
     for (number, process) in [(3, "p"), (1, "p"), (2, "q")] {
         assert_eq!(side.open(number, process, true), NOBODY);
     }
-    let (_, mut first) = side.publish_m(0);
+    let (message, mut first) = side.publish_m(0);
     first.sort_unstable();
     assert_eq!(first, [2, 3], "in the order in which they came to wait");
+    side.answer(CORRELATE, 2, "q", message);
     assert_eq!(side.publish_m(0).1, [1]);
     assert_eq!(side.publish_m(0).1, NOBODY);
 }
@@ -354,8 +365,9 @@ fn a_refused_message_goes_to_the_next_instance_of_the_process() {
 }
 
 #[test]
-fn a_refused_message_that_is_gone_goes_nowhere() {
+fn below_level_4_a_refused_message_that_is_gone_is_dropped() {
     let mut side = Side::new();
+    side.world.partitions[0].evaluator.feature_level = skep_protocol::FeatureLevel::V3;
     side.open(1, "p", true);
     side.open(2, "p", true);
     let (never_buffered, _) = side.publish_m(0);

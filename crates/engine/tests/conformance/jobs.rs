@@ -479,3 +479,65 @@ fn a_job_is_announced_when_time_makes_it_activatable() {
         announced(&mut harness, asked());
     }
 }
+
+fn activate_besides(harness: &mut Harness, held: &[values::HeldJob], max: i32) -> values::JobBatch {
+    let batch = values::JobBatch {
+        job_type: "work".to_owned(),
+        timeout: 1_000,
+        max_jobs_to_activate: max,
+        held: held.to_vec(),
+        ..Default::default()
+    };
+    let answer = harness.ask(Command::new(Key::NONE, JobBatchIntent::Activate, batch));
+    match answer.unwrap().value {
+        skep_protocol::RecordValue::JobBatch(batch) => batch,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn held_jobs_are_reported_and_left_to_other_workers() {
+    use values::HeldStatus::{Active, Finished, TimedOut};
+    let mut harness = running(5);
+    let jobs = activate_besides(&mut harness, &[], 4).jobs;
+    let held: Vec<_> = jobs
+        .iter()
+        .map(|job| values::HeldJob {
+            key: job.key,
+            deadline: START + 1_000,
+            retries: 3,
+            status: Active.into(),
+        })
+        .collect();
+    let statuses = |harness: &mut Harness| -> Vec<_> {
+        activate_besides(harness, &held, 0)
+            .held
+            .iter()
+            .map(values::HeldJob::status)
+            .collect()
+    };
+    harness.complete(Key(held[0].key), "").unwrap();
+    harness
+        .report(Key(held[1].key), JobIntent::Fail, failure(2, 0, ""))
+        .unwrap();
+    let longer = values::Job {
+        timeout: 5_000,
+        ..Default::default()
+    };
+    harness
+        .report(Key(held[2].key), JobIntent::UpdateTimeout, longer)
+        .unwrap();
+    assert_eq!(statuses(&mut harness), [Finished, Finished, Active, Active]);
+    assert_eq!(harness.events(JobBatchIntent::Activated).len(), 1);
+    harness.advance(1_000);
+    assert_eq!(activate_besides(&mut harness, &held[3..], 9).jobs.len(), 2);
+    assert_eq!(
+        statuses(&mut harness),
+        [Finished, Finished, Active, TimedOut]
+    );
+    assert_eq!(harness.job("work"), Key(held[3].key));
+    assert_eq!(
+        statuses(&mut harness),
+        [Finished, Finished, Active, TimedOut]
+    );
+}

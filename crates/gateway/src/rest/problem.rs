@@ -113,6 +113,7 @@ impl From<Failure> for Problem {
                         StatusCode::BAD_REQUEST
                     }
                     RejectionType::Forbidden => StatusCode::FORBIDDEN,
+                    RejectionType::ResourceExhausted => StatusCode::SERVICE_UNAVAILABLE,
                     RejectionType::ProcessingError => StatusCode::INTERNAL_SERVER_ERROR,
                 };
                 (status, rejection.rejection_type.name())

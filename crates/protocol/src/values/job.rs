@@ -239,6 +239,49 @@ pub struct JobBatch {
     /// Whether the worker asked for all of its tenants. Only exporters read this.
     #[prost(bool, tag = "42")]
     pub uses_assigned_tenants: bool,
+    /// Never in a record: jobs that the worker already has. They are not activated, and the answer
+    /// has their status. With these, `max_jobs_to_activate` may be 0.
+    #[prost(message, repeated, tag = "43")]
+    pub held: Vec<HeldJob>,
+}
+
+/// An activation of a job whose outcome a gateway does not know yet.
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub struct HeldJob {
+    /// The job's key.
+    #[prost(int64, tag = "1")]
+    pub key: i64,
+    /// The last known deadline of this activation, in epoch milliseconds.
+    #[prost(int64, tag = "2")]
+    pub deadline: i64,
+    /// The job's retries when it was activated.
+    #[prost(int32, tag = "3")]
+    pub retries: i32,
+    /// The outcome so far.
+    #[prost(enumeration = "HeldStatus", tag = "4")]
+    pub status: i32,
+}
+
+/// The outcome of an activation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, prost::Enumeration)]
+#[repr(i32)]
+pub enum HeldStatus {
+    /// The job is still locked.
+    Active = 0,
+    /// The deadline has passed without an answer.
+    TimedOut = 1,
+    /// The job was completed, failed, returned or cancelled.
+    Finished = 2,
+}
+
+impl HeldJob {
+    /// The outcome of this activation, if the job was found unlocked at `time` with these retries.
+    pub const fn outcome(&self, time: i64, retries: i32) -> HeldStatus {
+        match time >= self.deadline && retries == self.retries {
+            true => HeldStatus::TimedOut,
+            false => HeldStatus::Finished,
+        }
+    }
 }
 
 /// A process whose jobs an activation has skipped for lack of a permission.

@@ -24,6 +24,9 @@ pub struct Message {
     /// Only instances with this business id get it; empty if it does not matter.
     #[prost(string, tag = "7")]
     pub business_id: String,
+    /// Only in an answer: the message is queued, and the gateway should wait for its turn.
+    #[prost(bool, tag = "8")]
+    pub is_queued: bool,
 }
 
 /// A message that is correlated at once or not at all, while its sender waits for the answer.

@@ -23,6 +23,7 @@ fn belongs_to_an_instance(table: u8) -> bool {
         || (prefix::MESSAGE_SUBSCRIPTIONS..=prefix::PROCESS_MESSAGE_SUBSCRIPTIONS).contains(&table)
         || (prefix::MESSAGE_STARTED_INSTANCES..=prefix::PENDING_DISTRIBUTIONS).contains(&table)
         || (prefix::SUSPENDED_INSTANCES..=prefix::WAITING_FOR_RESUMPTION).contains(&table)
+        || (prefix::MESSAGE_DELIVERIES..=prefix::QUEUED_MESSAGES).contains(&table)
         || [
             prefix::AWAITED_CORRELATIONS,
             prefix::CONDITIONAL_SUBSCRIPTIONS,
