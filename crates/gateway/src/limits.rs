@@ -33,6 +33,9 @@ pub const DISTRIBUTION_PAUSE_MIN: Duration = Duration::from_millis(1);
 /// See [`DISTRIBUTION_PAUSE_MIN`].
 pub const DISTRIBUTION_PAUSE_MAX: Duration = Duration::from_millis(32);
 
+/// How long the answer to a publication waits for the message's turn: hundreds of deliveries.
+pub const QUEUED_MESSAGE_WAIT_MAX: Duration = Duration::from_secs(2);
+
 /// How often a partition is asked again if it does not know a deployed resource yet, and how long
 /// after the time before. Resources reach all partitions within milliseconds.
 pub const UNKNOWN_RESOURCE_RETRIES: u32 = 20;
@@ -134,8 +137,42 @@ pub const HAND_BACK_PARALLEL_MAX: usize = 64;
 pub const OVERSIZE_JOB_PAUSE: Duration = Duration::from_secs(10);
 
 /// Jobs buffered in the gateway for one client of a job stream: enough to keep it busy between two
-/// batches, few enough to leave jobs for polling clients if it is slow.
+/// batches. They are part of its window.
 pub const STREAM_JOBS_BUFFERED_MAX: usize = 32;
+
+/// The part of the job timeout for which a new stream gets one job: a worker with one thread and
+/// jobs of a few seconds finishes them in time.
+pub const STREAM_TIMEOUT_PER_JOB: Duration = Duration::from_secs(5);
+/// Smallest initial window: half of what Zeebe's clients poll for beside their stream.
+pub const STREAM_INITIAL_WINDOW_MIN: usize = 16;
+/// Largest initial window, so that a long timeout does not lock a backlog.
+pub const STREAM_INITIAL_WINDOW_MAX: usize = 100;
+/// Unfinished jobs of one stream, unless more are configured: all that a hanging worker can delay.
+pub const STREAM_WINDOW_MAX: usize = 1_024;
+/// Difference in the duration of jobs that status checks and commits can cause.
+pub const STREAM_LATENCY_NOISE: Duration = Duration::from_millis(100);
+
+/// Shortest time for which a job that has timed out is not sent to the same stream again. Its
+/// worker may still have it, but may also be the only one.
+pub const STREAM_RESEND_DELAY_MIN: Duration = Duration::from_secs(30);
+
+/// Shortest pause between status checks of a stream's jobs: a few commits.
+pub const STREAM_CHECK_PAUSE_MIN: Duration = Duration::from_millis(5);
+/// Longest such pause while a window is half full, and so the longest that a worker idles.
+pub const STREAM_CHECK_PAUSE_MAX: Duration = Duration::from_millis(100);
+/// The pause while all windows have room.
+pub const STREAM_CHECK_PAUSE_IDLE: Duration = Duration::from_secs(1);
+/// Further pause for each checked job, which bounds the share of a partition's time.
+pub const STREAM_CHECK_PAUSE_PER_JOB: Duration = Duration::from_micros(50);
+/// Held jobs in one request, of about 25 bytes each. The others follow when these have finished.
+pub const STREAM_CHECK_JOBS_MAX: usize = 20_000;
+
+/// Ended registrations whose backlog is remembered for a client that reconnects; 8 bytes each.
+pub const STREAM_BACKLOGS_MAX: usize = 1_024;
+
+/// Timeout up to which a job that was activated twice is not returned, in milliseconds. It is
+/// available soon anyway, and a late return would unlock another worker's activation.
+pub const DUPLICATE_RETURN_TIMEOUT_MS: i64 = 1_000;
 
 /// How long a broker may be without a waiting poll before one moves there from another broker. Most
 /// workers poll again sooner, which saves the messages of a move.

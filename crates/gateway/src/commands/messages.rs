@@ -1,10 +1,16 @@
 //! Publication and correlation of messages.
 
-use skep_protocol::values::{Message, MessageCorrelation};
-use skep_protocol::{Command, Key, MessageCorrelationIntent, MessageIntent, RecordValue};
+use skep_protocol::values::{Message, MessageCorrelation, MessageSubscription};
+use skep_protocol::{
+    Command, Key, MessageCorrelationIntent, MessageIntent, MessageSubscriptionIntent, PartitionId,
+    RecordValue,
+};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{Gateway, Terms, check_name, variables_of};
+use crate::brokers::Brokers;
 use crate::failure::Failure;
+use crate::limits::{DISTRIBUTION_PAUSE_MAX, DISTRIBUTION_PAUSE_MIN, QUEUED_MESSAGE_WAIT_MAX};
 use crate::retry;
 
 /// Publishes a message. Returns its key.
@@ -22,7 +28,32 @@ pub async fn publish(
     let partition = retry::partition_of_message(brokers, key, terms.deadline).await?;
     let command = terms.sign(Command::new(Key::NONE, MessageIntent::Publish, message));
     let published = gateway.on_partition(partition, &command, terms.deadline);
-    Ok(published.await?.key)
+    let event = published.await?;
+    if let RecordValue::Message(message) = event.value
+        && message.is_queued
+    {
+        let value = MessageSubscription {
+            correlation_key: message.correlation_key,
+            ..MessageSubscription::default()
+        };
+        let probe = Command::new(event.key, MessageSubscriptionIntent::Dequeue, value)
+            .in_tenant(terms.tenant);
+        // The answer still has to reach the client in time.
+        let limit = terms.deadline.saturating_duration_since(Instant::now()) / 2;
+        let dequeued = Box::pin(until_dequeued(brokers, partition, &probe));
+        let _ = timeout(limit.min(QUEUED_MESSAGE_WAIT_MAX), dequeued).await;
+    }
+    Ok(event.key)
+}
+
+/// Waits until a message has left its queue, so that the client's next command cannot close the
+/// subscription before. The message is durable already, so a failure only ends the wait.
+async fn until_dequeued(brokers: &dyn Brokers, partition: PartitionId, probe: &Command) {
+    let mut pause = DISTRIBUTION_PAUSE_MIN;
+    while let Ok(Ok(_)) = brokers.dry_run(partition, probe).await {
+        sleep(pause).await;
+        pause = DISTRIBUTION_PAUSE_MAX.min(pause * 2);
+    }
 }
 
 /// Gives a message to an instance that waits for it now, and waits until the instance has it. The

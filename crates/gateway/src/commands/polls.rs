@@ -6,7 +6,8 @@
 mod at_brokers;
 mod deliveries;
 
-use std::sync::Arc;
+use std::collections::HashSet;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::{FutureExt, StreamExt, stream};
@@ -23,7 +24,10 @@ use crate::access::Caller;
 use crate::brokers::BrokerError;
 use crate::failure::Failure;
 use crate::job_scopes::{TenantFilter, Worker};
-use crate::limits::{CLIENT_TIMEOUT_MAX, HAND_BACK_PARALLEL_MAX, OVERSIZE_JOB_PAUSE, POLL_MARGIN};
+use crate::limits::{
+    CLIENT_TIMEOUT_MAX, DUPLICATE_RETURN_TIMEOUT_MS, HAND_BACK_PARALLEL_MAX, OVERSIZE_JOB_PAUSE,
+    POLL_MARGIN,
+};
 use crate::long_polling::{Found, LineKey, Next, Parked, Pass};
 use crate::routing;
 
@@ -69,6 +73,7 @@ pub fn activate<J: ClientJob>(
         wanted,
         wait_until: wait_until(gateway, request_timeout, client_timeout),
         out,
+        seen: Mutex::default(),
     };
     Ok(Deliveries {
         messages,
@@ -110,6 +115,8 @@ struct Poll<J> {
     wanted: JobBatch,
     wait_until: Option<Instant>,
     out: mpsc::Sender<Message<J>>,
+    /// The keys of its jobs so far. One can time out or fail while the request continues.
+    seen: Mutex<HashSet<i64>>,
 }
 
 /// A job that has to be returned to its partition.
@@ -277,8 +284,11 @@ impl<J: ClientJob> Poll<J> {
             }
             // The first request passes the client's number on unchanged, since the engine validates
             // it.
-            let batch = self.ask(partition, wanted - *delivered).await?;
-            let more = batch.truncated && !(batch.jobs.is_empty() && batch.skipped.is_empty());
+            let mut batch = self.ask(partition, wanted - *delivered).await?;
+            // After a duplicate, further requests would find the same jobs for ever.
+            let more = !self.remove_duplicates(&mut batch)
+                && batch.truncated
+                && !(batch.jobs.is_empty() && batch.skipped.is_empty());
             *delivered += self.deliver(batch.jobs).await.map_err(Unanswered::Broken)?;
             if more && J::IN_ONE_MESSAGE && *delivered > 0 {
                 // The message is full; others may try for the rest.
@@ -300,6 +310,19 @@ impl<J: ClientJob> Poll<J> {
             Err(NotActivated::Unanswered(error)) => Err(Unanswered::Skipped(error)),
             Err(NotActivated::Failed(failure)) => Err(Unanswered::Broken(Broken::Failed(failure))),
         }
+    }
+
+    /// Removes the jobs that this request has had before. Returns whether there were any.
+    fn remove_duplicates(&self, batch: &mut JobBatch) -> bool {
+        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        let duplicates = batch.jobs.extract_if(.., |job| !seen.insert(job.key));
+        let keys: Vec<i64> = duplicates.map(|job| job.key).collect();
+        let has_any = !keys.is_empty();
+        if has_any && self.wanted.timeout > DUPLICATE_RETURN_TIMEOUT_MS {
+            let gateway = Arc::clone(&self.gateway);
+            tokio::spawn(async move { give_back(&gateway, keys).await });
+        }
+        has_any
     }
 
     /// Sends jobs to the client, in as many messages as their size requires. Returns the number of
@@ -362,6 +385,19 @@ pub async fn hand_back(gateway: &Gateway, jobs: Vec<Undelivered>, reason: &str, 
     };
     stream::iter(jobs)
         .for_each_concurrent(HAND_BACK_PARALLEL_MAX, hand_back)
+        .await;
+}
+
+/// Makes jobs activatable again that no client took.
+pub async fn give_back(gateway: &Gateway, keys: Vec<i64>) {
+    stream::iter(keys)
+        .for_each_concurrent(HAND_BACK_PARALLEL_MAX, |key| async move {
+            let deadline = Instant::now() + gateway.config.request_timeout;
+            let command = Command::new(Key(key), JobIntent::Yield, jobs::job());
+            if let Err(failure) = gateway.on_entity(&command, deadline).await {
+                warn!(job_key = key, %failure, "give a job back; it stays locked until its timeout");
+            }
+        })
         .await;
 }
 

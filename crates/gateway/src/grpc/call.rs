@@ -13,7 +13,7 @@ use h2::{Reason, RecvStream, SendStream};
 use http::header::CONTENT_TYPE;
 use http::{Extensions, HeaderMap, HeaderValue, Uri};
 use prost::Message;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 use tonic::metadata::MetadataMap;
 use tonic::{Code, Request, Response, Status};
 
@@ -106,7 +106,7 @@ impl<'a> Call<'a> {
     }
 
     /// The same with a stream of messages. The response's headers wait up to `header_delay` for the
-    /// first one, so that both leave in one packet.
+    /// first one, so that both leave in one packet. The stream ends at the client's deadline.
     pub fn streaming<Q, A, S, F>(
         mut self,
         bytes_max: usize,
@@ -120,6 +120,7 @@ impl<'a> Call<'a> {
         F: Future<Output = Result<Response<S>, Status>> + Send,
     {
         Box::pin(async move {
+            let deadline = client_timeout(&self.metadata).map(|limit| Instant::now() + limit);
             let message = self.read(bytes_max).await;
             let opened = match self.decode(message) {
                 Ok(request) => handler(request),
@@ -142,21 +143,17 @@ impl<'a> Call<'a> {
                 timeout(delay, first).await.unwrap_or(Ok(()))?;
             }
             let mut stream = self.send_headers(metadata)?;
-            loop {
-                if !chunk.body.is_empty() {
-                    send_data(&mut stream, std::mem::take(&mut chunk.body)).await?;
-                }
-                if let Some(end) = chunk.end {
-                    return stream.send_trailers(trailers(end));
-                }
-                let next = poll_fn(|context| {
-                    check_reset(stream.poll_reset(context))?;
-                    chunk
-                        .poll_fill(messages.as_mut(), context)
-                        .map(Ok::<_, h2::Error>)
-                });
-                next.await?;
-            }
+            let sent = send_messages(&mut stream, chunk, messages);
+            let end = match deadline {
+                Some(deadline) => timeout_at(deadline, sent).await,
+                None => Ok(sent.await),
+            };
+            let expired = |_| {
+                Ok(Err(Status::deadline_exceeded(
+                    "The call's deadline has passed",
+                )))
+            };
+            stream.send_trailers(trailers(end.unwrap_or_else(expired)?))
         })
     }
 
@@ -223,6 +220,29 @@ impl Chunk {
             }
         }
         Poll::Ready(())
+    }
+}
+
+/// Sends a chunk and all further messages. Returns the status with which they end.
+async fn send_messages<A: Message>(
+    stream: &mut SendStream<Bytes>,
+    mut chunk: Chunk,
+    mut messages: Pin<&mut impl Stream<Item = Result<A, Status>>>,
+) -> Result<Result<(), Status>, h2::Error> {
+    loop {
+        if !chunk.body.is_empty() {
+            send_data(stream, std::mem::take(&mut chunk.body)).await?;
+        }
+        if let Some(end) = chunk.end {
+            return Ok(end);
+        }
+        let next = poll_fn(|context| {
+            check_reset(stream.poll_reset(context))?;
+            chunk
+                .poll_fill(messages.as_mut(), context)
+                .map(Ok::<_, h2::Error>)
+        });
+        next.await?;
     }
 }
 

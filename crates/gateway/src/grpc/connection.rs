@@ -12,8 +12,11 @@ use std::task::Poll;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use h2::server::Builder;
+use http::header::{ALLOW, CONTENT_TYPE};
+use http::{HeaderValue, Method, StatusCode};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::coop::unconstrained;
+use tonic::Status;
 
 use super::call::{Call, Running};
 use super::corked::Corked;
@@ -47,10 +50,16 @@ pub async fn serve_connection<'a>(
         // Reads first, so that no job is given to a call that the client has cancelled. This also
         // encodes what the calls have sent in the last poll.
         while let Poll::Ready(accepted) = connection.poll_accept(context) {
-            let Some((request, respond)) = accepted.transpose().map_err(io::Error::other)? else {
+            let Some((request, mut respond)) = accepted.transpose().map_err(io::Error::other)?
+            else {
                 return Poll::Ready(Ok(()));
             };
             called.store(true, Ordering::Relaxed);
+            if let Some(refusal) = refusal(&request) {
+                // This fails only if the client has reset the request.
+                let _ = respond.send_response(refusal, true);
+                continue;
+            }
             let call = start(Call::new(request, respond));
             calls.push(AssertUnwindSafe(call).catch_unwind());
         }
@@ -60,6 +69,30 @@ pub async fn serve_connection<'a>(
         Poll::Pending
     }))
     .await
+}
+
+/// The answer to a request that is not gRPC. Its client would take gRPC's status 200 for success.
+fn refusal<B>(request: &http::Request<B>) -> Option<http::Response<()>> {
+    let is_grpc = request.headers().get(CONTENT_TYPE).is_some_and(|value| {
+        let mut parts = value
+            .as_bytes()
+            .split(|byte| matches!(byte, b'+' | b';' | b' '));
+        parts
+            .next()
+            .is_some_and(|name| name.eq_ignore_ascii_case(b"application/grpc"))
+    });
+    let code = match (is_grpc, request.method() == Method::POST) {
+        (true, true) => return None,
+        (true, false) => StatusCode::METHOD_NOT_ALLOWED,
+        (false, _) => StatusCode::UNSUPPORTED_MEDIA_TYPE,
+    };
+    let text = "This port serves only gRPC: POST with content type application/grpc. Use the REST or management port for other requests";
+    let mut response = Status::internal(text).into_http();
+    *response.status_mut() = code;
+    response
+        .headers_mut()
+        .insert(ALLOW, HeaderValue::from_static("POST"));
+    Some(response)
 }
 
 fn settings() -> Builder {

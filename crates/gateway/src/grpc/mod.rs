@@ -4,6 +4,7 @@
 //! **Invariants**
 //! - A handler starts only after its whole request has arrived.
 //! - A handler or its stream is dropped when the client cancels the call or the connection ends.
+//!   A stream is also dropped at the client's deadline.
 //! - A stream is not polled while its last messages wait for flow control.
 //! - A panic ends its call and no other.
 //!

@@ -1,13 +1,14 @@
 //! Job streaming: as soon as a partition has a job of a type, it is activated for a client with an
 //! open stream of that type.
 //!
-//! One task per registration asks the partitions that announced jobs for as many as its clients
-//! have room for, and no more: the other jobs stay there for polling clients. If a partition
-//! rejects the request, the streams end with its reason. Jobs that existed before a stream was
-//! opened are left to polling clients too.
+//! One task per registration asks the partitions that announced jobs for as many as the windows of
+//! its clients have room for: the other jobs stay there for other workers. If a partition rejects
+//! the request, the streams end with its reason.
 //!
 //! While there is no backlog, up to half of the room is lent to activations that wait at the brokers,
 //! and get new jobs in the batch that creates them.
+
+mod checks;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
@@ -16,29 +17,30 @@ use std::task::{Context, Poll};
 
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
-use futures::{FutureExt, Stream, StreamExt, stream};
+use futures::{FutureExt, Stream, StreamExt};
 use prost::Message as _;
 use skep_protocol::access::JobScope;
 use skep_protocol::node_message::JobWait;
-use skep_protocol::values::JobBatch;
-use skep_protocol::{Command, JobIntent, Key, PartitionId};
+use skep_protocol::values::{HeldJob, JobBatch};
+use skep_protocol::{Feature, PartitionId};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{Notify, broadcast, mpsc};
 use tokio::time::{Instant, sleep_until};
 use tonic::{Request, Response, Status};
-use tracing::{debug, warn};
+use tracing::debug;
 
+use self::checks::{Checks, by_partition};
 use super::activate_jobs::tenant_filter;
 use crate::access::Caller;
 use crate::brokers::JobsAvailable;
-use crate::commands::polls::{ClientJob, hand_back, too_large};
+use crate::commands::polls::{ClientJob, give_back, hand_back, too_large};
 use crate::commands::waits::Waits;
-use crate::commands::{Activated, Gateway, NotActivated, activate_on, check_name, jobs};
+use crate::commands::{Activated, Gateway, NotActivated, activate_on, check_name};
 use crate::failure::Failure;
 use crate::job_scopes::{TenantFilter, Worker};
-use crate::job_streams::{Item, Registration};
+use crate::job_streams::{Clients, Item, Pushed, Registration};
 use crate::limits::{
-    HAND_BACK_PARALLEL_MAX, OVERSIZE_JOB_PAUSE, STREAM_BATCH_JOBS_MAX, STREAM_RETRY_PAUSE,
+    DUPLICATE_RETURN_TIMEOUT_MS, OVERSIZE_JOB_PAUSE, STREAM_BATCH_JOBS_MAX, STREAM_RETRY_PAUSE,
     STREAM_WAITS_PER_BROKER,
 };
 use crate::proto::{ActivatedJob, StreamActivatedJobsRequest};
@@ -80,10 +82,12 @@ fn join(
     registration.scope = worker.scope.clone();
     // Subscribe before the client learns that its stream is open, so that no announcement is lost.
     let news = gateway.brokers.jobs_available();
-    let joined = gateway.streams.join(&registration);
+    let joined = gateway
+        .streams
+        .join(&registration, gateway.config.initial_stream_window);
     if joined.is_first {
         let mut pusher = Pusher::new(&gateway, registration.clone(), worker.clone(), &joined.room);
-        if has_moved {
+        if has_moved || joined.has_backlog {
             // The former registration may have had announced jobs left.
             pusher
                 .waiting
@@ -200,6 +204,7 @@ struct Pusher {
     waits: Waits,
     /// After a wait has failed, no new one begins before this time.
     waits_resume: Instant,
+    checks: Checks,
 }
 
 type Answer = Result<Activated, NotActivated>;
@@ -222,7 +227,19 @@ impl Pusher {
             answers: FuturesUnordered::new(),
             waits: Waits::default(),
             waits_resume: Instant::now(),
+            checks: Checks::default(),
         }
+    }
+
+    fn clients<T: Default>(&self, action: impl FnOnce(&mut Clients) -> T) -> T {
+        self.gateway.streams.with(&self.registration, action)
+    }
+
+    /// Number of jobs that the clients have room for; `None` after the last one has left.
+    fn room(&self) -> Option<usize> {
+        let is_drained =
+            self.waiting.is_empty() && self.asked.is_empty() && self.checks.skipped.is_empty();
+        self.gateway.streams.room(&self.registration, !is_drained)
     }
 
     async fn run(mut self, mut news: broadcast::Receiver<JobsAvailable>) {
@@ -235,7 +252,7 @@ impl Pusher {
     async fn serve(&mut self, news: &mut broadcast::Receiver<JobsAvailable>) -> Result<(), Status> {
         let stops = || Status::from(Failure::Stopping);
         let mut stopped = self.gateway.stop.subscribe();
-        while let Some(room) = self.gateway.streams.room(&self.registration) {
+        while let Some(room) = self.room() {
             let now = Instant::now();
             if let Err(error) = self.gateway.brokers.topology().require_primary() {
                 // Jobs that are activated already cannot be returned, so they are delivered first.
@@ -244,10 +261,20 @@ impl Pusher {
                 }
                 self.waits.withdraw_except(&[]);
             } else {
-                self.ask_those_that_wait(room.saturating_sub(self.waits.reserved()), now);
-                self.wait_at_brokers(room, now);
+                let unwanted = self.clients(Clients::unwanted);
+                self.ask_those_that_wait(
+                    room.saturating_sub(self.waits.reserved()),
+                    &unwanted,
+                    now,
+                );
+                match unwanted.is_empty() {
+                    true => self.wait_at_brokers(room, now),
+                    // A wait cannot skip jobs.
+                    false => self.waits.withdraw_except(&[]),
+                }
             }
             let again = self.next_pause_end(now);
+            let check_at = self.next_check(now);
             tokio::select! {
                 received = news.recv() => {
                     if !self.note(received) {
@@ -260,6 +287,8 @@ impl Pusher {
                     Some((activated, _)) => self.deliver(activated.take()),
                     None => self.waits_resume = Instant::now() + STREAM_RETRY_PAUSE,
                 },
+                Some(checked) = self.checks.answers.next() => self.checked(checked)?,
+                () = sleep_until(check_at.unwrap_or(now)), if check_at.is_some() => self.check(),
                 () = self.room.notified() => {}
                 () = sleep_until(again.unwrap_or_else(Instant::now)), if again.is_some() => {}
                 // An error means that the gateway is gone, which is a stop as well.
@@ -308,7 +337,7 @@ impl Pusher {
 
     /// Requests as many jobs from the waiting partitions as there is room for, besides the requests
     /// in progress.
-    fn ask_those_that_wait(&mut self, room: usize, now: Instant) {
+    fn ask_those_that_wait(&mut self, room: usize, unwanted: &[HeldJob], now: Instant) {
         if self.waiting.is_empty() {
             return;
         }
@@ -329,6 +358,7 @@ impl Pusher {
         };
         let due: Vec<PartitionId> = self.waiting.iter().copied().filter(is_due).collect();
         let mut free = room.saturating_sub(self.asked.values().sum());
+        let mut unwanted = by_partition(unwanted.iter().copied());
         for (done, partition) in due.iter().enumerate() {
             if free == 0 {
                 return;
@@ -340,7 +370,11 @@ impl Pusher {
                 None => (free / (due.len() - done)).clamp(1, STREAM_BATCH_JOBS_MAX),
             };
             free -= wanted;
-            self.ask(*partition, wanted);
+            self.ask(
+                *partition,
+                wanted,
+                unwanted.remove(partition).unwrap_or_default(),
+            );
         }
     }
 
@@ -389,8 +423,14 @@ impl Pusher {
         }
     }
 
-    fn ask(&mut self, partition: PartitionId, wanted: usize) {
-        let batch = self.activation(wanted);
+    fn ask(&mut self, partition: PartitionId, wanted: usize, held: Vec<HeldJob>) {
+        if !held.is_empty() {
+            self.checks.skipped.insert(partition);
+        }
+        let batch = JobBatch {
+            held,
+            ..self.activation(wanted)
+        };
         self.waiting.retain(|one| *one != partition);
         self.asked.insert(partition, wanted);
         let gateway = Arc::clone(&self.gateway);
@@ -428,13 +468,24 @@ impl Pusher {
     fn deliver(&self, batch: JobBatch) {
         let bytes_max = self.gateway.config.max_message_size;
         let (mut unwanted, mut oversize) = (Vec::new(), Vec::new());
+        let timeout = self.registration.timeout;
+        // Brokers of earlier releases cannot report when a job has finished.
+        let is_tracked = self
+            .gateway
+            .brokers
+            .feature_level()
+            .supports(Feature::HeldJobs);
         for activated in batch.jobs {
             let key = activated.key;
             let job = ActivatedJob::new(activated);
             if job.encoded_len() > bytes_max {
                 oversize.push(job.undelivered());
-            } else if !self.gateway.streams.push(&self.registration, job) {
-                unwanted.push(key);
+                continue;
+            }
+            match self.clients(|all| all.push(job, timeout, is_tracked)) {
+                Pushed::Sent => {}
+                Pushed::Duplicate if timeout <= DUPLICATE_RETURN_TIMEOUT_MS => {}
+                Pushed::Duplicate | Pushed::NoRoom => unwanted.push(key),
             }
         }
         if unwanted.is_empty() && oversize.is_empty() {
@@ -464,17 +515,4 @@ fn next_of(
         // A later wait will notice that the channel is closed.
         Err(broadcast::error::TryRecvError::Empty | broadcast::error::TryRecvError::Closed) => None,
     }
-}
-
-/// Makes jobs activatable again that no client took.
-async fn give_back(gateway: &Gateway, keys: Vec<i64>) {
-    stream::iter(keys)
-        .for_each_concurrent(HAND_BACK_PARALLEL_MAX, |key| async move {
-            let deadline = Instant::now() + gateway.config.request_timeout;
-            let command = Command::new(Key(key), JobIntent::Yield, jobs::job());
-            if let Err(failure) = gateway.on_entity(&command, deadline).await {
-                warn!(job_key = key, %failure, "give a job back; it stays locked until its timeout");
-            }
-        })
-        .await;
 }

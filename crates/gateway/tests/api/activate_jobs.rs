@@ -499,3 +499,20 @@ async fn jobs_arriving_after_the_timeout_are_returned() {
     back.sort_unstable();
     assert_eq!(back, [(key(1, 7), 3), (key(1, 8), 5)]);
 }
+
+#[tokio::test]
+async fn job_that_times_out_meanwhile_is_not_returned_twice() {
+    let brokers = Fake::new(2, |partition, _| {
+        let same = JobBatch {
+            jobs: vec![job(key(partition.0, 1), 3, "")],
+            truncated: true,
+            ..JobBatch::default()
+        };
+        event(key(1, 9), JobBatchIntent::Activated, same)
+    });
+    let mut client = start(brokers).await.client;
+    let stream = client.activate_jobs(request(10, NO_WAIT)).await.unwrap();
+    let mut found = keys(&all(stream.into_inner()).await.unwrap()).concat();
+    found.sort_unstable();
+    assert_eq!(found, [key(1, 1), key(2, 1)]);
+}

@@ -52,7 +52,8 @@ async fn refused_grpc_call_ends_its_connection() {
     let stream = TcpStream::connect(served.address.trim_start_matches("http://")).await;
     let (mut client, connection) = h2::client::handshake(stream.unwrap()).await.unwrap();
     let connection = tokio::spawn(connection);
-    let request = http::Request::post("http://x/gateway_protocol.Gateway/CompleteJob");
+    let request = http::Request::post("http://x/gateway_protocol.Gateway/CompleteJob")
+        .header("content-type", "application/grpc");
     let (answer, _) = client
         .send_request(request.body(()).unwrap(), true)
         .unwrap();

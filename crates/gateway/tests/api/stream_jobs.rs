@@ -11,7 +11,7 @@ use futures::FutureExt;
 use skep_gateway::proto::StreamActivatedJobsRequest;
 use skep_gateway::{BrokerError, GatewayConfig};
 use skep_protocol::PartitionId;
-use skep_protocol::values::{ActivatedJob, JobBatch};
+use skep_protocol::values::{ActivatedJob, HeldStatus, JobBatch};
 use skep_protocol::{JobBatchIntent, JobIntent, Rejection};
 use tokio::sync::mpsc;
 use tonic::Code;
@@ -27,6 +27,15 @@ fn request() -> StreamActivatedJobsRequest {
     }
 }
 
+/// The answer to a status check.
+fn reported(wanted: &JobBatch, status: impl Fn(i64) -> HeldStatus) -> Answer {
+    let mut answer = wanted.clone();
+    for job in &mut answer.held {
+        job.set_status(status(job.key));
+    }
+    event(-1, JobBatchIntent::Activated, answer)
+}
+
 /// Brokers with `count` jobs of the type, each with `bytes` bytes of variables. The receiver gets
 /// the keys of returned jobs.
 fn stock(count: i32, bytes: usize) -> (Arc<Fake>, mpsc::UnboundedReceiver<i64>) {
@@ -39,6 +48,9 @@ fn stock(count: i32, bytes: usize) -> (Arc<Fake>, mpsc::UnboundedReceiver<i64>) 
             }
             return echo(command);
         };
+        if wanted.max_jobs_to_activate == 0 {
+            return reported(wanted, |_| HeldStatus::Finished);
+        }
         let before = left.load(Ordering::SeqCst);
         let taken = before.min(wanted.max_jobs_to_activate);
         left.store(before - taken, Ordering::SeqCst);
@@ -119,7 +131,11 @@ async fn available_jobs_are_pushed_with_the_requested_options() {
 #[tokio::test]
 async fn jobs_beyond_a_slow_clients_buffer_are_returned() {
     let (brokers, mut yielded) = stock(1_000, 100_000);
-    let served = start(brokers.clone()).await;
+    let config = GatewayConfig {
+        initial_stream_window: 1_000,
+        ..GatewayConfig::default()
+    };
+    let served = start_with(brokers.clone(), config).await;
     let mut client = served.client.clone();
     let jobs = client.stream_activated_jobs(request()).await.unwrap();
     brokers.announce("pay");
@@ -148,7 +164,9 @@ async fn streams_that_ask_for_the_same_share_the_jobs() {
     brokers.announce("pay");
     one.message().await.unwrap().unwrap();
     other.message().await.unwrap().unwrap();
-    assert_eq!(brokers.seen_of(JobBatchIntent::Activate).len(), 1);
+    let mut asked = brokers.seen_of(JobBatchIntent::Activate);
+    asked.retain(|(_, command)| wanted(command).unwrap().held.is_empty());
+    assert_eq!(asked.len(), 1);
 }
 
 #[tokio::test]
@@ -187,6 +205,9 @@ fn beside(count: i32, first: impl Fn() -> Option<Answer> + Send + Sync + 'static
                 Some(answer) => answer,
                 None => return std::future::pending().boxed(),
             },
+            Some(wanted) if wanted.max_jobs_to_activate == 0 => {
+                reported(wanted, |_| HeldStatus::Finished)
+            }
             Some(wanted) => {
                 let before = left.load(Ordering::SeqCst);
                 let taken = before.min(wanted.max_jobs_to_activate);
@@ -293,4 +314,57 @@ async fn jobs_that_come_when_the_stream_is_gone_go_back() {
     gate.notify_one();
     let back = brokers.until_seen(JobIntent::Fail, 1).await;
     assert_eq!(back[0].key.0, key(1, 7));
+}
+
+/// Brokers with an endless backlog whose jobs keep a status, and the number of activated jobs.
+fn backlog(status: HeldStatus) -> (Arc<Fake>, Arc<AtomicI32>) {
+    let activated = Arc::new(AtomicI32::new(0));
+    let counter = Arc::clone(&activated);
+    let brokers = Fake::new(1, move |_, command| match wanted(command) {
+        None => echo(command),
+        Some(wanted) if wanted.max_jobs_to_activate == 0 => reported(wanted, |_| status),
+        Some(wanted) => {
+            let next = |_| job(key(1, counter.fetch_add(1, Ordering::SeqCst) as u64), 3, "");
+            batch((0..wanted.max_jobs_to_activate).map(next).collect())
+        }
+    });
+    (brokers, activated)
+}
+
+#[tokio::test]
+async fn worker_that_does_not_answer_leaves_the_backlog() {
+    for status in [HeldStatus::Active, HeldStatus::TimedOut] {
+        let (brokers, activated) = backlog(status);
+        let mut client = start(brokers.clone()).await.client;
+        let _jobs = client.stream_activated_jobs(request()).await.unwrap();
+        brokers.announce("pay");
+        brokers.until_seen(JobBatchIntent::Activate, 5).await;
+        assert_eq!(activated.load(Ordering::SeqCst), 16);
+    }
+}
+
+#[tokio::test]
+async fn reopened_stream_continues_with_the_backlog() {
+    let (brokers, _) = backlog(HeldStatus::Active);
+    let mut client = start(brokers.clone()).await.client;
+    let jobs = client.stream_activated_jobs(request()).await.unwrap();
+    brokers.announce("pay");
+    jobs.into_inner().message().await.unwrap().unwrap();
+    while brokers.announce.receiver_count() > 2 {
+        tokio::task::yield_now().await;
+    }
+    let jobs = client.stream_activated_jobs(request()).await.unwrap();
+    jobs.into_inner().message().await.unwrap().unwrap();
+}
+
+#[tokio::test]
+async fn stream_needs_no_status_checks_below_level_4() {
+    let (brokers, _) = backlog(HeldStatus::Active);
+    brokers.set_feature_level(skep_protocol::FeatureLevel::V3);
+    let mut client = start(brokers.clone()).await.client;
+    let mut jobs = client.stream_activated_jobs(request()).await.unwrap();
+    brokers.announce("pay");
+    for _ in 0..100 {
+        jobs.get_mut().message().await.unwrap().unwrap();
+    }
 }

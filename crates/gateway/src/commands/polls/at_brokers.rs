@@ -152,7 +152,8 @@ impl<J: ClientJob> Poll<J> {
             round.has_failed = true;
             return Ok(());
         };
-        let batch = activated.take();
+        let mut batch = activated.take();
+        self.remove_duplicates(&mut batch);
         round.more.extend(more);
         round.delivered = round
             .delivered

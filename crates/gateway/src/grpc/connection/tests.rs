@@ -131,6 +131,7 @@ impl Client {
         (name, value): (&str, &str),
     ) -> (ResponseFuture, SendStream<Bytes>) {
         let request = http::Request::post(format!("http://test/Test/{method}"));
+        let request = request.header(CONTENT_TYPE, "application/grpc");
         let request = request.header(name, value).body(()).unwrap();
         self.sender.clone().send_request(request, false).unwrap()
     }
@@ -286,4 +287,54 @@ async fn client_that_answers_no_ping_is_disconnected() {
         .unwrap();
     let served = serve_connection(far, |_| unreachable!(), pending()).await;
     assert_eq!(served.unwrap_err().kind(), io::ErrorKind::TimedOut);
+}
+
+#[tokio::test(start_paused = true)]
+async fn idle_and_blocked_streams_end_at_their_deadline() {
+    let client = Client::connect().await;
+    for method in ["Poll", "Endless"] {
+        let (response, mut request) = client.open(method, ("grpc-timeout", "5S"));
+        request.send_data(body("a").into(), true).unwrap();
+        let mut stream = response.await.unwrap().into_body();
+        for running in [1, 0] {
+            tokio::time::sleep(Duration::from_secs(3)).await;
+            assert_eq!(client.server.running(), running, "{method}");
+        }
+        while let Some(chunk) = stream.data().await {
+            stream
+                .flow_control()
+                .release_capacity(chunk.unwrap().len())
+                .unwrap();
+        }
+        let trailers = stream.trailers().await.unwrap().unwrap();
+        assert_eq!(
+            Status::from_header_map(&trailers).unwrap().code(),
+            Code::DeadlineExceeded
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn requests_that_are_not_grpc_get_an_http_error() {
+    let mut client = Client::connect().await;
+    for (method, content_type, expected) in [
+        ("GET", None, 415),
+        ("POST", Some("text/plain"), 415),
+        ("POST", Some("application/grpc-web"), 415),
+        ("GET", Some("application/grpc"), 405),
+        ("POST", Some("application/grpc+proto"), 200),
+        ("POST", Some("Application/gRPC; charset=utf-8"), 200),
+    ] {
+        let mut request = http::Request::builder().method(method);
+        if let Some(value) = content_type {
+            request = request.header(CONTENT_TYPE, value);
+        }
+        let request = request.uri("http://test/Test/Echo").body(()).unwrap();
+        let (response, _) = client.sender.send_request(request, true).unwrap();
+        assert_eq!(
+            response.await.unwrap().status(),
+            expected,
+            "{content_type:?}"
+        );
+    }
 }
