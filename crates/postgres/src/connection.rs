@@ -3,18 +3,18 @@
 //! **Invariant**: settings and locks last for one transaction, and statements are unnamed, so
 //! nothing depends on the session.
 
-use std::error::Error as _;
 use std::time::Duration;
 
-use skep_config::postgres::{PostgresConfig, PostgresUrl, SslMode};
+use skep_config::postgres::{ChannelBinding, PostgresConfig, PostgresUrl, SslMode};
 use tokio::runtime::{Builder, Runtime};
 use tokio_postgres::config::SslMode::{Disable, Prefer, Require};
-use tokio_postgres::config::TargetSessionAttrs;
+use tokio_postgres::config::{self as driver, TargetSessionAttrs};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{FromSqlOwned, ToSql, Type};
 use tokio_postgres::{Client, Config, Row};
+use tracing::warn;
 
-use crate::error::Error;
+use crate::error::{Error, describe, tls_cause};
 use crate::limits::{ANSWER_TIMEOUT, IDLE_TIMEOUT, LOCK_TIMEOUT, STATEMENT_TIMEOUT};
 use crate::tls::Tls;
 
@@ -119,18 +119,19 @@ impl Connection {
     }
 }
 
-async fn connect(
-    url: &PostgresUrl,
-    host: &str,
-    port: u16,
-    tls: &Tls,
-) -> Result<Client, tokio_postgres::Error> {
+fn driver_config(url: &PostgresUrl, host: &str, port: u16) -> Config {
     let mut config = Config::new();
     config
         .host(host)
         .port(port)
         .application_name(&url.application_name)
-        .keepalives_idle(ANSWER_TIMEOUT)
+        .keepalives(url.tcp.keepalives)
+        .keepalives_idle(url.tcp.idle.unwrap_or(ANSWER_TIMEOUT))
+        .channel_binding(match url.channel_binding {
+            ChannelBinding::Disable => driver::ChannelBinding::Disable,
+            ChannelBinding::Prefer => driver::ChannelBinding::Prefer,
+            ChannelBinding::Require => driver::ChannelBinding::Require,
+        })
         .target_session_attrs(TargetSessionAttrs::ReadWrite);
     if let Some(user) = &url.user {
         config.user(user);
@@ -144,6 +145,26 @@ async fn connect(
     if let Some(options) = &url.options {
         config.options(options);
     }
+    if let Some(interval) = url.tcp.interval {
+        config.keepalives_interval(interval);
+    }
+    if let Some(count) = url.tcp.count {
+        config.keepalives_retries(count);
+    }
+    if let Some(timeout) = url.tcp.user_timeout {
+        config.tcp_user_timeout(timeout);
+    }
+    config
+}
+
+async fn connect(
+    url: &PostgresUrl,
+    host: &str,
+    port: u16,
+    tls: &Tls,
+) -> Result<Client, tokio_postgres::Error> {
+    let mut config = driver_config(url, host, port);
+    let mut reason = "the server does not offer it".to_owned();
     let (first, second) = match url.ssl_mode {
         SslMode::Disable => (Disable, None),
         SslMode::Allow => (Disable, Some(Require)),
@@ -151,23 +172,29 @@ async fn connect(
         SslMode::Require | SslMode::VerifyCa | SslMode::VerifyFull => (Require, None),
     };
     let (client, connection) = match (config.ssl_mode(first).connect(tls.clone()).await, second) {
-        (Err(error), Some(second)) if depends_on_tls(&error) => config
-            .ssl_mode(second)
-            .connect(tls.clone())
-            .await
-            .map_err(|_| error)?,
+        (Err(error), Some(second)) if depends_on_tls(&error) => {
+            reason = describe(&error);
+            config
+                .ssl_mode(second)
+                .connect(tls.clone())
+                .await
+                .map_err(|_| error)?
+        }
         (result, _) => result?,
     };
+    // A Unix socket never has TLS.
+    if url.ssl_mode == SslMode::Prefer && !tls.is_established() && !host.starts_with('/') {
+        warn!(
+            "the connection to PostgreSQL at {host}:{port} falls back to plain text without TLS: {reason}. Set sslmode=require to forbid this, or sslmode=disable to accept it"
+        );
+    }
     tokio::spawn(connection);
     Ok(client)
 }
 
 /// Whether the handshake has failed, or `pg_hba.conf` refuses this kind of connection.
 fn depends_on_tls(error: &tokio_postgres::Error) -> bool {
-    let cause = error
-        .source()
-        .and_then(|cause| cause.downcast_ref::<std::io::Error>()?.get_ref());
-    cause.is_some_and(|cause| cause.is::<rustls::Error>())
+    tls_cause(error).is_some()
         || error.code() == Some(&SqlState::INVALID_AUTHORIZATION_SPECIFICATION)
 }
 

@@ -3,6 +3,8 @@
 use std::error::Error as _;
 use std::time::Duration;
 
+use crate::certificate;
+
 /// Why the database has not done something. No variant contains the password.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
@@ -31,7 +33,13 @@ impl Error {
     }
 }
 
-fn describe(error: &tokio_postgres::Error) -> String {
+/// The reason of a failed handshake.
+pub(crate) fn tls_cause(error: &tokio_postgres::Error) -> Option<&rustls::Error> {
+    let cause = error.source()?.downcast_ref::<std::io::Error>()?;
+    cause.get_ref()?.downcast_ref()
+}
+
+pub(crate) fn describe(error: &tokio_postgres::Error) -> String {
     match (error.as_db_error(), error.source()) {
         // Without the detail, which quotes whole rows.
         (Some(error), _) => format!(
@@ -39,7 +47,10 @@ fn describe(error: &tokio_postgres::Error) -> String {
             error.message(),
             error.code().code()
         ),
-        (None, Some(cause)) => format!("{error}: {cause}"),
+        (None, Some(cause)) => match tls_cause(error).and_then(certificate::advice) {
+            Some(advice) => format!("{error}: {cause}. {advice}"),
+            None => format!("{error}: {cause}"),
+        },
         (None, None) => error.to_string(),
     }
 }

@@ -9,6 +9,7 @@
 //!
 //! **Absent on purpose**: records, the choice of rows to send, and retries.
 
+mod certificate;
 mod connection;
 mod error;
 mod limits;

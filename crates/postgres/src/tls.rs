@@ -2,12 +2,13 @@
 //!
 //! The files are read for every connection, so that renewed certificates need no restart.
 //!
-//! **Absent on purpose**: channel binding and revocation lists; the configuration refuses both.
+//! **Absent on purpose**: revocation lists, which the configuration refuses.
 
 use std::io;
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -16,18 +17,25 @@ use rustls::crypto::{self, WebPkiSupportedAlgorithms};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{
+    CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme,
+};
 use skep_config::postgres::{Authorities, PostgresUrl, SslMode};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_postgres::Socket;
 use tokio_postgres::tls::{ChannelBinding, MakeTlsConnect, TlsConnect, TlsStream};
 use tokio_rustls::TlsConnector;
 
+use crate::certificate::{end_point_hash, public_key};
 use crate::error::Error;
 
 /// Starts TLS on the driver's sockets.
 #[derive(Clone)]
-pub struct Tls(TlsConnector);
+pub struct Tls {
+    connector: TlsConnector,
+    is_established: Arc<AtomicBool>,
+}
 
 impl Tls {
     /// Reads the files that the URL names; blocking.
@@ -57,12 +65,26 @@ impl Tls {
                 // The parser's own message can quote a line of the key.
                 let key = PrivateKeyDer::from_pem_file(path)
                     .map_err(|_| unusable("sslkey", path, &"no readable, unencrypted PEM key"))?;
-                builder
-                    .with_client_auth_cert(certificates("sslcert", certificate)?, key)
-                    .map_err(|error| unusable("sslkey", path, &error))?
+                let key = crypto::ring::sign::any_supported_type(&key)
+                    .map_err(|error| unusable("sslkey", path, &error))?;
+                let chain = certificates("sslcert", certificate)?;
+                // The same check in rustls refuses X.509 version 1, which the server may accept.
+                if key.public_key() != public_key(&chain[0]).ok() {
+                    return Err(unusable("sslkey", path, &"it is not the key of sslcert"));
+                }
+                let identity = SingleCertAndKey::from(CertifiedKey::new(chain, key));
+                builder.with_client_cert_resolver(Arc::new(identity))
             }
         };
-        Ok(Tls(Arc::new(config).into()))
+        Ok(Tls {
+            connector: Arc::new(config).into(),
+            is_established: Arc::default(),
+        })
+    }
+
+    /// Whether the latest attempt to connect has completed a handshake.
+    pub fn is_established(&self) -> bool {
+        self.is_established.load(Ordering::Relaxed)
     }
 }
 
@@ -105,7 +127,7 @@ impl ServerCertVerifier for Verifier {
         match verify_server_cert_signed_by_trust_anchor(&parsed, roots, intermediates, now, all) {
             // OpenSSL marks self-signed certificates as authorities, which rustls refuses for a
             // server, after it has checked the dates. libpq accepts them as their own root.
-            Err(rustls::Error::InvalidCertificate(rustls::CertificateError::Other(_)))
+            Err(rustls::Error::InvalidCertificate(CertificateError::Other(_)))
                 if trusted.contains(certificate) => {}
             result => result?,
         }
@@ -121,7 +143,24 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        crypto::verify_tls12_signature(message, certificate, signature, &self.algorithms)
+        let key = public_key(certificate)?;
+        let key = webpki::RawPublicKeyEntity::try_from(&key)
+            .map_err(|_| CertificateError::BadEncoding)?;
+        // In TLS 1.2, a scheme does not name the curve, so it has several algorithms.
+        let is_valid = self
+            .algorithms
+            .mapping
+            .iter()
+            .filter(|(scheme, _)| *scheme == signature.scheme)
+            .flat_map(|(_, algorithms)| *algorithms)
+            .any(|algorithm| {
+                key.verify_signature(*algorithm, message, signature.signature())
+                    .is_ok()
+            });
+        match is_valid {
+            true => Ok(HandshakeSignatureValid::assertion()),
+            false => Err(CertificateError::BadSignature.into()),
+        }
     }
 
     fn verify_tls13_signature(
@@ -130,7 +169,8 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        crypto::verify_tls13_signature(message, certificate, signature, &self.algorithms)
+        let key = public_key(certificate)?;
+        crypto::verify_tls13_signature_with_raw_key(message, &key, signature, &self.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -144,12 +184,13 @@ impl MakeTlsConnect<Socket> for Tls {
     type Error = io::Error;
 
     fn make_tls_connect(&mut self, host: &str) -> io::Result<Handshake> {
-        Ok(Handshake(self.0.clone(), host.to_owned()))
+        self.is_established.store(false, Ordering::Relaxed);
+        Ok(Handshake(self.clone(), host.to_owned()))
     }
 }
 
 /// A handshake with the named host.
-pub struct Handshake(TlsConnector, String);
+pub struct Handshake(Tls, String);
 
 impl TlsConnect<Socket> for Handshake {
     type Stream = Stream;
@@ -159,7 +200,9 @@ impl TlsConnect<Socket> for Handshake {
     fn connect(self, socket: Socket) -> Self::Future {
         Box::pin(async move {
             let name = ServerName::try_from(self.1).map_err(io::Error::other)?;
-            self.0.connect(name, socket).await.map(Stream)
+            let stream = self.0.connector.connect(name, socket).await?;
+            self.0.is_established.store(true, Ordering::Relaxed);
+            Ok(Stream(stream))
         })
     }
 }
@@ -169,7 +212,9 @@ pub struct Stream(tokio_rustls::client::TlsStream<Socket>);
 
 impl TlsStream for Stream {
     fn channel_binding(&self) -> ChannelBinding {
-        ChannelBinding::none()
+        let chain = self.0.get_ref().1.peer_certificates().unwrap_or_default();
+        let hash = chain.first().and_then(|own| end_point_hash(own));
+        hash.map_or_else(ChannelBinding::none, ChannelBinding::tls_server_end_point)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Arguments;
-pub use super::postgres_url::{Authorities, PostgresUrl, SslMode};
+pub use super::postgres_url::{Authorities, ChannelBinding, PostgresUrl, SslMode, TcpOptions};
 use crate::{ConfigError, units};
 
 /// PostgreSQL truncates longer identifiers without an error.
@@ -57,7 +57,7 @@ pub(super) fn read(args: &Arguments) -> Result<PostgresConfig, ConfigError> {
     let expected = "a duration with a unit, such as 365d, or left out to keep everything";
     let retention = args.parse("retention", expected, |text| {
         // A plain 365 would be milliseconds, and delete the whole history.
-        units::duration(text).filter(|age| !age.is_zero() && text.parse::<u64>().is_err())
+        units::duration(text).filter(|age| !age.is_zero() && units::integer::<u64>(text).is_none())
     })?;
     Ok(PostgresConfig {
         url,

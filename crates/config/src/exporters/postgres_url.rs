@@ -1,7 +1,7 @@
 //! Connection URLs of PostgreSQL, in the forms of libpq and of JDBC.
 //!
 //! **Invariants**
-//! - A parameter takes effect or is refused.
+//! - A parameter takes effect, changes nothing that the exporter does, or is refused.
 //! - No error quotes the URL: an unescaped password can end up in any of its parts.
 //!
 //! **Absent on purpose**: the `PG*` variables and the files in the home directory.
@@ -10,9 +10,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::Secret;
+use crate::{Secret, units};
 
-const PARAMETERS: [&str; 14] = [
+const PARAMETERS: [&str; 21] = [
     "host",
     "port",
     "dbname",
@@ -27,7 +27,57 @@ const PARAMETERS: [&str; 14] = [
     "application_name",
     "options",
     "target_session_attrs",
+    "fallback_application_name",
+    "channel_binding",
+    "keepalives",
+    "keepalives_idle",
+    "keepalives_interval",
+    "keepalives_count",
+    "tcp_user_timeout",
 ];
+
+/// Parameters that need no action with the listed values, or with any if none is listed.
+const HARMLESS: &[(&str, &[&str])] = &[
+    ("client_encoding", &["UTF8", "UTF-8", "auto"]),
+    ("gssencmode", &["disable", "prefer"]),
+    ("gssEncMode", &["disable", "allow", "prefer"]),
+    ("load_balance_hosts", &[]),
+    ("loadBalanceHosts", &[]),
+    ("prepareThreshold", &[]),
+    ("reWriteBatchedInserts", &[]),
+    ("ssl_max_protocol_version", &["TLSv1.3"]),
+    ("ssl_min_protocol_version", &["TLSv1", "TLSv1.1", "TLSv1.2"]),
+    ("sslcertmode", &["allow"]),
+    ("sslcompression", &[]),
+    ("sslnegotiation", &["postgres"]),
+    ("sslsni", &["1"]),
+];
+
+/// Whether SCRAM authentication is bound to the server's certificate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ChannelBinding {
+    /// Never.
+    Disable,
+    /// If the server offers it.
+    Prefer,
+    /// Always.
+    Require,
+}
+
+/// How TCP detects a dead connection; `None` for a default.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TcpOptions {
+    /// `keepalives`.
+    pub keepalives: bool,
+    /// `keepalives_idle`.
+    pub idle: Option<Duration>,
+    /// `keepalives_interval`.
+    pub interval: Option<Duration>,
+    /// `keepalives_count`.
+    pub count: Option<u32>,
+    /// `tcp_user_timeout`.
+    pub user_timeout: Option<Duration>,
+}
 
 /// Whether a connection is encrypted, and how the server is verified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,6 +122,10 @@ pub struct PostgresUrl {
     pub authorities: Option<Authorities>,
     /// `sslcert` and `sslkey`.
     pub client_certificate: Option<(PathBuf, PathBuf)>,
+    /// `channel_binding`.
+    pub channel_binding: ChannelBinding,
+    /// Options of the socket.
+    pub tcp: TcpOptions,
     /// Time limit for connecting to one host.
     pub connect_timeout: Duration,
     /// The name in `pg_stat_activity`.
@@ -95,8 +149,11 @@ impl PostgresUrl {
             _ => return Err("sslcert and sslkey need each other, and TLS".into()),
         };
         let target = given.remove("target_session_attrs");
-        if !matches!(target.as_deref(), None | Some("read-write" | "primary")) {
-            return Err("target_session_attrs must be read-write or primary".into());
+        if !matches!(
+            target.as_deref(),
+            None | Some("any" | "read-write" | "primary")
+        ) {
+            return Err("target_session_attrs must be any, read-write or primary".into());
         }
         let seconds = given
             .remove("connect_timeout")
@@ -104,7 +161,20 @@ impl PostgresUrl {
         let Ok(seconds @ 1..=60) = seconds else {
             return Err("connect_timeout must be 1 to 60 seconds".into());
         };
+        let channel_binding = match given.remove("channel_binding").as_deref() {
+            None | Some("disable") => ChannelBinding::Disable,
+            Some("prefer") => ChannelBinding::Prefer,
+            Some("require") if ssl_mode >= SslMode::Prefer => ChannelBinding::Require,
+            _ => {
+                return Err("channel_binding must be disable, prefer or, with TLS, require".into());
+            }
+        };
+        let name = given
+            .remove("application_name")
+            .or(given.remove("fallback_application_name"));
         Ok(PostgresUrl {
+            channel_binding,
+            tcp: tcp_options(&given)?,
             hosts: hosts(&given)?,
             database: given.remove("dbname"),
             user: given.remove("user"),
@@ -113,10 +183,30 @@ impl PostgresUrl {
             authorities,
             client_certificate,
             connect_timeout: Duration::from_secs(seconds),
-            application_name: given.remove("application_name").unwrap_or("skep".into()),
+            application_name: name.unwrap_or("skep".into()),
             options: given.remove("options"),
         })
     }
+}
+
+fn tcp_options(given: &Parameters) -> Result<TcpOptions, String> {
+    let number = |name: &str| match given.get(name).map(|text| text.parse::<u32>()) {
+        None | Some(Ok(0)) => Ok(None),
+        Some(Ok(number)) => Ok(Some(number)),
+        Some(Err(_)) => Err(format!("{name} must be a whole number")),
+    };
+    let keepalives = given
+        .get("keepalives")
+        .map_or(Some(true), |text| units::boolean(text));
+    let seconds = |count: u32| Duration::from_secs(count.into());
+    Ok(TcpOptions {
+        keepalives: keepalives.ok_or("keepalives must be 0 or 1")?,
+        idle: number("keepalives_idle")?.map(seconds),
+        interval: number("keepalives_interval")?.map(seconds),
+        count: number("keepalives_count")?,
+        user_timeout: number("tcp_user_timeout")?
+            .map(|millis| Duration::from_millis(millis.into())),
+    })
 }
 
 /// All parts of the URL under libpq's names.
@@ -156,6 +246,12 @@ fn parameters(url: &str) -> Result<Parameters, String> {
     let plus = if scheme.starts_with("jdbc") { " " } else { "+" };
     for (number, pair) in (1..).zip(query.split('&').filter(|pair| !pair.is_empty())) {
         let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+        if let Some((_, values)) = HARMLESS.iter().find(|(known, _)| *known == name) {
+            if values.is_empty() || values.iter().any(|one| one.eq_ignore_ascii_case(value)) {
+                continue;
+            }
+            return Err(format!("{name} can only be {}", values.join(" or ")));
+        }
         let name = parameter(name, number)?;
         if given
             .insert(name, decode(&value.replace('+', plus))?)
@@ -172,6 +268,12 @@ fn parameter(name: &str, number: usize) -> Result<&'static str, String> {
         "ApplicationName" => Ok("application_name"),
         "connectTimeout" => Ok("connect_timeout"),
         "targetServerType" => Ok("target_session_attrs"),
+        "channelBinding" => Ok("channel_binding"),
+        "tcpKeepAlive" => Ok("keepalives"),
+        "hostaddr" | "passfile" | "require_auth" | "requirepeer" | "service" | "socketTimeout"
+        | "sslcrl" | "sslcrldir" | "sslfactory" | "sslpassword" => {
+            Err(format!("{name} is not supported; remove it"))
+        }
         "currentSchema" => Err("replace currentSchema with the argument schema".into()),
         _ => PARAMETERS
             .into_iter()
@@ -190,9 +292,9 @@ fn verification(given: &mut Parameters) -> Result<(SslMode, Option<Authorities>)
     });
     let is_system = authorities == Some(Authorities::System);
     let wants_tls = match given.remove("ssl").as_deref() {
-        None => false,
+        None | Some("false") => false,
         Some("true" | "") => true,
-        Some(_) => return Err("ssl can only be true; use sslmode".into()),
+        Some(_) => return Err("ssl can only be true or false; use sslmode".into()),
     };
     let mode = match given.remove("sslmode").as_deref() {
         // libpq and JDBC disagree about ssl=true; this is the stricter meaning.
@@ -281,7 +383,10 @@ mod tests {
             ("host?sslmode=verify-ca", "set sslrootcert"),
             ("host?sslrootcert=ca.pem", "need sslmode"),
             ("host?sslrootcert=system&sslmode=require", "verify-full"),
-            ("host?channel_binding=require", "not supported"),
+            ("host?channel_binding=require&sslmode=disable", "with TLS"),
+            ("host?sslcrl=hush", "sslcrl is not supported"),
+            ("host?gssencmode=require", "disable or prefer"),
+            ("host?keepalives_idle=hush", "whole number"),
             ("host?sslcert=me.pem", "sslkey"),
         ] {
             let error = PostgresUrl::parse(&format!("postgresql://{rest}")).unwrap_err();

@@ -4,6 +4,8 @@ use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::thread::{self, JoinHandle};
 
+use base64::prelude::{BASE64_STANDARD, Engine};
+use rcgen::SigningKey;
 use skep_index::export::{Cell, Checkpoint, RowSink};
 use skep_query::Entity::Job;
 use skep_tls::testkit::Authority;
@@ -232,4 +234,75 @@ fn a_self_signed_certificate_can_be_its_own_root() {
         connect(&server, "127.0.0.1", "verify-ca&sslrootcert=~/other"),
         "certificate",
     );
+}
+
+/// A self-signed certificate of X.509 version 1, which has no version field and no extensions.
+fn version_1(key: &rcgen::KeyPair) -> String {
+    let split = |der: &[u8]| {
+        yasna::parse_der(der, |all| all.collect_sequence_of(|one| one.read_der())).unwrap()
+    };
+    let join = |fields: &[Vec<u8>]| {
+        yasna::construct_der(|all| {
+            all.write_sequence(|all| fields.iter().for_each(|one| all.next().write_der(one)))
+        })
+    };
+    let mut parts = split(
+        rcgen::CertificateParams::default()
+            .self_signed(key)
+            .unwrap()
+            .der(),
+    );
+    parts[0] = join(&split(&parts[0])[1..7]);
+    let signature = key.sign(&parts[0]).unwrap();
+    parts[2] = yasna::construct_der(|der| der.write_bitvec_bytes(&signature, signature.len() * 8));
+    let lines = Vec::from_iter(
+        join(&parts)
+            .chunks(48)
+            .map(|line| BASE64_STANDARD.encode(line)),
+    )
+    .join("\n");
+    format!("-----BEGIN CERTIFICATE-----\n{lines}\n-----END CERTIFICATE-----\n")
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn version_1_certificates_work_unless_verified() {
+    for (protocol, algorithm) in [
+        ("TLSv1.2", &rcgen::PKCS_ECDSA_P256_SHA256),
+        ("TLSv1.3", &rcgen::PKCS_ECDSA_P384_SHA384),
+    ] {
+        let key = rcgen::KeyPair::generate_for(algorithm).unwrap();
+        let files = [
+            ("hba", "hostssl all skep all scram-sha-256"),
+            ("cert", &version_1(&key)),
+            ("key", &key.serialize_pem()),
+            (
+                "other",
+                &rcgen::KeyPair::generate().unwrap().serialize_pem(),
+            ),
+        ];
+        let protocol = format!("--ssl_max_protocol_version={protocol}");
+        let options = ["--hba_file=hba", "--ssl_ca_file=../cert", &protocol];
+        let server = Server::with(&files, &[&TLS[..], &options].concat());
+        for accepted in [
+            "allow",
+            "prefer",
+            "require&sslcert=~/cert&sslkey=~/key",
+            "require&channel_binding=require",
+            "require&channel_binding=prefer&gssencmode=disable&target_session_attrs=any",
+            "require&keepalives=1&keepalives_idle=9&keepalives_count=3&tcp_user_timeout=60000",
+        ] {
+            assert_eq!(
+                connect(&server, "127.0.0.1", accepted),
+                Ok(()),
+                "{accepted}"
+            );
+        }
+        for (refused, reason) in [
+            ("verify-ca&sslrootcert=~/cert", "subjectAltName"),
+            ("require&sslcert=~/cert&sslkey=~/other", "not the key"),
+        ] {
+            assert_fails(connect(&server, "127.0.0.1", refused), reason);
+        }
+    }
 }
