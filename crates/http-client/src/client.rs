@@ -4,15 +4,16 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::header::PROXY_AUTHORIZATION;
-use http::{Request, Response};
+use http::header::{ACCEPT, CONTENT_LENGTH, PROXY_AUTHORIZATION, USER_AGENT};
+use http::{HeaderValue, Method, Request, Response};
 use http_body_util::combinators::BoxBody;
 use http_body_util::{BodyExt, Full};
+use hyper::body::Body as _;
 use hyper_util::client::legacy;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use tokio::time::timeout;
 
-use crate::connector::Connector;
+use crate::connector::{Connector, PRODUCT};
 use crate::error::Error;
 use crate::proxy::Proxies;
 
@@ -72,6 +73,7 @@ impl Client {
         &self,
         mut request: Request<Body<io::Error>>,
     ) -> Result<Response<Body<Error>>, Error> {
+        add_default_headers(&mut request);
         if let Some(authorization) = self.proxies.authorization(request.uri()) {
             let headers = request.headers_mut();
             headers.insert(PROXY_AUTHORIZATION, authorization);
@@ -80,5 +82,22 @@ impl Client {
         let response = response.map_err(|_| Error::timeout(self.timeout))?;
         let response = response.map_err(Error::of_request)?;
         Ok(response.map(|body| body.map_err(Error::of_body).boxed()))
+    }
+}
+
+/// Adds what common clients send, and firewalls therefore expect.
+fn add_default_headers(request: &mut Request<Body<io::Error>>) {
+    // hyper omits the length of an empty body, to which some servers answer 411.
+    let needs_length = [Method::POST, Method::PUT, Method::PATCH].contains(request.method())
+        && request.body().is_end_stream();
+    let length = needs_length.then_some((CONTENT_LENGTH, "0"));
+    let headers = request.headers_mut();
+    for (name, value) in [(USER_AGENT, PRODUCT), (ACCEPT, "*/*")]
+        .into_iter()
+        .chain(length)
+    {
+        headers
+            .entry(name)
+            .or_insert(HeaderValue::from_static(value));
     }
 }

@@ -5,7 +5,8 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use http::Uri;
+use http::header::USER_AGENT;
+use http::{HeaderMap, HeaderValue, Uri};
 use hyper::rt::{Read, ReadBufCursor, Write};
 use hyper_util::client::legacy::connect::proxy::Tunnel;
 use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
@@ -16,6 +17,9 @@ use tower_service::Service;
 
 use crate::error::{Cause, HandshakeError, ProxyError, causes};
 use crate::proxy::{Proxies, ProxyUse, is_https};
+
+/// The `User-Agent`. Firewalls and proxies often refuse requests without one.
+pub const PRODUCT: &str = concat!("skep/", env!("CARGO_PKG_VERSION"));
 
 /// Idle time before TCP probes a connection.
 const KEEPALIVE: Duration = Duration::from_secs(60);
@@ -99,7 +103,8 @@ impl Connector {
         if !is_https(to) {
             return self.direct(address).await.map_err(|e| failed(causes(&*e)));
         }
-        let mut tunnel = Tunnel::new(address.clone(), self.tcp.clone());
+        let headers = HeaderMap::from_iter([(USER_AGENT, HeaderValue::from_static(PRODUCT))]);
+        let mut tunnel = Tunnel::new(address.clone(), self.tcp.clone()).with_headers(headers);
         if let Some(authorization) = proxy.basic_auth() {
             tunnel = tunnel.with_auth(authorization.clone());
         }

@@ -17,7 +17,7 @@ mod proxy;
 mod tests;
 
 pub use client::{Body, Client};
-pub use connector::Connector;
+pub use connector::{Connector, PRODUCT};
 pub use error::{Error, ErrorKind, HandshakeError, ProxyError, causes, chain, refused_certificate};
 pub use proxy::{Proxies, ProxyUse};
 pub use skep_tls::{ClientIdentity, Connector as Tls, Protocol};

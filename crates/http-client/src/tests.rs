@@ -223,3 +223,30 @@ fn local_and_excepted_addresses_use_no_proxy() {
         }
     }
 }
+
+#[tokio::test]
+async fn requests_and_tunnels_have_the_usual_headers() {
+    let (tls, acceptor) = private_tls();
+    let (port, served) = serve(true, Some(acceptor), OK).await;
+    get(
+        "https",
+        port,
+        Some(tls),
+        proxies("http", port, ProxyUse::All),
+    )
+    .await
+    .unwrap();
+    let received = served.await.unwrap().unwrap().0;
+    assert_eq!(received.matches("user-agent: skep/").count(), 2);
+    assert!(received.contains("accept: */*") && !received.contains("content-length"));
+
+    let (port, served) = serve(false, None, OK).await;
+    let request = Request::post(format!("http://127.0.0.1:{port}")).header("accept", "text/plain");
+    let client = Client::new(Connector::new(None, direct(), MINUTE), MINUTE);
+    client
+        .fetch(request.body(Bytes::new()).unwrap(), 5)
+        .await
+        .unwrap();
+    let received = served.await.unwrap().unwrap().0;
+    assert!(received.contains("content-length: 0") && !received.contains("*/*"));
+}

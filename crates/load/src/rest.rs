@@ -133,7 +133,10 @@ impl Rest {
     }
 
     async fn send(&self, method: Method, path: &str, body: String) -> Result<Bytes, Status> {
-        let mut request = Request::builder().method(method);
+        let product = concat!("skep-load/", env!("CARGO_PKG_VERSION"));
+        let mut request = Request::builder()
+            .method(method)
+            .header(header::USER_AGENT, product);
         if let Some(value) = &self.authorization {
             request = request.header(header::AUTHORIZATION, value);
         }

@@ -52,7 +52,10 @@ async fn connect(arguments: &GatewayArguments) -> Result<Gateway, Failure> {
     let dialler = dialler::connector(tls, &arguments.tls, Protocol::Http2)?;
     let header = credentials::authorization(&arguments.credentials, &arguments.tls).await?;
     let authorize = Authorize::new(header.as_deref())?;
-    let endpoint = endpoint.timeout(CALL_TIMEOUT);
+    let endpoint = endpoint
+        .timeout(CALL_TIMEOUT)
+        .user_agent(skep_http_client::PRODUCT)
+        .expect("the product is a valid header value");
     let channel = endpoint.connect_with_connector(dialler).await.map_err(|error| {
         Failure::new(
             Code::Unreachable,
