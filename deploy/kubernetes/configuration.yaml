@@ -30,12 +30,3 @@ data:
   # ZEEBE_GATEWAY_CLUSTER_SECURITY_CERTIFICATECHAINPATH: /tls/tls.crt
   # ZEEBE_GATEWAY_CLUSTER_SECURITY_PRIVATEKEYPATH: /tls/tls.key
   # ZEEBE_GATEWAY_CLUSTER_SECURITY_CLIENTAUTHORITIESPATH: /tls/ca.crt
----
-# The keys to the bucket. Make it by other means in earnest: what is in a file is seldom a secret for long.
-apiVersion: v1
-kind: Secret
-metadata:
-  name: skep-s3
-stringData:
-  ZEEBE_BROKER_DATA_BACKUP_S3_ACCESSKEY: change-this
-  ZEEBE_BROKER_DATA_BACKUP_S3_SECRETKEY: change-this
