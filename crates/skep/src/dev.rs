@@ -5,6 +5,7 @@
 use std::path::{Path, PathBuf};
 
 use skep_config::{BackupStoreConfig, BrokerConfig};
+use skep_data_dir::Hold;
 
 use crate::broker::First;
 use crate::cli::DevArguments;
@@ -22,6 +23,26 @@ const BACKUPS: &str = "backups";
 pub fn backups_here() -> Option<PathBuf> {
     let backups = Path::new(FOLDER).join(BACKUPS);
     backups.is_dir().then_some(backups)
+}
+
+/// Whether a store is the default folder by its relative path, which `./run` always sets.
+pub fn is_own_store(store: &BackupStoreConfig) -> bool {
+    match store {
+        BackupStoreConfig::Filesystem(path) => *path == Path::new(FOLDER).join(BACKUPS),
+        BackupStoreConfig::Sealed(store, _) => is_own_store(store),
+        _ => false,
+    }
+}
+
+/// The data directory in the default folder.
+pub fn data_directory() -> PathBuf {
+    Path::new(FOLDER).join("data")
+}
+
+/// Whether a broker runs in the default folder, or in the configured directory.
+pub fn is_running(config: &BrokerConfig) -> bool {
+    Hold::is_taken(&data_directory())
+        || config.backup.store.is_some() && Hold::is_taken(&config.data.directory)
 }
 
 /// Runs the broker until it is stopped by a signal.

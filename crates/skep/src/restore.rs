@@ -16,6 +16,7 @@ use skep_config::BrokerConfig;
 use skep_recovery::restore::{RestoreRequest, restore};
 use tracing::{info, warn};
 
+use crate::configuration::Configuration;
 use crate::failure::{Code, Failure};
 use crate::interrupt::Interrupts;
 use crate::restore::arguments::RestoreCommand;
@@ -31,7 +32,8 @@ pub use choice::{RestoreChoice, restore_choice, restore_time};
 pub async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
     match arguments.into_command()? {
         RestoreCommand::Offline(arguments) => {
-            restore_directory(arguments, logging::begin_plain).await
+            let configuration = own_or_of_developer(arguments.config.config.as_deref())?;
+            restore_directory(arguments, configuration, logging::begin_plain).await
         }
         RestoreCommand::Cluster {
             point,
@@ -65,22 +67,34 @@ pub async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
 
 /// Restores the data directory in place of running a broker, with a broker's log format.
 pub async fn offline(arguments: OfflineArguments) -> Result<(), Failure> {
-    restore_directory(arguments, || _ = logging::begin()).await
+    let configuration = configuration::of_broker(arguments.config.config.as_deref())?;
+    restore_directory(arguments, configuration, || _ = logging::begin()).await
+}
+
+/// The configuration of `skep dev` if no store is configured, and nothing points to another broker.
+fn own_or_of_developer(
+    file: Option<&std::path::Path>,
+) -> Result<Configuration<BrokerConfig>, Failure> {
+    let own = configuration::of_broker(file)?;
+    if own.read.backup.store.is_some() || dev::backups_here().is_none() {
+        return Ok(own);
+    }
+    let folder = dev::FOLDER;
+    let of_dev = configuration::of_developer(file, &dev::storage_presets(folder.as_ref()))?;
+    if of_dev.read.data.directory != dev::data_directory() || of_dev.read.cluster.size > 1 {
+        return Ok(own);
+    }
+    eprintln!("note: no backup store is configured; using the folder of 'skep dev', {folder}");
+    Ok(of_dev)
 }
 
 /// Restores the data directory, or prints what would be done.
 async fn restore_directory(
     arguments: OfflineArguments,
+    configuration: Configuration<BrokerConfig>,
     begin_logging: fn(),
 ) -> Result<(), Failure> {
     let (choice, timeline) = (arguments.point.choice()?, arguments.point.timeline);
-    let file = arguments.config.config.as_deref();
-    let mut configuration = configuration::of_broker(file)?;
-    if configuration.read.backup.store.is_none() && dev::backups_here().is_some() {
-        let folder = dev::FOLDER;
-        eprintln!("note: no backup store is configured; using the folder of 'skep dev', {folder}");
-        configuration = configuration::of_developer(file, &dev::storage_presets(folder.as_ref()))?;
-    }
     begin_logging();
     for warning in &configuration.warnings {
         warn!("{warning}");

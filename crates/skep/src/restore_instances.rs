@@ -72,7 +72,8 @@ pub async fn run(
         let text = "say which instances: by their keys, or by --process, --variable, --element, --state or --ended-since. --process '*' means all";
         return Err(Failure::new(Code::Usage, text));
     }
-    let store = has_store(config)?
+    let store = has_store(config, &[&arguments.rest.connection.rest])
+        .await?
         .then(|| Store::configured(config, None))
         .transpose()?;
     let mut selection = arguments.past.selection(Mode::Preview, keys);

@@ -11,7 +11,7 @@ use crate::{output, text};
 
 /// Checks the store that the arguments name.
 pub async fn run(source: &BackupSource) -> Result<(), Failure> {
-    let (store, broker) = Store::find(source)?;
+    let (store, broker) = Store::find(source).await?;
     let is_of_broker = !matches!(source.store, Some(Some(_)));
     let report = check_store(&store, is_of_broker.then_some(&broker)).await?;
     match source.json {

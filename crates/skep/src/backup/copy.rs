@@ -19,7 +19,7 @@ use crate::{configuration, output};
 
 /// Copies the backup to the store that the file describes.
 pub async fn run(source: &BackupSource, id: BackupReference, to: &Path) -> Result<(), Failure> {
-    let (ours, config) = Store::find(source)?;
+    let (ours, config) = Store::find(source).await?;
     let theirs = configuration::of_store(to)?;
     let is_sealed = |store: &BackupStoreConfig| matches!(store, BackupStoreConfig::Sealed(..));
     if is_sealed(&ours) && !is_sealed(&theirs) {

@@ -25,8 +25,12 @@ const WARNINGS_SHOWN: usize = 20;
 
 /// `skep backup find`.
 pub async fn find(source: &BackupSource, arguments: FindArguments) -> Result<(), Failure> {
-    let is_local = source.store.is_some() || has_store(source.config.as_deref())?;
-    let store = is_local.then(|| Store::open(source)).transpose()?;
+    let urls = [arguments.rest.as_str(), &source.management];
+    let is_local = source.store.is_some() || has_store(source.config.as_deref(), &urls).await?;
+    let store = match is_local {
+        true => Some(Store::open(source).await?),
+        false => None,
+    };
     let rest = ConnectionArguments {
         rest: arguments.rest,
         tls: TlsArguments {

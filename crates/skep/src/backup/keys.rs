@@ -26,7 +26,7 @@ pub async fn run(source: &BackupSource, arguments: KeysArguments) -> Result<(), 
         true => Purpose::Maintain,
         false => Purpose::Read,
     };
-    let (store, _) = Store::find(source)?;
+    let (store, _) = Store::find(source).await?;
     let Some((blobs, configured)) = open_keys(&store, purpose)? else {
         let text = "backups are not encrypted: no key is configured. Set \
                     zeebe.broker.data.backup.encryption.keyFile, or one of the keys beside it";

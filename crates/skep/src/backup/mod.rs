@@ -4,6 +4,7 @@ mod api;
 mod arguments;
 mod check_store;
 mod copy;
+mod dev_store;
 pub mod find;
 mod keys;
 mod progress;
@@ -43,9 +44,9 @@ enum Backend {
 }
 
 impl Backend {
-    fn open(source: &BackupSource) -> Result<Backend, Failure> {
+    async fn open(source: &BackupSource) -> Result<Backend, Failure> {
         if source.store.is_some() {
-            Store::open(source).map(Backend::Store)
+            Store::open(source).await.map(Backend::Store)
         } else {
             Api::new(&source.management, &source.tls).map(|api| Backend::Api(Box::new(api)))
         }
@@ -112,7 +113,7 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
         BackupCommand::Take { id, wait, timeout } => {
             let id = take(&source, id).await?;
             if wait {
-                wait::until_ended(&Backend::open(&source)?, id, timeout, source.json).await?;
+                wait::until_ended(&Backend::open(&source).await?, id, timeout, source.json).await?;
             } else if source.json {
                 output::print_line(format_args!("{}", serde_json::json!({"backupId": id})))?;
             } else {
@@ -124,12 +125,12 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
         BackupCommand::List => list(&source).await?,
         BackupCommand::Timeline { since } => timeline::run(&source, since).await?,
         BackupCommand::Show { id } => {
-            let backend = Backend::open(&source)?;
+            let backend = Backend::open(&source).await?;
             let report = backend.show(backend.find(id).await?).await?;
             output::print(format_args!("{}", report::show(&report, source.json)?))?;
         }
         BackupCommand::Verify { id, sample, repair } => {
-            let store = Store::open_writable(&source)?;
+            let store = Store::open_writable(&source).await?;
             let verification = Verification {
                 id: store.find_completed(id).await?,
                 sample,
@@ -143,7 +144,7 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
         BackupCommand::CheckStore => check_store::run(&source).await?,
         BackupCommand::Copy { id, to } => copy::run(&source, id, &to).await?,
         BackupCommand::Rehearse { id, directory } => {
-            let store = Store::open(&source)?;
+            let store = Store::open(&source).await?;
             rehearse::run(&store, id, directory, source.json).await?;
         }
         BackupCommand::Keys(arguments) => keys::run(&source, arguments).await?,
@@ -152,7 +153,7 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
         BackupCommand::Delete { id } => delete(&source, id).await?,
         BackupCommand::ResetState => reset_state(&source).await?,
         BackupCommand::Wait { id, timeout } => {
-            let backend = Backend::open(&source)?;
+            let backend = Backend::open(&source).await?;
             let id = backend.find(id).await?;
             wait::until_ended(&backend, id, timeout, source.json).await?;
         }
@@ -162,7 +163,7 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
 
 /// Lists the backups. A broker adds the recovery status, even if it cannot read the store.
 async fn list(source: &BackupSource) -> Result<(), Failure> {
-    let backend = Backend::open(source)?;
+    let backend = Backend::open(source).await?;
     let api = match &backend {
         Backend::Api(api) if !source.json => Some(api),
         _ => None,
@@ -188,7 +189,7 @@ async fn list(source: &BackupSource) -> Result<(), Failure> {
 /// Takes a backup. This needs the partitions, so the store alone is not enough. Without an id, the
 /// next free one is used.
 async fn take(source: &BackupSource, id: Option<BackupId>) -> Result<BackupId, Failure> {
-    match (Backend::open(source)?, id) {
+    match (Backend::open(source).await?, id) {
         (Backend::Api(api), Some(id)) => api.take(id).await.map(|()| id),
         (Backend::Api(api), None) => api.take_next().await,
         (Backend::Store(_), _) => Err(Failure::new(
@@ -202,8 +203,8 @@ async fn take(source: &BackupSource, id: Option<BackupId>) -> Result<BackupId, F
 /// longer exists. A backup with an unknown status is considered existing.
 async fn delete(source: &BackupSource, id: BackupReference) -> Result<(), Failure> {
     let backend = match source.store {
-        Some(_) => Backend::Store(Store::open_writable(source)?),
-        None => Backend::open(source)?,
+        Some(_) => Backend::Store(Store::open_writable(source).await?),
+        None => Backend::open(source).await?,
     };
     let id = backend.find(id).await?;
     let before = backend.status(id).await;
@@ -231,7 +232,7 @@ async fn delete(source: &BackupSource, id: BackupReference) -> Result<(), Failur
 
 /// Resets the backup state, and names the backup that still restricts new ids.
 async fn reset_state(source: &BackupSource) -> Result<(), Failure> {
-    let Backend::Api(api) = Backend::open(source)? else {
+    let Backend::Api(api) = Backend::open(source).await? else {
         let text = "only a running cluster can reset its backup state; leave out --store";
         return Err(Failure::new(Code::Usage, text));
     };
@@ -250,8 +251,8 @@ async fn reset_state(source: &BackupSource) -> Result<(), Failure> {
 /// Applies the rules for retention where the brokers may not delete.
 async fn clean(source: &BackupSource, dry_run: bool) -> Result<(), Failure> {
     let store = match dry_run {
-        true => Store::open(source)?,
-        false => Store::open_writable(source)?,
+        true => Store::open(source).await?,
+        false => Store::open_writable(source).await?,
     };
     let Decided {
         superfluous,

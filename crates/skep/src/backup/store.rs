@@ -21,9 +21,9 @@ use skep_recovery::planning::continuation;
 use skep_system::clock::now_ms;
 
 use crate::backup::arguments::BackupSource;
-use crate::backup::progress;
 use crate::backup::reference::BackupReference;
 use crate::backup::report::Report;
+use crate::backup::{dev_store, progress};
 use crate::failure::{Code, Failure};
 use crate::{configuration, dev};
 
@@ -41,15 +41,15 @@ pub struct Store {
 
 impl Store {
     /// The store that the arguments name, to delete, verify or repair its backups.
-    pub fn open_writable(source: &BackupSource) -> Result<Store, Failure> {
-        let (store, config) = Store::find(source)?;
+    pub async fn open_writable(source: &BackupSource) -> Result<Store, Failure> {
+        let (store, config) = Store::find(source).await?;
         let blobs = open_store(&store, Purpose::Maintain)?;
         Ok(Store { blobs, config })
     }
 
     /// The store that the arguments name, read-only.
-    pub fn open(source: &BackupSource) -> Result<Store, Failure> {
-        let (store, config) = Store::find(source)?;
+    pub async fn open(source: &BackupSource) -> Result<Store, Failure> {
+        let (store, config) = Store::find(source).await?;
         Store::at(&store, config)
     }
 
@@ -68,9 +68,14 @@ impl Store {
     }
 
     /// The settings of the store that the arguments name, and of the broker.
-    pub fn find(source: &BackupSource) -> Result<(BackupStoreConfig, BrokerConfig), Failure> {
+    pub async fn find(source: &BackupSource) -> Result<(BackupStoreConfig, BrokerConfig), Failure> {
         let other = source.store.as_ref().and_then(Option::as_deref);
-        settings(source.config.as_deref(), other)
+        let (store, config) = settings(source.config.as_deref(), other)?;
+        let is_named = other.is_some() || source.config.is_some() && config.backup.store.is_some();
+        if !is_named && dev::is_own_store(&store) {
+            dev_store::check(source, &store, &config).await?;
+        }
+        Ok((store, config))
     }
 
     /// Where it is, in words.

@@ -44,7 +44,7 @@ enum Summary {
 /// Runs the command.
 pub async fn run(source: &BackupSource, since_ms: Option<u64>) -> Result<(), Failure> {
     let report = match source.store {
-        Some(_) => read_store(&Store::open(source)?, since_ms).await?,
+        Some(_) => read_store(&Store::open(source).await?, since_ms).await?,
         None => ask_broker(source, since_ms).await?,
     };
     let text = match source.json {
@@ -63,7 +63,7 @@ async fn ask_broker(source: &BackupSource, since_ms: Option<u64>) -> Result<Repo
     let api = Api::new(&source.management, &source.tls)?;
     let history = match api.history(since_ms).await {
         Err(failure) if failure.code() == Code::Unreachable => {
-            let store = Store::open(source).map_err(|other| {
+            let store = Store::open(source).await.map_err(|other| {
                 Failure::new(
                     Code::Unreachable,
                     format!("{failure}\nThe store cannot be read either: {other}"),

@@ -1,7 +1,5 @@
 //! `skep identity recover-admin`.
 
-use std::path::Path;
-
 use skep_data_dir::Hold;
 use skep_recovery::identity::request_admin;
 
@@ -19,7 +17,7 @@ pub async fn run(arguments: RecoverAdmin) -> Result<(), Failure> {
     };
     let shown = directory.display();
     if !Hold::is_taken(&directory) {
-        let of_dev = Path::new(dev::FOLDER).join("data");
+        let of_dev = dev::data_directory();
         let text = format!(
             "no broker is running in {shown}, or this user may not read it. Start the broker, and name its data directory with --config or --data ({} for 'skep dev')",
             of_dev.display()

@@ -221,6 +221,44 @@ fn backups_of_skep_dev_are_verified_without_a_configuration() {
 }
 
 #[test]
+fn folder_of_skep_dev_is_not_used_for_another_cluster() {
+    let mut here = Place::without_store(1);
+    here.unset("ZEEBE_BROKER_DATA_DIRECTORY");
+    let dev = crate::common::Running::spawn(here.command(crate::common::SKEP).arg("dev"));
+    here.skep(&["backup", "check-store"]);
+    here.take_backup(1);
+    // In another terminal, only its backups show that the broker is that of the folder.
+    here.unset("MANAGEMENT_SERVER_PORT");
+    here.skep(&["backup", "verify", "1"]);
+    assert_eq!(dev.stop(), Some(0));
+
+    let other = Place::new(1);
+    let broker = other.start();
+    other.take_backup(1);
+    here.set("SKEP_MANAGEMENT", other.variable("SKEP_MANAGEMENT"));
+    for command in [
+        "verify 1",
+        "rehearse 1",
+        "check-store",
+        "delete 1 --store",
+        "find",
+    ] {
+        let arguments = Vec::from_iter(["backup"].into_iter().chain(command.split(' ')));
+        let (code, text) = here.fails(&arguments);
+        assert!(code == 2 && text.contains("--config"), "{command}: {text}");
+    }
+    assert_eq!(broker.stop(), Some(0));
+    assert_eq!(here.fails(&["backup", "timeline"]).0, 4);
+    other.lose_data();
+    here.set(
+        "ZEEBE_BROKER_DATA_DIRECTORY",
+        other.data().to_str().unwrap(),
+    );
+    let (_, text) = here.fails(&["restore", "--backupId=1"]);
+    assert!(text.contains("backup store"), "{text}");
+}
+
+#[test]
 fn gateway_port_given_as_management_api_is_recognised() {
     let (place, broker) = with_instances();
     let port = place.variable("ZEEBE_BROKER_GATEWAY_NETWORK_PORT");

@@ -15,6 +15,7 @@ use skep_query::Entity;
 use skep_recovery::instances::{Cluster, Limits, Plan, Refusal, Restorer, Submission, Submitted};
 use skep_recovery::past::PastError;
 
+use crate::backup::dev_store;
 use crate::backup::store::Store;
 use crate::failure::{Code, Failure};
 use crate::instances::{Api, text_of};
@@ -28,11 +29,21 @@ pub enum Prepared {
     Remote(Api, String),
 }
 
-/// Whether this machine has the settings of a backup store, or was told that it has.
-pub fn has_store(config: Option<&Path>) -> Result<bool, Failure> {
-    Ok(config.is_some()
-        || configuration::of_broker(None)?.read.backup.store.is_some()
-        || dev::backups_here().is_some())
+/// Whether this machine has the settings of a backup store, or was told that it has. The folder of
+/// `skep dev` counts only if the URLs address its stopped broker: a running one reads its own store.
+pub async fn has_store(file: Option<&Path>, urls: &[&str]) -> Result<bool, Failure> {
+    let config = configuration::of_broker(file)?.read;
+    match &config.backup.store {
+        Some(store) if file.is_some() || !dev::is_own_store(store) => return Ok(true),
+        None if dev::backups_here().is_none() => return Ok(file.is_some()),
+        _ => {}
+    }
+    for url in urls {
+        if !dev_store::is_stopped_at(url, &config).await {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// Finds the selected instances.
