@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::http::address;
 use crate::partitioning::{Distribution, distribution};
 use crate::tls::{TlsConfig, TlsKeys};
-use crate::{ConfigError, Source};
+use crate::{ConfigError, Source, units};
 
 /// The cluster that a broker belongs to.
 #[derive(Debug, Clone)]
@@ -109,7 +109,7 @@ fn node_id(source: &Source, size: u32) -> Result<u32, ConfigError> {
         Some((name, number)) if !name.is_empty() => number,
         _ => text.trim(),
     };
-    let node_id = number.parse().ok().filter(|node_id| *node_id < size);
+    let node_id = units::integer(number).filter(|node_id| *node_id < size);
     node_id.ok_or_else(|| {
         let expected = format!(
             "less than the number of brokers, {SIZE}, which is {size}: brokers are numbered from 0, and of a name such as skep-0 the number at its end counts"

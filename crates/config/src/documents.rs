@@ -1,55 +1,100 @@
-//! The documents of a YAML file: their values, and the conditions under which they apply.
+//! The documents of a file: their values, and the conditions under which they apply.
+
+pub(crate) mod java;
+pub(crate) mod yaml;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::names::{relaxed, squashed};
-use crate::patterns::INITIALIZATION;
-use crate::{ConfigError, profiles, unquoted};
+use crate::names::{known, relaxed, squashed};
+use crate::patterns::{INITIALIZATION, spring};
+use crate::properties::PROPERTIES;
+use crate::{ConfigError, unquoted};
 
 /// Keys of a document's profile condition; the second one is from before Spring Boot 2.4.
 const ON_PROFILE: [&str; 2] = ["spring.config.activate.onprofile", "spring.profiles"];
-/// Key of a document's platform condition: Kubernetes, or no cloud platform. Skep knows no others.
+/// Key of a document's platform condition.
 const ON_PLATFORM: &str = "spring.config.activate.oncloudplatform";
 
+/// A document that repeats this many defaults is a copy of the distributed file. That of every
+/// release has far more, and a hand-written one far fewer.
+const TEMPLATE_DEFAULTS_MIN: usize = 50;
+
+/// Keys as they are written, with their values, in the order of the document.
+type Entries = Vec<(String, String)>;
+
 /// One document.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Document {
+    /// Its file or variable.
+    pub place: String,
     /// Values by relaxed key; an empty value unsets the key.
-    pub(crate) values: BTreeMap<String, String>,
-    on_profile: Option<String>,
-    on_platform: Option<String>,
+    pub values: BTreeMap<String, String>,
+    /// The keys that only repeat their defaults, if it is a copy of the distributed file.
+    pub template: BTreeSet<String>,
+    pub on_profile: Option<String>,
+    pub on_platform: Option<String>,
+}
+
+/// The file formats that Spring reads.
+#[derive(Clone, Copy)]
+pub(crate) enum Format {
+    Yaml,
+    Properties,
+    Xml,
+}
+
+impl Format {
+    pub fn of(extension: &str) -> Option<Format> {
+        match extension.to_ascii_lowercase().as_str() {
+            "yaml" | "yml" => Some(Format::Yaml),
+            "properties" => Some(Format::Properties),
+            "xml" => Some(Format::Xml),
+            _ => None,
+        }
+    }
 }
 
 /// All documents of a file; later ones override earlier ones.
-pub(crate) fn documents(path: &str, yaml: &str) -> Result<Vec<Document>, ConfigError> {
-    let read = serde_saphyr::from_multiple::<Value>(yaml);
-    let read = read.map_err(|error| ConfigError::Syntax {
+pub(crate) fn documents(
+    path: &str,
+    text: &str,
+    format: Format,
+) -> Result<Vec<Document>, ConfigError> {
+    let all = match format {
+        Format::Yaml => of_yaml(path, text)?,
+        Format::Properties => java::properties(path, text)?,
+        Format::Xml => {
+            return Err(ConfigError::File {
+                path: path.to_owned(),
+                reason: "XML is not supported; convert it to YAML".to_owned(),
+            });
+        }
+    };
+    all.into_iter()
+        .map(|entries| Document::new(path, entries))
+        .collect()
+}
+
+fn of_yaml(path: &str, yaml: &str) -> Result<Vec<Entries>, ConfigError> {
+    let read = yaml::parse(yaml).map_err(|error| ConfigError::Syntax {
         path: path.to_owned(),
-        reason: syntax_advice(&error),
+        reason: error.to_string(),
     })?;
     if let Some(line) = unquoted::truncated_secret(yaml) {
         return Err(ConfigError::Incomplete(format!(
             "the secret at line {line} of {path} begins with ! or &, so YAML reads its first word as a tag or an anchor: quote the value."
         )));
     }
-    read.iter().map(Document::new).collect()
+    read.iter().try_for_each(check_initial_users)?;
+    // `null` unsets the value of an earlier document.
+    let roots = read.iter().filter(|root| !root.is_null());
+    Ok(roots.map(|root| flatten(root, Some(""))).collect())
 }
 
-/// The parser's own message is not used: it quotes the file, which may contain passwords.
-fn syntax_advice(error: &serde_saphyr::Error) -> String {
-    let place = error
-        .location()
-        .map(|at| format!("at line {}, column {}, ", at.line(), at.column()));
-    format!(
-        "{}check the indentation and brackets, remove duplicate keys, and quote values with special characters",
-        place.unwrap_or_default()
-    )
-}
-
-/// Refuses initial users that YAML does not read as written: `007` is the number 7, and
-/// `{password: a,b}` has a key `b`, which the error must therefore not show.
+/// Refuses initial users that YAML does not read as written: `[a]` is a list, and `{password: a,b}`
+/// has a key `b`, which the error must therefore not show.
 fn check_initial_users(root: &Value) -> Result<(), ConfigError> {
     const FIELDS: [&str; 4] = ["username", "password", "name", "email"];
     let users = squashed(&format!("{INITIALIZATION}.users"));
@@ -94,53 +139,72 @@ fn check_initial_users(root: &Value) -> Result<(), ConfigError> {
 }
 
 impl Document {
-    fn new(root: &Value) -> Result<Document, ConfigError> {
-        check_initial_users(root)?;
-        let mut values = BTreeMap::new();
-        flatten(root, &mut values);
+    pub fn new(place: &str, entries: Entries) -> Result<Document, ConfigError> {
+        let mut values = by_relaxed_key(entries);
         let indexed = values.iter().filter_map(|(key, value)| {
             let (list, index) = key.strip_suffix(']')?.rsplit_once('[')?;
             Some((list.to_owned(), index.parse().ok()?, value.clone()))
         });
         let lists = lists(indexed.collect(), |list, index| format!("{list}[{index}]"))?;
         values.retain(|key, _| !key.ends_with(']'));
-        values.extend(lists);
+        for (list, joined) in lists {
+            let whole = values.entry(list).or_default();
+            if whole.is_empty() {
+                *whole = joined;
+            }
+        }
         let on_profile = ON_PROFILE.into_iter().find_map(|key| values.remove(key));
         let on_platform = values.remove(ON_PLATFORM);
         Ok(Document {
+            place: place.to_owned(),
+            template: template_defaults(&values),
             values,
             on_profile,
             on_platform,
         })
     }
 
-    /// Whether the document applies with any profile.
-    pub(crate) fn is_unconditional(&self) -> bool {
-        self.on_profile.is_none()
+    /// The document in a variable. Unlike in YAML, `null` overrides nothing.
+    pub fn of_json(variable: &str, text: &str) -> Result<Document, ConfigError> {
+        match serde_json::from_str(text) {
+            Ok(root @ Value::Object(_)) => Document::new(variable, flatten(&root, None)),
+            // The parser's message could quote a password.
+            _ => Err(ConfigError::Incomplete(format!(
+                "{variable} is not a valid JSON object: correct or remove it."
+            ))),
+        }
     }
+}
 
-    /// Whether the document applies with these profiles.
-    pub(crate) fn counts(
-        &self,
-        active: &BTreeSet<String>,
-        on_kubernetes: bool,
-    ) -> Result<bool, ConfigError> {
-        let platform = self.on_platform.as_deref().map(relaxed);
-        let here = match platform.as_deref() {
-            None => true,
-            Some("kubernetes") => on_kubernetes,
-            Some("none") => !on_kubernetes,
-            Some(_) => false,
-        };
-        let Some(condition) = &self.on_profile else {
-            return Ok(here);
-        };
-        let holds = profiles::holds(condition, active).ok_or_else(|| {
-            ConfigError::Incomplete(format!(
-                "spring.config.activate.on-profile is '{condition}', but must be a profile such as prod, or names joined by & or | and negated by !"
-            ))
-        })?;
-        Ok(here && holds)
+/// Of equal keys the last wins. Of different spellings, that with dashes wins, else the first.
+fn by_relaxed_key(entries: Entries) -> BTreeMap<String, String> {
+    let dashes = |key: &str| match key.contains(|c: char| c.is_uppercase() || c == '_') {
+        true => 0,
+        false => key.matches('-').count(),
+    };
+    let (mut spellings, mut values) = (BTreeMap::new(), BTreeMap::new());
+    for (written, value) in entries {
+        let key = relaxed_key(&written);
+        let winner = spellings
+            .entry(key.clone())
+            .or_insert_with(|| written.clone());
+        if *winner == written || dashes(&written) > dashes(winner) {
+            *winner = written;
+            values.insert(key, value);
+        }
+    }
+    values
+}
+
+fn template_defaults(values: &BTreeMap<String, String>) -> BTreeSet<String> {
+    let repeated = PROPERTIES.iter().filter_map(|property| {
+        let key = relaxed(property.key);
+        (values.get(&key)?.trim() == property.default).then_some(key)
+    });
+    let repeated: BTreeSet<String> = repeated.collect();
+    match repeated.len() >= TEMPLATE_DEFAULTS_MIN {
+        true => repeated,
+        false => BTreeSet::new(),
     }
 }
 
@@ -176,43 +240,52 @@ pub(crate) fn lists(
     Ok(lists)
 }
 
-/// The relaxed key of a name below a path. Parameters for an identity provider keep their spelling.
-fn below(path: &str, name: &str) -> String {
-    name.split('.')
-        .fold(path.to_owned(), |path, part| match &*path {
-            "" => relaxed(part),
-            _ if path.ends_with(".authorizerequest.additionalparameters") => {
-                format!("{path}.{part}")
-            }
-            _ => format!("{path}.{}", relaxed(part)),
-        })
+/// A key with relaxed names, and brackets only around indexes. Parameters for an identity provider
+/// keep their spelling.
+fn relaxed_key(written: &str) -> String {
+    let mut key = String::new();
+    for part in written.split(['.', '[']).filter(|part| !part.is_empty()) {
+        let name = part.trim_end_matches(']');
+        let is_list = || spring::is_read(&key) || known(&key).is_some_and(|property| property.list);
+        let next = if name.parse::<u32>().is_ok() && (name != part || is_list()) {
+            format!("[{name}]")
+        } else if key.is_empty() {
+            relaxed(name)
+        } else if key.ends_with(".authorizerequest.additionalparameters") {
+            format!(".{name}")
+        } else {
+            format!(".{}", relaxed(name))
+        };
+        key.push_str(&next);
+    }
+    key
 }
 
-/// Collects all values of a document by relaxed path. This is iterative, since documents can be
-/// nested deeply.
-fn flatten(root: &Value, into: &mut BTreeMap<String, String>) {
-    let mut open = vec![(String::new(), root)];
+/// All values of a tree, with the given text for `null`. An object in a list stays JSON.
+fn flatten(root: &Value, null: Option<&str>) -> Entries {
+    let text = |value: &Value| match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    };
+    let (mut open, mut entries) = (vec![(String::new(), root)], Entries::new());
     while let Some((path, value)) = open.pop() {
-        let text = match value {
+        match value {
             Value::Object(map) => {
-                for (name, value) in map {
-                    open.push((below(&path, name), value));
-                }
-                continue;
+                open.extend(
+                    map.iter()
+                        .rev()
+                        .map(|(name, value)| (format!("{path}.{name}"), value)),
+                );
             }
-            // `null` unsets the value of an earlier document.
-            Value::Null => String::new(),
-            Value::String(text) => text.clone(),
+            Value::Null => entries.extend(null.map(|text| (path, text.to_owned()))),
+            Value::Array(items) if items.is_empty() => entries.push((path, String::new())),
             Value::Array(items) => {
-                let item = |item: &Value| {
-                    item.as_str()
-                        .map_or_else(|| item.to_string(), str::to_owned)
-                };
-                let items: Vec<String> = items.iter().map(item).collect();
-                items.join(",")
+                let items = items.iter().enumerate();
+                entries.extend(items.map(|(at, item)| (format!("{path}[{at}]"), text(item))));
             }
-            other => other.to_string(),
-        };
-        into.insert(path, text);
+            scalar => entries.push((path, text(scalar))),
+        }
     }
+    entries
 }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use crate::documents::yaml;
 use crate::names::{relaxed, variable_of};
 use crate::{ConfigError, Source, units};
 
@@ -112,21 +113,19 @@ fn given(source: &Source) -> Result<Vec<Fields>, ConfigError> {
         return Ok(by_index.into_values().collect());
     }
     let text = source.text(KEY)?;
-    // A list from the file arrives as single entries without brackets.
-    let is_list = text.trim_start().starts_with('[');
-    let list = if is_list { text } else { format!("[{text}]") };
-    let read = serde_saphyr::from_str::<Vec<serde_json::Map<String, Value>>>(&list);
-    let read = read.map_err(|error| {
-        let expected = "a list such as [{id: audit, type: audit-task, eventTypes: [completing]}]";
-        source.wrong(KEY, &list, &format!("{expected}: {error}"))
-    })?;
-    let fields = |listener: serde_json::Map<String, Value>| {
-        let fields = listener.into_iter();
-        fields
-            .map(|(name, value)| (relaxed(&name), text_of(&value)))
-            .collect()
+    let expected = "a list such as [{id: audit, type: audit-task, eventTypes: [completing]}]";
+    let read = yaml::elements(&text)
+        .map_err(|error| source.wrong(KEY, &text, &format!("{expected}: {error}")))?;
+    let fields = |listener: &Value| {
+        let fields = listener.as_object()?.iter();
+        Some(
+            fields
+                .map(|(name, value)| (relaxed(name), text_of(value)))
+                .collect(),
+        )
     };
-    Ok(read.into_iter().map(fields).collect())
+    let listeners: Option<_> = read.iter().map(fields).collect();
+    listeners.ok_or_else(|| source.wrong(KEY, &text, expected))
 }
 
 fn text_of(value: &Value) -> String {
@@ -156,7 +155,7 @@ fn one(place: usize, fields: &Fields) -> Result<GlobalListenerConfig, ConfigErro
         let Some(text) = field(name) else {
             return Ok(default);
         };
-        let number = text.parse::<i32>().ok();
+        let number = units::integer::<i32>(text);
         number
             .filter(|number| (from..=to).contains(number))
             .ok_or_else(|| {

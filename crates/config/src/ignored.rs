@@ -2,8 +2,9 @@
 
 use strsim::damerau_levenshtein;
 
+use crate::documents::java::system_properties;
 use crate::names::{is_of_service, known, relaxed, squashed, variable_of, variables_of};
-use crate::patterns::is_read_by_pattern;
+use crate::patterns::{is_read_by_pattern, spring};
 use crate::properties::PROPERTIES;
 
 /// Variables that other parts of the program read.
@@ -74,8 +75,8 @@ const OF_CLIENTS: [&str; 23] = [
     "ZEEBE_TOKEN",
 ];
 
-/// Variables with options of a JVM.
-pub(crate) const OF_JAVA: [&str; 3] = ["JAVA_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"];
+/// Variables with options of a JVM, in ascending precedence.
+pub(crate) const OF_JAVA: [&str; 3] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JAVA_OPTS"];
 
 /// Keys or prefixes of other Zeebe versions, and the corresponding ones of Skep.
 const ELSEWHERE: &[(&str, &str)] = &[
@@ -167,6 +168,7 @@ fn hint(likely: Option<String>) -> String {
 fn is_read(variable: &str) -> bool {
     READ_ELSEWHERE.contains(&variable)
         || is_read_by_pattern(variable)
+        || spring::is_read(variable)
         || PROPERTIES.iter().any(|property| {
             variables_of(property).any(|own| {
                 let element = variable.strip_prefix(&own);
@@ -179,21 +181,21 @@ fn is_read(variable: &str) -> bool {
         })
 }
 
-/// System properties in JVM options are settings too, so they are reported. Other JVM options have
-/// no meaning here.
+/// Reports the system properties that look like settings, but are none. Other JVM options have no
+/// meaning here.
 fn of_java(variable: &str, options: &str) -> Vec<String> {
-    let options = options
-        .split_whitespace()
-        .map(|option| option.trim_matches(['"', '\'']));
-    let set = options.filter_map(|option| option.strip_prefix("-D")?.split('=').next());
-    let ours = set.filter_map(|key| {
+    let properties = system_properties(options);
+    let keys = properties.iter().map(|(key, _)| key.as_str());
+    let (read, unread): (Vec<_>, Vec<_>) = keys.partition(|key| {
+        let key = relaxed(key.split('[').next().unwrap_or(key));
+        known(&key).is_some() || is_read_by_pattern(&key) || spring::is_read(&key)
+    });
+    let ours = unread.into_iter().filter_map(|key| {
         let begins = ["camunda.", "management.", "server.", "spring.", "zeebe."];
         let words: Vec<String> = key.split('.').map(relaxed).collect();
         let meant = match key {
             "user.timezone" => Some("zeebe.broker.timeZone"),
-            key => known(&relaxed(key))
-                .map(|one| one.key)
-                .or_else(|| likely(&words)),
+            _ => likely(&words),
         };
         let is_ours = key == "user.timezone" || begins.iter().any(|begin| key.starts_with(begin));
         is_ours.then(|| {
@@ -202,7 +204,7 @@ fn of_java(variable: &str, options: &str) -> Vec<String> {
         })
     });
     let mut warnings: Vec<String> = ours.collect();
-    if warnings.is_empty() {
+    if warnings.is_empty() && read.is_empty() {
         warnings.push(format!(
             "the environment variable {variable} means nothing here and is ignored: there is no Java machine to configure"
         ));
@@ -302,7 +304,7 @@ mod tests {
             "ZEEBE_BROKER_DATA_BACKUP_S3_SUPPORTLEGACYMD5",
             "ZEEBE_GATEWAY_CLUSTER_MEMBERID",
             "ZEEBE_LOG_STACKDRIVER_SERVICENAME",
-            "SPRING_CONFIG_ADDITIONALLOCATION",
+            "SPRING_MAIN_BANNERMODE",
             "CAMUNDA_DATABASE_URL",
             "LOGGING_LEVEL_IO_CAMUNDA",
             "JAVA_OPTS",
@@ -350,7 +352,7 @@ mod tests {
 
     #[test]
     fn system_properties_are_named_with_their_variables() {
-        let options = "-Xmx2g -Dzeebe.broker.cluster.nodeId=1 -Duser.timezone=CET -Dx=y";
+        let options = "-Xmx2g -Dzeebe.broker.cluster.nodId=1 -Duser.timezone=CET -Dx=y";
         let [node, zone] = &of_variable("JAVA_TOOL_OPTIONS", options)[..] else {
             panic!("two are ours")
         };

@@ -9,8 +9,9 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
+use crate::documents::yaml;
 use crate::names::{relaxed, variable_of};
-use crate::{ConfigError, Source};
+use crate::{ConfigError, Source, units};
 
 const SCHEME: &str = "zeebe.broker.experimental.partitioning.scheme";
 const FIXED: &str = "zeebe.broker.experimental.partitioning.fixed";
@@ -74,11 +75,7 @@ fn fixed(
     let entries = match entries_by_index(source)? {
         Some(entries) => entries,
         None => {
-            let text = source.text(FIXED)?;
-            // A list from the file arrives as single entries without brackets.
-            let is_list = text.trim_start().starts_with('[');
-            let list = if is_list { text } else { format!("[{text}]") };
-            let read = serde_saphyr::from_str::<Vec<Value>>(&list);
+            let read = yaml::elements(&source.text(FIXED)?);
             read.map_err(|error| wrong(&format!("it cannot be read ({error})")))?
         }
     };
@@ -129,7 +126,8 @@ fn field<'a>(entry: &'a Value, name: &str) -> Option<&'a Value> {
 }
 
 fn number(entry: &Value, name: &str) -> Option<u64> {
-    field(entry, name)?.as_u64()
+    let value = field(entry, name)?;
+    value.as_u64().or_else(|| units::integer(value.as_str()?))
 }
 
 fn wrong(source: &Source, (partitions, nodes): (u32, u32), what: &str) -> ConfigError {
@@ -150,7 +148,7 @@ fn entries_by_index(source: &Source) -> Result<Option<Vec<Value>>, ConfigError> 
     let mut nodes: BTreeMap<(u32, u32), Map<String, Value>> = BTreeMap::new();
     for (rest, value) in source.elements_below(FIXED) {
         let parts: Vec<&str> = rest.split('_').collect();
-        let number = |text: &str| text.trim().parse::<u32>().ok();
+        let number = units::integer::<u32>;
         let place = match parts[..] {
             [entry, "PARTITIONID"] => number(entry).map(|entry| entries.entry(entry).or_default()),
             [entry, "NODES", node, "NODEID" | "PRIORITY"] => number(entry)

@@ -1,5 +1,7 @@
 //! Keys that contain an id or an index: those of exporters, identity and management endpoints.
 
+pub(crate) mod spring;
+
 use crate::names::{squashed, variable_of};
 
 /// The settings of each exporter are below one of these keys, under an id that the user chooses.

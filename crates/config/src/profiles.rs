@@ -1,10 +1,8 @@
 //! Spring's profile conditions, which decide whether a document of a file applies.
 
-use std::collections::BTreeSet;
-
 /// Evaluates a condition such as `prod`, `!dev`, `prod & (eu | us)`, or a list of them. Returns
 /// `None` if it is invalid.
-pub(crate) fn holds(condition: &str, active: &BTreeSet<String>) -> Option<bool> {
+pub(crate) fn holds(condition: &str, active: &[String]) -> Option<bool> {
     let mut text = condition.to_owned();
     // Replace the innermost parentheses by a name that is always or never active.
     while let Some(close) = text.find(')') {
@@ -18,7 +16,7 @@ pub(crate) fn holds(condition: &str, active: &BTreeSet<String>) -> Option<bool> 
     }
 }
 
-fn without_parentheses(text: &str, active: &BTreeSet<String>) -> Option<bool> {
+fn without_parentheses(text: &str, active: &[String]) -> Option<bool> {
     let mut any = false;
     for alternative in text.split([',', '|']) {
         let mut all = true;
@@ -27,7 +25,7 @@ fn without_parentheses(text: &str, active: &BTreeSet<String>) -> Option<bool> {
             if name.is_empty() {
                 return None;
             }
-            let is_active = name == "\u{1}" || active.contains(name);
+            let is_active = name == "\u{1}" || active.iter().any(|one| one == name);
             let negations = one.matches('!').count();
             all &= is_active == (negations % 2 == 0);
         }
@@ -42,7 +40,7 @@ mod tests {
 
     #[test]
     fn conditions_hold_as_springs_profile_expressions_do() {
-        let active = BTreeSet::from(["prod".to_owned(), "eu".to_owned()]);
+        let active = ["prod".to_owned(), "eu".to_owned()];
         for (condition, expected) in [
             ("prod", Some(true)),
             ("dev", Some(false)),

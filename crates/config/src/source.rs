@@ -1,42 +1,45 @@
-//! Reads values: from the environment, else from the file, else the default.
+//! Reads values: from the environment, else from the files, else the default.
 
+mod inputs;
+mod loader;
+mod locations;
+mod merge;
 mod settings;
-mod unread;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
+use self::inputs::Inputs;
+pub use self::inputs::adds_sources;
+use self::merge::{Rank, list_of};
 pub(crate) use self::settings::{Origin, Setting};
-use crate::documents::{Document, documents, lists};
-use crate::names::{
-    is_address_of_service, known, newer_names, relaxed, squashed, variable_of, variables_of,
+use crate::documents::{Document, Format, documents};
+use crate::names::{is_address_of_service, known, relaxed, squashed, variable_of, variables_of};
+use crate::patterns::{
+    is_of_exporter, is_of_secondary_storage, is_read_by_pattern, is_sensitive, spring,
 };
-use crate::patterns::{is_of_exporter, is_of_secondary_storage, is_read_by_pattern, is_sensitive};
 use crate::placeholders::{self, Unresolved};
 use crate::properties::{PROPERTIES, Property};
-use crate::{ConfigError, encoding, ignored, units};
+use crate::{ConfigError, ignored, units};
 
 /// All given values, by relaxed name.
 #[derive(Debug, Clone, Default)]
 pub struct Source {
-    path: String,
+    inputs: Inputs,
+    /// The documents of the files that were read, whether or not they apply.
     documents: Vec<Document>,
+    /// Documents of files that the user may expect to be read, but are not.
+    unread: Vec<Document>,
     /// Values from the documents that apply.
     file: BTreeMap<String, String>,
-    /// The keys that only repeat their defaults, if the file is a copy of the distributed one.
-    template: BTreeSet<String>,
+    /// The precedence of each of those keys and lists.
+    ranks: BTreeMap<String, Rank>,
+    /// The variables that no document overrides.
     environment: BTreeMap<String, String>,
-    /// The files that were read.
-    read_files: Vec<PathBuf>,
-    /// Where Spring would look, also with other extensions and with the names of profiles.
-    searched: Vec<PathBuf>,
-    /// The program that reads the values, if it is known.
-    program: String,
+    /// The active profiles, in ascending precedence.
+    profiles: Vec<String>,
 }
-
-/// Keys that list the active profiles.
-const PROFILES: [&str; 2] = ["spring.profiles.active", "spring.profiles.include"];
 
 /// Settings of one exporter by relaxed name, such as `classname` or `args.directory`.
 pub(crate) type ExporterValues = BTreeMap<String, String>;
@@ -48,148 +51,63 @@ impl Source {
         yaml: &str,
         environment: impl IntoIterator<Item = (String, String)>,
     ) -> Result<Source, ConfigError> {
-        let environment = environment.into_iter();
-        let mut source = Source {
-            path: path.to_owned(),
-            documents: documents(path, yaml)?,
-            environment: environment
-                .map(|(name, value)| (variable_of(&name), value))
-                .collect(),
-            ..Source::default()
-        };
-        source.join_lists()?;
-        source.choose("")?;
-        Ok(source)
+        Source::load(&Inputs {
+            named: Some(documents(path, yaml, Format::Yaml)?),
+            ..Inputs::new(path.as_ref(), environment)?
+        })
     }
 
-    /// Reads the file, if it exists, and the files of the active profiles beside it. If the user
-    /// named the file (`named`), it must exist.
+    /// Reads the files that Spring would. A file that the user has `named` must exist, and replaces
+    /// the default locations. Otherwise its directory is the first of them.
     pub fn read(
         path: &Path,
         named: bool,
         environment: impl IntoIterator<Item = (String, String)>,
     ) -> Result<Source, ConfigError> {
-        let other = path.with_extension("yml");
-        let path = match !named && !path.exists() && other.exists() {
-            true => &other,
-            false => path,
+        let format = path.extension().and_then(|it| Format::of(it.to_str()?));
+        let read = || {
+            documents(
+                &path.to_string_lossy(),
+                &locations::text_of(path)?,
+                format.unwrap_or(Format::Yaml),
+            )
         };
-        let text = match text_of(path) {
-            Err(ConfigError::File { .. }) if !named && !path.exists() => String::new(),
-            read => read?,
-        };
-        let mut source = Source::new(&path.display().to_string(), &text, environment)?;
-        for profile in source.profiles("")? {
-            let Some(beside) = of_profile(path, &profile) else {
-                continue;
-            };
-            let shown = beside.display().to_string();
-            source
-                .documents
-                .extend(documents(&shown, &text_of(&beside)?)?);
-            source.read_files.push(beside);
-        }
-        source.choose("")?;
-        source.read_files.push(path.to_owned());
-        source.searched.push(path.to_owned());
-        if !named {
-            source
-                .searched
-                .extend(["application.yaml", "config/application.yaml"].map(PathBuf::from));
-        }
-        Ok(source)
+        Source::load(&Inputs {
+            named: named.then(read).transpose()?,
+            is_on_disk: true,
+            ..Inputs::new(path, environment)?
+        })
     }
 
-    /// The same values as one of the programs sees them: its name is an active profile.
-    pub(crate) fn of_program(&self, profile: &str) -> Result<Source, ConfigError> {
-        let mut source = self.clone();
-        profile.clone_into(&mut source.program);
-        source.choose(profile)?;
-        Ok(source)
+    /// The values as `broker` or `gateway` sees them: its name is the first active profile.
+    pub fn of_program(&self, profile: &str) -> Result<Source, ConfigError> {
+        let program = Some(profile.to_owned());
+        match self.inputs.program == program {
+            true => Ok(self.clone()),
+            false => Source::load(&Inputs {
+                program,
+                ..self.inputs.clone()
+            }),
+        }
     }
 
-    /// Joins lists in the environment whose elements have their own variables.
-    fn join_lists(&mut self) -> Result<(), ConfigError> {
-        let mut elements = Vec::new();
-        // Broker and gateway share some variables, whose elements must be collected once.
-        let properties = PROPERTIES.iter().filter(|property| property.list);
-        for list in properties.flat_map(variables_of).collect::<BTreeSet<_>>() {
-            let whole = self.environment.get(&list);
-            if whole.is_some_and(|whole| !whole.trim().is_empty()) {
-                continue;
-            }
-            for (index, value) in self.variables_below(&format!("{list}_")) {
-                if let Ok(index) = index.trim_end_matches('_').parse() {
-                    elements.push((list.clone(), index, value.to_owned()));
-                }
-            }
-        }
-        let of_exporters = |name: &str| {
-            let (list, index) = name.trim_end_matches('_').rsplit_once('_')?;
-            let is_argument = is_of_exporter(list) && list.contains("_ARGS_");
-            let index: u32 = index.parse().ok().filter(|_| is_argument)?;
-            Some((list.to_owned(), index))
-        };
-        self.environment
-            .retain(|name, value| match of_exporters(name) {
-                Some((list, index)) => {
-                    elements.push((list, index, value.clone()));
-                    false
-                }
-                None => true,
-            });
-        let lists = lists(elements, |list, index| format!("{list}_{index}"))?;
-        self.environment.extend(lists);
-        Ok(())
+    fn load(inputs: &Inputs) -> Result<Source, ConfigError> {
+        loader::load(&Source::merge(inputs, std::iter::empty()))
     }
 
-    /// Takes the values of the documents that apply with the active profiles.
-    fn choose(&mut self, program: &str) -> Result<(), ConfigError> {
-        let merged = |documents: Vec<&Document>| {
-            let values = documents
-                .into_iter()
-                .flat_map(|document| document.values.clone());
-            values.collect()
-        };
-        let always = self
-            .documents
-            .iter()
-            .filter(|document| document.is_unconditional());
-        self.file = merged(always.collect());
-        let active = self.profiles(program)?;
-        let on_kubernetes = self.variable("KUBERNETES_SERVICE_HOST").is_some();
-        let mut counting = Vec::new();
-        for document in &self.documents {
-            if document.counts(&active, on_kubernetes)? {
-                counting.push(document);
-            }
-        }
-        self.file = merged(counting);
-        self.template = self.template_defaults();
-        Ok(())
+    /// The active profiles; later ones override earlier ones.
+    pub fn profiles(&self) -> &[String] {
+        &self.profiles
     }
 
-    /// The active profiles.
-    pub(crate) fn profiles(&self, program: &str) -> Result<BTreeSet<String>, ConfigError> {
-        let mut active = BTreeSet::new();
-        for key in PROFILES {
-            let variable = self.environment.get(&variable_of(key));
-            let Some(names) = variable.or_else(|| self.file.get(key)) else {
-                continue;
-            };
-            let names = self.resolve(key, names)?;
-            let names = names.split(',').map(|name| name.trim().to_owned());
-            active.extend(names.filter(|name| !name.is_empty()));
-        }
-        if active.is_empty() {
-            active.insert("default".to_owned());
-        }
-        active.insert(program.to_owned());
-        Ok(active)
-    }
-
-    /// Unknown keys in the file.
+    /// Unknown keys in the documents.
     pub fn unknown_keys(&self) -> Vec<String> {
+        self.unknown().into_keys().map(str::to_owned).collect()
+    }
+
+    /// The place of each unknown key. JVM options are reported with their variable.
+    fn unknown(&self) -> BTreeMap<&str, &str> {
+        let [_, json] = &self.inputs.overrides;
         let texts = self
             .documents
             .iter()
@@ -199,33 +117,37 @@ impl Source {
             .flat_map(|text| placeholders::names(text))
             .map(relaxed)
             .collect();
-        let values = self.documents.iter().flat_map(|document| &document.values);
-        let unknown = values.filter(|(key, value)| {
-            let is_read = known(key.split('[').next().unwrap_or(key)).is_some()
-                || is_read_by_pattern(key)
-                || PROFILES.contains(&key.as_str())
-                || referred.contains(*key);
-            !is_read && !value.trim().is_empty()
-        });
-        let unknown: BTreeSet<&String> = unknown.map(|(key, _)| key).collect();
-        unknown.into_iter().cloned().collect()
+        let mut unknown = BTreeMap::new();
+        for document in self.documents.iter().chain([json]) {
+            for (key, value) in &document.values {
+                let is_read = known(list_of(key)).is_some()
+                    || is_read_by_pattern(key)
+                    || spring::is_read_in_files(key)
+                    || spring::is_read(key) && self.is_override(key)
+                    || referred.contains(key);
+                if !is_read && !value.trim().is_empty() {
+                    unknown.insert(key.as_str(), document.place.as_str());
+                }
+            }
+        }
+        unknown
     }
 
     /// Warnings about keys, variables and files that are not read.
     pub(crate) fn unread_warnings(&self) -> Vec<String> {
-        let mut keys = self.unknown_keys();
-        keys.retain(|key| !is_of_secondary_storage(key));
-        let of_keys = keys.iter().map(|key| ignored::of_key(&self.path, key));
+        let mut keys = self.unknown();
+        keys.retain(|key, _| !is_of_secondary_storage(key));
+        let of_keys = keys.iter().map(|(key, place)| ignored::of_key(place, key));
         let variables = self.environment.iter();
         let variables = variables.filter(|(name, _)| !is_of_secondary_storage(name));
         let of_variables = variables.flat_map(|(name, value)| ignored::of_variable(name, value));
-        let unread = self.unread_files().unwrap_or_default();
+        let unread = self
+            .unread
+            .iter()
+            .filter(|it| it.values.len() > it.template.len());
+        let unread: BTreeSet<&String> = unread.map(|document| &document.place).collect();
         let of_files = unread.iter().map(|path| {
-            format!(
-                "{} is not read: write its keys into {}",
-                path.display(),
-                self.path
-            )
+            format!("{path} is not read: remove it, or add it to SPRING_CONFIG_ADDITIONALLOCATION")
         });
         of_keys.chain(of_variables).chain(of_files).collect()
     }
@@ -248,21 +170,13 @@ impl Source {
             .filter(|value| !value.trim().is_empty())
     }
 
-    /// The value in the file. The distributed file has all defaults, so a value under a newer name
-    /// beside a default is what the user wants.
-    fn of_file(&self, property: &Property) -> Option<&String> {
-        let own = self.file.get(&relaxed(property.key));
-        let chosen = own.filter(|own| !["", property.default].contains(&own.trim()));
-        let newer = || newer_names(property.key).find_map(|name| self.file.get(&relaxed(&name)));
-        chosen.or_else(newer).or(own)
-    }
-
     /// Whether the user chose the value: it comes from the environment, or differs from the
     /// default. A default in the file does not count, since the distributed file contains all
     /// defaults.
     pub fn is_chosen(&self, key: &str) -> Result<bool, ConfigError> {
         let property = property(key);
-        let of_environment = self.of_environment(property).is_some();
+        let of_environment =
+            self.of_environment(property).is_some() || self.is_overridden(property);
         let given = self.given(key)?;
         Ok(given.is_some_and(|value| of_environment || value.trim() != property.default))
     }
@@ -275,7 +189,11 @@ impl Source {
 
     fn of_environment(&self, property: &Property) -> Option<&String> {
         let found = variables_of(property).find_map(|name| self.environment.get(&name));
-        found.filter(|value| !is_address_of_service(value))
+        found.filter(|value| !is_address_of_service(value) && !self.is_overridden(property))
+    }
+
+    fn is_overridden(&self, property: &Property) -> bool {
+        matches!(self.rank(property), Some(Rank::Override(_)))
     }
 
     /// Resolves the placeholders in the value of a key.
@@ -329,7 +247,7 @@ impl Source {
             "user.home" => variable("HOME"),
             "user.dir" => variable("PWD"),
             "user.name" => variable("USER"),
-            _ => None,
+            _ => self.inputs.variables.get(name).cloned(),
         };
         let default = || {
             property
@@ -380,7 +298,8 @@ impl Source {
 
     /// The value of an environment variable that belongs to none of our keys (`AWS_…`).
     pub fn variable(&self, name: &str) -> Option<&str> {
-        self.environment
+        self.inputs
+            .variables
             .get(name)
             .map(String::as_str)
             .filter(|value| !value.is_empty())
@@ -399,7 +318,7 @@ impl Source {
         let is_part =
             |(rest, _): &(String, String)| rest.trim_end_matches('_').parse::<u32>().is_err();
         let elements: Vec<_> = of_environment.filter(is_part).collect();
-        if !elements.is_empty() {
+        if !elements.is_empty() || self.of_environment(property(key)).is_some() {
             return elements;
         }
         let list = format!("{}[", relaxed(key));
@@ -439,12 +358,8 @@ impl Source {
 
     /// A whole number within the given limits.
     pub fn number(&self, key: &str, from: u64, to: u64) -> Result<u64, ConfigError> {
-        let parsed = |text: &str| {
-            text.trim()
-                .parse::<u64>()
-                .ok()
-                .filter(|number| (from..=to).contains(number))
-        };
+        let parsed =
+            |text: &str| units::integer(text).filter(|number| (from..=to).contains(number));
         self.parse(key, &format!("a whole number from {from} to {to}"), parsed)
     }
 
@@ -524,24 +439,6 @@ fn property(key: &str) -> &'static Property {
         .iter()
         .find(|property| property.key == key)
         .expect("only keys of the list are asked for")
-}
-
-/// Reads and decodes a file.
-fn text_of(path: &Path) -> Result<String, ConfigError> {
-    let failed = |reason: String| ConfigError::File {
-        path: path.display().to_string(),
-        reason,
-    };
-    let bytes = std::fs::read(path).map_err(|error| failed(error.to_string()))?;
-    encoding::decode(&bytes).map_err(failed)
-}
-
-/// The file beside this one that belongs to a profile: `application-prod.yaml`.
-fn of_profile(path: &Path, profile: &str) -> Option<PathBuf> {
-    let stem = path.file_stem()?.to_str()?;
-    let named =
-        ["yaml", "yml"].map(|ending| path.with_file_name(format!("{stem}-{profile}.{ending}")));
-    named.into_iter().find(|path| path.exists())
 }
 
 /// Whether this looks like the name of a variable or a key, and not like a part of a password.

@@ -1,12 +1,25 @@
-//! Parses durations, sizes and booleans as Spring does.
+//! Parses numbers, durations, sizes and booleans as Spring does.
 
 use std::time::Duration;
+
+/// A whole number, also in YAML's forms `1_000`, `0x1f`, `0o17` and `0b11`. `0100` is decimal.
+pub fn integer<T: TryFrom<u64>>(text: &str) -> Option<T> {
+    let text = text.trim().replace('_', "").to_ascii_lowercase();
+    let text = text.strip_prefix('+').unwrap_or(&text);
+    let (digits, radix) = match text.split_at_checked(2) {
+        Some(("0x", digits)) => (digits, 16),
+        Some(("0o", digits)) => (digits, 8),
+        Some(("0b", digits)) => (digits, 2),
+        _ => (text, 10),
+    };
+    u64::from_str_radix(digits, radix).ok()?.try_into().ok()
+}
 
 /// A duration: `250ms`, `15s`, `1m`, `2h`, `1d`, ISO-8601 (`PT15S`, `PT1M30S`), or a plain number
 /// of milliseconds.
 pub fn duration(text: &str) -> Option<Duration> {
     let text = text.trim();
-    if let Ok(millis) = text.parse::<u64>() {
+    if let Some(millis) = integer(text) {
         return Some(Duration::from_millis(millis));
     }
     let upper = text.to_ascii_uppercase();
@@ -57,6 +70,9 @@ fn iso_duration(rest: &str) -> Option<Duration> {
 /// A size in bytes: `4MB`, `512KB`, `1GB`, `100B`, or a plain number of bytes. Units are powers
 /// of 1024.
 pub fn bytes(text: &str) -> Option<u64> {
+    if let Some(bytes) = integer(text) {
+        return Some(bytes);
+    }
     let upper = text.trim().to_ascii_uppercase();
     let digits = upper
         .find(|c: char| !c.is_ascii_digit())
@@ -73,11 +89,11 @@ pub fn bytes(text: &str) -> Option<u64> {
     number.parse::<u64>().ok()?.checked_mul(factor)
 }
 
-/// Parses `true`, `false` and the other words that Spring accepts, in any case.
+/// Parses `true`, `false` and the other words that Spring or YAML accepts, in any case.
 pub fn boolean(text: &str) -> Option<bool> {
     match text.trim().to_ascii_lowercase().as_str() {
-        "true" | "on" | "yes" | "1" => Some(true),
-        "false" | "off" | "no" | "0" => Some(false),
+        "true" | "on" | "yes" | "y" | "1" => Some(true),
+        "false" | "off" | "no" | "n" | "0" => Some(false),
         _ => None,
     }
 }
@@ -131,7 +147,8 @@ mod tests {
             ("no", Some(false)),
             ("0", Some(false)),
             ("2", None),
-            ("y", None),
+            ("y", Some(true)),
+            ("t", None),
         ] {
             assert_eq!(boolean(text), value, "{text}");
         }

@@ -215,13 +215,13 @@ fn unknown_settings_from_any_source_are_reported() {
         ("ZEEBE_BROKER_CLUSTER_PARTITIONCOUNT", "3"),
         ("ZEEBE_BROKER_PORT", "tcp://10.0.0.1:26500"),
         ("ZEEBE_ADDRESS", "here"),
-        ("JAVA_OPTS", "-Dzeebe.broker.cluster.nodeId=1"),
+        ("JAVA_OPTS", "-Dzeebe.broker.cluster.nodId=1"),
     ];
     let yaml = "my.base: x\nzeebe.broker:\n  clutser.nodeId: 1\n  data.directory: ${my.base}\n";
     let warnings = source(yaml, &environment).unwrap().warnings();
     let expected = [
         "the key 'zeebe.broker.clutser.nodeid' in config/application.yaml means nothing here and is ignored; the nearest that is read is zeebe.broker.cluster.nodeId",
-        "-Dzeebe.broker.cluster.nodeId in JAVA_OPTS means nothing here and is ignored; the nearest that is read is ZEEBE_BROKER_CLUSTER_NODEID",
+        "-Dzeebe.broker.cluster.nodId in JAVA_OPTS means nothing here and is ignored; the nearest that is read is ZEEBE_BROKER_CLUSTER_NODEID",
         "the environment variable ZEEBE_BROKER_CLUSTER_PARTITIONCOUNT means nothing here and is ignored; the nearest that is read is ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT",
     ];
     assert_eq!(warnings, expected);
@@ -242,6 +242,7 @@ fn files_are_found_in_all_encodings_and_with_their_profiles() {
     )
     .unwrap();
     assert_eq!(name(&read(&[])), "other");
+    fs::remove_file(folder.join("application.yml")).unwrap();
     fs::write(&path, b"zeebe.broker.cluster.clusterName: M\xfcller").unwrap();
     assert_eq!(name(&read(&[])), "Müller");
     let of_profile = "zeebe.broker.cluster.clusterName: prod";
@@ -251,9 +252,134 @@ fn files_are_found_in_all_encodings_and_with_their_profiles() {
     fs::write(folder.join("application.properties"), "a=b").unwrap();
     let warnings = read(&[]).warnings();
     assert!(
-        warnings[0].contains("application.yml is not read")
-            && warnings[1].contains("application.properties is not read"),
+        warnings.len() == 1 && warnings[0].contains("application.properties means nothing"),
         "{warnings:?}"
     );
     fs::remove_dir_all(&folder).unwrap();
+}
+
+const NAME: &str = "zeebe.broker.cluster.clusterName";
+
+#[test]
+fn scalars_keep_their_text() {
+    for text in "0100 no y On 012345678901 1.10 1e999 0x1F 1_000 +1 .inf TRUE 12:30".split(' ') {
+        let yaml = format!("{NAME}: {text}\nserver.allowedHosts: [{text}]");
+        for key in [NAME, "server.allowedHosts"] {
+            assert_eq!(source(&yaml, &[]).unwrap().text(key).unwrap(), text);
+        }
+        let yaml =
+            format!("camunda.security.initialization.users: [{{username: a, password: {text}}}]");
+        let security = config(&yaml, &[]).unwrap().gateway.unwrap().security;
+        assert_eq!(&*security.initialization.users[0].password, text);
+    }
+}
+
+#[test]
+fn typed_settings_accept_the_notations_of_yaml() {
+    for number in ["16", "+16", "016", "1_6", "0x10", "0o20", "0b10000"] {
+        let yaml = format!(
+            "zeebe.broker:
+  cluster.partitionsCount: {number}
+  index.enabled: N
+  exporters.a:
+    className: JsonLinesExporter
+    args: {{directory: a, maxFiles: {number}, flushInterval: {number}, maxFileSize: 100_000}}"
+        );
+        let config = config(&yaml, &[]).unwrap();
+        assert_eq!((config.partitions_count, &config.index), (16, &None));
+        let file = config.exporters[0].file().unwrap();
+        assert_eq!(
+            (file.files_max, file.flush_interval.as_millis()),
+            (Some(16), 16)
+        );
+    }
+}
+
+#[test]
+fn aliases_and_tags_are_resolved_within_limits() {
+    let anchors = "a: &a {clusterName: a}\nb: &b {clusterName: b}\nzeebe.broker.cluster:";
+    for (cluster, name) in [
+        ("*b", "b"),
+        ("{<<: [*a, *b]}", "a"),
+        ("{clusterName: c, <<: *a}", "c"),
+        ("{clusterName: !!binary YQ==}", "a"),
+        ("{clusterName: !!str null}", "null"),
+        ("{clusterName: ~}", "zeebe-cluster"),
+    ] {
+        assert_eq!(
+            config(&format!("{anchors} {cluster}"), &[])
+                .unwrap()
+                .cluster_name,
+            name
+        );
+    }
+    let doubling = (1..50).map(|n| format!("a{n}: &a{n} [*a{0}, *a{0}]\n", n - 1));
+    let doubling = format!("a0: &a0 x\n{}", String::from_iter(doubling));
+    for yaml in [
+        &doubling,
+        &"- ".repeat(10_000),
+        "a: &a [*a]",
+        "a: *b",
+        "a: 1\na: 2",
+    ] {
+        assert!(matches!(source(yaml, &[]), Err(ConfigError::Syntax { .. })));
+    }
+}
+
+#[test]
+fn the_higher_source_wins_under_either_name() {
+    for (lower, higher) in [
+        (NAME, "camunda.cluster.name"),
+        ("camunda.cluster.name", NAME),
+    ] {
+        for name in ["drill", "zeebe-cluster"] {
+            let yaml = format!("{lower}: prod\n---\n{higher}: {name}");
+            assert_eq!(config(&yaml, &[]).unwrap().cluster_name, name);
+            let json = format!(r#"{{"{higher}": "{name}"}}"#);
+            let environment = [(lower, "prod"), ("SPRING_APPLICATION_JSON", &json)];
+            assert_eq!(config("", &environment).unwrap().cluster_name, name);
+        }
+    }
+}
+
+#[test]
+fn lists_of_objects_are_replaced_as_a_whole() {
+    let key = "camunda.security.initialization.users";
+    let indexed = |at: u32, name: &str| format!("{key}[{at}]: {{username: {name}, password: p}}\n");
+    let whole = format!("{key}: [{{username: new, password: p}}]");
+    let old = indexed(0, "a") + &indexed(1, "b");
+    let json = format!(r#"{{"{key}": [{{"username": "new", "password": "p"}}]}}"#);
+    let variable = format!("{key}.1.username");
+    for read in [
+        config(&format!("{old}---\n{whole}"), &[]),
+        config(&format!("{old}---\n{}", indexed(0, "new")), &[]),
+        config(
+            &old,
+            &[(&variable, "c"), ("SPRING_APPLICATION_JSON", &json)],
+        ),
+    ] {
+        let users = read.unwrap().gateway.unwrap().security.initialization.users;
+        assert_eq!(
+            Vec::from_iter(users.iter().map(|user| &*user.username)),
+            ["new"]
+        );
+    }
+}
+
+#[test]
+fn unsupported_sources_are_refused() {
+    for (variable, value, reason) in [
+        (
+            "SPRING_CONFIG_IMPORT",
+            "optional:vault://hush",
+            "not supported",
+        ),
+        ("SPRING_CONFIG_IMPORT", "optional:src", "must end with /"),
+        ("SPRING_CONFIG_LOCATION", "missing.yaml", "does not exist"),
+        ("SPRING_APPLICATION_JSON", "\"hush\"", "JSON object"),
+        ("SPRING_PROFILES_ACTIVE", "prod drill", "commas"),
+    ] {
+        let error = source("", &[(variable, value)]).unwrap_err().to_string();
+        assert!(error.contains(reason) && !error.contains("hush"), "{error}");
+    }
 }

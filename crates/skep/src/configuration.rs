@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use skep_config::{
-    BackupStoreConfig, BrokerConfig, ConfigError, GatewayConfig, Source, variable_of,
+    BackupStoreConfig, BrokerConfig, ConfigError, GatewayConfig, Source, adds_sources, variable_of,
 };
 
 use crate::failure::{Code, Failure};
@@ -20,7 +20,14 @@ const OF_STORES: [&str; 3] = [
 ];
 
 /// Prefixes of the variables that must not be skipped if their value cannot be decoded.
-const OF_SETTINGS: [&str; 5] = ["ZEEBE_", "AWS_", "CAMUNDA_", "MANAGEMENT_", "SERVER_"];
+const OF_SETTINGS: [&str; 6] = [
+    "ZEEBE_",
+    "SPRING_",
+    "AWS_",
+    "CAMUNDA_",
+    "MANAGEMENT_",
+    "SERVER_",
+];
 
 /// A configuration, and the warnings to log once logging has started.
 pub struct Configuration<T> {
@@ -32,7 +39,7 @@ pub struct Configuration<T> {
 
 /// The configuration of a broker; a restore reads it as well.
 pub fn of_broker(named: Option<&Path>) -> Result<Configuration<BrokerConfig>, Failure> {
-    read(named, environment()?, BrokerConfig::from_source)
+    check(&read(named, "broker")?, BrokerConfig::from_source)
 }
 
 /// A setting made by a command.
@@ -66,16 +73,13 @@ pub fn of_developer(
     named: Option<&Path>,
     presets: &[Preset],
 ) -> Result<Configuration<BrokerConfig>, Failure> {
-    let path = named.map_or_else(default_path, Path::to_owned);
-    let mut environment = environment()?;
-    let chosen = Source::read(&path, named.is_some(), environment.clone())?;
+    let mut source = read(named, "broker")?;
     for preset in presets {
-        if preset.always || !chosen.is_chosen(preset.key)? {
-            // If a key has two values, the later one applies.
-            environment.push((preset.key.to_owned(), preset.value.clone()));
+        if preset.always || !source.is_chosen(preset.key)? {
+            source.set(preset.key, &preset.value);
         }
     }
-    read(named, environment, BrokerConfig::from_source)
+    check(&source, BrokerConfig::from_source)
 }
 
 /// A backup store that has a file of its own, with the same keys as the configuration. Variables
@@ -84,7 +88,7 @@ pub fn of_store(file: &Path) -> Result<BackupStoreConfig, Failure> {
     let mut environment = environment()?;
     environment.retain(|(name, _)| {
         let name = variable_of(name);
-        !OF_STORES.iter().any(|prefix| name.starts_with(prefix))
+        !adds_sources(&name) && !OF_STORES.iter().any(|prefix| name.starts_with(prefix))
     });
     let source = Source::read(file, true, environment)?;
     source.check_protection()?;
@@ -102,17 +106,23 @@ pub fn of_store(file: &Path) -> Result<BackupStoreConfig, Failure> {
 
 /// The configuration of a gateway.
 pub fn of_gateway(named: Option<&Path>) -> Result<Configuration<GatewayConfig>, Failure> {
-    read(named, environment()?, GatewayConfig::from_source)
+    check(&read(named, "gateway")?, GatewayConfig::from_source)
 }
 
-/// Reads the file, if it exists, and the environment.
-fn read<T>(
-    named: Option<&Path>,
-    environment: Vec<(String, String)>,
+fn check<T>(
+    source: &Source,
     of: impl Fn(&Source) -> Result<T, ConfigError>,
 ) -> Result<Configuration<T>, Failure> {
+    Ok(Configuration {
+        read: of(source)?,
+        warnings: source.warnings(),
+    })
+}
+
+/// Reads the files and the environment as this program sees them.
+fn read(named: Option<&Path>, program: &str) -> Result<Source, Failure> {
     let path = named.map_or_else(default_path, Path::to_owned);
-    let source = Source::read(&path, named.is_some(), environment)?;
+    let source = Source::read(&path, named.is_some(), environment()?)?;
     // A truncated file would silently drop every setting. `/dev/null` is not a regular file.
     let is_blank = || std::fs::read(&path).is_ok_and(|bytes| text::is_blank(&bytes));
     if named.is_some() && path.is_file() && is_blank() {
@@ -122,9 +132,7 @@ fn read<T>(
         );
         return Err(Failure::new(Code::Usage, text));
     }
-    let warnings = source.warnings();
-    let read = of(&source)?;
-    Ok(Configuration { read, warnings })
+    Ok(source.of_program(program)?)
 }
 
 fn default_path() -> PathBuf {

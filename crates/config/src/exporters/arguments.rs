@@ -109,11 +109,7 @@ impl<'a> Arguments<'a> {
         self.parse(
             name,
             &format!("a whole number from {from} to {to}"),
-            |text| {
-                text.parse()
-                    .ok()
-                    .filter(|number| (from..=to).contains(number))
-            },
+            |text| units::integer(text).filter(|number| (from..=to).contains(number)),
         )
     }
 

@@ -35,7 +35,7 @@ impl FileExporterConfig {
             |text| units::bytes(text).filter(|bytes| *bytes >= FILE_BYTES_MIN),
         )?;
         let files = args.parse("maxFiles", "2 or more files, or 0 for all", |text| {
-            text.parse::<usize>().ok().filter(|count| *count != 1)
+            units::integer::<usize>(text).filter(|count| *count != 1)
         })?;
         Ok(FileExporterConfig {
             directory,

@@ -4,23 +4,18 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::merge::{Rank, list_of};
 use super::{Source, property};
 use crate::ConfigError;
-use crate::documents::documents;
-use crate::ignored::OF_JAVA;
 use crate::names::{is_of_service, known, relaxed, squashed, variables_of};
 use crate::properties::{PROPERTIES, Property};
-
-/// A file that repeats this many defaults is a copy of the distributed one. That of every release
-/// has far more, and a hand-written one far fewer.
-const TEMPLATE_DEFAULTS_MIN: usize = 50;
 
 /// Where a setting was found.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) enum Origin {
     File,
     Environment,
-    /// A place that Spring reads and Skep does not.
+    /// A file that is not read, although the user may expect it.
     Unsupported(String),
 }
 
@@ -57,7 +52,8 @@ impl Source {
     /// Whether the user has set a key, if only to its default. The defaults in a copy of the
     /// distributed file are not the user's decision.
     pub(crate) fn is_explicit(&self, key: &str) -> Result<bool, ConfigError> {
-        Ok(self.is_chosen(key)? || self.given(key)?.is_some() && self.template.is_empty())
+        Ok(self.is_chosen(key)?
+            || self.given(key)?.is_some() && self.rank(property(key)) != Some(Rank::Template))
     }
 
     /// Whether a key is emptied, or has a placeholder without a default that gives nothing.
@@ -68,7 +64,11 @@ impl Source {
         let is_emptied = !property(key).default.is_empty()
             && self.of_file(property(key)).is_some()
             && self.as_given(property(key)).is_none();
-        self.is_left_empty(key) || is_emptied || is_required && self.given(key) == Ok(None)
+        let is_erased = self.is_overridden(property(key)) && self.as_given(property(key)).is_none();
+        self.is_left_empty(key)
+            || is_erased
+            || is_emptied
+            || is_required && self.given(key) == Ok(None)
     }
 
     /// The value of a switch that the user has set.
@@ -96,22 +96,14 @@ impl Source {
         }
     }
 
-    pub(super) fn template_defaults(&self) -> BTreeSet<String> {
-        let repeated = PROPERTIES.iter().filter_map(|property| {
-            let key = relaxed(property.key);
-            (self.file.get(&key)?.trim() == property.default).then_some(key)
-        });
-        let repeated: BTreeSet<String> = repeated.collect();
-        match repeated.len() >= TEMPLATE_DEFAULTS_MIN {
-            true => repeated,
-            false => BTreeSet::new(),
-        }
-    }
-
     /// The explicit settings of the environment, and those of the file that it does not override.
     pub(crate) fn settings(&self) -> Vec<Setting> {
         let mut hidden: BTreeSet<String> = self.environment.keys().map(|it| squashed(it)).collect();
-        hidden.extend(self.template.iter().map(|key| squashed(key)));
+        let template = self
+            .ranks
+            .iter()
+            .filter(|(_, rank)| **rank == Rank::Template);
+        hidden.extend(template.map(|(key, _)| squashed(key)));
         let mut settings = Vec::new();
         for (key, value) in self.file.iter().flat_map(|(key, value)| fields(key, value)) {
             if !hidden.contains(&squashed(&key)) {
@@ -126,38 +118,19 @@ impl Source {
         settings
     }
 
-    /// The settings in JVM options, `SPRING_APPLICATION_JSON` and files that are not read.
-    pub(crate) fn unsupported_settings(&self) -> Result<Vec<Setting>, ConfigError> {
+    /// The settings in files that are not read, unless another source has the same key.
+    pub(crate) fn unsupported_settings(&self) -> Vec<Setting> {
         let mut settings = Vec::new();
-        let mut add = |place: &str, (key, value): (&str, &str)| {
-            let origin = Origin::Unsupported(place.to_owned());
-            settings.extend(self.setting(key.trim(), value, origin));
-        };
-        for variable in OF_JAVA {
-            let options = self
-                .variable(variable)
-                .unwrap_or_default()
-                .replace(['"', '\''], "");
-            let options = options.split_whitespace();
-            let pairs = options.filter_map(|option| option.strip_prefix("-D")?.split_once('='));
-            pairs.for_each(|pair| add(variable, pair));
-        }
-        let variable = "SPRING_APPLICATION_JSON";
-        if let Some(json) = self.variable(variable) {
-            // The parser's message would quote the text, which may contain passwords.
-            let invalid =
-                |_| ConfigError::Incomplete(format!("{variable} is not valid JSON: remove it."));
-            for document in documents(variable, json).map_err(invalid)? {
-                document
-                    .values
-                    .iter()
-                    .for_each(|(key, value)| add(variable, (key, value)));
+        for document in &self.unread {
+            for (key, value) in &document.values {
+                let is_set = self.ranks.get(list_of(key)) > Some(&Rank::Template);
+                if !is_set && !document.template.contains(key) {
+                    let origin = Origin::Unsupported(document.place.clone());
+                    settings.extend(self.setting(key, value, origin));
+                }
             }
         }
-        for (place, key, value) in self.unread_values()? {
-            add(&place, (&key, &value));
-        }
-        Ok(settings)
+        settings
     }
 
     fn setting(&self, name: &str, raw: &str, origin: Origin) -> Option<Setting> {

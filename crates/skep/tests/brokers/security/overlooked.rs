@@ -1,4 +1,4 @@
-//! Protective settings that are empty, or in a file that Skep does not read, stop the start.
+//! Protective settings are read from all of Spring's sources, or stop the start.
 
 use crate::common::Place;
 
@@ -6,12 +6,13 @@ use crate::common::Place;
 const READ: [&str; 2] = ["backup", "check-store"];
 
 #[test]
-fn protection_in_any_of_springs_files_is_refused() {
+fn protection_in_any_of_springs_files_is_read() {
     let prod = ("SPRING_PROFILES_ACTIVE", "prod");
     for (file, (variable, value)) in [
         ("application.yaml", prod),
         ("application.properties", prod),
         ("config/application.yml", prod),
+        ("config/mounted/application.yaml", prod),
         ("config/application-prod.properties", prod),
         ("config/application-broker.yaml", prod),
         (
@@ -27,22 +28,23 @@ fn protection_in_any_of_springs_files_is_refused() {
         let mut place = Place::new(1);
         place.set(variable, value);
         let root = place.directory.path();
-        std::fs::create_dir(root.join("config")).unwrap();
-        std::fs::write(root.join("config/application.yaml"), "").unwrap();
+        let distributed = skep_config::properties::application_yaml();
+        std::fs::create_dir_all(root.join("config/mounted")).unwrap();
+        std::fs::write(root.join("config/application.yaml"), distributed).unwrap();
         std::fs::write(root.join(file), "logging.level.root: info").unwrap();
         place.skep(&READ);
         std::fs::write(
             root.join(file),
-            "camunda.security.authentication.method: basic",
+            "camunda.security.authentication.method: oidc",
         )
         .unwrap();
         let (code, text) = place.fails(&READ);
-        assert!(code == 2 && text.contains(file), "{file}: {text}");
+        assert!(code == 2 && text.contains("issuerUri"), "{file}: {text}");
     }
 }
 
 #[test]
-fn protection_in_a_configuration_tree_is_refused() {
+fn protection_in_a_configuration_tree_is_read() {
     for (import, file) in [
         ("configtree:tree/", "camunda.security.authentication.method"),
         (
@@ -55,10 +57,25 @@ fn protection_in_a_configuration_tree_is_refused() {
         let path = place.directory.path().join("tree").join(file);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         place.skep(&READ);
-        std::fs::write(path, "basic\n").unwrap();
+        std::fs::write(path, "oidc\n").unwrap();
         let (code, text) = place.fails(&READ);
-        assert!(code == 2 && text.contains(file), "{file}: {text}");
+        assert!(code == 2 && text.contains("issuerUri"), "{file}: {text}");
     }
+}
+
+#[test]
+fn protection_in_a_replaced_file_is_refused() {
+    let mut place = Place::new(1);
+    place.set("SPRING_CONFIG_LOCATION", "optional:other/");
+    let (root, file) = (place.directory.path(), "config/application.yaml");
+    std::fs::create_dir(root.join("config")).unwrap();
+    std::fs::write(
+        root.join(file),
+        "camunda.security.authentication.method: basic",
+    )
+    .unwrap();
+    let (code, text) = place.fails(&READ);
+    assert!(code == 2 && text.contains(file), "{text}");
 }
 
 #[test]

@@ -1,0 +1,10 @@
+//! Limits on configuration files. Exceeding one is an error.
+
+/// Size of a file, and of a YAML file with its aliases expanded.
+pub(crate) const CONFIG_BYTES_MAX: usize = 16 << 20;
+
+/// Nesting of YAML collections and of imports, which are both read recursively.
+pub(crate) const CONFIG_DEPTH_MAX: usize = 64;
+
+/// Entries of a configuration tree, which may have circular links.
+pub(crate) const TREE_ENTRIES_MAX: usize = 10_000;
