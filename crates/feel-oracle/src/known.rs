@@ -25,6 +25,7 @@ const RULES: &[(&str, Rule)] = &[
     ("iterator named partial", |it| {
         it.source_has(&["for partial in"])
     }),
+    ("equal contexts", equal_contexts),
     ("step limit", step_limit),
     ("unbounded look-behind", |it| {
         it.pattern_has(&["(?<=a*b*)", "(?<=(a|bc)+)"])
@@ -102,6 +103,11 @@ fn functions_as_values(it: &Difference<'_>) -> bool {
 fn keyword_as_a_name(it: &Difference<'_>) -> bool {
     !matches!(it.skep, Outcome::Value(_))
         && it.source_has(&["if(", "if[", "if - ", "if between", ") external"])
+}
+
+fn equal_contexts(it: &Difference<'_>) -> bool {
+    matches!(it.zeebe, Outcome::Failed(cause) if cause.contains("-> {"))
+        && it.source_has(&[r#"hitPolicy="ANY""#])
 }
 
 fn surrogate_pairs(it: &Difference<'_>) -> bool {
