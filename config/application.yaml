@@ -80,6 +80,9 @@ zeebe:
         probeTimeout: 10000
         # How many times a request finds no jobs before it waits for an announcement.
         minEmptyResponses: 3
+      jobStream:
+        # How many unfinished jobs a new job stream may hold, up to 10000. 0 means one for every 5 seconds of the job timeout, from 16 to 100.
+        initialWindow: 0
       security:
         # Whether the gateway uses TLS. It then needs a certificate and a key. docs/guides/security.md explains it.
         enabled: false
@@ -262,11 +265,17 @@ zeebe:
     documents:
       # Document directory of an earlier release, which is imported once all brokers are upgraded. If not given, documents below the data directory of a single broker.
       directory:
+      # With tenant checks: whether documents that were stored below feature level 4, and so have no tenant, can be read and deleted only with their contentHash.
+      requireHashWithoutTenant: false
       # Largest document that clients may upload, from 1KB to 16GB.
       maxSize: 100MB
     # Time zone in which cron timers and intervals of days, weeks, months and years are counted, such as Europe/Berlin; the same on all brokers. If not given, that of the machine: TZ, then /etc/localtime.
     timeZone:
     experimental:
+      engine:
+        expression:
+          # The name of camunda.expression.timeout in Zeebe 8.6 and 8.7.
+          timeout:
       features:
         # Whether backups can be taken (Zeebe 8.1's switch; there its default is false).
         enableBackup: true
@@ -309,6 +318,8 @@ zeebe:
     documents:
       # Document directory of an earlier release, which is imported once all brokers are upgraded.
       directory:
+      # With tenant checks: whether documents that were stored below feature level 4, and so have no tenant, can be read and deleted only with their contentHash.
+      requireHashWithoutTenant: false
       # Largest document that clients may upload, from 1KB to 16GB.
       maxSize: 100MB
     cluster:
@@ -336,6 +347,9 @@ zeebe:
       probeTimeout: 10000
       # How many times a request finds no jobs before it waits for an announcement.
       minEmptyResponses: 3
+    jobStream:
+      # How many unfinished jobs a new job stream may hold, up to 10000. 0 means one for every 5 seconds of the job timeout, from 16 to 100.
+      initialWindow: 0
     security:
       # Whether the gateway uses TLS. It then needs a certificate and a key. docs/guides/security.md explains it.
       enabled: false
@@ -397,7 +411,7 @@ management:
     # Address that the management API listens on.
     address: 0.0.0.0
     authentication:
-      # BASIC makes the management API require credentials, except for health probes and metrics. Set it on every broker and gateway.
+      # BASIC makes the management API require credentials, except for health probes and metrics. PERMISSIONS requires them only for changes, from users and clients of the cluster. A new cluster with authorizations does so unless NONE is set explicitly. Set it on every broker and gateway.
       mode: NONE
       basic:
         # BASIC: the operators with their passwords, such as admin:secret,cron:other.
@@ -457,10 +471,28 @@ camunda:
         groupsClaim:
         # A token is refused unless it has one of these claims with its value, such as roles=skep-user,azp=worker.
         requiredClaims:
-        # The identity provider's authorization endpoint, with tokenUri. If not given, both are found through the issuer.
+        # The identity provider's authorization endpoint. If not given, it is found through the issuer.
         authorizationUri:
-        # The identity provider's token endpoint.
+        # The identity provider's token endpoint. If not given, it is found through the issuer.
         tokenUri:
+        # Whether signing out ends the session at the identity provider. If not given, it does only with endSessionEndpointUri or postLogoutRedirectUri. Unless it is false, the next sign-in asks for credentials.
+        idpLogoutEnabled:
+        # The identity provider's logout endpoint. If not given, it is found through the issuer.
+        endSessionEndpointUri:
+        # Whether the identity provider redirects the browser after a logout.
+        postLogoutRedirectEnabled: true
+        # The URL or console path of that redirect, which must be registered at the provider. If not given, /post-logout.
+        postLogoutRedirectUri:
+        # How far the clocks of a gateway and the identity provider may differ, up to one day.
+        clockSkew: 60s
+        # URLs or files with further signing keys of the identity provider.
+        additionalJwkSetUris:
+        # How the client secret is sent: client_secret_basic, client_secret_post, or none for a public client. If not given, the provider's metadata decides.
+        clientAuthenticationMethod:
+        # The signature algorithm that ID tokens must have at sign-in, such as RS256. If not given, any supported one.
+        idTokenAlgorithm:
+        # Whether console sessions use the ID token instead of the access token. The client id must then be one of the audiences.
+        preferIdTokenClaims: false
         # The flow of console sign-in; no other is supported.
         grantType: authorization_code
         # Resource indicators (RFC 8707) that console sign-in requests. Any other parameter is set as authorizeRequest.additionalParameters.NAME beside this key.
@@ -478,6 +510,11 @@ camunda:
     initialization:
       # Users that are created at the start, such as [{username: demo, password: secret}]. docs/guides/sign-in.md lists the keys for roles, groups, tenants, mapping rules and authorizations.
       users:
+  expression:
+    # Steps after which the evaluation of an expression or decision fails, at least 10000. The partition processes no other command during an evaluation. If neither this nor the timeout is given, 50000000; if both are, the lower limit applies. The same on all brokers.
+    maxSteps:
+    # The same limit as a duration, as in Zeebe: each millisecond allows 10000 steps, so Zeebe's default of 5s equals Skep's default. No time is measured, so a result never depends on the load.
+    timeout:
   processing:
     # Whether the correlation key of a boundary event is evaluated with the input mappings of its activity. false as up to Zeebe 8.9. The same on all brokers.
     evaluateBoundaryEventCorrelationKeyInActivityScope: true
