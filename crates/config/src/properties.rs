@@ -427,6 +427,11 @@ const AFTER_BACKUPS: &[Property] = &[
         "Time zone in which cron timers and intervals of days, weeks, months and years are counted, such as Europe/Berlin; the same on all brokers. If not given, that of the machine: TZ, then /etc/localtime.",
     ),
     key(
+        "zeebe.broker.experimental.engine.expression.timeout",
+        "",
+        "The name of camunda.expression.timeout in Zeebe 8.6 and 8.7.",
+    ),
+    key(
         "zeebe.broker.experimental.features.enableBackup",
         "true",
         "Whether backups can be taken (Zeebe 8.1's switch; there its default is false).",

@@ -14,11 +14,6 @@ pub(super) const PROPERTIES: &[Property] = &[
         "The same limit as a duration, as in Zeebe: each millisecond allows 10000 steps, so Zeebe's default of 5s equals Skep's default. No time is measured, so a result never depends on the load.",
     ),
     key(
-        "zeebe.broker.experimental.engine.expression.timeout",
-        "",
-        "The name of camunda.expression.timeout in Zeebe 8.6 and 8.7.",
-    ),
-    key(
         "camunda.processing.evaluateBoundaryEventCorrelationKeyInActivityScope",
         "true",
         "Whether the correlation key of a boundary event is evaluated with the input mappings of its activity. false as up to Zeebe 8.9. The same on all brokers.",
