@@ -165,7 +165,12 @@ impl Window {
             *baseline = (*baseline * 7 + took) / 8;
         }
         // Jobs that wait in a worker's queue take longer as the window grows.
-        let is_prompt = took <= self.shortest * 5 / 4
+        // Beyond a third of the timeout, polled jobs in the same queue leave no margin for error.
+        let tolerance = match took <= self.timeout / 3 {
+            true => self.shortest / 4,
+            false => self.shortest / 50,
+        };
+        let is_prompt = took <= self.shortest + tolerance
             || took <= (*baseline * 2 + STREAM_LATENCY_NOISE).min(self.timeout / 8);
         let recovers = self.size < self.initial && took <= self.timeout / 2;
         self.size += usize::from(recovers);
@@ -176,6 +181,9 @@ impl Window {
                 false => one.load * 3 / 2,
             };
             self.size = proven.clamp(self.size, self.size + 2).min(self.size_max());
+        } else if took > self.timeout / 2 && self.shortest > self.timeout / 3 && !one.is_extended {
+            // Even the fastest job has probably waited behind polled ones.
+            self.shrink(self.initial);
         }
     }
 
