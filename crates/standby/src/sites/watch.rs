@@ -314,7 +314,10 @@ impl Watch {
         }
         // A lease from the time of the continuous backup binds it until it is withdrawn.
         let has_duties = !self.options.lacks_archive || self.state().lease.is_some();
-        if !owns(history, &log) || !has_duties {
+        let has_other_checks = history
+            .current()
+            .is_some_and(|it| it.protection != self.options.protection);
+        if !owns(history, &log) || !(has_duties || has_other_checks) {
             return Ok(());
         }
         let announced = self.announce(&log, history.current()).await;
