@@ -60,20 +60,8 @@ impl Engine {
         txn: &mut dyn Txn,
         context: &Context,
     ) -> Result<Tried, StateError> {
-        if let Some(query) = command.identity_query() {
-            return identity::fetch(txn, &query, context.key_floor);
-        }
-        if let RecordValue::CommandDistribution(_) = command.value {
-            return backlogs(txn).map(Ok);
-        }
-        if let RecordValue::MessageSubscription(value) = &command.value {
-            let key = &value.correlation_key;
-            return Ok(
-                match message_queues::contains(txn, &command.tenant, key, command.key)? {
-                    true => Ok(Preview::default()),
-                    false => Err(Rejection::not_found("The message is not queued")),
-                },
-            );
+        if let Some(found) = look_up(&command, txn, context)? {
+            return Ok(found);
         }
         let is_signal = matches!(command.value, RecordValue::Signal(_));
         let is_decision = command.intent == DecisionEvaluationIntent::Evaluate.into();
@@ -145,6 +133,28 @@ impl Engine {
         self.definitions = Definitions::default();
         failure.rejection(command)
     }
+}
+
+/// Answers a command that only asks about the state.
+fn look_up(
+    command: &Command,
+    txn: &mut dyn Txn,
+    context: &Context,
+) -> Result<Option<Tried>, StateError> {
+    if let Some(query) = command.identity_query() {
+        return identity::fetch(txn, &query, context.key_floor).map(Some);
+    }
+    Ok(Some(match &command.value {
+        RecordValue::CommandDistribution(_) => Ok(backlogs(txn)?),
+        RecordValue::MessageSubscription(value) => {
+            let key = &value.correlation_key;
+            match message_queues::contains(txn, &command.tenant, key, command.key)? {
+                true => Ok(Preview::default()),
+                false => Err(Rejection::not_found("The message is not queued")),
+            }
+        }
+        _ => return Ok(None),
+    }))
 }
 
 fn unsupported(intent: Intent) -> Rejection {

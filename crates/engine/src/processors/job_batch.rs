@@ -118,9 +118,8 @@ fn collect(
         };
         let before = queued(p, key)?;
         // A worker could not complete a job of a banned instance.
-        if p.banned
-            .contains(p.txn, Key(before.job.process_instance_key))?
-        {
+        let instance = Key(before.job.process_instance_key);
+        if p.banned.contains(p.txn, instance)? {
             continue;
         }
         if !rotation.processes.contains(&before.job.bpmn_process_id) {
@@ -129,9 +128,8 @@ fn collect(
             continue;
         }
         p.tenant = Tenant::from_stored(&before.job.tenant);
-        if held.contains(&key.0)
-            || (!batch.fills_secrets && !before.job.secret_references.is_empty())
-        {
+        let lacks_secrets = !batch.fills_secrets && !before.job.secret_references.is_empty();
+        if lacks_secrets || held.contains(&key.0) {
             rotation.turn().leave();
             continue;
         }
@@ -150,9 +148,8 @@ fn collect(
             let element = p.existing_instance(Key(job.element_instance_key))?;
             call_count += element.call_depth;
             if batch.jobs.is_empty() {
-                batch
-                    .jobs
-                    .reserve_exact(wanted.min(1 + rotation.turn().known()));
+                let expected = wanted.min(1 + rotation.turn().known());
+                batch.jobs.reserve_exact(expected);
             }
             batch.jobs.push(ActivatedJob {
                 key: key.0,
