@@ -32,6 +32,7 @@ struct Unfinished {
 #[derive(Debug)]
 pub struct Window {
     timeout: Duration,
+    configured: usize,
     initial: usize,
     size: usize,
     jobs: HashMap<i64, Unfinished>,
@@ -56,6 +57,7 @@ impl Window {
         };
         Window {
             timeout,
+            configured,
             initial,
             size: initial,
             jobs: HashMap::new(),
@@ -183,7 +185,7 @@ impl Window {
             self.size = proven.clamp(self.size, self.size + 2).min(self.size_max());
         } else if took > self.timeout / 2 && self.shortest > self.timeout / 3 && !one.is_extended {
             // Even the fastest job has probably waited behind polled ones.
-            self.shrink(self.initial);
+            self.shrink(self.configured.max(self.initial / 2));
         }
     }
 
