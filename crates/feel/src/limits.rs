@@ -51,7 +51,7 @@ pub const BYTES_PER_FUEL: usize = 8;
 pub const WARNINGS_MAX: usize = 32;
 
 /// Fuel for a logarithm, an exponential or a general power, which take some tens of microseconds.
-pub const STEPS_OF_A_SERIES: u64 = 500;
+pub const STEPS_OF_A_SERIES: u64 = 300;
 
 /// Fuel for a root or a power with an integer exponent.
 pub const STEPS_OF_A_PRODUCT_SERIES: u64 = 50;
