@@ -1,5 +1,7 @@
 //! Connections to the other nodes, and the handling of their messages.
 
+mod status;
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::Duration;
@@ -15,12 +17,13 @@ use skep_partition::Event;
 use skep_protocol::node_message::{
     self, ManagementRequest, NodeAnswer, NodeMessage, NodeRequest, NodeStatus,
 };
-use skep_protocol::{Envelope, Feature, FeatureLevel, Index, NodeId, PartitionId, Tenant};
+use skep_protocol::{Envelope, Index, NodeId, PartitionId, Tenant};
 use skep_raft::{FetchedContent, Offer, PeerError, RaftPeers};
 use skep_transport::{Channel, GATEWAY_MIN, Handler, Identity, RequestError, SendError, Transport};
 use tokio::sync::{Notify, watch};
 use tracing::{debug, warn};
 
+pub use self::status::tell_status;
 use crate::access_checks::{AccessChecks, declared_in};
 use crate::catch_up::fetch::{self, Leader};
 use crate::catch_up::turns::Turns;
@@ -232,18 +235,6 @@ impl Peers {
         self.tell_all(&message);
     }
 
-    /// The level says nothing about standalone gateways, so they get the untagged form.
-    fn tell_status(&self, status: NodeStatus, level: FeatureLevel) {
-        let untagged = Bytes::from(NodeMessage::Status(status.clone()).encode());
-        let tagged = Bytes::from(NodeMessage::TaggedStatus(status).encode());
-        let connected = self.transport.get().map(Transport::connected);
-        for node in connected.unwrap_or_default() {
-            let reads_tags = node < GATEWAY_MIN && level.supports(Feature::TaggedNodeStatus);
-            let message = if reads_tags { &tagged } else { &untagged };
-            self.tell(node, NEWS, message.clone());
-        }
-    }
-
     fn tell_all(&self, message: &NodeMessage) {
         let message: Bytes = message.encode().into();
         let connected = self.transport.get().map(Transport::connected);
@@ -366,38 +357,6 @@ fn peer_error(error: RequestError) -> PeerError {
         }
         RequestError::Lost(_) | RequestError::Timeout(_) => PeerError::NoAnswer,
         RequestError::Refused { reason, .. } => PeerError::Refused(reason),
-    }
-}
-
-/// Sends this node's status: regularly, after every change, and to each new node.
-pub async fn tell_status(
-    nodes: Arc<Peers>,
-    view: Arc<ClusterView>,
-    (exporters, local): (Option<Arc<Exporters>>, Arc<LocalPartitions>),
-    mut stopped: watch::Receiver<bool>,
-) {
-    loop {
-        // Registered before the check, so that no change in between is missed.
-        let mut changed = std::pin::pin!(view.changed.notified());
-        changed.as_mut().enable();
-        nodes.meet();
-        nodes.note_led(&view).await;
-        if let Some(mut status) = view.own_status() {
-            let exporters = exporters.iter();
-            status.exporters = exporters
-                .flat_map(|it| it.durable(|id| view.leads(id)))
-                .collect();
-            let archives = local.journals.durable(|partition| view.leads(partition));
-            status.exporters.extend(archives);
-            nodes.tell_status(status, view.feature_level());
-        }
-        tokio::select! {
-            () = changed => {}
-            () = nodes.greet.notified() => {}
-            () = tokio::time::sleep(STATUS_INTERVAL) => {}
-            // An error means that the broker is gone.
-            _ = stopped.wait_for(|stopped| *stopped) => return,
-        }
     }
 }
 
