@@ -31,6 +31,8 @@ const SETTINGS: [(u8, &str); 2] = [
 /// The bit of a node that serves clients without credentials. An operator may choose that for some
 /// nodes, so a difference is only logged.
 const IS_OPEN: u8 = 8;
+/// The bit of a release that checks the tenants of documents and follows the recorded protection.
+const FOLLOWS_RECORD: u8 = 32;
 
 /// The checks of this node and of the connected ones.
 pub struct AccessChecks {
@@ -88,7 +90,14 @@ impl AccessChecks {
         self.peers()
             .range(..GATEWAY_MIN)
             .fold(0, |all, (_, checks)| all | checks)
-            & !IS_OPEN
+            & !(IS_OPEN | FOLLOWS_RECORD)
+    }
+
+    /// Whether a connected gateway declares checks, but makes only those of feature level 3.
+    pub(crate) fn has_outdated_gateway(&self) -> bool {
+        self.peers().range(GATEWAY_MIN..).any(|(_, checks)| {
+            checks & (check::AUTHORIZATIONS | check::TENANTS) != 0 && checks & FOLLOWS_RECORD == 0
+        })
     }
 
     /// Why a connected broker refuses this standalone gateway, if one does.
@@ -111,7 +120,7 @@ impl AccessChecks {
     }
 
     pub(crate) fn declaration(&self) -> Bytes {
-        vec![HEADER[0], HEADER[1], self.own].into()
+        vec![HEADER[0], HEADER[1], self.own | FOLLOWS_RECORD].into()
     }
 
     /// Records the checks of a node, and logs a difference once per connection.
@@ -185,6 +194,18 @@ mod tests {
             assert_eq!(gateway.own_refusal(), broker.refusal_of(GATEWAY_MIN));
             assert_eq!(gateway.own_refusal().is_some(), has_checks);
         }
+    }
+
+    #[test]
+    fn gateway_of_level_3_is_recognized() {
+        let broker = node(NodeId(0), check::TENANTS);
+        broker.record(GATEWAY_MIN, check::TENANTS);
+        assert!(broker.has_outdated_gateway());
+        let current = declared_in(&broker.declaration()).unwrap();
+        broker.record(GATEWAY_MIN, current);
+        broker.record(NodeId(1), current);
+        assert!(!broker.has_outdated_gateway());
+        assert_eq!(broker.of_brokers(), check::TENANTS);
     }
 
     #[test]

@@ -38,6 +38,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 const UNKNOWN: &str = "No partition with a leader has told this node yet which access checks the cluster requires. Try again later";
+const OUTDATED_GATEWAY: &str = "A standalone gateway runs an earlier release. It does not check the tenants of documents, and its management port may accept changes without permissions. Upgrade all standalone gateways";
 const OPEN_PORT: &str = "Authorizations are on, but the management port accepts changes, such as the deletion of backups, without credentials. Set management.server.authentication.mode to PERMISSIONS or BASIC. To keep the port open, set MANAGEMENT_SERVER_AUTHENTICATION_MODE=NONE";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -186,6 +187,11 @@ impl ProtectionMonitor {
     fn problem(&self) -> Option<String> {
         self.refusal()
             .or_else(|| self.is_management_open().then(|| OPEN_PORT.to_owned()))
+            .or_else(|| {
+                self.peers
+                    .has_outdated_gateway()
+                    .then(|| OUTDATED_GATEWAY.to_owned())
+            })
     }
 
     fn has_authorizations(&self) -> bool {
