@@ -327,6 +327,7 @@ test("a draft belongs to its user and ends at sign-out", async () => {
     await page.route("**/sign-in", (route) =>
       route.fulfill({ contentType: "text/html", body: "" }),
     );
+    await page.route("**/sign-out", (route) => route.fulfill({ status: 204 }));
     await button(page, "Sign out").click();
     await page.waitForURL("**/sign-in");
     assert.equal(await noteOf("ann"), "");
