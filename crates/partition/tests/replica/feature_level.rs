@@ -56,7 +56,10 @@ fn level_is_stored_replicated_and_never_lowered() {
     place.replica.effects().target_level = Some(LEVEL);
     place.settle();
     place.flush_all();
-    assert_eq!(Bookkeeping::read(&*place.store).unwrap().state_version, LEVEL.0);
+    assert_eq!(
+        Bookkeeping::read(&*place.store).unwrap().state_version,
+        LEVEL.0
+    );
     let mut other = Place::new(&place.log);
     other.lead();
     other.create();
