@@ -204,6 +204,16 @@ pub enum RestoreError {
         /// The directory.
         path: PathBuf,
     },
+    /// The control file of the data directory is damaged.
+    #[error(
+        "the control file {} is damaged: {detail}. If other brokers have its partitions, start with an empty data directory. Otherwise check the configuration, make sure that no other site has taken over, and remove only this file", .path.display()
+    )]
+    ControlDamaged {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong with it.
+        detail: String,
+    },
     /// The file with the broker's fence is damaged.
     #[error(
         "{}, which records whether another site has taken over, is damaged: {detail}. Make sure that the backup store is reachable, and remove only this file", .path.display()
@@ -323,9 +333,10 @@ impl RestoreError {
             Self::DirectoryNotEmpty { .. } | Self::StandbyData { .. } => 40,
             Self::NotADirectory { .. } => 41,
             Self::RestoredFromAnother { .. } | Self::RestoredOtherwise { .. } => 42,
-            Self::MarkerDamaged { .. } | Self::OwnerDamaged { .. } | Self::FenceDamaged { .. } => {
-                43
-            }
+            Self::MarkerDamaged { .. }
+            | Self::ControlDamaged { .. }
+            | Self::OwnerDamaged { .. }
+            | Self::FenceDamaged { .. } => 43,
             Self::Disk { .. } => 44,
             Self::Sink { .. } => 45,
             Self::AtWork { .. } => 46,

@@ -1,5 +1,6 @@
 //! Executes the effects of a replica on this node.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
@@ -30,6 +31,8 @@ pub struct NodeEffects {
     pub runtime: tokio::runtime::Handle,
     /// Writes frozen layers to the store.
     pub write_back: Arc<WriteBack>,
+    /// The data directory, unless it must keep the layout of earlier releases.
+    pub upgradable_directory: Option<PathBuf>,
     /// The node's log.
     pub log: skep_log::LogStore,
     /// The partition's store.
@@ -148,6 +151,12 @@ impl Effects for NodeEffects {
     fn feature_level_applied(&mut self, level: FeatureLevel) {
         if level.supports(Feature::LargeEntries) {
             self.log.allow_large_entries();
+        }
+        if level.supports(Feature::ControlFile)
+            && let Some(directory) = self.upgradable_directory.take()
+            && let Err(error) = skep_data_dir::consolidate(&directory)
+        {
+            tracing::warn!(%error, "the data directory keeps its layout until the next start");
         }
         self.router.view.feature_level_applied(level);
     }

@@ -153,6 +153,8 @@ async fn start_replica(
     let backups = backups.map(|settings| take_part_in_backups(shared, partition, settings));
     let effects = NodeEffects {
         partition: id,
+        upgradable_directory: Some(shared.data.path().to_owned())
+            .filter(|_| !skep_data_dir::is_rollback_expected(&shared.config)),
         log: shared.log.clone(),
         router: Arc::clone(&shared.router),
         write_back: Arc::clone(&shared.write_back),

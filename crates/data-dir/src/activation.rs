@@ -1,4 +1,4 @@
-//! `activation.json`: what a broker chose when it first started with the present content of its
+//! The activation: what a broker chose when it first started with the present content of its
 //! data directory. It stays in place during an in-place restore, so the next choice can build on it.
 
 use std::collections::BTreeMap;
@@ -6,16 +6,9 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use skep_backup::RestoreError;
-use skep_backup::document::{self, Format};
 
+use crate::control;
 use crate::marker::Incarnation;
-use crate::target::{read_optional, write_synced};
-
-const FILE: &str = "activation.json";
-const FORMAT: Format = Format {
-    name: "skep-activation",
-    version: 1,
-};
 
 /// The first start of a broker after an installation, a restore or an undo.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,19 +28,13 @@ pub struct Activation {
 }
 
 impl Activation {
-    /// Reads the file; `None` if there is none.
+    /// Reads the section; `None` if there is none.
     pub fn read(directory: &Path) -> Result<Option<Activation>, RestoreError> {
-        let path = directory.join(FILE);
-        let read = read_optional(&path)?.map(|bytes| document::decode(FORMAT, &bytes));
-        read.transpose()
-            .map_err(|error| RestoreError::OwnerDamaged {
-                path,
-                detail: error.to_string(),
-            })
+        control::read(directory, |all| &mut all.activation)
     }
 
-    /// Writes the file durably.
+    /// Writes the section durably.
     pub fn write(&self, directory: &Path) -> Result<(), RestoreError> {
-        write_synced(&directory.join(FILE), &document::encode(FORMAT, self))
+        control::write(directory, |all| &mut all.activation, Some(self.clone()))
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! broker.lock            held by the running broker, as the directory itself is
-//! owner.json             whose the directory is
-//! backup-store.json      the key of this cluster's backup store
+//! control.json           generation, role, owner, store key, activation, fence, pending change
+//! control.lock           held while it is replaced, and reserves disk space for that
 //! log/                   the log, shared by all partitions
 //! log.synced             how far the log was synced, so that a part of it that is gone is missed
 //! partitions/{p}/        the store of partition p
@@ -16,15 +16,13 @@
 //! partitions/{p}.index/  an index that came with its content, until the partition takes it
 //! partitions/{p}.chunks/ what has come of another replica's content, while this one is given it
 //! exporting              PAUSED or SOFT_PAUSED while exporting is paused
-//! activation.json        the broker's token and key floor
-//! restore-marker.json    if it was restored, or belongs to a standby
+//! restore-marker.json    a copy of the role, which keeps earlier releases out
 //! standby/               the stores of a standby
 //! set-aside/             data from before it became one
-//! in-place-restore.json  a restore of the running cluster that this broker takes part in
-//! kept-identity.json     the identity from before it, which replaces that of the restored data
+//! kept-identity.json     the identity from before an in-place restore
 //! admin-request.json     put there by `skep identity recover-admin`
 //! admin-response.json    the broker's answer to it
-//! next-restore/          what it puts into place
+//! next-restore/          the generation that an in-place restore prepares
 //! before-restore/{id}/   what was there before, until an operator lets it go
 //! ```
 
@@ -37,27 +35,31 @@ use skep_backup::RestoreError;
 use skep_system::clock::now_ms;
 use tracing::{info, warn};
 
+use crate::control::{self, Control, fingerprint};
 use crate::error::OpenError;
+use crate::files::remove_synced;
+use crate::target::IN_PROGRESS;
 use crate::{BROKER_LOCK, DataDirState, Hold, RestoreMarker, inspect_data_dir};
 
 /// The directory of the log.
 const LOG: &str = "log";
 
 /// How long to wait until a broker that is being killed releases the directory.
-const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
+pub(crate) const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A data directory that this process has locked; released when the last clone is dropped.
 #[derive(Clone)]
 pub struct DataDir {
     path: PathBuf,
     restored: Option<RestoreMarker>,
+    is_copy: bool,
     _held: Arc<(Hold, File)>,
 }
 
 impl DataDir {
     /// Whether it keeps data that an in-place restore has replaced.
     pub fn keeps_replaced_data(&self) -> bool {
-        self.path().join(crate::switch::KEPT).exists()
+        self.path().join(crate::generation::KEPT).exists()
     }
 
     /// Locks the directory, and creates it if it does not exist.
@@ -78,6 +80,7 @@ impl DataDir {
             .ok_or_else(in_use)?;
         // A restore may have ended meanwhile.
         let mut restored = restored(path)?;
+        let before = settled_control(path)?;
         if let Some(marker) = &mut restored {
             info!(
                 backup = marker.backup_id.0,
@@ -98,6 +101,7 @@ impl DataDir {
             Ok(()) => Ok(DataDir {
                 path: path.to_owned(),
                 restored,
+                is_copy: record_start(path, &before),
                 _held: Arc::new((hold, lock)),
             }),
             Err(TryLockError::WouldBlock) => Err(in_use()),
@@ -106,6 +110,11 @@ impl DataDir {
                 lock_path.display()
             ))(error)),
         }
+    }
+
+    /// Whether its [`fingerprint`] has changed since the previous start.
+    pub fn is_copy(&self) -> bool {
+        self.is_copy
     }
 
     /// The path of the directory.
@@ -187,6 +196,30 @@ impl DataDir {
         self.partition(partition)
             .with_extension(format!("{exporter}.exported"))
     }
+}
+
+/// Reads the control file, and refuses a directory whose replacement is incomplete.
+fn settled_control(path: &Path) -> Result<Control, OpenError> {
+    let failed = |error: RestoreError| OpenError::DataDirectory(error.to_string());
+    let before = Control::read(path).map_err(failed)?;
+    if before.is_changing() {
+        return Err(OpenError::DataDirectory(format!(
+            "the content of the data directory {} is being replaced. Start the broker again to complete that",
+            path.display()
+        )));
+    }
+    // A restore that was killed after its commit leaves this file, which would make a later
+    // generation without a marker look like an interrupted restore.
+    remove_synced(&path.join(IN_PROGRESS)).map_err(failed)?;
+    Ok(before)
+}
+
+/// Returns whether the directory is a copy. A full disk does not prevent the start.
+fn record_start(path: &Path, before: &Control) -> bool {
+    if let Err(error) = control::record_start(path) {
+        warn!(%error, "the start could not be recorded in the control file");
+    }
+    before.fingerprint.is_some() && before.fingerprint != fingerprint(path)
 }
 
 /// The marker of the restore that the directory comes from, if it was restored.

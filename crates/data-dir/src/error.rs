@@ -34,7 +34,7 @@ impl OpenError {
 /// Why a data directory cannot be used by this broker.
 #[derive(Debug, Error)]
 pub enum OwnerError {
-    /// Its file `owner.json` cannot be read.
+    /// Its owner cannot be read.
     #[error(transparent)]
     Unreadable(#[from] RestoreError),
     /// It belongs to another broker, or to a cluster of another shape.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use skep_backup::RestoreError;
 use skep_backup::document::{self, Format};
 
-use crate::target::{disk, read_optional, remove_file, sync_dir, write_synced};
+use crate::files::{disk, read_optional, remove_file, sync_dir, write_synced};
 
 /// A document with a fixed name in a directory. All functions block.
 pub trait IdentityFile: Serialize + DeserializeOwned {

@@ -1,28 +1,35 @@
 //! A broker's data directory: its layout, its owner, and how a restore replaces its content.
 
 mod activation;
+mod control;
 mod decisions;
 mod directory;
 mod error;
 mod fence;
+mod files;
+mod generation;
 mod hold;
 mod identity;
 mod marker;
 mod owner;
 pub mod ownership;
+mod released;
 mod standby;
 mod switch;
 mod target;
 
 pub use activation::Activation;
+pub use control::{
+    consolidate, fingerprint, is_rollback_expected, read_store_owner, write_store_owner,
+};
 pub use decisions::{AtStart, Census, Promise};
 pub use directory::{DataDir, given_index, lock_within, partition_directory};
 pub use error::{OpenError, OwnerError};
 pub use fence::FenceRecord;
+pub use generation::Places;
 pub use hold::{BROKER_LOCK, Hold, is_at};
 pub use identity::{AdminRequest, AdminResponse, IdentityFile, KeptIdentity};
 pub use marker::{Adopted, Incarnation, RestoreMarker, RoleChange, StandbyRecord};
 pub use owner::Owner;
-pub use standby::FENCE_FILE;
-pub use switch::{Kept, Places, Stage, Switch};
+pub use switch::{Kept, Stage, Switch};
 pub use target::{DataDirState, RestoreTarget, inspect_data_dir, is_to_be_filled};

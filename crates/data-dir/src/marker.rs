@@ -1,22 +1,18 @@
-//! The content of `restore-marker.json`: the marker of a restore, or the record of a standby.
+//! The role of a data directory: the marker of a restore, or the record of a standby.
 
-use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use skep_backup::document::{self, Format};
 use skep_backup::history::Origin;
 use skep_backup::{BackupId, PartitionId, RestorePoint, StoreOwner};
 use skep_protocol::CutId;
 use skep_system::clock::process_nonce;
 
-/// Version 2 says that messages are not spread over all partitions.
-pub(crate) const MARKER_FORMAT: Format = Format {
-    name: "skep-restore-marker",
-    version: 2,
-};
-pub(crate) const STANDBY_FORMAT: Format = Format {
-    name: "skep-standby-data",
-    version: 1,
-};
+/// The role of a directory that is not simply a primary's.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum Role {
+    Restored(Box<RestoreMarker>),
+    Standby(Box<StandbyRecord>),
+}
 
 /// Identifies a cluster since its last restore; part of every handshake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -109,11 +105,6 @@ impl RestoreMarker {
             backup: self.backup_id,
             cut: CutId(self.cut),
         }
-    }
-
-    /// Readers of version 1 would look for messages elsewhere, so they get that only if they can.
-    pub(crate) fn encode(&self) -> Bytes {
-        document::encode(MARKER_FORMAT.or_1(self.message_partitions.is_none()), self)
     }
 }
 

@@ -5,17 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use skep_backup::document::Format;
-use skep_backup::{RestoreError, document};
+use skep_backup::RestoreError;
 
-use crate::target::{read_optional, write_synced};
-
-const OWNER: &str = "owner.json";
-
-const FORMAT: Format = Format {
-    name: "skep-data-owner",
-    version: 1,
-};
+use crate::control;
 
 /// The broker that a data directory belongs to, and what it knows about its cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,22 +42,14 @@ impl Owner {
     /// # Errors
     /// If the file cannot be read.
     pub fn read(directory: &Path) -> Result<Option<Owner>, RestoreError> {
-        let path = directory.join(OWNER);
-        let Some(bytes) = read_optional(&path)? else {
-            return Ok(None);
-        };
-        let owner = document::decode(FORMAT, &bytes);
-        owner.map(Some).map_err(|e| RestoreError::OwnerDamaged {
-            path,
-            detail: e.to_string(),
-        })
+        control::read(directory, |all| &mut all.owner)
     }
 
-    /// Writes the file durably.
+    /// Writes the section durably.
     ///
     /// # Errors
     /// If writing fails.
     pub fn write(&self, directory: &Path) -> Result<(), RestoreError> {
-        write_synced(&directory.join(OWNER), &document::encode(FORMAT, self))
+        control::write(directory, |all| &mut all.owner, Some(self.clone()))
     }
 }

@@ -1,54 +1,17 @@
-//! The switch of a running cluster's data directory to other content, and back: a state machine over
-//! files. `docs/internals/formats/in-place-restore.md`.
-//!
-//! ```text
-//! {data}/in-place-restore.json   from when this broker has promised to switch until it has
-//! {data}/next-restore/           what the switch puts into place
-//! {data}/before-restore/{id}/    what was there before, until an operator lets it go
-//! ```
-//!
-//! # Invariants
-//! - What comes next follows from the file and from what lies where: [`next_step`] knows nothing
-//!   else. Each step is durable before the next one. So a crash at any point goes on where it was.
-//! - Nothing is deleted but empty folders: old content is moved away whole before any new content
-//!   is moved into place.
-//! - Settings of operators, documents of users and unknown files stay where they are.
+//! The generations of an in-place restore and its undo, and the replacement that switches to one:
+//! `docs/internals/formats/in-place-restore.md`.
 
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
-use skep_backup::document::Format;
-use skep_backup::{RestoreError, document};
+use skep_backup::RestoreError;
 
+use crate::control::{self, Sections};
+use crate::files::{bytes_below, create_synced, move_synced, names, remove_synced};
+use crate::generation::{DISCARDED, KEPT, NEXT, Places, Replacement, Step, Volume};
 use crate::identity::{IdentityFile, KeptIdentity};
 use crate::marker::Incarnation;
-use crate::target::{
-    DataDirState, disk, inspect_data_dir, read_optional, remove_file, sync_dir, write_synced,
-};
-
-pub(crate) const STATE: &str = "in-place-restore.json";
-pub(crate) const NEXT: &str = "next-restore";
-pub(crate) const KEPT: &str = "before-restore";
-pub(crate) const STORE_KEY: &str = "backup-store.json";
-
-const FORMAT: Format = Format {
-    name: "skep-in-place-restore",
-    version: 1,
-};
-
-/// What a data directory's content consists of. Everything else there stays in place.
-pub(crate) const CONTENT: [&str; 7] = [
-    "log",
-    "log.synced",
-    "partitions",
-    "owner.json",
-    STORE_KEY,
-    "restore-marker.json",
-    KeptIdentity::NAME,
-];
-/// With what the names of an index's folders begin, in the directory of the indexes.
-pub(crate) const INDEX: &str = "partition-";
+use crate::target::{DataDirState, inspect_data_dir};
 
 /// How far a switch is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -56,9 +19,9 @@ pub(crate) const INDEX: &str = "partition-";
 pub enum Stage {
     /// The broker has promised to switch if the deciding broker does.
     Promised,
-    /// Decided: the old content is moved away.
+    /// Decided: the next start replaces the generation.
     Keeping,
-    /// The new content is moved into place.
+    /// An earlier release has retired the old generation, and installed a part of the new one.
     Placing,
     /// Everything is in place, but the backup store is still to be taken over.
     Placed,
@@ -84,15 +47,6 @@ pub struct Switch {
     pub takes_store: bool,
 }
 
-/// The directories of a broker whose content is switched.
-#[derive(Clone, Debug)]
-pub struct Places {
-    /// The data directory.
-    pub data: PathBuf,
-    /// The directory of the indexes, if there are any. It may be elsewhere.
-    pub index: Option<PathBuf>,
-}
-
 /// The content that was there before a restore.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Kept {
@@ -102,59 +56,14 @@ pub struct Kept {
     pub bytes: u64,
 }
 
-/// A step of a switch.
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Step {
-    /// Move a file or folder.
-    Move(PathBuf, PathBuf),
-    /// Write down that this stage has begun.
-    Enter(Stage),
-    /// Remove the empty folders, and then the file.
-    Finish,
-}
-
-/// The folders in which a switch moves things: from `live` to `kept`, and from `next` to `live`.
-struct Root {
-    live: PathBuf,
-    kept: PathBuf,
-    next: PathBuf,
-    is_content: fn(&str) -> bool,
-}
-
 impl Places {
-    fn roots(&self, switch: &Switch) -> Vec<Root> {
-        let next = |root: &Path| match &switch.undone {
-            Some(id) => root.join(KEPT).join(id),
-            None => root.join(NEXT),
-        };
-        let root = |path: &PathBuf, is_content| Root {
-            live: path.clone(),
-            kept: path.join(KEPT).join(&switch.id),
-            next: next(path),
-            is_content,
-        };
-        let index = self.index.iter();
-        let index = index.map(|path| root(path, |name| name.starts_with(INDEX)));
-        let data = root(&self.data, |name| CONTENT.contains(&name));
-        // It comes last, and so replaces what the previous data has from an earlier restore.
-        let identity = Root {
-            next: self.next(),
-            ..root(&self.data, |name| name == KeptIdentity::NAME)
-        };
-        std::iter::once(data)
-            .chain(index)
-            .chain([identity])
-            .collect()
-    }
-
     /// Adds the identity to what the next switch puts into place, which may be an undo.
     ///
     /// # Errors
     /// If the disk fails.
     pub fn keep_identity(&self, identity: &KeptIdentity) -> Result<(), RestoreError> {
         let next = self.next();
-        fs::create_dir_all(&next).map_err(disk("create directory", &next))?;
-        sync_dir(&self.data)?;
+        create_synced(&next)?;
         identity.write(&next)
     }
 
@@ -168,7 +77,7 @@ impl Places {
     /// # Errors
     /// If the disk fails.
     pub fn drop_next(&self) -> Result<(), RestoreError> {
-        remove_dir_all(&self.next())
+        remove_synced(&self.next())
     }
 
     /// Reads how far a switch is; `None` if there is none.
@@ -176,15 +85,7 @@ impl Places {
     /// # Errors
     /// If the file cannot be read.
     pub fn switch(&self) -> Result<Option<Switch>, RestoreError> {
-        let path = self.data.join(STATE);
-        let Some(bytes) = read_optional(&path)? else {
-            return Ok(None);
-        };
-        let switch = document::decode(FORMAT, &bytes);
-        switch.map(Some).map_err(|e| RestoreError::MarkerDamaged {
-            path,
-            detail: e.to_string(),
-        })
+        control::read(&self.data, |all| &mut all.switch)
     }
 
     /// Writes a switch down durably.
@@ -192,7 +93,7 @@ impl Places {
     /// # Errors
     /// If the disk fails.
     pub fn note(&self, switch: &Switch) -> Result<(), RestoreError> {
-        write_synced(&self.data.join(STATE), &document::encode(FORMAT, switch))
+        control::write(&self.data, |all| &mut all.switch, Some(switch.clone()))
     }
 
     /// Forgets a switch that was not decided.
@@ -200,37 +101,56 @@ impl Places {
     /// # Errors
     /// If the disk fails.
     pub fn forget(&self) -> Result<(), RestoreError> {
-        remove_file(&self.data.join(STATE))?;
-        sync_dir(&self.data)
+        control::write(&self.data, |all| &mut all.switch, None)
     }
 
-    /// Completes a switch that was decided, wherever it was interrupted. No process may use the
-    /// directories meanwhile. Its file stays if the backup store is still to be taken over.
+    /// Carries out a switch that was decided. No process may use the directories meanwhile. Its
+    /// record stays if the backup store is still to be taken over.
     ///
     /// # Errors
-    /// If the disk fails. The next call goes on.
+    /// If the disk fails, or the new generation is missing.
     pub fn complete(&self, mut switch: Switch) -> Result<(), RestoreError> {
-        let roots = self.roots(&switch);
-        loop {
-            let step = next_step(switch.stage, &roots, &names)?;
-            match step {
-                Step::Move(from, to) => move_synced(&from, &to)?,
-                Step::Enter(stage) => {
-                    switch.stage = stage;
-                    self.note(&switch)?;
-                }
-                Step::Finish => {
-                    for root in &roots {
-                        remove_dir_all(&root.next)?;
-                    }
-                    if !switch.takes_store {
-                        return self.forget();
-                    }
-                    switch.stage = Stage::Placed;
-                    return self.note(&switch);
-                }
+        let source = match &switch.undone {
+            Some(id) => Path::new(KEPT).join(id),
+            None => NEXT.into(),
+        };
+        let path = self.data.join(&source);
+        let (mut sections, mut retire) = (Sections::read(&self.data)?, Vec::new());
+        if switch.stage < Stage::Placing {
+            if incarnation_of(&path)? != Some(switch.incarnation) {
+                let detail = format!("the data for the restore {} is missing", switch.id);
+                return Err(RestoreError::MarkerDamaged { path, detail });
             }
+            retire = self.retire(
+                &Path::new(KEPT).join(&switch.id),
+                sections.take_generation(),
+            )?;
         }
+        let next = Sections::read(&path)?;
+        sections.role = next.role.or(sections.role);
+        sections.owner = next.owner.or(sections.owner);
+        sections.store_owner = next.store_owner.or(sections.store_owner);
+        switch.stage = Stage::Placed;
+        sections.switch = switch.takes_store.then_some(switch);
+        let mut install = self.moves(&source, Path::new(""))?;
+        let identity = KeptIdentity::NAME;
+        install.extend([
+            // It replaces the one that a kept generation has from an earlier restore.
+            Step::Move(
+                Volume::Data,
+                Path::new(NEXT).join(identity),
+                identity.into(),
+            ),
+            Step::Remove(Volume::Index, source.clone()),
+            Step::Remove(Volume::Data, source),
+            Step::Remove(Volume::Data, NEXT.into()),
+        ]);
+        self.replace(Replacement {
+            generation: self.current_generation()?.saturating_add(1),
+            sections,
+            retire,
+            install,
+        })
     }
 
     /// What was there before earlier restores, by age.
@@ -256,11 +176,7 @@ impl Places {
     /// # Errors
     /// If its marker cannot be read.
     pub fn incarnation_before(&self, id: &str) -> Result<Option<Incarnation>, RestoreError> {
-        Ok(match inspect_data_dir(&self.data.join(KEPT).join(id))? {
-            DataDirState::Restored(marker) => Some(marker.incarnation),
-            DataDirState::Occupied { .. } => Some(Incarnation([0; 16])),
-            DataDirState::Empty | DataDirState::Interrupted | DataDirState::Standby(_) => None,
-        })
+        incarnation_of(&self.data.join(KEPT).join(id))
     }
 
     /// Deletes what was there before a restore. The caller has found the id among those kept.
@@ -268,274 +184,30 @@ impl Places {
     /// # Errors
     /// If the disk fails. The next call goes on.
     pub fn let_go(&self, id: &str) -> Result<(), RestoreError> {
-        // That of the data directory is listed, so it is deleted last.
+        // The folder in the data directory is listed, so it is deleted last. The rename keeps an
+        // undo from finding half of it, and needs no disk space.
         for root in self.index.iter().chain([&self.data]) {
-            remove_dir_all(&root.join(KEPT).join(id))?;
+            let discarded = root.join(DISCARDED);
+            remove_synced(&discarded)?;
+            move_synced(&root.join(KEPT).join(id), &discarded)?;
+            remove_synced(&discarded)?;
         }
         Ok(())
     }
 }
 
-/// What to do next, by what lies where.
-fn next_step(
-    stage: Stage,
-    roots: &[Root],
-    names: &dyn Fn(&Path) -> Result<Vec<String>, RestoreError>,
-) -> Result<Step, RestoreError> {
-    for root in roots {
-        let (from, to) = match stage {
-            Stage::Promised | Stage::Placed => continue,
-            Stage::Keeping => (&root.live, &root.kept),
-            Stage::Placing => (&root.next, &root.live),
-        };
-        let mut found = names(from)?;
-        found.sort();
-        found.retain(|name| (root.is_content)(name));
-        if let Some(name) = found.first() {
-            return Ok(Step::Move(from.join(name), to.join(name)));
-        }
-    }
-    Ok(match stage {
-        Stage::Promised => Step::Enter(Stage::Keeping),
-        Stage::Keeping => Step::Enter(Stage::Placing),
-        Stage::Placing | Stage::Placed => Step::Finish,
+fn incarnation_of(folder: &Path) -> Result<Option<Incarnation>, RestoreError> {
+    Ok(match inspect_data_dir(folder)? {
+        DataDirState::Restored(marker) => Some(marker.incarnation),
+        DataDirState::Occupied { .. } => Some(Incarnation([0; 16])),
+        DataDirState::Empty | DataDirState::Interrupted | DataDirState::Standby(_) => None,
     })
-}
-
-/// The entries of a folder; none if it does not exist.
-pub(crate) fn names(folder: &Path) -> Result<Vec<String>, RestoreError> {
-    let entries = match fs::read_dir(folder) {
-        Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries.and_then(Iterator::collect::<io::Result<Vec<_>>>),
-    };
-    let entries = entries.map_err(disk("read directory", folder))?;
-    let names = entries.iter().map(|entry| entry.file_name());
-    Ok(names
-        .map(|name| name.to_string_lossy().into_owned())
-        .collect())
-}
-
-pub(crate) fn move_synced(from: &Path, to: &Path) -> Result<(), RestoreError> {
-    let [source, target] = [from, to].map(|path| path.parent().unwrap_or(Path::new(".")));
-    fs::create_dir_all(target).map_err(disk("create directory", target))?;
-    // The folder of the target may be new, and the one that it is in.
-    for folder in target.ancestors().skip(1).take(2) {
-        if folder.is_dir() {
-            sync_dir(folder)?;
-        }
-    }
-    fs::rename(from, to).map_err(disk("move", from))?;
-    sync_dir(target)?;
-    sync_dir(source)
-}
-
-pub(crate) fn remove_dir_all(folder: &Path) -> Result<(), RestoreError> {
-    match fs::remove_dir_all(folder) {
-        Err(e) if e.kind() != io::ErrorKind::NotFound => Err(disk("remove", folder)(e)),
-        _ => Ok(()),
-    }
-}
-
-/// The size of all files below a folder, as far as they can be read.
-fn bytes_below(folder: &Path) -> u64 {
-    let mut pending = vec![folder.to_owned()];
-    let mut bytes = 0;
-    while let Some(folder) = pending.pop() {
-        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
-            match entry.metadata() {
-                Ok(found) if found.is_dir() => pending.push(entry.path()),
-                Ok(found) => bytes += found.len(),
-                Err(_) => {}
-            }
-        }
-    }
-    bytes
 }
 
 #[cfg(test)]
 mod tests {
-    #![allow(clippy::unwrap_used, reason = "a test may panic")]
-
-    use std::collections::BTreeMap;
-
     use super::*;
-
-    /// Files with their content, by path below the place of a test.
-    type Files = BTreeMap<PathBuf, String>;
-
-    struct Broker {
-        place: tempfile::TempDir,
-        places: Places,
-    }
-
-    fn write(path: &Path, text: &str) {
-        fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(path, text).unwrap();
-    }
-
-    impl Broker {
-        /// With content, an index elsewhere, and something of its user.
-        fn new() -> Broker {
-            let place = tempfile::tempdir().unwrap();
-            let [data, index] = ["data", "index"].map(|name| place.path().join(name));
-            for (name, text) in [
-                ("log/1", "old"),
-                ("log.synced", "old"),
-                ("partitions/1/STORE", "old"),
-                ("backup-store.json", "old"),
-                ("documents/contract", "stays"),
-                ("exporting", "stays"),
-                ("broker.lock", "stays"),
-            ] {
-                write(&data.join(name), text);
-            }
-            write(&index.join("partition-1/part"), "old");
-            write(&index.join("lost+found/x"), "stays");
-            let index = Some(index);
-            let places = Places { data, index };
-            Broker { place, places }
-        }
-
-        fn prepare(&self) {
-            write(&self.places.next().join("partitions/1/STORE"), "new");
-            write(&self.places.next().join("partitions/1.index/part"), "new");
-            write(&self.places.next().join("restore-marker.json"), "new");
-        }
-
-        fn files(&self) -> Files {
-            let mut files = Files::new();
-            let mut pending = vec![self.place.path().to_owned()];
-            while let Some(folder) = pending.pop() {
-                for name in names(&folder).unwrap() {
-                    let path = folder.join(name);
-                    if path.is_dir() {
-                        pending.push(path);
-                    } else {
-                        let below = path.strip_prefix(self.place.path()).unwrap().to_owned();
-                        files.insert(below, fs::read_to_string(&path).unwrap());
-                    }
-                }
-            }
-            files
-        }
-
-        /// Takes at most so many steps, and is then killed. Returns whether the switch is complete.
-        fn switch_until_killed(&self, steps: usize) -> bool {
-            let Some(mut switch) = self.places.switch().unwrap() else {
-                return true;
-            };
-            let roots = self.places.roots(&switch);
-            for _ in 0..steps {
-                match next_step(switch.stage, &roots, &names).unwrap() {
-                    Step::Move(from, to) => move_synced(&from, &to).unwrap(),
-                    Step::Enter(stage) => {
-                        switch.stage = stage;
-                        self.places.note(&switch).unwrap();
-                    }
-                    Step::Finish => {
-                        self.places.complete(switch).unwrap();
-                        return true;
-                    }
-                }
-            }
-            false
-        }
-    }
-
-    fn switch(id: &str, undone: Option<&str>) -> Switch {
-        Switch {
-            id: id.to_owned(),
-            stage: Stage::Promised,
-            incarnation: Incarnation([7; 16]),
-            decided_by: 0,
-            undone: undone.map(str::to_owned),
-            takes_store: false,
-        }
-    }
-
-    #[test]
-    fn switch_goes_on_wherever_it_was_killed() {
-        let whole = Broker::new();
-        whole.prepare();
-        whole.places.complete(switch("1", None)).unwrap();
-        let wanted = whole.files();
-        let of = |text: &str| wanted.values().filter(|found| *found == text).count();
-        assert_eq!((of("old"), of("new"), of("stays")), (5, 3, 4), "{wanted:?}");
-        assert_eq!(wanted[Path::new("data/partitions/1/STORE")], "new");
-        assert_eq!(wanted[Path::new("data/before-restore/1/log/1")], "old");
-        let mut kills = 0;
-        for first in 1.. {
-            let broker = Broker::new();
-            broker.prepare();
-            broker.places.note(&switch("1", None)).unwrap();
-            if broker.switch_until_killed(first) {
-                break;
-            }
-            // It is killed again after each further step.
-            while !broker.switch_until_killed(1) {
-                kills += 1;
-            }
-            assert_eq!(broker.files(), wanted, "killed after {first} steps");
-        }
-        assert!(kills > 20);
-    }
-
-    #[test]
-    fn undone_restore_leaves_everything_as_it_was() {
-        let broker = Broker::new();
-        let before = broker.files();
-        broker.prepare();
-        broker.places.complete(switch("1", None)).unwrap();
-        write(&broker.places.data.join("log/9"), "work since");
-        let restored = broker.files();
-        assert_eq!(broker.places.kept().unwrap()[0].id, "1");
-        let undo = |id, undone| broker.places.complete(switch(id, Some(undone)));
-        undo("2", "1").unwrap();
-        assert_eq!(broker.places.incarnation_before("1").unwrap(), None);
-        let kept = broker.places.kept().unwrap();
-        assert_eq!((kept.len(), kept[0].id.as_str()), (1, "2"));
-        // An undo can be undone as well.
-        undo("3", "2").unwrap();
-        let renamed = restored.into_iter().map(|(path, text)| {
-            let path = path.to_string_lossy().replace("restore/1", "restore/3");
-            (PathBuf::from(path), text)
-        });
-        assert_eq!(broker.files(), renamed.collect::<Files>());
-        undo("4", "3").unwrap();
-        broker.places.let_go("4").unwrap();
-        assert_eq!(broker.files(), before);
-    }
-
-    #[test]
-    fn each_switch_places_the_identity_that_was_kept_for_it() {
-        let broker = Broker::new();
-        let places = &broker.places;
-        for (id, undone, keeps) in [
-            ("1", None, true),
-            ("2", None, false),
-            ("3", Some("2"), true),
-        ] {
-            if undone.is_none() {
-                broker.prepare();
-            }
-            if keeps {
-                let (restore_id, snapshot) = (id.to_owned(), String::new());
-                places
-                    .keep_identity(&KeptIdentity {
-                        restore_id,
-                        snapshot,
-                    })
-                    .unwrap();
-            }
-            places.note(&switch(id, undone)).unwrap();
-            while !broker.switch_until_killed(1) {}
-            let placed = KeptIdentity::read(&places.data).unwrap();
-            assert_eq!(
-                placed.map(|it| it.restore_id).as_deref(),
-                keeps.then_some(id)
-            );
-        }
-    }
+    use crate::released::SeparateFile;
 
     /// The file is never changed; a new version gets its own.
     #[test]
@@ -550,39 +222,8 @@ mod tests {
             undone: Some("20261218T130000Z".to_owned()),
             takes_store: true,
         };
-        assert_eq!(document::encode(FORMAT, &wanted), golden.as_slice());
-        let read: Switch = document::decode(FORMAT, golden).unwrap();
-        assert_eq!(read, wanted);
-    }
-
-    #[test]
-    fn data_directory_has_nothing_that_a_switch_does_not_know() {
-        let layout = include_str!("directory.rs");
-        let stays = [
-            "activation.json",
-            "standby",
-            "set-aside",
-            "admin-request.json",
-            "admin-response.json",
-            "broker.lock",
-            "exporting",
-            STATE,
-            NEXT,
-            KEPT,
-        ];
-        let lines = layout.lines().skip_while(|line| !line.contains("```text"));
-        let lines = lines.skip(1).take_while(|line| !line.contains("```"));
-        let mut count = 0;
-        for line in lines {
-            let path = line.trim_start_matches("//!").split_whitespace().next();
-            let name = path.unwrap().split('/').next().unwrap();
-            let is_known = CONTENT.contains(&name) || stays.contains(&name);
-            assert!(
-                is_known,
-                "is {name} content of the cluster, or does it stay?"
-            );
-            count += 1;
-        }
-        assert!(count > 10);
+        assert_eq!(wanted.to_bytes(), golden.as_slice());
+        let read = Switch::parse(golden, PathBuf::new()).unwrap();
+        assert_eq!(read, Some(wanted));
     }
 }

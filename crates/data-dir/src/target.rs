@@ -3,9 +3,7 @@
 //! ```text
 //! {data}/restore-in-progress.json   from the beginning of a restore to its end, locked by it
 //! {data}/restoring-{id}/            where everything is written first
-//! {data}/...                        its entries, moved here when all is written
-//! {data}/restore-marker.json        the restore has succeeded; written last
-//! {data}/owner.json                 whose the directory is; written by the broker
+//! {data}/...                        its entries, installed as generation 0 with the marker
 //! ```
 //!
 //! # Invariants
@@ -16,8 +14,7 @@
 //!   into one directory is refused, and a running restore is never mistaken for an interrupted one.
 //!   Like a running broker, it also locks the directory itself ([`Hold`]), so that no restore can
 //!   start under a running broker, even if the directory was emptied.
-//! - A directory with a marker is complete. A broker never starts in a directory with
-//!   `restore-in-progress.json`.
+//! - A restore has succeeded once the directory has its marker. No broker starts there before.
 //! - Every file and rename is synced before the step that relies on it.
 //!
 //! # Incarnation
@@ -36,13 +33,16 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use skep_backup::document::{DocumentError, Format};
+use skep_backup::document::Format;
 use skep_backup::{BackupId, RestoreError, RestorePoint, document};
 
+use crate::control::{self, CONTROL, Sections};
+use crate::files::{disk, names, remove_file, remove_synced, sync_dir, sync_tree};
+use crate::generation::{Places, Replacement, Step, Volume};
 use crate::hold::{Hold, is_at};
-use crate::marker::{MARKER_FORMAT, RestoreMarker, STANDBY_FORMAT, StandbyRecord};
+use crate::marker::{RestoreMarker, Role, StandbyRecord};
+use crate::released::MARKER;
 
-pub(crate) const MARKER: &str = "restore-marker.json";
 pub(crate) const IN_PROGRESS: &str = "restore-in-progress.json";
 /// Created by the file system itself in its root directory.
 pub(crate) const IGNORED: &str = "lost+found";
@@ -63,7 +63,16 @@ impl RestoreMarker {
     /// Notes that a broker starts for the first time in the directory that has this marker.
     pub fn note_start(&mut self, directory: &Path, now_ms: u64) -> Result<(), RestoreError> {
         self.started_at_ms = Some(now_ms);
-        write_synced(&directory.join(MARKER), &self.encode())
+        self.write(directory)
+    }
+
+    /// Makes this the marker of a directory's current generation.
+    pub fn write(&self, directory: &Path) -> Result<(), RestoreError> {
+        control::write(
+            directory,
+            |all| &mut all.role,
+            Some(Role::Restored(self.clone().into())),
+        )
     }
 }
 
@@ -98,17 +107,10 @@ pub fn inspect_data_dir(path: &Path) -> Result<DataDirState, RestoreError> {
         entries => entries.and_then(Iterator::collect::<io::Result<Vec<_>>>),
     };
     let entries = entries.map_err(disk("read data directory", path))?;
-    if let Some(bytes) = read_optional(&path.join(MARKER))? {
-        let decoded = match document::decode(STANDBY_FORMAT, &bytes) {
-            Err(DocumentError::Damaged(_)) => {
-                document::decode(MARKER_FORMAT, &bytes).map(DataDirState::Restored)
-            }
-            record => record.map(DataDirState::Standby),
-        };
-        return decoded.map_err(|e| RestoreError::MarkerDamaged {
-            path: path.join(MARKER),
-            detail: e.to_string(),
-        });
+    match control::read(path, |all| &mut all.role)? {
+        Some(Role::Restored(marker)) => return Ok(DataDirState::Restored(*marker)),
+        Some(Role::Standby(record)) => return Ok(DataDirState::Standby(record)),
+        None => {}
     }
     // The content of the file does not matter: it may be incomplete.
     if path.join(IN_PROGRESS).exists() {
@@ -221,14 +223,25 @@ impl RestoreTarget {
 
     fn move_into_place(&self, marker: &RestoreMarker) -> Result<(), RestoreError> {
         sync_tree(&self.staging)?;
-        let entries = fs::read_dir(&self.staging).and_then(Iterator::collect::<io::Result<Vec<_>>>);
-        for entry in entries.map_err(disk("read directory", &self.staging))? {
-            let to = self.path.join(entry.file_name());
-            fs::rename(entry.path(), &to).map_err(disk("move into place", &to))?;
+        let folder = PathBuf::from(self.staging.file_name().unwrap_or_default());
+        let mut install = Vec::new();
+        for name in names(&self.staging)? {
+            install.push(Step::Move(Volume::Data, folder.join(&name), name.into()));
         }
-        fs::remove_dir(&self.staging).map_err(disk("remove directory", &self.staging))?;
-        sync_dir(&self.path)?;
-        write_synced(&self.path.join(MARKER), &marker.encode())
+        install.push(Step::Remove(Volume::Data, folder));
+        let places = Places {
+            data: self.path.clone(),
+            index: None,
+        };
+        places.replace(Replacement {
+            generation: 0,
+            sections: Sections {
+                role: Some(Role::Restored(marker.clone().into())),
+                ..Sections::default()
+            },
+            retire: Vec::new(),
+            install,
+        })
     }
 
     /// Returns the directory to its previous state as far as the disk allows; the next run does the
@@ -327,81 +340,13 @@ fn lock(path: &Path) -> Result<(File, bool), RestoreError> {
     }
 }
 
-/// Deletes everything that a restore has written except that file. The marker, which says that the
-/// rest is complete, is deleted first.
+/// Deletes everything that a restore has written except that file. The files that say that the rest
+/// is complete are deleted first.
 fn remove_leftovers(path: &Path) -> Result<(), RestoreError> {
-    remove_file(&path.join(MARKER))?;
-    sync_dir(path)?;
-    let entries = fs::read_dir(path).and_then(Iterator::collect::<io::Result<Vec<_>>>);
-    for entry in entries.map_err(disk("read data directory", path))? {
-        let name = entry.file_name();
-        if name == IGNORED || name == IN_PROGRESS {
-            continue;
-        }
-        let entry_path = entry.path();
-        let is_dir = entry
-            .file_type()
-            .map_err(disk("look at", &entry_path))?
-            .is_dir();
-        let removed = if is_dir {
-            fs::remove_dir_all(&entry_path)
-        } else {
-            fs::remove_file(&entry_path)
-        };
-        removed.map_err(disk("remove", &entry_path))?;
-    }
-    sync_dir(path)
-}
-
-pub(crate) fn disk<'a>(
-    action: &'static str,
-    path: &'a Path,
-) -> impl FnOnce(io::Error) -> RestoreError + 'a {
-    move |source| RestoreError::Disk {
-        action,
-        path: path.to_owned(),
-        source,
-    }
-}
-
-pub(crate) fn read_optional(path: &Path) -> Result<Option<Vec<u8>>, RestoreError> {
-    match fs::read(path) {
-        Ok(bytes) => Ok(Some(bytes)),
-        Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(e) => Err(disk("read", path)(e)),
-    }
-}
-
-pub(crate) fn remove_file(path: &Path) -> Result<(), RestoreError> {
-    match fs::remove_file(path) {
-        Err(e) if e.kind() != io::ErrorKind::NotFound => Err(disk("remove", path)(e)),
-        _ => Ok(()),
-    }
-}
-
-/// Writes to a temporary name and renames, so that the file is either complete or missing.
-pub(crate) fn write_synced(path: &Path, bytes: &[u8]) -> Result<(), RestoreError> {
-    skep_system::durable::write(path, bytes).map_err(disk("write", path))
-}
-
-pub(crate) fn sync_dir(path: &Path) -> Result<(), RestoreError> {
-    skep_system::durable::sync_directory(path).map_err(disk("sync", path))
-}
-
-/// Syncs every file and directory below `root`, in case the code that wrote them has missed one.
-pub(crate) fn sync_tree(root: &Path) -> Result<(), RestoreError> {
-    let mut pending = vec![root.to_owned()];
-    while let Some(dir) = pending.pop() {
-        let entries = fs::read_dir(&dir).and_then(Iterator::collect::<io::Result<Vec<_>>>);
-        for entry in entries.map_err(disk("read directory", &dir))? {
-            let path = entry.path();
-            if entry.file_type().map_err(disk("look at", &path))?.is_dir() {
-                pending.push(path);
-            } else {
-                sync_dir(&path)?;
-            }
-        }
-        sync_dir(&dir)?;
-    }
-    Ok(())
+    remove_synced(&path.join(MARKER))?;
+    remove_synced(&path.join(CONTROL))?;
+    let mut rest = names(path)?;
+    rest.retain(|name| name != IGNORED && name != IN_PROGRESS);
+    rest.iter()
+        .try_for_each(|name| remove_synced(&path.join(name)))
 }

@@ -66,6 +66,8 @@ features! {
 
     /// Incidents for conditional events whose condition exceeds a limit.
     ConditionIncidents = V4,
+    /// Data directories whose metadata is in one control file.
+    ControlFile = V4,
     /// Models with FEEL syntax, DMN versions or sizes that level 3 rejects.
     ExtendedModelSyntax = V4,
     /// Activations that name the jobs which a stream already holds.

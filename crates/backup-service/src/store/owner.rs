@@ -17,7 +17,10 @@ use skep_backup::history::{
 use skep_backup::journal::archive_reaches;
 use skep_backup::{BackupError, PartitionId, RetryPolicy, StoreOwner};
 use skep_blob::{BlobError, BlobErrorKind, BlobRef, Guard};
-use skep_data_dir::{Activation, DataDirState, IdentityFile, KeptIdentity};
+use skep_data_dir::{
+    Activation, DataDirState, IdentityFile, KeptIdentity, Owner, read_store_owner,
+    write_store_owner,
+};
 use skep_protocol::{Index, TimelineName};
 use skep_system::clock::{Clock, SystemClock, process_nonce};
 use tokio::sync::Mutex;
@@ -31,12 +34,6 @@ use crate::store::claim::{
 };
 
 const OWNER: &str = StoreOwner::PATH;
-
-/// File below a broker's data directory with a copy of the owner document, and so the key.
-const KEY_FILE: &str = "backup-store.json";
-
-/// File that says whose a data directory is. Every broker that has run there has written it.
-const DATA_OWNER: &str = "owner.json";
 
 /// How long a positive check is valid: the owner changes rarely, and the store is used all the
 /// time.
@@ -259,7 +256,7 @@ impl OwnedStore {
 
     /// Whether a broker has run in the data directory and does not have this key.
     fn has_another(&self, key: &str) -> bool {
-        self.directory.join(DATA_OWNER).exists() && self.key().as_deref() != Some(key)
+        !matches!(Owner::read(&self.directory), Ok(None)) && self.key().as_deref() != Some(key)
     }
 
     /// The key in this broker's data directory, if there is one.
@@ -268,7 +265,7 @@ impl OwnedStore {
     }
 
     fn kept(&self) -> Option<StoreOwner> {
-        StoreOwner::decode(&fs::read(self.directory.join(KEY_FILE)).ok()?)
+        read_store_owner(&self.directory)
     }
 
     /// The key of the cluster's log. A broker without one asks the history and the other brokers.
@@ -451,9 +448,7 @@ impl OwnedStore {
             .or_insert(*timeline);
         self.name_timeline(timeline, &owner.key);
         save(&activation, &self.directory);
-        let file = self.directory.join(KEY_FILE);
-        let written = skep_system::durable::write(&file, &owner.encode());
-        written.map_err(|error| self.error(format!("write {}: {error}", file.display())))
+        write_store_owner(&self.directory, owner).map_err(|error| self.error(error.to_string()))
     }
 
     fn failed(&self, error: ClaimError) -> BlobError {

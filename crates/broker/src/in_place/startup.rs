@@ -6,7 +6,7 @@ use std::time::Duration;
 use skep_admin::RequestError;
 use skep_backup_service::store::StoreOfBroker;
 use skep_config::BrokerConfig;
-use skep_data_dir::{Hold, Stage};
+use skep_data_dir::{Hold, Stage, inspect_data_dir};
 use skep_recovery::in_place::{self, DataDirectory, places};
 use tokio::time::{sleep, timeout};
 use tracing::warn;
@@ -22,6 +22,9 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Prepares the data directory for the start of a broker. Returns whether it has other content now.
 pub async fn settle(config: &BrokerConfig) -> Result<bool, BrokerError> {
     let places = places(config);
+    inspect_data_dir(&places.data)
+        .map_err(|error| BrokerError::DataDirectory(error.to_string()))?;
+    places.recover().map_err(failed)?;
     if places.switch().map_err(failed)?.is_none() && !places.next().exists() {
         return Ok(false);
     }

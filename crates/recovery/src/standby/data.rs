@@ -54,7 +54,7 @@ impl StandbyData {
         let new = StandbyRecord::new(role::shape(config), 0);
         let found = match inspect_data_dir(&places.data)? {
             DataDirState::Standby(record) if record.change.is_none() => Some(*record),
-            state if role::is_unused(&state, &places.data) => None,
+            state if role::is_unused(&state, &places) => None,
             _ => {
                 let changed =
                     std::io::Error::other("it is not a standby's. Start the broker again");

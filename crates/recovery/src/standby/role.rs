@@ -1,13 +1,11 @@
 //! The role that a data directory gives its broker, and the change from primary to standby.
 
-use std::path::Path;
-
 use skep_backup::RestoreError;
 use skep_backup::history::Origin;
 use skep_config::BrokerConfig;
 use skep_data_dir::{
-    Adopted, DataDirState, Hold, IdentityFile, RestoreMarker, RoleChange, StandbyRecord,
-    inspect_data_dir,
+    Adopted, DataDirState, Hold, IdentityFile, Owner, Places, RestoreMarker, RoleChange,
+    StandbyRecord, inspect_data_dir, is_rollback_expected,
 };
 use skep_partition::Bookkeeping;
 use skep_system::clock::now_ms;
@@ -21,7 +19,7 @@ use crate::standby::limits::LOCK_TIMEOUT;
 use crate::standby::newest_identity::Followed;
 
 /// Entries of a data directory in which a primary has run.
-const OF_PRIMARY: [&str; 4] = ["log", "partitions", "owner.json", "in-place-restore.json"];
+const OF_PRIMARY: [&str; 2] = ["log", "partitions"];
 
 /// What a broker starts as.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,11 +44,15 @@ pub struct Adoption {
 /// standby's if `enabled`. Blocks.
 pub fn settle(config: &BrokerConfig, enabled: bool) -> Result<Role, RestoreError> {
     let (places, mut held) = (places(config), None);
+    match is_rollback_expected(config) {
+        true => places.recover_for_rollback()?,
+        false => places.recover()?,
+    }
     loop {
         let record = match inspect_data_dir(&places.data) {
             Ok(DataDirState::Standby(record)) if record.change.is_some() => record,
             Ok(DataDirState::Standby(_)) => return Ok(Role::Standby),
-            Ok(state) if enabled && is_unused(&state, &places.data) => {
+            Ok(state) if enabled && is_unused(&state, &places) => {
                 return Ok(Role::Standby);
             }
             // The broker reports an error when it opens the directory.
@@ -78,9 +80,13 @@ pub fn settle(config: &BrokerConfig, enabled: bool) -> Result<Role, RestoreError
 }
 
 /// Whether a directory has no broker's data.
-pub(super) fn is_unused(state: &DataDirState, data: &Path) -> bool {
+pub(super) fn is_unused(state: &DataDirState, places: &Places) -> bool {
     matches!(state, DataDirState::Empty | DataDirState::Occupied { .. })
-        && !OF_PRIMARY.iter().any(|name| data.join(name).exists())
+        && !OF_PRIMARY
+            .iter()
+            .any(|name| places.data.join(name).exists())
+        && matches!(Owner::read(&places.data), Ok(None))
+        && matches!(places.current_generation(), Ok(0))
 }
 
 /// Gives the indexes of a sealed generation to the primary. Can be repeated.
@@ -139,7 +145,7 @@ pub fn adopt(config: &BrokerConfig, adoption: Adoption) -> Result<(), RestoreErr
             id: now_ms().to_string(),
             keeps_previous: adoption.keeps_previous,
         }),
-        ..StandbyRecord::new(shape(config), 1)
+        ..StandbyRecord::new(shape(config), places.current_generation()?.max(1))
     };
     record.write(&places.data)
 }

@@ -59,7 +59,7 @@ fn brokers_with_each_others_volumes_serve_nothing() {
         swap();
         if !has_owner {
             for place in places {
-                fs::remove_file(place.data().join("owner.json")).unwrap();
+                fs::remove_file(place.data().join("control.json")).unwrap();
             }
         }
         let brokers: Vec<_> = places.iter().map(begin).collect();
@@ -111,10 +111,8 @@ fn a_volume_of_another_cluster_is_not_served() {
     for cluster in &clusters {
         let brokers = cluster.start();
         let all_know = |place: &Place| {
-            let owner = fs::read_to_string(place.data().join("owner.json")).unwrap();
-            let owner: serde_json::Value = serde_json::from_str(&owner).unwrap();
-            let others = owner["body"]["others"].as_object().unwrap();
-            others.len() == 2
+            let owner = skep_data_dir::Owner::read(&place.data()).unwrap();
+            owner.unwrap().others.len() == 2
         };
         let end = Instant::now() + TIMEOUT;
         while !cluster.places.iter().all(all_know) {
@@ -165,7 +163,7 @@ fn a_broker_alone_ends_where_its_data_is_of_other_numbers() {
     deploy(&place);
     let created = create(&place, 10);
     assert_eq!(broker.stop(), Some(0));
-    let owner = place.data().join("owner.json");
+    let owner = place.data().join("control.json");
     let written = fs::read(&owner).unwrap();
     let partitions = "ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT";
     for (count, has_owner, told) in [

@@ -186,7 +186,7 @@ fn promoted(store: &BlobRef, old: &OwnedStore, data: &Path) -> OwnedStore {
         place: String::new(),
         revision: StoreOwner::UNRECORDED,
     };
-    fs::write(data.join(KEY_FILE), owner.encode()).unwrap();
+    write_store_owner(data, &owner).unwrap();
     new
 }
 

@@ -1,0 +1,307 @@
+//! Replaces the current generation of a data directory. Restore, undo, promotion, adoption and
+//! reset differ only in the [`Replacement`] that they plan.
+//!
+//! A primary's current generation is at the root, where operators and earlier releases expect it.
+//!
+//! # Invariants
+//! - One write of the control file commits a replacement: it has the new sections, and the renames
+//!   that remain. Nothing is moved before it, and no broker opens the directory until all is moved.
+//! - A phase can be repeated until the control file no longer lists it.
+//! - Settings of operators and unknown files stay where they are.
+
+#[cfg(test)]
+mod tests;
+
+use std::io;
+use std::path::{Component, Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use skep_backup::{RestoreError, StoreOwner};
+use skep_system::clock::now_ms;
+use tracing::warn;
+
+use crate::control::{self, CONTROL, Control, Sections};
+use crate::directory::LOCK_TIMEOUT;
+use crate::files::{create_synced, disk, move_synced, names, remove_synced};
+use crate::marker::Role;
+use crate::{
+    DataDirState, Hold, IdentityFile, KeptIdentity, RestoreMarker, inspect_data_dir, released,
+};
+
+/// The generation that an in-place restore prepares.
+pub(crate) const NEXT: &str = "next-restore";
+/// Generations that an undo can return to, by restore.
+pub(crate) const KEPT: &str = "before-restore";
+/// The generations of a standby, by number.
+pub(crate) const STANDBY: &str = "standby";
+/// Generations that only an operator reads or deletes.
+pub(crate) const ASIDE: &str = "set-aside";
+/// A generation that is being deleted.
+pub(crate) const DISCARDED: &str = "discarded-generation";
+
+pub(crate) const PARTITIONS: &str = "partitions";
+/// The entries of a generation.
+pub(crate) const CONTENT: [&str; 4] = ["log", "log.synced", PARTITIONS, KeptIdentity::NAME];
+/// The prefixes of its entries in the index directory.
+const INDEXES: [&str; 2] = ["partition-", "standby-"];
+
+/// The directories of a broker whose content is replaced.
+#[derive(Clone, Debug)]
+pub struct Places {
+    /// The data directory.
+    pub data: PathBuf,
+    /// The directory of the indexes, if there are any. It may be elsewhere.
+    pub index: Option<PathBuf>,
+}
+
+/// One of the [`Places`]. Steps have relative paths, since a volume may be mounted elsewhere next.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum Volume {
+    Data,
+    Index,
+}
+
+/// A durable step of a replacement. A missing source means that it is done.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum Step {
+    Move(Volume, PathBuf, PathBuf),
+    Remove(Volume, PathBuf),
+    /// Writes the sections of a retired generation into its folder.
+    Describe(PathBuf, Box<Sections>),
+}
+
+/// The plan for replacing a generation.
+pub(crate) struct Replacement {
+    pub generation: u64,
+    pub sections: Sections,
+    /// Clears the root.
+    pub retire: Vec<Step>,
+    /// Fills the root, and deletes what is left over.
+    pub install: Vec<Step>,
+}
+
+/// The decision to continue with an empty generation.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Reset {
+    store_owner: Option<StoreOwner>,
+    marker: Option<RestoreMarker>,
+}
+
+impl Places {
+    /// The number of a primary's current generation.
+    pub fn current_generation(&self) -> Result<u64, RestoreError> {
+        Ok(Control::read(&self.data)?.generation)
+    }
+
+    /// Commits and completes a replacement. The caller holds the directory, and no partition runs.
+    pub(crate) fn replace(&self, replacement: Replacement) -> Result<(), RestoreError> {
+        let _lock = control::lock(&self.data)?;
+        let mut control = Control::read(&self.data)?;
+        released::import(&self.data)?;
+        control.generation = replacement.generation;
+        control.sections = Some(replacement.sections);
+        control.reset = None;
+        control.pending = vec![replacement.retire, replacement.install];
+        control.pending.retain(|phase| !phase.is_empty());
+        control.write(&self.data)?;
+        self.finish(control)
+    }
+
+    fn finish(&self, mut control: Control) -> Result<(), RestoreError> {
+        if let Some(sections) = &control.sections {
+            released::write_barrier(&self.data, sections.role.as_ref())?;
+        }
+        while !control.pending.is_empty() {
+            for step in control.pending.remove(0) {
+                self.run(&step)?;
+            }
+            control.write(&self.data)?;
+        }
+        if !control.is_consolidated
+            && let Err(error) = released::export(&self.data, control)
+        {
+            warn!(%error, "earlier releases cannot open the data directory yet; the next start tries again");
+        }
+        Ok(())
+    }
+
+    fn run(&self, step: &Step) -> Result<(), RestoreError> {
+        let volume = match step {
+            Step::Move(Volume::Index, ..) | Step::Remove(Volume::Index, _) => self.index.as_ref(),
+            _ => Some(&self.data),
+        };
+        let Some(root) = volume else {
+            return Ok(());
+        };
+        let below = |path: &Path| {
+            let is_plain = path
+                .components()
+                .all(|part| matches!(part, Component::Normal(_)));
+            match is_plain && path.file_name().is_some() {
+                true => Ok(root.join(path)),
+                false => Err(RestoreError::ControlDamaged {
+                    path: self.data.join(CONTROL),
+                    detail: format!("'{}' is not inside the directory", path.display()),
+                }),
+            }
+        };
+        match step {
+            Step::Move(_, from, to) => move_synced(&below(from)?, &below(to)?),
+            Step::Remove(_, path) => remove_synced(&below(path)?),
+            Step::Describe(folder, sections) => {
+                let folder = below(folder)?;
+                create_synced(&folder)?;
+                released::describe(&folder, sections)
+            }
+        }
+    }
+
+    /// Completes a replacement that was interrupted or left to this start. Locks the directory
+    /// only if there is one.
+    pub fn recover(&self) -> Result<(), RestoreError> {
+        if let Err(error) = remove_synced(&self.data.join(DISCARDED)) {
+            warn!(%error, "discarded data cannot be deleted");
+        }
+        let Some(_hold) = self.hold_if(|control| {
+            control.is_changing() || !control.is_consolidated && released::has_barrier(&self.data)
+        })?
+        else {
+            return Ok(());
+        };
+        let mut control = Control::read(&self.data)?;
+        match control.reset.take() {
+            Some(reset) => self.reset(reset),
+            None => self.finish(control),
+        }
+    }
+
+    /// Like [`Places::recover`], and then reverts a consolidation.
+    pub fn recover_for_rollback(&self) -> Result<(), RestoreError> {
+        self.recover()?;
+        let Some(_hold) = self.hold_if(|control| control.is_consolidated)? else {
+            return Ok(());
+        };
+        self.finish(Control {
+            is_consolidated: false,
+            ..Control::read(&self.data)?
+        })
+    }
+
+    fn hold_if(&self, has_work: impl Fn(&Control) -> bool) -> Result<Option<Hold>, RestoreError> {
+        // The broker reports these states when it opens the directory.
+        if matches!(
+            inspect_data_dir(&self.data),
+            Err(_) | Ok(DataDirState::Interrupted)
+        ) || !has_work(&Control::read(&self.data)?)
+        {
+            return Ok(None);
+        }
+        let in_use = "it is in use by another broker, or by a restore. Stop it, or choose another directory with ZEEBE_BROKER_DATA_DIRECTORY";
+        let hold = Hold::take(&self.data, LOCK_TIMEOUT)
+            .and_then(|hold| hold.ok_or_else(|| io::Error::other(in_use)));
+        hold.map(Some)
+            .map_err(disk("lock data directory", &self.data))
+    }
+
+    /// Records that the broker continues as an empty primary, of the incarnation in `marker`.
+    /// The broker may be running: [`Places::recover`] sets the current generation aside.
+    pub fn begin_empty(
+        &self,
+        marker: Option<RestoreMarker>,
+        store_owner: Option<StoreOwner>,
+    ) -> Result<(), RestoreError> {
+        create_synced(&self.data)?;
+        let _lock = control::lock(&self.data)?;
+        let mut control = Control::read(&self.data)?;
+        control.sections = Some(released::import(&self.data)?);
+        control.reset = Some(Reset {
+            store_owner,
+            marker,
+        });
+        control.write(&self.data)
+    }
+
+    fn reset(&self, reset: Reset) -> Result<(), RestoreError> {
+        let mut id = now_ms();
+        while self.aside(&id.to_string()).data.exists() {
+            id += 1;
+        }
+        let folder = Path::new(ASIDE).join(id.to_string());
+        let mut sections = Sections::read(&self.data)?;
+        let (former, mut retire) = (sections.take_generation(), abandon_restores(&folder));
+        if CONTENT
+            .iter()
+            .chain(&[STANDBY])
+            .any(|name| self.data.join(name).exists())
+        {
+            retire.push(Step::Move(
+                Volume::Data,
+                STANDBY.into(),
+                folder.join(STANDBY),
+            ));
+            retire.extend(self.retire(&folder, former)?);
+            warn!(directory = %self.data.join(&folder).display(), "former data is set aside; delete it when it is no longer needed");
+        }
+        sections.role = reset.marker.map(|marker| Role::Restored(marker.into()));
+        sections.store_owner = reset.store_owner;
+        sections.switch = None;
+        self.replace(Replacement {
+            generation: self.current_generation()?.saturating_add(1),
+            sections,
+            retire,
+            install: Vec::new(),
+        })
+    }
+
+    /// The ids of the generations that were set aside, oldest first.
+    pub fn aside_ids(&self) -> Result<Vec<String>, RestoreError> {
+        let mut ids = names(&self.data.join(ASIDE))?;
+        ids.sort();
+        Ok(ids)
+    }
+
+    /// The folders of a generation that was set aside.
+    pub fn aside(&self, id: &str) -> Places {
+        let below = |root: &PathBuf| root.join(ASIDE).join(id);
+        Places {
+            data: below(&self.data),
+            index: self.index.as_ref().map(below),
+        }
+    }
+
+    /// The steps that keep the generation at the root, which has these sections, in a folder.
+    pub(crate) fn retire(
+        &self,
+        folder: &Path,
+        sections: Sections,
+    ) -> Result<Vec<Step>, RestoreError> {
+        let mut steps = self.moves(Path::new(""), folder)?;
+        steps.push(Step::Describe(folder.to_owned(), sections.into()));
+        Ok(steps)
+    }
+
+    /// The steps that move a generation with its indexes.
+    pub(crate) fn moves(&self, from: &Path, to: &Path) -> Result<Vec<Step>, RestoreError> {
+        let step = |volume, name: &str| Step::Move(volume, from.join(name), to.join(name));
+        let mut steps = Vec::from(CONTENT.map(|name| step(Volume::Data, name)));
+        if let Some(index) = &self.index {
+            let mut found = names(&index.join(from))?;
+            found.retain(|name| INDEXES.iter().any(|prefix| name.starts_with(prefix)));
+            steps.extend(found.iter().map(|name| step(Volume::Index, name)));
+        }
+        Ok(steps)
+    }
+}
+
+/// The steps after which no restore can be completed or undone. Kept generations move to `folder`,
+/// since each may be the only copy of its timeline.
+pub(crate) fn abandon_restores(folder: &Path) -> Vec<Step> {
+    vec![
+        Step::Move(Volume::Data, KEPT.into(), folder.join(KEPT)),
+        Step::Move(Volume::Index, KEPT.into(), folder.join(KEPT)),
+        Step::Remove(Volume::Data, NEXT.into()),
+    ]
+}
