@@ -59,16 +59,12 @@ impl Bug {
     }
 }
 
-/// Runs a simulation on this thread. Short background work runs inline meanwhile: for tiny objects,
+/// Gives this thread a bug, or none. Its short background work then runs inline: for tiny objects,
 /// a thread would cost more than the work.
 #[cfg(feature = "testkit")]
-pub fn simulate<T>(bug: Option<Bug>, run: impl FnOnce() -> T) -> T {
+pub fn simulate(bug: Option<Bug>) {
     PLANTED.set(bug);
     INLINE.set(true);
-    let result = run();
-    PLANTED.set(None);
-    INLINE.set(false);
-    result
 }
 
 pub(crate) fn runs_inline() -> bool {

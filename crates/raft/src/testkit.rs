@@ -47,6 +47,11 @@ impl Faults {
 /// entries, and has these bugs.
 pub fn simulate(seed: u64, compact_entries: u64, faults: Faults) {
     SEED.set(Some(seed));
+    configure(compact_entries, faults);
+}
+
+/// The same without a seed, for a simulation that controls all threads.
+pub fn configure(compact_entries: u64, faults: Faults) {
     COMPACT_ENTRIES.set(Some(compact_entries));
     FAULTS.set(faults);
 }

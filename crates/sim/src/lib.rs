@@ -25,7 +25,6 @@ pub mod consensus;
 mod cuts;
 mod effects;
 mod faults;
-pub mod histories;
 mod in_place;
 pub mod invariants;
 mod journals;

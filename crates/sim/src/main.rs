@@ -3,8 +3,7 @@
 use std::process::ExitCode;
 use std::time::Instant;
 
-use clap::{Args, Parser, Subcommand};
-use skep_sim::histories::{BUGS, History, STANDBY_BUGS};
+use clap::Parser;
 use skep_sim::{Plant, Report, Settings, describe, fresh_seed, run};
 
 /// Number of seeds after which a long run prints its progress.
@@ -12,11 +11,8 @@ const PROGRESS_SEEDS: u64 = 200;
 
 /// Simulates clusters with faults of every kind, and checks that nothing is lost.
 #[derive(Debug, Parser)]
-#[command(name = "sim", args_conflicts_with_subcommands = true)]
+#[command(name = "sim")]
 struct Arguments {
-    #[command(subcommand)]
-    command: Option<Command>,
-
     /// How many seeds to run: random ones, or those from --seed on
     #[arg(long, default_value_t = 1)]
     seeds: u64,
@@ -54,83 +50,8 @@ struct Arguments {
     verbose: bool,
 }
 
-#[derive(Debug, Subcommand)]
-enum Command {
-    /// Run random operator histories: backups, restores, retention and faults
-    Histories(Histories),
-}
-
-#[derive(Debug, Args)]
-struct Histories {
-    /// How many histories to run
-    #[arg(long, default_value_t = 1)]
-    seeds: u64,
-
-    /// The first seed [default: a random one]
-    #[arg(long)]
-    seed: Option<u64>,
-
-    /// Operations in each history
-    #[arg(long, default_value_t = 30)]
-    steps: u32,
-
-    /// Add standby sites, switchovers and promotions
-    #[arg(long)]
-    standby: bool,
-
-    /// Switch on a planted bug
-    #[arg(long, value_parser = Vec::from_iter(BUGS.iter().chain(&STANDBY_BUGS).map(|bug| bug.1)))]
-    plant: Option<String>,
-
-    /// Continue after a violation
-    #[arg(long)]
-    keep_going: bool,
-
-    /// Print the trace of every history
-    #[arg(long)]
-    verbose: bool,
-}
-
-impl Histories {
-    fn run(&self) -> ExitCode {
-        let (first, steps) = (self.seed.unwrap_or_else(fresh_seed), self.steps);
-        let planted = BUGS
-            .iter()
-            .chain(&STANDBY_BUGS)
-            .find(|(_, name, _)| Some(*name) == self.plant.as_deref());
-        let (begin, mut violations) = (Instant::now(), 0);
-        println!("seeds from {first} on");
-        for count in 1..=self.seeds {
-            let history = History {
-                seed: first.wrapping_add(count - 1),
-                steps,
-                standby: self.standby,
-                bug: planted.map(|(bug, ..)| *bug),
-            };
-            let outcome = history.run();
-            violations += u64::from(outcome.violation.is_some());
-            if self.verbose || outcome.violation.is_some() {
-                println!("{}", history.describe(&outcome));
-            }
-            if violations > 0 && !self.keep_going {
-                break;
-            }
-            if count.is_multiple_of(PROGRESS_SEEDS) || count == self.seeds {
-                println!(
-                    "{count} histories of {steps} steps in {:.1?}: {violations} violations",
-                    begin.elapsed()
-                );
-            }
-        }
-        ExitCode::from(u8::from(violations > 0))
-    }
-}
-
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    if let Some(Command::Histories(histories)) = &arguments.command {
-        return histories.run();
-    }
     let first = arguments.seed.unwrap_or_else(fresh_seed);
     println!("seeds from {first} on");
     let begin = Instant::now();

@@ -24,7 +24,8 @@ use skep_system::clock::Clock;
 pub fn simulate(test: impl Future<Output = ()>) {
     let mut builder = tokio::runtime::Builder::new_current_thread();
     let runtime = builder.enable_time().start_paused(true).build().unwrap();
-    skep_backup::testkit::simulate(None, || runtime.block_on(test));
+    skep_backup::testkit::simulate(None);
+    runtime.block_on(test);
 }
 
 /// Lets virtual time pass.
