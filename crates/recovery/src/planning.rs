@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use skep_admin::{Point, RequestError, RestorePreview, Selection};
-use skep_backup::history::{Plan, Planner, Search, Target, Wanted};
+use skep_backup::history::{Omission, Plan, Planner, Search, Target, Wanted};
 use skep_backup::testkit::Bug;
 use skep_backup::{BackupId, RestoreError};
 use skep_blob::{BlobStore, hidden_backups, refuse_if_sealed};
@@ -112,7 +112,7 @@ pub async fn plan(
     if !is_exact && timeline.is_none() {
         return Err(RestoreError::Hidden(hidden));
     }
-    plan.notes.push(hidden);
+    plan.notes.push(Omission::OtherEncryption.note(hidden));
     Ok(plan)
 }
 
@@ -179,6 +179,6 @@ pub async fn preview(
             .sum(),
         newest_ms: moment.newest_ms,
         gap: moment.gap.as_ref().map(ToString::to_string),
-        notes,
+        notes: notes.into_iter().map(|note| note.text).collect(),
     })
 }

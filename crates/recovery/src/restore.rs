@@ -331,7 +331,7 @@ async fn find_with(
         key_ceiling: key_ceiling(&**store, &recorded.backups, &search.retry).await?,
         next_timeline: timelines + 1,
         number: (timelines > 1 && moment.cut.is_some()).then_some(timeline),
-        notes,
+        notes: notes.into_iter().map(|note| note.text).collect(),
         partition_count,
         moment: moment.cut.is_some().then(|| Arc::new(moment)),
     })

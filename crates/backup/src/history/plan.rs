@@ -10,6 +10,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use skep_protocol::CutId;
 
 use crate::history::bases::BaseBackup;
+use crate::history::note::Note;
 use crate::history::record::Recorded;
 use crate::history::timeline::{Cause, Origin, Timeline};
 use crate::ids::{BackupId, PartitionId};
@@ -103,7 +104,7 @@ pub(crate) struct Route {
 pub(crate) struct Choice {
     pub(crate) timeline: u32,
     pub(crate) route: Route,
-    pub(crate) notes: Vec<String>,
+    pub(crate) notes: Vec<Note>,
     /// Why the operator has to decide.
     pub(crate) objection: Option<RestoreError>,
 }

@@ -9,6 +9,7 @@ use skep_admin::Overview;
 use skep_blob::BlobStore;
 
 use crate::error::BackupError;
+use crate::history::note::{Note, Omission};
 use crate::history::plan::{Checkpoint, Choice, Facts, Need, Refusal, Route, Target, Wanted};
 use crate::history::protection::{Expiry, Rules};
 use crate::history::record::Recorded;
@@ -55,8 +56,8 @@ pub struct Plan {
     pub moment: Moment,
     /// The timeline that names the restore point together with its time.
     pub timeline: u32,
-    /// The work in the store that it leaves out, in sentences without a full stop.
-    pub notes: Vec<String>,
+    /// The work in the store that it leaves out.
+    pub notes: Vec<Note>,
 }
 
 /// How far a log can be restored.
@@ -166,7 +167,9 @@ impl<'a> Planner<'a> {
                 let (reason, candidates) = (format!("work {reason}"), vec![earlier, later]);
                 return Err(RestoreError::Ambiguous { reason, candidates });
             }
-            notes.push(format!("Work {reason}. To include it, use {later}"));
+            notes.push(
+                Omission::ArchiveTail.note(format!("Work {reason}. To include it, use {later}")),
+            );
         }
         if let Some(leg) = route
             .examined
@@ -178,7 +181,7 @@ impl<'a> Planner<'a> {
                 .records_left(&self.facts.surveys[leg])
                 .await?;
             notes.extend((records > 0).then(|| {
-                format!("{records} archived records follow this restore point. They cannot be restored, because not all partitions have archived a cut after them")
+                Omission::ArchiveTail.note(format!("{records} archived records follow this restore point. They cannot be restored, because not all partitions have archived a cut after them"))
             }));
         }
         Ok(Plan {
@@ -214,17 +217,17 @@ impl<'a> Planner<'a> {
         // Trouble with other objects must not prevent the restore of an intact backup.
         let purge = self.solve(&|facts| facts.purge_before(id)).await;
         let mut notes = Vec::from_iter(purge.unwrap_or_else(|error| {
-            Some(format!("All data was purged before backup {id}. Earlier restore points cannot be read: {error}"))
+            Some(Omission::Purge.note(format!("All data was purged before backup {id}. Earlier restore points cannot be read: {error}")))
         }));
         if let Ok(Choice {
             timeline, route, ..
         }) = self.choose(Wanted::Newest.into()).await
             && (route.base != id || route.cut.is_some())
         {
-            notes.push(format!(
+            notes.push(Omission::Timeline(timeline).note(format!(
                 "Backup {id} is not the newest restore point. That is --timeline={timeline} --to={}",
                 shown(route.time_ms)
-            ));
+            )));
         }
         Ok(Plan {
             moment,

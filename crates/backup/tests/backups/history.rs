@@ -113,7 +113,9 @@ async fn the_recorded_order_decides_what_is_newest_whatever_the_clocks_say() {
     assert_eq!(planner(&store).await.latest_backup(), Some(BackupId(7)));
     let notes = planner(&store).await.newest().await.unwrap().notes;
     assert!(
-        notes[0].contains("--timeline=2 --to=1970-01-01T00:00:33Z"),
+        notes[0]
+            .text
+            .contains("--timeline=2 --to=1970-01-01T00:00:33Z"),
         "{notes:?}"
     );
     assert_eq!(
@@ -227,11 +229,11 @@ async fn a_restore_names_the_other_side_of_a_purge() {
     ] {
         let notes = plan.unwrap().notes;
         let hint = "before the purge, use --timeline=1 --to=1970-01-01T05:00:00Z";
-        assert!(notes[0].ends_with(hint), "{notes:?}");
+        assert!(notes[0].text.ends_with(hint), "{notes:?}");
     }
     for (hour, warns) in [(9, false), (11, true)] {
         let plan = planner.plan(at(hour * HOUR_MS).into()).await.unwrap();
-        let notes = plan.notes.join("\n");
+        let notes = format!("{:?}", plan.notes);
         assert_eq!(plan.moment.time_ms, 5 * HOUR_MS);
         assert_eq!(notes.contains("purged data back"), warns, "{notes}");
         assert!(notes.contains("next restore point is backup 20"), "{notes}");
@@ -284,7 +286,7 @@ async fn retention_keeps_the_way_to_work_that_the_present_lacks() {
             .unwrap()
             .notes;
         assert!(
-            notes[0].starts_with("Timeline 2 has other work"),
+            notes[0].text.starts_with("Timeline 2 has other work"),
             "{notes:?}"
         );
     }

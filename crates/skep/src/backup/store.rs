@@ -248,7 +248,7 @@ impl Store {
             .await
             .map_err(archive_failure)?;
         for note in &plan.notes {
-            eprintln!("note: {}", crate::text::line(note));
+            eprintln!("note: {}", crate::text::line(&note.text));
         }
         Ok(plan.moment.cut.map(|_| plan.moment.time_ms))
     }

@@ -3,6 +3,7 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use super::{Facts, Need, Route, Target, Until, Wanted, candidate};
+use crate::history::note::{Note, Omission};
 use crate::history::record::Recorded;
 use crate::history::timeline::Timeline;
 use crate::ids::BackupId;
@@ -18,7 +19,7 @@ impl Facts {
         timeline: &Timeline,
         route: &Route,
         time_ms: u64,
-    ) -> Result<Vec<String>, Need> {
+    ) -> Result<Vec<Note>, Need> {
         let Recorded {
             history,
             bases,
@@ -32,17 +33,17 @@ impl Facts {
         let lineage = bases.lineage(history, timeline);
         for base in lineage.iter().take_while(|base| base.id != route.base) {
             if let Some(Err(reason)) = self.checkpoints.get(&base.id) {
-                notes.push(format!(
+                notes.push(Omission::Backup(base.id).note(format!(
                     "Backup {} is newer, but cannot be used: {reason}",
                     base.id
-                ));
+                )));
             } else if base.begun_ms <= time_ms
                 && time_ms.saturating_add(CLOCK_JUMP_MS) < base.time_ms
             {
                 let (id, dated) = (base.id, shown(base.time_ms));
-                notes.push(format!(
+                notes.push(Omission::Backup(id).note(format!(
                     "Backup {id} was taken before that time, but is dated {dated}, because a broker's clock was ahead"
-                ));
+                )));
             }
         }
         let later = backups
@@ -53,11 +54,11 @@ impl Facts {
             .filter(|one| one.state != BackupState::Completed)
             .take(ALTERNATIVES_MAX)
         {
-            notes.push(format!(
+            notes.push(Omission::Backup(backup.backup_id).note(format!(
                 "Backup {} is newer, but {}",
                 backup.backup_id,
                 backup.state.as_str()
-            ));
+            )));
         }
         let newer = || lineage.iter().take_while(|base| base.id != route.base);
         if route.gap.is_some()
@@ -65,18 +66,18 @@ impl Facts {
                 .filter(|one| !one.damaged && one.time_ms > time_ms)
                 .last()
         {
-            notes.push(format!(
+            notes.push(Omission::Backup(next.id).note(format!(
                 "The next restore point is backup {}, at {}",
                 next.id,
                 shown(next.time_ms)
-            ));
+            )));
         }
         let mut purges = newer().filter_map(|base| base.purged_at_ms);
         if let Some(purged_ms) = purges.find(|at| route.time_ms < *at && *at <= time_ms) {
-            notes.push(format!(
+            notes.push(Omission::Purge.note(format!(
                 "All data was purged at {}. This restore point is earlier, so it brings the purged data back",
                 shown(purged_ms)
-            ));
+            )));
         }
         notes.extend(self.purge_before(route.base)?);
         notes.extend(self.other_timelines(timeline, route)?);
@@ -84,7 +85,7 @@ impl Facts {
     }
 
     /// Names the last restore point with data that was purged before backup `id`.
-    pub(crate) fn purge_before(&self, id: BackupId) -> Result<Option<String>, Need> {
+    pub(crate) fn purge_before(&self, id: BackupId) -> Result<Option<Note>, Need> {
         let Recorded { history, bases, .. } = &self.recorded;
         let purge = bases.get(id).and_then(|base| {
             Some((
@@ -113,13 +114,13 @@ impl Facts {
         {
             arguments = candidate(timeline, &route);
         }
-        Ok(Some(format!(
+        Ok(Some(Omission::Purge.note(format!(
             "All data was purged at {}, before backup {id}. For the data before the purge, use {arguments}",
             shown(purged_ms)
-        )))
+        ))))
     }
 
-    fn other_timelines(&self, timeline: &Timeline, route: &Route) -> Result<Vec<String>, Need> {
+    fn other_timelines(&self, timeline: &Timeline, route: &Route) -> Result<Vec<Note>, Need> {
         let Recorded { history, bases, .. } = &self.recorded;
         let mut notes = Vec::new();
         // The timelines since the one that took the base backup.
@@ -134,22 +135,22 @@ impl Facts {
         let counts = |one: &Timeline| one.number >= since || is_before_root(one);
         let others = self.alternatives(Some(&timeline.log), &counts)?;
         if others.len() == ALTERNATIVES_MAX {
-            notes.push(format!(
+            notes.push(Omission::Unexamined.note(format!(
                 "Only the last {ALTERNATIVES_MAX} other timelines were examined for work that is not restored"
-            ));
+            )));
         }
         for (other, tip) in others {
             let number = other.number;
             match tip {
                 Some(tip) if tip.gap.is_none() && self.descends_from(timeline, &tip) => {}
-                Some(tip) => notes.push(format!(
+                Some(tip) => notes.push(Omission::Timeline(number).note(format!(
                     "Timeline {number} has other work, which is not restored. Its last restore point is {}",
                     candidate(other, &tip)
-                )),
-                None if number > timeline.number => notes.push(format!(
+                ))),
+                None if number > timeline.number => notes.push(Omission::Timeline(number).note(format!(
                     "Timeline {number} began later, at {}, but has no restore point",
                     shown(other.began_ms)
-                )),
+                ))),
                 None => {}
             }
         }
