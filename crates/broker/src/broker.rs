@@ -38,6 +38,7 @@ use skep_store::{StoreOptions, WriteBack};
 use skep_system::clock::now_ms;
 use skep_system::shutdown;
 use skep_system::shutdown::{every, unless};
+use skep_tls::Network;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -55,7 +56,7 @@ use crate::replicas::Shared;
 use crate::replicas::startup::start_replicas;
 use crate::servers::{exposure, serve_clients, serve_management};
 use crate::storage::Storage;
-use crate::{BrokerError, cluster, disk, time_zone};
+use crate::{BrokerError, Environment, cluster, disk, time_zone};
 
 /// How often unused chunks are collected.
 const COLLECT_INTERVAL: Duration = Duration::from_secs(60 * 60);
@@ -102,10 +103,13 @@ pub struct Broker {
 
 impl Broker {
     /// Starts a broker on the current tokio runtime.
-    pub async fn start(
+    pub(crate) async fn start(
         config: BrokerConfig,
-        loggers: Arc<dyn Loggers>,
+        environment: &Environment,
     ) -> Result<Broker, BrokerError> {
+        let Environment {
+            network, loggers, ..
+        } = environment.clone();
         let keeper = keeper_settings(&config)?;
         let storage = Storage::open(&config).await?;
         let exporters = Arc::new(storage.open_exporters(&config)?);
@@ -115,7 +119,7 @@ impl Broker {
         let write_back = start_write_back()?;
         let certificates = Arc::new(Certificates::default());
         let metrics = Metrics::new(&certificates);
-        let internal = cluster::listen_to_nodes(&config).await?;
+        let internal = cluster::listen_to_nodes(&config, network.clone()).await?;
         let (router, receivers) = cluster::make_router(&config, data.message_partitions());
         open_indexes(&config, &router.local)?;
         let identity = in_place::identity::open(&config, &router)?;
@@ -156,7 +160,13 @@ impl Broker {
         }
         servers.extend(waiting.map(|waiting| tokio::spawn(waiting.start(stopped.clone()))));
         let counted = (Arc::clone(&metrics.calls), &certificates);
-        let (listening, apis) = serve(&config, (Api::clone(&management), counted), monitor).await?;
+        let (listening, apis) = serve(
+            &config,
+            &network,
+            (Api::clone(&management), counted),
+            monitor,
+        )
+        .await?;
         node.is_listening.store(true, Ordering::Release);
         servers.extend(watch_site(&config, &node, &stopped));
         Ok(Broker {
@@ -375,6 +385,7 @@ fn management_api(
 /// Serves operators and clients; certificates can be renewed at any time.
 pub async fn serve(
     config: &BrokerConfig,
+    network: &Network,
     (api, (calls, certificates)): (Api, (Arc<CallStats>, &Arc<Certificates>)),
     monitor: Arc<ProtectionMonitor>,
 ) -> Result<(Listening, Apis), BrokerError> {
@@ -385,6 +396,7 @@ pub async fn serve(
     };
     let (stopped, servers) = (&apis.stop.subscribe(), &mut apis.servers);
     let management = serve_management(
+        network,
         (&config.management, config.gateway.as_ref()),
         api.clone(),
         &monitor,
@@ -401,6 +413,7 @@ pub async fn serve(
     if let Some(clients) = &config.gateway {
         let counted = (calls, &**certificates);
         let (gateway, rest) = serve_clients(
+            network,
             (clients, &config.management),
             (&monitor, &api),
             counted,

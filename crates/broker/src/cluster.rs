@@ -17,8 +17,8 @@ use skep_management::Api;
 use skep_partition::{FlowControl, Receiver, inbox};
 use skep_protocol::{NodeId, PartitionId};
 use skep_system::clock::process_nonce;
+use skep_tls::{Network, Sockets};
 use skep_transport::{Identity, Shape, Transport};
-use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::info;
@@ -81,21 +81,24 @@ pub fn make_router(
 /// The bound internal port.
 pub struct InternalPort<'a> {
     config: &'a InternalConfig,
-    listener: TcpListener,
+    network: Network,
+    listener: Sockets,
     bound: SocketAddr,
 }
 
 /// Binds the internal port, if the cluster has several brokers.
 pub async fn listen_to_nodes(
     config: &BrokerConfig,
+    network: Network,
 ) -> Result<Option<InternalPort<'_>>, BrokerError> {
     let Some(internal) = &config.cluster.internal else {
         return Ok(None);
     };
     let variable = "ZEEBE_BROKER_NETWORK_INTERNALAPI_PORT";
-    let (listener, bound) = listen(internal.address, "other nodes", variable).await?;
+    let (listener, bound) = listen(&network, internal.address, "other nodes", variable).await?;
     Ok(Some(InternalPort {
         config: internal,
+        network,
         listener,
         bound,
     }))
@@ -114,6 +117,7 @@ pub fn join(
     let router = &monitor.router;
     let InternalPort {
         config: internal,
+        network,
         listener,
         bound,
     } = port;
@@ -145,8 +149,15 @@ pub fn join(
     let security = node_security(internal.tls.as_ref(), certificates)?;
     report::port("internal API", bound, internal.tls.as_ref(), None);
     let handler = Arc::new(handler);
-    let transport = Transport::start(identity, security, Some(listener), contacts, handler)
-        .map_err(BrokerError::system("join the cluster"))?;
+    let transport = Transport::start(
+        network,
+        identity,
+        security,
+        Some(listener),
+        contacts,
+        handler,
+    )
+    .map_err(BrokerError::system("join the cluster"))?;
     router.nodes.join(transport);
     let (nodes, view) = (Arc::clone(&router.nodes), Arc::clone(&router.view));
     let consumers = (exporters.cloned(), Arc::clone(&router.local));

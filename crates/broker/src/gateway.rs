@@ -18,6 +18,7 @@ use skep_management::{Api, Loggers};
 use skep_protocol::NodeId;
 use skep_system::clock::process_nonce;
 use skep_system::shutdown::{requested, unless};
+use skep_tls::Network;
 use skep_transport::{GATEWAY_MIN, Identity, Shape, Transport};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -70,6 +71,7 @@ impl Gateway {
             time_limit,
         );
         let management = serve_management(
+            &Network::Tcp,
             (&config.management, Some(&config.clients)),
             api.clone(),
             &monitor,
@@ -79,6 +81,7 @@ impl Gateway {
         )
         .await?;
         let clients = serve_clients(
+            &Network::Tcp,
             (&config.clients, &config.management),
             (&monitor, &api),
             (calls, &certificates),
@@ -166,8 +169,15 @@ fn join(
     };
     let security = node_security(config.tls.as_ref(), certificates)?;
     let contacts = &config.contacts;
-    let transport = Transport::start(identity, security, None, contacts, Arc::new(handler))
-        .map_err(BrokerError::system("look for brokers"))?;
+    let transport = Transport::start(
+        Network::Tcp,
+        identity,
+        security,
+        None,
+        contacts,
+        Arc::new(handler),
+    )
+    .map_err(BrokerError::system("look for brokers"))?;
     router.nodes.join(transport);
     Ok(())
 }

@@ -37,6 +37,7 @@ use thiserror::Error;
 use tokio::time::timeout;
 
 use crate::BrokerError;
+use crate::Environment;
 use crate::broker::Broker;
 
 /// How long the restored broker may take until it leads all partitions.
@@ -138,8 +139,8 @@ impl Drop for Scratch {
     }
 }
 
-/// Nobody asks this broker for its log levels.
-struct NoLoggers;
+/// For a node whose log levels cannot be changed.
+pub struct NoLoggers;
 
 impl Loggers for NoLoggers {
     fn all(&self) -> BTreeMap<String, LoggerLevels> {
@@ -193,7 +194,7 @@ pub async fn rehearse(
         expected.push(compare(&scratch.0, manifest, until_ms.is_some(), &cancel).await?);
     }
     let begun = Instant::now();
-    let broker = Broker::start(config, Arc::new(NoLoggers)).await?;
+    let broker = Broker::start(config, &Environment::system(Arc::new(NoLoggers))).await?;
     let started = timeout(START_TIMEOUT, broker.settled()).await;
     let started_in = begun.elapsed();
     let checked = match started {

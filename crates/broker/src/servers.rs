@@ -21,9 +21,8 @@ use skep_gateway::{
 };
 use skep_management::{Api, Endpoint, Exposure, Protection, RestPort};
 use skep_system::shutdown;
-use skep_tls::{Acceptor, Identity, Listener, Protocol, Sockets};
+use skep_tls::{Acceptor, Identity, Listener, Network, Protocol, Sockets};
 use skep_transport::Security;
-use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::{info, warn};
@@ -43,17 +42,18 @@ const MANAGEMENT: (Protocol, usize) = (Protocol::Http1, 1_000);
 
 /// Binds a port.
 pub async fn listen(
+    network: &Network,
     address: SocketAddr,
     what: &'static str,
     variable: &'static str,
-) -> Result<(TcpListener, SocketAddr), BrokerError> {
+) -> Result<(Sockets, SocketAddr), BrokerError> {
     let failed = |source| BrokerError::Listen {
         address,
         what,
         source,
         variable,
     };
-    let listener = TcpListener::bind(address).await.map_err(failed)?;
+    let listener = network.listen(address).await.map_err(failed)?;
     let bound = listener.local_addr().map_err(failed)?;
     Ok((listener, bound))
 }
@@ -61,7 +61,7 @@ pub async fn listen(
 /// Accepts connections on a port, with TLS if a certificate is configured. Reads the certificate
 /// files.
 fn secured(
-    listener: TcpListener,
+    listener: Sockets,
     what: &'static str,
     (tls, certificates): (Option<&TlsConfig>, &Certificates),
     (protocol, connections_max): (Protocol, usize),
@@ -70,13 +70,8 @@ fn secured(
     let open = |identity: &Identity| Acceptor::open(identity, protocol);
     let acceptor = tls.map(|tls| certificates.open(what, tls, open, Acceptor::renew));
     let acceptor = acceptor.transpose().map_err(failed)?;
-    Listener::new(
-        Sockets::with_ipv6(listener),
-        protocol,
-        acceptor,
-        connections_max,
-    )
-    .map_err(BrokerError::system(format!("listen for the {what}")))
+    Listener::new(listener.with_ipv6(), protocol, acceptor, connections_max)
+        .map_err(BrokerError::system(format!("listen for the {what}")))
 }
 
 /// TLS for connections between nodes, if a certificate is configured. Reads the certificate files.
@@ -106,13 +101,14 @@ fn allowed_hosts(
 }
 
 async fn listen_to_operators(
+    network: &Network,
     (config, clients): (&ManagementConfig, Option<&GatewayListenConfig>),
     (address, tls): (SocketAddr, Option<&TlsConfig>),
     monitor: &Arc<ProtectionMonitor>,
     certificates: &Certificates,
 ) -> Result<(Listener, SocketAddr), BrokerError> {
     let (what, variable) = ("management API", "MANAGEMENT_SERVER_PORT");
-    let (listener, bound) = listen(address, what, variable).await?;
+    let (listener, bound) = listen(network, address, what, variable).await?;
     let listener =
         secured(listener, what, (tls, certificates), MANAGEMENT)?.behind(&config.trusted_proxies);
     let guard = Api::guard(
@@ -162,6 +158,7 @@ fn rest_exposure(config: &ManagementConfig) -> Exposure {
 /// Serves the management API, and starts the monitor. If only `server.port` is configured, the API
 /// is served on that port and on the default port.
 pub async fn serve_management(
+    network: &Network,
     (config, clients): (&ManagementConfig, Option<&GatewayListenConfig>),
     api: Api,
     monitor: &Arc<ProtectionMonitor>,
@@ -192,10 +189,11 @@ pub async fn serve_management(
     }
     let given = (config.address, config.tls.as_ref());
     let (listener, bound) =
-        listen_to_operators((config, clients), given, monitor, certificates).await?;
+        listen_to_operators(network, (config, clients), given, monitor, certificates).await?;
     serve(listener, api.clone());
     if let Some(HttpConfig { address, tls }) = &config.also {
         match listen_to_operators(
+            network,
             (config, clients),
             (*address, tls.as_ref()),
             monitor,
@@ -216,6 +214,7 @@ pub async fn serve_management(
 /// Serves gRPC and REST; the latter also on the management port if configured. Returns both
 /// addresses.
 pub async fn serve_clients(
+    network: &Network,
     (gateway, of_management): (&GatewayListenConfig, &ManagementConfig),
     (monitor, management): (&Arc<ProtectionMonitor>, &Api),
     (calls, certificates): (Arc<CallStats>, &Certificates),
@@ -263,6 +262,7 @@ pub async fn serve_clients(
         management.serve_beside(rest_routes(served_as.clone(), brokers.clone(), until));
     }
     let rest = serve_rest(
+        network,
         (gateway, certificates),
         of_management,
         served_as.clone(),
@@ -272,6 +272,7 @@ pub async fn serve_clients(
     )
     .await?;
     let served = serve_gateway(
+        network,
         (gateway, certificates),
         served_as,
         brokers,
@@ -283,6 +284,7 @@ pub async fn serve_clients(
 }
 
 async fn serve_gateway(
+    network: &Network,
     (config, certificates): (&GatewayListenConfig, &Certificates),
     gateway: GatewayConfig,
     brokers: Arc<Router>,
@@ -290,6 +292,7 @@ async fn serve_gateway(
     servers: &mut Vec<JoinHandle<()>>,
 ) -> Result<SocketAddr, BrokerError> {
     let (listener, bound) = listen(
+        network,
         config.address,
         "gateway",
         "ZEEBE_BROKER_GATEWAY_NETWORK_PORT",
@@ -354,6 +357,7 @@ fn gateway_config(
 /// If the default port is in use, the REST API is not served, as other programs use this port, too.
 /// Only a configured port must be free.
 async fn serve_rest(
+    network: &Network,
     (config, certificates): (&GatewayListenConfig, &Certificates),
     management: &ManagementConfig,
     gateway: GatewayConfig,
@@ -364,7 +368,7 @@ async fn serve_rest(
     let Some(rest) = &config.rest else {
         return Ok(None);
     };
-    let (listener, bound) = match listen(rest.address, "REST API", "SERVER_PORT").await {
+    let (listener, bound) = match listen(network, rest.address, "REST API", "SERVER_PORT").await {
         Ok(listening) => listening,
         Err(_) if rest.with_management => return Ok(None),
         Err(error) if !rest.chosen => {

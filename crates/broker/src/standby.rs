@@ -11,7 +11,7 @@ use skep_cluster::router::Router;
 use skep_cluster::standby::{Standby, StandbyError};
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
-use skep_management::{Api, Health, Loggers, Node};
+use skep_management::{Api, Health, Node};
 use skep_protocol::NodeId;
 use skep_standby::sites::Peers;
 use skep_transport::STANDBY_INCARNATION;
@@ -24,7 +24,7 @@ use crate::management::instances::Restorations;
 use crate::metrics::gateway::GatewayMetrics;
 use crate::operations::admin_of;
 use crate::servers::exposure;
-use crate::{BrokerError, Listening, cluster};
+use crate::{BrokerError, Environment, Listening, cluster};
 
 /// How long open requests may delay a stop. They only read, and clients wait for a promotion.
 const STOP_GRACE: Duration = Duration::from_millis(300);
@@ -43,9 +43,9 @@ pub struct StandbyBroker {
 impl StandbyBroker {
     /// Starts on the current tokio runtime. It also checks the settings that only a primary uses,
     /// so that they cannot fail a promotion.
-    pub async fn start(
+    pub(crate) async fn start(
         config: &BrokerConfig,
-        loggers: Arc<dyn Loggers>,
+        environment: &Environment,
     ) -> Result<StandbyBroker, BrokerError> {
         let keeper = keeper_settings(config)?;
         let (router, _) = cluster::make_router(config, None);
@@ -72,17 +72,23 @@ impl StandbyBroker {
         let api = Arc::new(Api::of_broker(
             monitor.report_in(node.clone()),
             node,
-            loggers,
+            Arc::clone(&environment.loggers),
             &exposure,
             time_limit,
         ));
         let (stop, stopped) = watch::channel(false);
-        if let Some(port) = cluster::listen_to_nodes(config).await? {
+        if let Some(port) = cluster::listen_to_nodes(config, environment.network.clone()).await? {
             let place = (STANDBY_INCARNATION, watch::Sender::new(None));
             let served = (&api, &*certificates);
             cluster::join(config, port, place, &monitor, None, served, stopped)?;
         }
-        let (listening, apis) = serve(config, (Api::clone(&api), counted), monitor).await?;
+        let (listening, apis) = serve(
+            config,
+            &environment.network,
+            (Api::clone(&api), counted),
+            monitor,
+        )
+        .await?;
         Ok(StandbyBroker {
             listening,
             standby,

@@ -28,9 +28,7 @@ pub struct Storage {
 }
 
 impl Storage {
-    /// Completes an in-place restore first.
     pub async fn open(config: &BrokerConfig) -> Result<Storage, BrokerError> {
-        startup::settle(config).await?;
         let store = open_configured_store(config).await?;
         let data = open_owned(config)?;
         let starting = StartingData {

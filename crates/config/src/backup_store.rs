@@ -22,6 +22,8 @@ pub enum BackupStoreConfig {
     Gcs(GcsStoreConfig),
     /// A container of Azure Blob Storage.
     Azure(AzureStoreConfig),
+    /// A store that the caller has opened, such as a simulated one.
+    Provided(skep_blob::BlobRef),
     /// One of the others, in which everything is encrypted with this key.
     Sealed(Box<BackupStoreConfig>, BackupKeyConfig),
 }
@@ -118,7 +120,16 @@ impl BackupStoreConfig {
                 format!("Google Cloud Storage bucket {}", gcs.bucket_name)
             }
             BackupStoreConfig::Azure(azure) => format!("Azure container {}", azure.container),
+            BackupStoreConfig::Provided(store) => store.location(),
             BackupStoreConfig::Sealed(store, _) => store.place(),
+        }
+    }
+
+    /// Replaces the bucket or directory, and keeps the encryption.
+    pub fn replace_backend(&mut self, backend: skep_blob::BlobRef) {
+        match self {
+            BackupStoreConfig::Sealed(store, _) => store.replace_backend(backend),
+            _ => *self = BackupStoreConfig::Provided(backend),
         }
     }
 

@@ -35,5 +35,5 @@ pub use pieces::{PIECE_BYTES, read_in_pieces, write_in_pieces};
 pub use priority::lower_thread_priority;
 pub use turns::{Kind, Status, has_commands, status, used};
 pub use unsynced::Unsynced;
-pub use watch::{Governed, govern, is_governed};
+pub use watch::{Governed, disable, govern, is_governed};
 pub use work::{Work, give_way, is_at_work, take_turn, work, work_due, work_for};

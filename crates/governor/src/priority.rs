@@ -5,7 +5,7 @@
 /// Does nothing outside Linux: there the nice value belongs to the process, so a change would slow
 /// down commands as well.
 pub fn lower_thread_priority(niceness: i32) {
-    if cfg!(target_os = "linux") {
+    if cfg!(target_os = "linux") && !crate::watch::is_disabled() {
         // If the system refuses, the work runs at normal priority.
         let _ = rustix::process::nice(niceness);
     }

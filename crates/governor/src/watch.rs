@@ -31,6 +31,17 @@ fn nodes() -> MutexGuard<'static, Nodes> {
     NODES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+static IS_DISABLED: AtomicBool = AtomicBool::new(false);
+
+/// Disables throttling and thread priorities in this process. In a simulation, work takes no time.
+pub fn disable() {
+    IS_DISABLED.store(true, Ordering::Relaxed);
+}
+
+pub(crate) fn is_disabled() -> bool {
+    IS_DISABLED.load(Ordering::Relaxed)
+}
+
 /// Background work is governed until this is dropped.
 #[must_use]
 pub struct Governed(u64);
@@ -38,7 +49,7 @@ pub struct Governed(u64);
 /// Governs the background work of this process. `commands` is called a few times a second.
 pub fn govern(commands: impl Fn() -> Commands + Send + 'static) -> io::Result<Governed> {
     let mut nodes = nodes();
-    if nodes.thread.is_none() {
+    if nodes.thread.is_none() && !is_disabled() {
         let is_stopped = Arc::new(AtomicBool::new(false));
         let stop = Arc::clone(&is_stopped);
         let thread = thread::Builder::new().name("governor".to_owned());

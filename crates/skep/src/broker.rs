@@ -1,17 +1,15 @@
 //! `skep broker`.
 
+use std::cell::Cell;
 use std::env;
 use std::io::{self, Write as _};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
-use std::sync::Arc;
 
-use skep_broker::{Broker, BrokerError, Listening, StandbyBroker, check_primary, settle_data};
+use skep_broker::{Environment, Listening, Node, NodeExit, SettledData};
 use skep_config::{BrokerConfig, GatewayListenConfig, ManagementMode};
 use skep_data_dir::{DataDirState, inspect_data_dir};
-use skep_management::Loggers;
 use skep_protocol::values::check;
-use skep_recovery::standby::{Role, settle as settle_role};
 use tracing::{info, warn};
 
 use crate::again::start_again;
@@ -111,77 +109,102 @@ pub async fn run_configured(
         warn!("{warning}");
     }
     let config = configuration.read;
-    if settle_role(&config, config.standby.enabled)? == Role::Standby {
-        return run_standby(&config, first, (format, levels)).await;
-    }
-    // After a restore of the running cluster, the broker starts again with the same arguments.
-    let has_gone_back = settle_data(&config).await?;
-    let is_due = |first: &First| !first.only_if_empty || !has_content(&config.data.directory);
-    if let Some(first) = first.filter(|first| !has_gone_back && is_due(first)) {
-        restore::restore_configured(&config, first.choice, timeline_of_environment()?, "", false)
-            .await?;
-    }
-    check_primary(&config).await.map_err(BrokerError::from)?;
     let mut interrupts = Interrupts::listen()?;
     if config.controls_clock {
         // Closing the terminal must not leave a temporary directory behind.
         interrupts.include_hangup()?;
     }
-    let broker = tokio::select! {
-        broker = Broker::start(config.clone(), levels) => broker?,
+    let environment = Environment::system(levels);
+    let Some(node) = start(&config, &environment, first, &mut interrupts).await? else {
+        return Ok(());
+    };
+    let announcing = async {
+        match &node {
+            Node::Primary(broker) => {
+                broker.settled().await;
+                announce(&config, node.listening(), format);
+            }
+            Node::Standby(_) => announce_standby(&config, node.listening(), format),
+        }
+        std::future::pending().await
+    };
+    let exit = tokio::select! {
+        biased;
+        never = announcing => never,
         signal = interrupts.next() => {
-            info!(signal, "stopped while starting");
-            return Ok(());
+            info!(signal, "stopping; a second signal stops immediately");
+            None
         }
+        exit = node.run() => Some(exit),
     };
-    let run = async {
-        broker.settled().await;
-        announce(&config, broker.listening(), format);
-        std::future::pending::<()>().await;
+    let is_primary = matches!(node, Node::Primary(_));
+    let interruption = tokio::select! {
+        () = node.stop() => None,
+        signal = interrupts.next() => Some(signal),
     };
-    let signal = tokio::select! {
-        () = run => unreachable!("a broker runs until it is told to stop"),
-        signal = interrupts.next() => signal,
-        () = broker.switched() => {
-            info!("the cluster goes back: stopping, to start again with other content or as a standby");
-            tokio::select! {
-                () = broker.stop() => return start_again().map(|never| match never {}),
-                _ = interrupts.next() => {}
-            };
-            info!("stopped; the next start goes on with the other content");
-            return Ok(());
-        }
-        reason = broker.unfit() => {
-            broker.stop().await;
-            return Err(Failure::new(Code::Start, reason));
-        }
-    };
-    info!(signal, "stopping; a second signal stops immediately");
-    tokio::select! {
-        () = broker.stop() => Ok(()),
-        signal = interrupts.next() => Err(Failure::new(
+    match (exit, interruption) {
+        (Some(NodeExit::Unfit(reason)), _) => Err(Failure::new(Code::Start, reason)),
+        (Some(NodeExit::Failed(error)), _) => Err(error.into()),
+        (Some(NodeExit::Restart), None) => start_again().map(|never| match never {}),
+        (None, Some(signal)) if is_primary => Err(Failure::new(
             Code::Internal,
-            format!("received {signal} twice: stopped immediately. No acknowledged command is lost; the next start takes a little longer"),
+            format!(
+                "received {signal} twice: stopped immediately. No acknowledged command is lost; the next start takes a little longer"
+            ),
         )),
+        // The next start continues from the last durable state.
+        _ => Ok(()),
     }
 }
 
-/// Runs a standby broker until a signal, or until it starts again as a primary.
-async fn run_standby(
+/// Starts the node; `None` if a signal came first.
+async fn start(
+    config: &BrokerConfig,
+    environment: &Environment,
+    first: Option<First>,
+    interrupts: &mut Interrupts,
+) -> Result<Option<Node>, Failure> {
+    let is_restoring = Cell::new(false);
+    let prepare = async |data| {
+        is_restoring.set(true);
+        restore_first(config, first, data).await?;
+        is_restoring.set(false);
+        Ok(())
+    };
+    let mut starting = Box::pin(Node::start(config.clone(), environment, prepare));
+    loop {
+        tokio::select! {
+            node = &mut starting => return node.map(Some),
+            // A restore handles signals itself, to remove what it has written.
+            signal = interrupts.next() => if !is_restoring.get() {
+                info!(signal, "stopped while starting");
+                return Ok(None);
+            },
+        }
+    }
+}
+
+async fn restore_first(
     config: &BrokerConfig,
     first: Option<First>,
-    (format, levels): (LogFormat, Arc<dyn Loggers>),
+    data: SettledData,
 ) -> Result<(), Failure> {
-    if first.is_some() && !has_content(&config.data.directory) {
+    // After a restore of the running cluster, the broker starts again with the same arguments.
+    let Some(first) = first.filter(|_| !data.has_switched) else {
+        return Ok(());
+    };
+    if (data.is_standby || first.only_if_empty) && has_content(&config.data.directory) {
+        return Ok(());
+    }
+    if data.is_standby {
         let text = "zeebe.broker.standby.enabled contradicts a restore at the start, which would make this broker a primary. Remove one of them";
         return Err(Failure::new(Code::Usage, text));
     }
-    let mut interrupts = Interrupts::listen()?;
-    let broker = tokio::select! {
-        broker = StandbyBroker::start(config, levels) => broker?,
-        _ = interrupts.next() => return Ok(()),
-    };
-    let management = broker.listening().management;
+    restore::restore_configured(config, first.choice, timeline_of_environment()?, "", false).await
+}
+
+fn announce_standby(config: &BrokerConfig, listening: Listening, format: LogFormat) {
+    let management = listening.management;
     info!(role = "standby", %management, partitions = config.partitions_count, "the broker is running");
     if format == LogFormat::Text {
         let _ = writeln!(
@@ -189,25 +212,11 @@ async fn run_standby(
             "\nSkep {} is running as a standby of {}. Ctrl-C stops it.\n{}\n  {} standby status --management http://{}\n",
             skep_broker::VERSION,
             backups(config),
-            open_to_others(config, broker.listening()),
+            open_to_others(config, listening),
             program(),
             reachable(management),
         );
     }
-    let is_promoted = tokio::select! {
-        followed = broker.follow() => followed.map(|()| true),
-        _ = interrupts.next() => Ok(false),
-    };
-    tokio::select! {
-        () = broker.stop() => {}
-        // The next start continues from the last durable state.
-        _ = interrupts.next() => return Ok(()),
-    }
-    if is_promoted? {
-        info!("starting again as a primary");
-        start_again()?;
-    }
-    Ok(())
 }
 
 /// Whether a broker can go on in a data directory. What an interrupted restore has left does not

@@ -8,12 +8,32 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsStream;
 
+use crate::network::SimulatedStream;
+
 /// A connection that was accepted or dialled.
 pub enum Connection {
     /// Without TLS.
     Plain(TcpStream),
     /// With TLS, after the handshake.
     Tls(Box<TlsStream<TcpStream>>),
+    /// On a simulated network.
+    Simulated(Box<dyn SimulatedStream>),
+}
+
+impl Connection {
+    pub(crate) fn without_delay(stream: TcpStream) -> Connection {
+        // A failure only costs some latency.
+        let _ = stream.set_nodelay(true);
+        Connection::Plain(stream)
+    }
+
+    /// The socket for a TLS handshake.
+    pub fn into_tcp(self) -> io::Result<TcpStream> {
+        match self {
+            Connection::Plain(stream) => Ok(stream),
+            _ => Err(io::Error::other("TLS needs a plain TCP connection")),
+        }
+    }
 }
 
 impl AsyncRead for Connection {
@@ -24,6 +44,7 @@ impl AsyncRead for Connection {
     ) -> Poll<io::Result<()>> {
         match self.get_mut() {
             Connection::Plain(stream) => Pin::new(stream).poll_read(context, buffer),
+            Connection::Simulated(stream) => Pin::new(stream).poll_read(context, buffer),
             Connection::Tls(stream) => Pin::new(stream.as_mut()).poll_read(context, buffer),
         }
     }
@@ -37,6 +58,7 @@ impl AsyncWrite for Connection {
     ) -> Poll<io::Result<usize>> {
         match self.get_mut() {
             Connection::Plain(stream) => Pin::new(stream).poll_write(context, bytes),
+            Connection::Simulated(stream) => Pin::new(stream).poll_write(context, bytes),
             Connection::Tls(stream) => Pin::new(stream.as_mut()).poll_write(context, bytes),
         }
     }
@@ -48,6 +70,7 @@ impl AsyncWrite for Connection {
     ) -> Poll<io::Result<usize>> {
         match self.get_mut() {
             Connection::Plain(stream) => Pin::new(stream).poll_write_vectored(context, slices),
+            Connection::Simulated(stream) => Pin::new(stream).poll_write_vectored(context, slices),
             Connection::Tls(stream) => {
                 Pin::new(stream.as_mut()).poll_write_vectored(context, slices)
             }
@@ -57,6 +80,7 @@ impl AsyncWrite for Connection {
     fn is_write_vectored(&self) -> bool {
         match self {
             Connection::Plain(stream) => stream.is_write_vectored(),
+            Connection::Simulated(stream) => stream.is_write_vectored(),
             Connection::Tls(stream) => stream.is_write_vectored(),
         }
     }
@@ -64,6 +88,7 @@ impl AsyncWrite for Connection {
     fn poll_flush(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
             Connection::Plain(stream) => Pin::new(stream).poll_flush(context),
+            Connection::Simulated(stream) => Pin::new(stream).poll_flush(context),
             Connection::Tls(stream) => Pin::new(stream.as_mut()).poll_flush(context),
         }
     }
@@ -71,6 +96,7 @@ impl AsyncWrite for Connection {
     fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
             Connection::Plain(stream) => Pin::new(stream).poll_shutdown(context),
+            Connection::Simulated(stream) => Pin::new(stream).poll_shutdown(context),
             Connection::Tls(stream) => Pin::new(stream.as_mut()).poll_shutdown(context),
         }
     }

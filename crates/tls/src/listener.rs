@@ -191,17 +191,18 @@ impl Listener {
 }
 
 async fn accept_one(
-    listener: &Sockets,
+    listener: &mut Sockets,
     admits: impl Fn(IpAddr) -> bool,
-) -> (TcpStream, SocketAddr) {
+) -> (Connection, SocketAddr) {
     loop {
         match listener.accept().await {
             // Dropped: the connection is closed before it has cost anything.
             Ok((_, from)) if !admits(from.ip()) => {}
             Ok((stream, from)) => {
-                // Failures are harmless: they cost some latency, or the detection of a lost client.
-                let _ = stream.set_nodelay(true);
-                let _ = watch_over(&stream);
+                if let Connection::Plain(stream) = &stream {
+                    // A failure only costs the detection of a lost client.
+                    let _ = watch_over(stream);
+                }
                 return (stream, from);
             }
             Err(error) if is_of_one_connection(&error) => {}
@@ -236,7 +237,7 @@ fn is_of_one_connection(error: &io::Error) -> bool {
 
 async fn accept_all(
     limits: Limits,
-    listener: Sockets,
+    mut listener: Sockets,
     (protocol, tls): (Protocol, Option<Acceptor>),
     proxies: Arc<OnceLock<Vec<IpNet>>>,
     ready: mpsc::Sender<(Begun, SocketAddr)>,
@@ -252,7 +253,7 @@ async fn accept_all(
     let mut slots = HandshakeSlots::new(limits.handshakes_max, limits.turn);
     let mut handshakes = JoinSet::new();
     loop {
-        let (stream, from) = accept_one(&listener, admits).await;
+        let (stream, from) = accept_one(&mut listener, admits).await;
         let slot = slots.take().await;
         while handshakes.try_join_next().is_some() {}
         let (tls, ready) = (tls.clone(), ready.clone());
@@ -269,10 +270,10 @@ async fn accept_all(
     }
 }
 
-async fn begin(protocol: Protocol, tls: Option<Acceptor>, stream: TcpStream) -> io::Result<Begun> {
+async fn begin(protocol: Protocol, tls: Option<Acceptor>, stream: Connection) -> io::Result<Begun> {
     let mut connection = match tls {
-        Some(acceptor) => acceptor.accept(stream).await?,
-        None => Connection::Plain(stream),
+        Some(acceptor) => acceptor.accept(stream.into_tcp()?).await?,
+        None => stream,
     };
     let preface = Preface::of(&mut connection, protocol).await?;
     Ok(Begun {

@@ -7,30 +7,48 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use socket2::SockRef;
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::net::{TcpListener, TcpSocket};
 use tracing::{debug, warn};
+
+use crate::connection::Connection;
+use crate::network::Backlog;
 
 /// Connections that wait to be accepted; the system may lower it.
 const BACKLOG: u32 = 1024;
 
 /// The sockets of a [`Listener`](crate::Listener).
-pub struct Sockets {
-    configured: TcpListener,
-    ipv6: Option<TcpListener>,
+pub struct Sockets(Port);
+
+enum Port {
+    Tcp {
+        configured: TcpListener,
+        ipv6: Option<TcpListener>,
+    },
+    Simulated {
+        address: SocketAddr,
+        backlog: Backlog,
+    },
 }
 
 impl From<TcpListener> for Sockets {
     fn from(configured: TcpListener) -> Sockets {
-        Sockets {
+        Sockets(Port::Tcp {
             configured,
             ipv6: None,
-        }
+        })
     }
 }
 
 impl Sockets {
+    pub(crate) fn simulated(address: SocketAddr, backlog: Backlog) -> Sockets {
+        Sockets(Port::Simulated { address, backlog })
+    }
+
     /// Adds `::` to a socket on `0.0.0.0`, and `::1` to one on `127.0.0.1`, if the machine has it.
-    pub fn with_ipv6(configured: TcpListener) -> Sockets {
+    pub fn with_ipv6(self) -> Sockets {
+        let Port::Tcp { configured, .. } = self.0 else {
+            return self;
+        };
         let address = configured.local_addr().ok().and_then(ipv6_of);
         let ipv6 = address.and_then(|address| {
             let report = |error: &io::Error| match error.kind() {
@@ -39,21 +57,39 @@ impl Sockets {
             };
             bind_ipv6(address).inspect_err(report).ok()
         });
-        Sockets { configured, ipv6 }
+        Sockets(Port::Tcp { configured, ipv6 })
     }
 
-    pub(crate) fn local_addr(&self) -> io::Result<SocketAddr> {
-        self.configured.local_addr()
-    }
-
-    pub(crate) async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
-        let Some(ipv6) = &self.ipv6 else {
-            return self.configured.accept().await;
-        };
-        tokio::select! {
-            accepted = self.configured.accept() => accepted,
-            accepted = ipv6.accept() => accepted,
+    /// The bound address.
+    pub fn local_addr(&self) -> io::Result<SocketAddr> {
+        match &self.0 {
+            Port::Tcp { configured, .. } => configured.local_addr(),
+            Port::Simulated { address, .. } => Ok(*address),
         }
+    }
+
+    /// The next connection, without TLS, and its source.
+    pub async fn accept(&mut self) -> io::Result<(Connection, SocketAddr)> {
+        let (stream, from) = match &mut self.0 {
+            Port::Tcp {
+                configured,
+                ipv6: None,
+            } => configured.accept().await?,
+            Port::Tcp {
+                configured,
+                ipv6: Some(ipv6),
+            } => tokio::select! {
+                accepted = configured.accept() => accepted?,
+                accepted = ipv6.accept() => accepted?,
+            },
+            Port::Simulated { backlog, .. } => {
+                return backlog
+                    .recv()
+                    .await
+                    .ok_or(io::ErrorKind::NetworkDown.into());
+            }
+        };
+        Ok((Connection::without_delay(stream), from))
     }
 }
 
@@ -76,6 +112,8 @@ fn bind_ipv6(address: SocketAddr) -> io::Result<TcpListener> {
 
 #[cfg(test)]
 mod tests {
+    use tokio::net::TcpStream;
+
     use super::*;
 
     #[test]
@@ -95,8 +133,8 @@ mod tests {
         let ipv4 = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = ipv4.local_addr().unwrap();
         let _occupied = bind_ipv6(ipv6_of(address).unwrap());
-        let sockets = Sockets::with_ipv6(ipv4);
-        assert!(sockets.ipv6.is_none());
+        let mut sockets = Sockets::from(ipv4).with_ipv6();
+        assert!(matches!(sockets.0, Port::Tcp { ipv6: None, .. }));
         let client = TcpStream::connect(address).await.unwrap();
         assert_eq!(
             sockets.accept().await.unwrap().1,

@@ -6,7 +6,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use skep_protocol::NodeId;
-use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, warn};
 
@@ -84,8 +83,7 @@ fn complain(address: &str, refusal: &Refusal, said: &mut Option<String>) {
 
 async fn dial(shared: &Shared, address: &str) -> Result<(Stream, Connection), Refusal> {
     let attempt = async {
-        let stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?;
+        let stream = shared.network.connect(address).await?;
         let mut stream = security::dialled(shared.security.as_ref(), address, stream).await?;
         let (peer, payload) = handshake::dial(&mut stream, &shared.own).await?;
         if let Some(reason) = shared.peers.expulsion(&peer) {

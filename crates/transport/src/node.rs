@@ -8,8 +8,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
 use skep_protocol::NodeId;
-use skep_tls::{HANDSHAKE_TURN, HandshakeSlots, NewConnections};
-use tokio::net::{TcpListener, TcpStream};
+use skep_tls::{HANDSHAKE_TURN, HandshakeSlots, Network, NewConnections, Sockets};
 use tokio::task::JoinSet;
 use tracing::{debug, info, warn};
 
@@ -72,6 +71,7 @@ pub trait Handler: Send + Sync + 'static {
 pub(crate) type Stream = skep_tls::Connection;
 
 pub(crate) struct Shared {
+    pub network: Network,
     pub own: Identity,
     pub security: Option<Security>,
     pub peers: Peers,
@@ -102,9 +102,10 @@ impl Transport {
     /// # Errors
     /// If the cluster's name or the node's address is too long.
     pub fn start(
+        network: Network,
         own: Identity,
         security: Option<Security>,
-        listener: Option<TcpListener>,
+        listener: Option<Sockets>,
         contacts: &[String],
         handler: Arc<dyn Handler>,
     ) -> std::io::Result<Transport> {
@@ -114,6 +115,7 @@ impl Transport {
             ));
         }
         let shared = Arc::new(Shared {
+            network,
             peers: Peers::new(own.node, Arc::clone(&handler)),
             own,
             security,
@@ -198,7 +200,7 @@ impl Drop for Transport {
 /// Accepts connections from addresses that have not used up their rate.
 async fn listen(
     shared: Arc<Shared>,
-    listener: TcpListener,
+    mut listener: Sockets,
     allows: impl Fn(IpAddr) -> bool + Send,
     mut slots: HandshakeSlots,
 ) {
@@ -241,9 +243,8 @@ async fn listen(
     }
 }
 
-async fn accept(shared: &Shared, stream: TcpStream) -> Result<(Stream, Connection), Refusal> {
+async fn accept(shared: &Shared, stream: Stream) -> Result<(Stream, Connection), Refusal> {
     let attempt = async {
-        stream.set_nodelay(true)?;
         let mut stream = security::accepted(shared.security.as_ref(), stream).await?;
         let payload = shared.handler.handshake_payload();
         match handshake::accept(&mut stream, &shared.own, &shared.peers, &payload).await {
@@ -273,7 +274,7 @@ pub(crate) async fn converse(shared: &Shared, stream: Stream, connection: Arc<Co
             let (reader, writer) = stream.into_split();
             connection.run(reader, writer, &shared.handler).await
         }
-        Stream::Tls(stream) => {
+        stream => {
             let (reader, writer) = tokio::io::split(stream);
             connection.run(reader, writer, &shared.handler).await
         }
@@ -306,6 +307,7 @@ impl Drop for End<'_> {
 mod tests {
     use skep_rate::Rate;
     use tokio::io::AsyncReadExt;
+    use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
     use crate::hello::{GATEWAY_MIN, Shape};
@@ -323,6 +325,7 @@ mod tests {
         };
         let handler = Arc::new(Nothing);
         Arc::new(Shared {
+            network: Network::Tcp,
             peers: Peers::new(own.node, handler.clone()),
             own,
             security: None,
@@ -362,7 +365,7 @@ mod tests {
         };
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let to = listener.local_addr().expect("an address");
-        let listening = tokio::spawn(listen(shared(), listener, allows, slots()));
+        let listening = tokio::spawn(listen(shared(), listener.into(), allows, slots()));
         let mut first = dialled(to, 1).await.expect("the first is allowed");
         for gateway in 2..4 {
             assert!(dialled(to, gateway).await.is_some());
@@ -385,7 +388,7 @@ mod tests {
         let to = listener.local_addr().expect("an address");
         // Each silent connection alone would keep its slot for seconds.
         let slots = HandshakeSlots::new(2, Duration::from_millis(1));
-        let listening = tokio::spawn(listen(shared(), listener, |_| true, slots));
+        let listening = tokio::spawn(listen(shared(), listener.into(), |_| true, slots));
         let mut silent = Vec::new();
         for _ in 0..200 {
             silent.push(TcpStream::connect(to).await.expect("it listens"));

@@ -1,7 +1,6 @@
 //! TLS between nodes.
 
 use skep_tls::{Acceptor, Connection, Connector, Identity, Protocol, TlsError};
-use tokio::net::TcpStream;
 
 use crate::handshake::Refusal;
 
@@ -33,11 +32,11 @@ impl Security {
 /// Does the TLS handshake of an accepted connection, if security is enabled.
 pub(crate) async fn accepted(
     security: Option<&Security>,
-    stream: TcpStream,
+    stream: Connection,
 ) -> Result<Connection, Refusal> {
     match security {
-        Some(security) => Ok(security.acceptor.accept(stream).await?),
-        None => Ok(Connection::Plain(stream)),
+        Some(security) => Ok(security.acceptor.accept(stream.into_tcp()?).await?),
+        None => Ok(stream),
     }
 }
 
@@ -45,10 +44,13 @@ pub(crate) async fn accepted(
 pub(crate) async fn dialled(
     security: Option<&Security>,
     address: &str,
-    stream: TcpStream,
+    stream: Connection,
 ) -> Result<Connection, Refusal> {
     match security {
-        Some(security) => Ok(security.connector.connect(address, stream).await?),
-        None => Ok(Connection::Plain(stream)),
+        Some(security) => Ok(security
+            .connector
+            .connect(address, stream.into_tcp()?)
+            .await?),
+        None => Ok(stream),
     }
 }

@@ -145,7 +145,15 @@ async fn node_at(at: &str, node: u32, life: u64, contacts: &[&str]) -> Node {
     let notes = Arc::new(Notes::default());
     let contacts: Vec<String> = contacts.iter().map(|&one| one.to_owned()).collect();
     let own = identity(node, life, &address);
-    let transport = Transport::start(own, None, Some(listener), &contacts, notes.clone()).unwrap();
+    let transport = Transport::start(
+        skep_tls::Network::Tcp,
+        own,
+        None,
+        Some(listener.into()),
+        &contacts,
+        notes.clone(),
+    )
+    .unwrap();
     Node {
         transport,
         notes,
@@ -325,7 +333,15 @@ async fn gateway_connects_to_brokers_of_any_cluster_shape() {
     };
     let notes = Arc::new(Notes::default());
     let contacts = [one.address.clone()];
-    let transport = Transport::start(gateway, None, None, &contacts, notes.clone()).unwrap();
+    let transport = Transport::start(
+        skep_tls::Network::Tcp,
+        gateway,
+        None,
+        None,
+        &contacts,
+        notes.clone(),
+    )
+    .unwrap();
     one.notes.connected(GATEWAY_MIN.0 + 7, 1).await;
     notes.connected(1, 1).await;
     let answer = transport.request(NodeId(1), COMMANDS, text("?"), TIMEOUT);
@@ -361,7 +377,15 @@ async fn hello_of(change: impl FnOnce(&mut Identity)) -> Vec<u8> {
     let mut identity = identity(2, 2, &address);
     change(&mut identity);
     let notes = Arc::new(Notes::default());
-    let _dialler = Transport::start(identity, None, Some(own), &[there], notes).unwrap();
+    let _dialler = Transport::start(
+        skep_tls::Network::Tcp,
+        identity,
+        None,
+        Some(own.into()),
+        &[there],
+        notes,
+    )
+    .unwrap();
     let (mut stream, _) = dialled.accept().await.unwrap();
     let length = stream.read_u32_le().await.unwrap();
     let mut hello = vec![0; length as usize];

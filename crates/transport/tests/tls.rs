@@ -86,8 +86,15 @@ async fn node(number: u32, security: Security, contacts: &[String]) -> Node {
     };
     let (seen, connected) = watch::channel(0);
     let handler = Arc::new(Echo(seen));
-    let transport =
-        Transport::start(own, Some(security), Some(listener), contacts, handler).unwrap();
+    let transport = Transport::start(
+        skep_tls::Network::Tcp,
+        own,
+        Some(security),
+        Some(listener.into()),
+        contacts,
+        handler,
+    )
+    .unwrap();
     Node {
         transport,
         address,

@@ -60,6 +60,7 @@ const WITHIN_A_LEVEL: &[(&str, &str)] = &[
     ("auth", "rate"),
     ("auth", "identity"),
     ("auth", "protocol"),
+    ("config", "blob"),
     ("config", "identity"),
     ("config", "protocol"),
     ("tls", "rate"),

@@ -105,6 +105,13 @@ fn open_layers(config: &BackupStoreConfig, purpose: Purpose) -> Result<Layers, S
                 key: None,
             });
         }
+        BackupStoreConfig::Provided(store) => {
+            return Ok(Layers {
+                store: Arc::clone(store),
+                cloud: None,
+                key: None,
+            });
+        }
         BackupStoreConfig::S3(s3) => {
             let config = s3_config(s3, purpose);
             CloudBlobStore::s3(&config).map_err(|error| refused(error.to_string()))?
@@ -186,6 +193,7 @@ pub(super) fn kind(config: &BackupStoreConfig) -> &'static str {
         BackupStoreConfig::S3(_) => "S3",
         BackupStoreConfig::Gcs(_) => "GCS",
         BackupStoreConfig::Azure(_) => "AZURE",
+        BackupStoreConfig::Provided(_) => "PROVIDED",
         BackupStoreConfig::Sealed(store, _) => kind(store),
     }
 }

@@ -14,8 +14,8 @@ use skep_data_dir::{Census, Switch};
 use skep_protocol::NodeId;
 use skep_recovery::in_place::{SystemClock, await_verdict};
 use skep_system::clock::process_nonce;
+use skep_tls::Network;
 use skep_transport::{Channel, Handler, Identity, Shape, Transport};
-use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::info;
@@ -66,12 +66,16 @@ impl Handler for Listener {
 }
 
 /// Whether a restore was decided. Waits until the others have said enough.
-pub async fn was_decided(config: &BrokerConfig, switch: &Switch) -> Result<bool, BrokerError> {
+pub async fn was_decided(
+    config: &BrokerConfig,
+    network: &Network,
+    switch: &Switch,
+) -> Result<bool, BrokerError> {
     let Some(internal) = &config.cluster.internal else {
         return Ok(false);
     };
     let variable = "ZEEBE_BROKER_NETWORK_INTERNALAPI_PORT";
-    let (listener, bound) = listen(internal.address, "other nodes", variable).await?;
+    let (listener, bound) = listen(network, internal.address, "other nodes", variable).await?;
     let port = internal.advertised_port.unwrap_or_else(|| bound.port());
     let own = Identity {
         node: NodeId(config.node_id),
@@ -95,8 +99,15 @@ pub async fn was_decided(config: &BrokerConfig, switch: &Switch) -> Result<bool,
         heard,
     });
     let contacts = &internal.contacts;
-    let transport = Transport::start(own, security, Some(listener), contacts, handler)
-        .map_err(BrokerError::system("ask the other brokers"))?;
+    let transport = Transport::start(
+        network.clone(),
+        own,
+        security,
+        Some(listener),
+        contacts,
+        handler,
+    )
+    .map_err(BrokerError::system("ask the other brokers"))?;
     info!(
         id = switch.id,
         "this broker has promised to take part in a restore: it asks the others what has become of it, and starts then"
@@ -105,7 +116,7 @@ pub async fn was_decided(config: &BrokerConfig, switch: &Switch) -> Result<bool,
     let decided = await_verdict(&SystemClock, news, size, decided_by).await;
     drop(transport);
     for _ in 0..RELEASE_ATTEMPTS {
-        if TcpListener::bind(bound).await.is_ok() {
+        if network.listen(bound).await.is_ok() {
             break;
         }
         sleep(RELEASE_PAUSE).await;

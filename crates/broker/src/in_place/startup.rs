@@ -8,6 +8,7 @@ use skep_backup_service::store::StoreOfBroker;
 use skep_config::BrokerConfig;
 use skep_data_dir::{Hold, Stage, inspect_data_dir};
 use skep_recovery::in_place::{self, DataDirectory, places};
+use skep_tls::Network;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
@@ -20,7 +21,7 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Prepares the data directory for the start of a broker. Returns whether it has other content now.
-pub async fn settle(config: &BrokerConfig) -> Result<bool, BrokerError> {
+pub async fn settle(config: &BrokerConfig, network: &Network) -> Result<bool, BrokerError> {
     let places = places(config);
     inspect_data_dir(&places.data)
         .map_err(|error| BrokerError::DataDirectory(error.to_string()))?;
@@ -37,7 +38,7 @@ pub async fn settle(config: &BrokerConfig) -> Result<bool, BrokerError> {
     let mut unasked = None;
     let cause = &mut unasked;
     let ask = move |switch| async move {
-        let decided = was_decided(config, &switch).await;
+        let decided = was_decided(config, network, &switch).await;
         decided.map_err(|error| RequestError::Failed(cause.insert(error).to_string()))
     };
     let settled = in_place::settle(&DataDirectory::new(config), config.node_id, ask).await;
