@@ -11,6 +11,7 @@
 //! `NotSupported`), and the removal of empty directories (a concurrent writer might be about to use
 //! them).
 
+mod names;
 mod walk;
 
 use std::collections::BTreeSet;
@@ -36,9 +37,6 @@ const STAGING: &str = ".staging";
 /// An older temporary file belongs to a crashed writer: no single write takes a day.
 const STAGING_AGE_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Number of objects after which a listing returns a page.
-const PAGE_OBJECTS: usize = 1000;
-
 /// The directory is never created automatically: a mount may be missing, and backups would then
 /// fill the disk below it.
 const GONE: &str =
@@ -56,6 +54,7 @@ struct Inner {
     /// Makes temporary names unique within the process; the process id makes them unique on the
     /// machine, and `create_new` everywhere else.
     staged: AtomicU64,
+    names: names::NameCache,
 }
 
 impl LocalBlobStore {
@@ -64,6 +63,7 @@ impl LocalBlobStore {
         let inner = Inner {
             base: base.to_owned(),
             staged: AtomicU64::new(0),
+            names: names::NameCache::default(),
         };
         Self {
             inner: Arc::new(inner),
@@ -91,6 +91,38 @@ impl LocalBlobStore {
         Ok(store)
     }
 
+    /// Lists in batches, up to the first one that is not full.
+    fn walk<W: Send + 'static>(
+        &self,
+        prefix: &str,
+        walk: W,
+        next_batch: fn(&mut W, &Inner) -> Result<Vec<BlobMeta>>,
+    ) -> BoxStream<'static, Result<BlobMeta>> {
+        if !prefix.is_empty()
+            && let Err(e) = path::check(&self.location(), prefix)
+        {
+            return stream::once(async { Err(e) }).boxed();
+        }
+        let batches = stream::try_unfold(
+            (self.clone(), Some(walk)),
+            move |(store, walk)| async move {
+                let Some(mut walk) = walk else {
+                    return Ok(None);
+                };
+                let (inner, pace) = (Arc::clone(&store.inner), Pace::of_call());
+                let read = tokio::task::spawn_blocking(move || {
+                    let _work = pace.of_many_objects();
+                    Ok((next_batch(&mut walk, &inner)?, walk))
+                });
+                let stopped = |e| store.inner.error("", &io::Error::other(e));
+                let (batch, walk) = read.await.unwrap_or_else(|e| Err(stopped(e)))?;
+                let rest = (batch.len() >= walk::BATCH_OBJECTS).then_some(walk);
+                Ok::<_, BlobError>(Some((stream::iter(batch).map(Ok), (store, rest))))
+            },
+        );
+        batches.try_flatten().boxed()
+    }
+
     /// Runs blocking file operations outside of the async threads. They are not undone if the
     /// future is dropped.
     async fn blocking<T: Send + 'static>(
@@ -114,6 +146,26 @@ impl Inner {
 
     fn file(&self, path: &str) -> PathBuf {
         self.base.join(path)
+    }
+
+    /// Accesses a file, and confirms that it is missing before it reports so. An NFS client caches a
+    /// missing name for up to a minute, but revalidates a directory that is opened (nfs(5)).
+    fn revalidated<T>(
+        &self,
+        path: &str,
+        access: impl Fn(PathBuf) -> io::Result<T>,
+    ) -> io::Result<T> {
+        match access(self.file(path)) {
+            Err(e) if e.kind() == io::ErrorKind::NotFound => {}
+            result => return result,
+        }
+        // From the top, because the missing name may be that of a parent.
+        let mut directory = self.base.clone();
+        for name in path.split_terminator('/') {
+            File::open(&directory)?;
+            directory.push(name);
+        }
+        access(self.file(path))
     }
 
     fn error(&self, path: &str, e: &io::Error) -> BlobError {
@@ -220,7 +272,7 @@ impl Inner {
 
     /// Reads much as background work, for the same reason as [`write`].
     fn get_range(&self, path: &str, range: Range<u64>, pace: Pace) -> io::Result<Bytes> {
-        let mut file = File::open(self.file(path))?;
+        let mut file = self.revalidated(path, File::open)?;
         file.seek(SeekFrom::Start(range.start))?;
         let end = range.end.min(file.metadata()?.len());
         let length = end.saturating_sub(range.start) as usize;
@@ -230,7 +282,7 @@ impl Inner {
 
     fn delete(&self, path: &str, parents: &mut BTreeSet<PathBuf>) -> io::Result<()> {
         let file = self.file(path);
-        match fs::remove_file(&file) {
+        match self.revalidated(path, fs::remove_file) {
             Ok(()) => {
                 parents.extend(file.parent().map(Path::to_owned));
                 Ok(())
@@ -238,59 +290,6 @@ impl Inner {
             Err(e) if e.kind() == io::ErrorKind::NotFound && self.base.is_dir() => Ok(()),
             deleted => deleted,
         }
-    }
-
-    /// The objects and subdirectories of a directory, as relative paths.
-    fn read_dir(&self, dir: &str) -> io::Result<(Vec<BlobMeta>, Vec<String>)> {
-        let (mut metas, mut dirs) = (Vec::new(), Vec::new());
-        let entries = match fs::read_dir(self.base.join(dir)) {
-            Err(e)
-                if e.kind() == io::ErrorKind::NotFound && !dir.is_empty() && self.base.is_dir() =>
-            {
-                return Ok((metas, dirs));
-            }
-            entries => entries?,
-        };
-        for entry in entries {
-            give_way();
-            let entry = entry?;
-            let Ok(name) = entry.file_name().into_string() else {
-                continue;
-            };
-            if dir.is_empty() && name == STAGING {
-                continue;
-            }
-            let path = if dir.is_empty() {
-                name
-            } else {
-                format!("{dir}/{name}")
-            };
-            match entry.metadata() {
-                Ok(meta) if meta.is_dir() => dirs.push(path),
-                Ok(meta) => metas.push(BlobMeta {
-                    path,
-                    size: meta.len(),
-                    modified: modified(&meta),
-                }),
-                // Deleted after the directory was read.
-                Err(e) if e.kind() == io::ErrorKind::NotFound => {}
-                Err(e) => return Err(e),
-            }
-        }
-        Ok((metas, dirs))
-    }
-
-    /// Reads the last ones of these directories until a page is full, and adds their subdirectories.
-    fn read_page(&self, pending: &mut Vec<String>) -> Result<Vec<BlobMeta>> {
-        let mut metas = Vec::new();
-        while metas.len() < PAGE_OBJECTS
-            && let Some(dir) = pending.pop()
-        {
-            let (found, dirs) = self.read_dir(&dir).map_err(|e| self.error(&dir, &e))?;
-            metas.extend(found);
-            pending.extend(dirs);
-        }
-        Ok(metas)
     }
 }
 
@@ -312,9 +311,9 @@ impl BlobStore for LocalBlobStore {
 
     async fn head(&self, path: &str) -> Result<BlobMeta> {
         let relative = path.to_owned();
-        let meta = self
-            .blocking(path, move |inner| fs::metadata(inner.file(&relative)))
-            .await?;
+        // On NFS, `stat` alone may report a file that another client has deleted or replaced.
+        let read = move |inner: &Inner| inner.revalidated(&relative, File::open)?.metadata();
+        let meta = self.blocking(path, read).await?;
         Ok(BlobMeta {
             path: path.to_owned(),
             size: meta.len(),
@@ -351,52 +350,15 @@ impl BlobStore for LocalBlobStore {
     }
 
     fn list(&self, prefix: &str) -> BoxStream<'static, Result<BlobMeta>> {
-        let store = self.clone();
-        if !prefix.is_empty()
-            && let Err(e) = path::check(&store.location(), prefix)
-        {
-            return stream::once(async { Err(e) }).boxed();
-        }
-        let pending = vec![prefix.to_owned()];
-        let pages = stream::try_unfold((store, pending), |(store, mut pending)| async move {
-            if pending.is_empty() {
-                return Ok(None);
-            }
-            let (inner, pace) = (Arc::clone(&store.inner), Pace::of_call());
-            let read = tokio::task::spawn_blocking(move || {
-                let _work = pace.of_many_objects();
-                let metas = inner.read_page(&mut pending)?;
-                Ok((metas, pending))
-            });
-            let stopped = |e| store.inner.error("", &io::Error::other(e));
-            let (metas, pending) = read.await.unwrap_or_else(|e| Err(stopped(e)))?;
-            let page = stream::iter(metas.into_iter().map(Ok));
-            Ok::<_, BlobError>(Some((page, (store, pending))))
-        });
-        pages.try_flatten().boxed()
+        self.walk(prefix, walk::Scan::new(prefix), walk::Scan::next_batch)
     }
 
     fn list_after(&self, prefix: &str, after: &str) -> BoxStream<'static, Result<BlobMeta>> {
-        if !prefix.is_empty()
-            && let Err(e) = path::check(&self.location(), prefix)
-        {
-            return stream::once(async { Err(e) }).boxed();
-        }
-        let start = (self.clone(), walk::Walk::new(prefix, after));
-        let batches = stream::try_unfold(start, |(store, mut walk)| async move {
-            if walk.is_finished() {
-                return Ok(None);
-            }
-            let (inner, pace) = (Arc::clone(&store.inner), Pace::of_call());
-            let read = tokio::task::spawn_blocking(move || {
-                let _work = pace.of_many_objects();
-                Ok((walk.next_batch(&inner)?, walk))
-            });
-            let stopped = |e| store.inner.error("", &io::Error::other(e));
-            let (batch, walk) = read.await.unwrap_or_else(|e| Err(stopped(e)))?;
-            Ok::<_, BlobError>(Some((stream::iter(batch).map(Ok), (store, walk))))
-        });
-        batches.try_flatten().boxed()
+        self.walk(
+            prefix,
+            walk::Walk::new(prefix, after),
+            walk::Walk::next_batch,
+        )
     }
 
     async fn delete(&self, paths: &[String]) -> Result<()> {
@@ -524,6 +486,21 @@ mod tests {
         let base = directory.path().join("backups");
         assert!(create_parent(&base, &base.join("chunks/00/object")).is_err());
         assert!(!base.exists());
+    }
+
+    #[test]
+    fn a_missing_name_is_looked_up_a_second_time() {
+        let directory = tempfile::tempdir().unwrap();
+        let store = LocalBlobStore::open(directory.path()).unwrap();
+        store.inner.put("a/b", b"new", Pace::of_call()).unwrap();
+        let is_cached = std::cell::Cell::new(true);
+        let read = store
+            .inner
+            .revalidated("a/b", |file| match is_cached.take() {
+                true => Err(io::ErrorKind::NotFound.into()),
+                false => fs::read(file),
+            });
+        assert_eq!(read.unwrap(), b"new");
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! Ordered listings from servers that may not support them.
 //!
 //! Some servers ignore the start position, reject it, or answer it with an empty listing, and some
-//! do not sort. So a server is relied on only after it has sorted a full page and resumed in the
-//! middle of it. Until then the directory is listed from its beginning and sorted here.
+//! do not sort. So a server is relied on only after it has sorted some names and resumed in the
+//! middle of them. Until then the directory is listed from its beginning and sorted here.
 //!
 //! Invariant: the order of a page is checked before any of its names is returned.
 
@@ -18,6 +18,9 @@ pub(crate) type Listing = BoxStream<'static, Result<BlobMeta>>;
 
 /// Objects per page of an S3 listing.
 pub(crate) const PAGE_OBJECTS: usize = 1000;
+
+/// So many names are not in order by chance, and fewer are cheap to list again.
+const VERIFIED_MIN: usize = 16;
 
 /// Limits the memory of a listing that has to be sorted here.
 const SORTED_MAX: usize = 5_000_000;
@@ -118,10 +121,10 @@ impl Directory {
 
     /// Whether the server skips nothing after a position that is not the name of an object.
     async fn resumes_in(&self, page: &[BlobMeta]) -> Result<bool> {
-        if page.len() < PAGE_OBJECTS {
+        if page.len() < VERIFIED_MIN {
             return Ok(false);
         }
-        let position = format!("{}-", page[PAGE_OBJECTS / 2].path);
+        let position = format!("{}-", page[page.len() / 2].path);
         let next = |page: &[BlobMeta]| {
             let found = page.iter().find(|meta| meta.path > position);
             found.map(|meta| meta.path.clone())
@@ -223,6 +226,19 @@ mod tests {
         let server = Server::default();
         for expected in [3 * PAGE_OBJECTS, PAGE_OBJECTS] {
             assert_eq!(server.list(CORRECT, "d/2000", 1).await.unwrap(), ["d/2001"]);
+            assert_eq!(server.sent.swap(0, Ordering::Relaxed), expected);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_server_is_verified_with_less_than_a_page() {
+        let server = Server::default();
+        let few: Answer = |names, after| {
+            names.truncate(20);
+            CORRECT(names, after);
+        };
+        for expected in [20 + 9 + 1, 1] {
+            assert_eq!(server.list(few, "d/0018", 9).await.unwrap(), ["d/0019"]);
             assert_eq!(server.sent.swap(0, Ordering::Relaxed), expected);
         }
     }

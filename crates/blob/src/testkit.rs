@@ -254,6 +254,15 @@ impl RecordingBlobStore {
         }
     }
 
+    /// Takes the calls, and returns their price in S3 Standard.
+    pub fn take_dollars(&self) -> f64 {
+        let per_million = |call: &Call| match call.op {
+            Op::Get | Op::Head => 0.4,
+            _ => 5.0,
+        };
+        self.take_calls().iter().map(per_million).sum::<f64>() / 1e6
+    }
+
     /// The calls since the previous one of this method, in the order of their start.
     pub fn take_calls(&self) -> Vec<Call> {
         std::mem::take(&mut lock(&self.calls))

@@ -1,16 +1,19 @@
-//! Walks a directory tree in the order of its paths. Skipped names are not examined with `stat`,
-//! and skipped subdirectories are not opened.
+//! Lists a directory tree in batches, with or without an order.
 
 use std::{fs, io};
 
 use skep_governor::give_way;
 
-use super::{Inner, STAGING, modified};
+use super::names::path_of;
+use super::{Inner, modified};
 use crate::{BlobMeta, Result, path};
 
 /// Small, because many callers read only the first names.
-const BATCH_OBJECTS: usize = 128;
+pub(super) const BATCH_OBJECTS: usize = 128;
+/// The same for a scan, which is usually read to its end.
+const PAGE_OBJECTS: usize = 1000;
 
+/// In the order of the paths. Skipped files and subdirectories are not examined.
 pub(super) struct Walk {
     after: String,
     /// In descending order. Directories end with a slash, so that they sort like their contents.
@@ -25,10 +28,6 @@ impl Walk {
         }
     }
 
-    pub(super) fn is_finished(&self) -> bool {
-        self.pending.is_empty()
-    }
-
     pub(super) fn next_batch(&mut self, store: &Inner) -> Result<Vec<BlobMeta>> {
         let mut batch = Vec::new();
         while batch.len() < BATCH_OBJECTS
@@ -36,45 +35,70 @@ impl Walk {
         {
             give_way();
             let visited = if path.is_empty() || path.ends_with('/') {
-                self.enter(store, &path)
+                let later = store.names.after(store, &path, &self.after);
+                later.map(|paths| self.pending.extend(paths.into_iter().rev()))
             } else {
-                fs::symlink_metadata(store.file(&path)).map(|meta| {
-                    batch.push(BlobMeta {
-                        path: path.clone(),
-                        size: meta.len(),
-                        modified: modified(&meta),
-                    });
-                })
+                describe(store, &path).map(|meta| batch.push(meta))
             };
-            match visited {
-                Err(e) if e.kind() == io::ErrorKind::NotFound && store.base.is_dir() => {}
-                visited => visited.map_err(|e| store.error(&path, &e))?,
+            skip_deleted(store, &path, visited)?;
+        }
+        Ok(batch)
+    }
+}
+
+/// In any order. A directory is read only as far as the caller consumes it.
+pub(super) struct Scan {
+    open: Option<(String, fs::ReadDir)>,
+    pending: Vec<String>,
+}
+
+impl Scan {
+    pub(super) fn new(prefix: &str) -> Scan {
+        Scan {
+            open: None,
+            pending: vec![path::directory(prefix)],
+        }
+    }
+
+    pub(super) fn next_batch(&mut self, store: &Inner) -> Result<Vec<BlobMeta>> {
+        let mut batch = Vec::new();
+        while batch.len() < PAGE_OBJECTS {
+            give_way();
+            if let Some((directory, entries)) = &mut self.open
+                && let Some(entry) = entries.next()
+            {
+                match path_of(directory, entry).map_err(|e| store.error(directory, &e))? {
+                    Some(path) if path.ends_with('/') => self.pending.push(path),
+                    Some(path) => batch.extend(skip_deleted(store, &path, describe(store, &path))?),
+                    None => {}
+                }
+            } else {
+                self.open = None;
+                let Some(directory) = self.pending.pop() else {
+                    break;
+                };
+                let opened = store.revalidated(&directory, fs::read_dir);
+                self.open =
+                    skip_deleted(store, &directory, opened)?.map(|entries| (directory, entries));
             }
         }
         Ok(batch)
     }
+}
 
-    fn enter(&mut self, store: &Inner, directory: &str) -> io::Result<()> {
-        let start = self.pending.len();
-        for entry in fs::read_dir(store.file(directory))? {
-            give_way();
-            let entry = entry?;
-            let Ok(name) = entry.file_name().into_string() else {
-                continue;
-            };
-            if directory.is_empty() && name == STAGING {
-                continue;
-            }
-            let is_directory = match entry.file_type() {
-                Err(e) if e.kind() == io::ErrorKind::NotFound => continue,
-                kind => kind?.is_dir(),
-            };
-            let path = [directory, &name, if is_directory { "/" } else { "" }].concat();
-            if path > self.after || (is_directory && self.after.starts_with(&path)) {
-                self.pending.push(path);
-            }
-        }
-        self.pending[start..].sort_unstable_by(|a, b| b.cmp(a));
-        Ok(())
+fn describe(store: &Inner, path: &str) -> io::Result<BlobMeta> {
+    let meta = store.revalidated(path, fs::symlink_metadata)?;
+    Ok(BlobMeta {
+        path: path.to_owned(),
+        size: meta.len(),
+        modified: modified(&meta),
+    })
+}
+
+/// A missing file or directory is an error only if the whole store is missing.
+fn skip_deleted<T>(store: &Inner, path: &str, result: io::Result<T>) -> Result<Option<T>> {
+    match result {
+        Err(e) if e.kind() == io::ErrorKind::NotFound && store.base.is_dir() => Ok(None),
+        result => result.map(Some).map_err(|e| store.error(path, &e)),
     }
 }
