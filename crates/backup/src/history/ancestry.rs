@@ -3,23 +3,24 @@
 //! Unlike a restore, it needs no base backup and continues after a gap: the caller sees the
 //! positions jump.
 
-use std::collections::VecDeque;
 use std::iter::successors;
 
 use bytes::Bytes;
 use skep_blob::BlobRef;
-use skep_protocol::{Index, LogEntry, Position};
+use skep_protocol::{Index, Position};
 
 use crate::error::BackupError;
 use crate::format::manifest::PartitionManifest;
 use crate::history::timeline::{History, Rollback, Timeline};
 use crate::ids::PartitionId;
+use crate::journal::frontier::Segments;
 use crate::journal::listing::{list_next, list_page};
-use crate::journal::names::{JournalName, SegmentName, cover};
-use crate::journal::place::{Effect, LogPlace};
+use crate::journal::names::{JournalName, cover};
+use crate::journal::place::LogPlace;
+use crate::journal::reader::{End, OnGap, Outcome, Progress, Reader, Start};
 use crate::journal::segment::{self, Segment};
 use crate::journal::survey::FIRST_OF_RESTORED;
-use crate::journal::{JournalEnd, find_end};
+use crate::journal::{JournalEnd, RecentSegments, find_end};
 use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;
 
@@ -58,8 +59,8 @@ pub struct AncestryReader {
     /// The newest first.
     legs: Vec<Leg>,
     after: Position,
-    next: Option<u64>,
-    listed: VecDeque<SegmentName>,
+    /// Of the oldest leg, once its start is found.
+    reader: Option<Reader>,
 }
 
 impl Ancestry {
@@ -273,8 +274,7 @@ impl Ancestry {
             legs: self.legs(after).await?,
             ancestry: self,
             after,
-            next: None,
-            listed: VecDeque::new(),
+            reader: None,
         })
     }
 }
@@ -282,58 +282,50 @@ impl Ancestry {
 impl AncestryReader {
     /// The batches of the next segment; `None` if nothing more is archived yet.
     pub async fn read(&mut self) -> Result<Option<LogBatches>, RestoreError> {
-        let (store, retry) = (&*self.ancestry.store, &RetryPolicy::never());
+        let source = Segments {
+            store: &*self.ancestry.store,
+            recent: &RecentSegments::default(),
+            retry: &RetryPolicy::never(),
+        };
         while let Some(leg) = self.legs.last() {
-            let next = if let Some(next) = self.next {
-                next
+            let reader = if let Some(reader) = &mut self.reader {
+                reader
             } else {
                 let after = self.after;
                 let found = self
                     .ancestry
                     .seek(&leg.journal, |place| place.position <= after);
-                *self
-                    .next
-                    .insert(found.await?.map_or(0, |segment| segment.begin.next.0))
+                let start =
+                    Start::Index(found.await?.map_or(Index(0), |segment| segment.begin.next));
+                self.reader.insert(Reader::new(
+                    leg.journal.clone(),
+                    start,
+                    End::Position(leg.until),
+                    OnGap::Skip,
+                ))
             };
-            // Two leaders may have stored the same entries.
-            self.listed.retain(|name| name.last >= next);
-            if self.listed.is_empty() {
-                self.listed = list_next(store, &leg.journal, next, retry).await?.into();
-            }
-            let Some(&name) = self.listed.front().filter(|_| self.after < leg.until) else {
-                if self.legs.len() == 1 {
-                    break;
+            let mut read = LogBatches {
+                log: leg.journal.timeline.clone(),
+                number: leg.number,
+                batches: Vec::new(),
+            };
+            let mut visit = |entry, after: &Progress| {
+                if after.place.position > self.after {
+                    self.after = after.place.position;
+                    read.batches.push((entry, after.place));
                 }
-                self.legs.pop();
-                self.listed.clear();
-                self.next = None;
-                continue;
+                Ok(())
             };
-            let read = segment::read(store, &leg.journal, name, retry).await?;
-            self.listed.pop_front();
-            if read.is_ok() || self.listed.is_empty() {
-                self.next = Some(name.last.saturating_add(1));
-            }
-            let Ok(segment) = read else { continue };
-            let (mut walk, mut batches) = (segment.walk(), Vec::new());
-            while self.after < leg.until
-                && let Ok(Some((entry, effect))) = walk.pass()
-            {
-                if effect == Effect::Batch && walk.place.position > self.after {
-                    self.after = walk.place.position.min(leg.until);
-                    if walk.place.position <= leg.until
-                        && let Ok(entry) = LogEntry::pack(entry.bytes())
-                    {
-                        batches.push((entry, walk.place));
-                    }
+            match reader.read(source, 1, &mut visit).await? {
+                Outcome::More => {}
+                _ if self.legs.len() == 1 => break,
+                _ => {
+                    self.legs.pop();
+                    self.reader = None;
                 }
             }
-            if !batches.is_empty() {
-                return Ok(Some(LogBatches {
-                    log: leg.journal.timeline.clone(),
-                    number: leg.number,
-                    batches,
-                }));
+            if !read.batches.is_empty() {
+                return Ok(Some(read));
             }
         }
         Ok(None)

@@ -1,18 +1,18 @@
 //! Reads the archive of partition 1 to its end, without regard to cuts or other partitions.
 
+use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use skep_blob::BlobStore;
-use skep_protocol::{DecodeError, Index, LogEntry};
+use skep_protocol::DecodeError;
 
 use crate::history::record::Recorded;
 use crate::history::timeline::Timeline;
 use crate::ids::PartitionId;
-use crate::journal::listing::list_next;
-use crate::journal::names::{JournalName, cover};
-use crate::journal::place::Effect;
-use crate::journal::segment::{self, Segment};
+use crate::journal::frontier::Segments;
+use crate::journal::reader::{End, OnGap, Outcome, Progress, Reader, Start};
 use crate::journal::step::{Cursor, Mark};
 use crate::journal::survey::FIRST_OF_RESTORED;
+use crate::journal::{JournalName, RecentSegments};
 use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;
 
@@ -69,63 +69,34 @@ impl Tail {
             Some(Some((life, _))) => vec![JournalName { life, ..first }],
             Some(None) => JournalName::all(store, &self.log, FIRST, retry).await?,
         };
-        let (start, mut obstacle) = (self.next(), None);
+        let source = Segments {
+            store,
+            recent: &RecentSegments::default(),
+            retry,
+        };
+        let start = self
+            .mark
+            .map_or(Start::Index(FIRST_OF_RESTORED), Start::Mark);
+        let mut obstacle = None;
         for journal in journals {
-            loop {
-                let from = self.next();
-                let mut names = list_next(store, &journal, from, retry).await?;
-                let (last, mut damage) = (names.iter().map(|name| name.last).max(), None);
-                // Another leader may have stored the entries of an unreadable segment.
-                while let Some(&name) = cover(&names, self.next()).first() {
-                    names.retain(|other| *other != name);
-                    let read = segment::read(store, &journal, name, retry).await?;
-                    let passed = read.and_then(|segment| {
-                        self.pass(&segment, (journal.life, name.first), apply)
-                            .map_err(|error| error.to_string())
-                    });
-                    if let Err(reason) = passed {
-                        damage = Some(format!("{}: {reason}", name.path(&journal)));
-                    }
+            let mut reader = Reader::new(journal, start, End::Open, OnGap::Stop);
+            let mut visit = |entry: Bytes, after: &Progress| {
+                apply(&entry).map_err(|error| error.to_string())?;
+                self.mark = Some(after.mark);
+                Ok(())
+            };
+            obstacle = loop {
+                match reader.read(source, usize::MAX, &mut visit).await? {
+                    Outcome::More => {}
+                    Outcome::Reached | Outcome::Exhausted => break None,
+                    Outcome::Gap(reason) | Outcome::Rejected(reason) => break Some(reason),
                 }
-                if self.next() == from {
-                    let missing = format!("entry {from} of {} is missing", journal.directory());
-                    obstacle = last.map(|_| damage.unwrap_or(missing));
-                    break;
-                }
-            }
-            if self.next() != start {
+            };
+            if let Some(progress) = reader.progress() {
+                self.mark = Some(progress.mark);
                 break;
             }
         }
         Ok(obstacle)
-    }
-
-    fn next(&self) -> u64 {
-        self.mark.map_or(FIRST_OF_RESTORED.0, |mark| mark.index)
-    }
-
-    fn pass(
-        &mut self,
-        segment: &Segment,
-        name: (u32, u64),
-        apply: &mut Apply<'_>,
-    ) -> Result<(), DecodeError> {
-        let mut walk = segment.walk();
-        walk.pass_until(Index(self.next()))?;
-        let found = Mark::of(name, &walk.place);
-        if self.mark.is_some_and(|mark| {
-            (mark.epoch, mark.position) != (found.epoch, found.position)
-                || mark.time.is_some() && mark.time != found.time
-        }) {
-            let reason = "it does not follow the entries before it";
-            return Err(DecodeError::invalid("segment", reason));
-        }
-        while let Some((entry, effect)) = walk.pass()? {
-            if effect == Effect::Batch {
-                apply(&LogEntry::pack(entry.bytes())?)?;
-            }
-            self.mark = Some(Mark::of(name, &walk.place));
-        }
-        Ok(())
     }
 }

@@ -26,6 +26,7 @@ pub(crate) mod names;
 pub(crate) mod place;
 mod read;
 mod read_back;
+pub(crate) mod reader;
 mod recent;
 pub(crate) mod segment;
 pub(crate) mod step;

@@ -2,6 +2,7 @@
 //! there are, without reading any segment.
 
 use futures::StreamExt;
+use futures::future::try_join;
 use skep_blob::{BlobError, BlobStore};
 use skep_protocol::CutId;
 
@@ -88,11 +89,21 @@ impl JournalName {
         let mut found = Vec::new();
         let mut name = JournalName::first(timeline, partition);
         while found.len() < LIVES_MAX {
-            if !retry.run(|| name.exists(store)).await? {
+            // Two at a time, because there is nearly always exactly one.
+            let next = name.next();
+            let (has_first, has_second) = try_join(
+                retry.run(|| name.exists(store)),
+                retry.run(|| next.exists(store)),
+            )
+            .await?;
+            if has_first {
+                found.insert(0, name);
+            }
+            if !(has_first && has_second) {
                 break;
             }
-            let next = name.next();
-            found.insert(0, std::mem::replace(&mut name, next));
+            name = next.next();
+            found.insert(0, next);
         }
         Ok(found)
     }

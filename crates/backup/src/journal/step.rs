@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use skep_blob::BlobRef;
 
+use crate::format::manifest::PartitionManifest;
 use crate::ids::{BackupId, PartitionId};
 use crate::journal::moment::Stretch;
 use crate::journal::place::LogPlace;
@@ -45,6 +46,17 @@ pub(crate) struct Mark {
 }
 
 impl Mark {
+    /// `None` if the backup does not know its place in the log.
+    pub(crate) fn of_checkpoint(manifest: &PartitionManifest) -> Option<Mark> {
+        Some(Mark {
+            segment: None,
+            index: manifest.log.as_ref()?.index + 1,
+            epoch: manifest.identity.epoch,
+            position: manifest.identity.checkpoint_position.cast_signed(),
+            time: manifest.checkpoint_time_ms.map(u64::cast_signed),
+        })
+    }
+
     pub(crate) fn of(segment: (u32, u64), place: &LogPlace) -> Mark {
         Mark {
             segment: Some(segment),

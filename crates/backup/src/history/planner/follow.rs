@@ -4,7 +4,6 @@ use futures::{StreamExt, TryStreamExt, stream};
 use skep_protocol::Index;
 
 use super::Planner;
-use crate::format::manifest::PartitionManifest;
 use crate::history::plan::goal::{Goal, Heading};
 use crate::history::timeline::{Origin, Timeline};
 use crate::ids::PartitionId;
@@ -184,7 +183,14 @@ impl Planner<'_> {
             .bases
             .get(base)
             .map(|base| base.log_in(&recorded.history));
-        let of_base = || moment.base.partitions.iter().map(checkpoint_mark).collect();
+        let of_base = || {
+            moment
+                .base
+                .partitions
+                .iter()
+                .map(Mark::of_checkpoint)
+                .collect()
+        };
         let mut cursor = Cursor {
             log: moment
                 .timeline
@@ -343,15 +349,5 @@ fn journals(cursor: &Cursor) -> impl Iterator<Item = (JournalName, &Mark)> {
             ..JournalName::first(&cursor.log, PartitionId(partition))
         };
         (journal, mark)
-    })
-}
-
-fn checkpoint_mark(manifest: &PartitionManifest) -> Option<Mark> {
-    Some(Mark {
-        segment: None,
-        index: manifest.log.as_ref()?.index + 1,
-        epoch: manifest.identity.epoch,
-        position: manifest.identity.checkpoint_position.cast_signed(),
-        time: manifest.checkpoint_time_ms.map(u64::cast_signed),
     })
 }
