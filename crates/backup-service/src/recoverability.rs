@@ -39,14 +39,18 @@ pub async fn assess(store: &dyn BlobStore, present: &Present) -> RecoveryStatus 
             .history
             .current()
             .map(|current| current.log.clone());
-        let coverage = match current.filter(|log| Some(log) == present.log.as_ref()) {
-            Some(log) => planner.coverage(&log).await?,
-            None => None,
+        let recorded = planner.recorded().clone();
+        let coverage = async {
+            match current.filter(|log| Some(log) == present.log.as_ref()) {
+                Some(log) => planner.coverage(&log).await,
+                None => Ok(None),
+            }
         };
-        planner.recorded().cache(store).await;
-        let mut status = judge(&planner, coverage.as_ref(), present);
+        let (coverage, hidden, ()) =
+            tokio::join!(biased; coverage, hidden_backups(store), recorded.cache(store));
+        let mut status = judge(&planner, coverage?.as_ref(), present);
         if status.restorable
-            && let Some(hidden) = hidden_backups(store).await?
+            && let Some(hidden) = hidden?
         {
             (status.restorable, status.needs_backup) = (false, true);
             status.milliseconds_behind = status.milliseconds_behind.map(|behind| behind.max(1));

@@ -13,7 +13,8 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use open::open_for_broker;
-use skep_backup::{RetryPolicy, list_backups};
+use skep_backup::RetryPolicy;
+use skep_backup::history::refresh_caches;
 use skep_blob::{BlobError, BlobRef, GuardedStore, probe, refuse_if_sealed};
 use skep_config::{BackupStoreConfig, BrokerConfig};
 use skep_data_dir::{DataDirState, inspect_data_dir};
@@ -194,7 +195,7 @@ pub async fn look_after(store: StoreOfBroker) {
 /// Lists all backups once. Thousands of backups from earlier versions must be read one by one,
 /// which takes longer than a client waits for a list; later lists use the catalogue.
 async fn prepare_lists(store: &BlobRef) {
-    if let Err(error) = list_backups(&**store, 0, now_ms(), &RetryPolicy::default()).await {
+    if let Err(error) = refresh_caches(&**store, now_ms(), &RetryPolicy::default()).await {
         warn!(%error, "the backups could not be listed; the first list may take long");
     }
 }

@@ -51,6 +51,10 @@ impl ReadBack {
                 (reached, pause) = (None, INTERVAL);
                 continue;
             }
+            let is_read = |(_, last): &(_, Index)| last.0.saturating_add(1) >= self.log.end().0;
+            if reached.as_ref().is_some_and(is_read) {
+                continue;
+            }
             // The journal itself tells if the store does not answer.
             match self.visit(&mut reached).await {
                 Ok(listed) => pause = INTERVAL * (1 + (listed / LISTED) as u32),

@@ -11,6 +11,8 @@ use super::StoreOfBroker;
 
 /// Seconds between two checks. Writes do not depend on them.
 const CHECK_SECONDS: u32 = 60;
+/// The same without a key and without a problem, where a change is unlikely.
+const PLAIN_CHECK_SECONDS: u32 = 600;
 
 /// Reports a missing or removed key in the store's health, repairs the key ring, and replaces a
 /// derived data key once the cluster's `level` allows it. Never returns.
@@ -29,6 +31,12 @@ pub async fn watch_encryption(
             }
             Err(error) => Some(Some(format!("Backups fail until this is fixed: {error}"))),
         };
+        let is_plain = problem == Some(None) && store.blobs.sealed().is_none();
+        let seconds = if is_plain {
+            PLAIN_CHECK_SECONDS
+        } else {
+            CHECK_SECONDS
+        };
         if let Some(problem) = problem {
             let mut known = store
                 .health
@@ -40,7 +48,7 @@ pub async fn watch_encryption(
             }
             *known = problem;
         }
-        for _ in 0..CHECK_SECONDS {
+        for _ in 0..seconds {
             tokio::time::sleep(Duration::from_secs(1)).await;
             if level() != checked_at {
                 break;

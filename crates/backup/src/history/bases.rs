@@ -14,7 +14,7 @@ use crate::format::document::{self, Format};
 use crate::format::manifest::PartitionManifest;
 use crate::history::timeline::{History, Timeline};
 use crate::ids::{BackupId, PartitionId};
-use crate::inventory::status::{BackupState, BackupStatus};
+use crate::inventory::status::{BackupState, BackupStatus, list_backups};
 use crate::limits::MANIFEST_READS;
 use crate::retry::RetryPolicy;
 use crate::testkit::Bug;
@@ -74,18 +74,25 @@ pub(crate) struct Bases {
 }
 
 impl Bases {
+    /// The entries of the cache.
+    pub(crate) async fn cached(
+        store: &dyn BlobStore,
+        retry: &RetryPolicy,
+    ) -> Result<Vec<BaseBackup>, BackupError> {
+        match document::read(store, CACHE, FORMAT, retry).await {
+            Err(error) if error.is_of_one_document() => Ok(Vec::new()),
+            read => Ok(read?.map(|(entries, _)| entries).unwrap_or_default()),
+        }
+    }
+
     /// Those among `backups`, which are ordered by id.
     pub(crate) async fn read(
         store: &dyn BlobStore,
         backups: &[BackupStatus],
+        cached: Vec<BaseBackup>,
         retry: &RetryPolicy,
     ) -> Result<Bases, BackupError> {
-        let cache = match document::read::<Vec<BaseBackup>>(store, CACHE, FORMAT, retry).await {
-            Err(error) if error.is_of_one_document() => None,
-            read => read?,
-        };
-        let cache = cache.into_iter().flat_map(|(entries, _)| entries);
-        let cache: BTreeMap<_, _> = cache.map(|entry| (entry.id, entry)).collect();
+        let cache: BTreeMap<_, _> = cached.into_iter().map(|entry| (entry.id, entry)).collect();
         let mut reads = Vec::new();
         for status in backups
             .iter()
@@ -148,6 +155,22 @@ impl Bases {
         }
         lineage
     }
+}
+
+/// Adds the backups that the catalogue and this cache lack, so that a reader with a time limit
+/// does not have to read their manifests.
+pub async fn refresh_caches(
+    store: &dyn BlobStore,
+    now_ms: u64,
+    retry: &RetryPolicy,
+) -> Result<(), BackupError> {
+    let backups = list_backups(store, 0, now_ms, retry).await?;
+    let cached = Bases::cached(store, retry).await?;
+    Bases::read(store, &backups, cached, retry)
+        .await?
+        .cache(store)
+        .await;
+    Ok(())
 }
 
 /// Also returns whether a manifest had to be read.

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use skep_blob::{BlobStore, list_sorted};
+use skep_blob::{BlobMeta, BlobStore, list_sorted};
 
 use crate::error::BackupError;
 use crate::format::document::{self, Format};
@@ -110,16 +110,23 @@ pub(crate) struct Traces {
 }
 
 impl Traces {
+    pub(crate) async fn list(
+        store: &dyn BlobStore,
+        retry: &RetryPolicy,
+    ) -> Result<Vec<BlobMeta>, BackupError> {
+        Ok(retry
+            .run(|| list_sorted(store, TIMELINES, TIMELINES_MAX))
+            .await?)
+    }
+
     pub(crate) async fn read(
         store: &dyn BlobStore,
+        listed: Vec<BlobMeta>,
         known: &History,
         retry: &RetryPolicy,
     ) -> Result<Traces, BackupError> {
         let mut traces = Traces::default();
-        for meta in retry
-            .run(|| list_sorted(store, TIMELINES, TIMELINES_MAX))
-            .await?
-        {
+        for meta in listed {
             let name = meta.path.rsplit('/').next().unwrap_or_default();
             let (log, kind) = name.rsplit_once('.').unwrap_or_default();
             if kind == "ended" {

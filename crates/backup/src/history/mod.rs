@@ -27,8 +27,9 @@ mod timeline;
 mod trim;
 
 pub use ancestry::{Ancestry, AncestryReader, LogBatches};
+pub use bases::refresh_caches;
 pub use fencing::HEARTBEAT_PATH;
-pub use holds::hold_archive;
+pub use holds::{hold_archive, hold_for_copy};
 pub use key_floors::{highest_key_floor, key_ceiling, next_key_floor, publish_key_floor};
 pub use note::{Note, Omission};
 pub use plan::goal::Goal;

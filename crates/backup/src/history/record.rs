@@ -6,6 +6,8 @@
 
 use std::collections::BTreeSet;
 
+use futures::FutureExt;
+use futures::future::{BoxFuture, try_join, try_join3};
 use serde::{Deserialize, Serialize};
 use skep_blob::{BlobErrorKind, BlobStore, PutOutcome, list_sorted};
 use skep_protocol::Index;
@@ -68,6 +70,17 @@ async fn read_revision(
     Ok((Revision::default(), newest))
 }
 
+/// The same with the traces of the timelines that it lacks.
+async fn read_traced(
+    store: &dyn BlobStore,
+    retry: &RetryPolicy,
+) -> Result<(Revision, u32, Traces), BackupError> {
+    let ((read, revision), listed) =
+        try_join(read_revision(store, retry), Traces::list(store, retry)).await?;
+    let traces = Traces::read(store, listed, &read.timelines, retry).await?;
+    Ok((read, revision, traces))
+}
+
 /// Reads `owner.json`; `None` if it does not exist.
 pub async fn read_owner(
     store: &dyn BlobStore,
@@ -90,11 +103,20 @@ pub struct Head {
 impl Head {
     /// Reads the newest revision, and the promotions whose revision is late, damaged or replaced.
     pub async fn read(store: &dyn BlobStore, retry: &RetryPolicy) -> Result<Head, BackupError> {
-        let (read, revision) = read_revision(store, retry).await?;
+        let (read, revision, traces) = read_traced(store, retry).await?;
         let mut history = read.timelines;
-        let traces = Traces::read(store, &history, retry).await?;
         traces.complete_fences(&mut history);
         Ok(Head { history, revision })
+    }
+
+    /// Whether the store has a promotion that this history lacks. This takes one listing.
+    pub async fn lacks_promotion(&self, store: &dyn BlobStore) -> Result<bool, BackupError> {
+        let (mut history, retry) = (self.history.clone(), &RetryPolicy::never());
+        let listed = Traces::list(store, retry).await?;
+        Traces::read(store, listed, &self.history, retry)
+            .await?
+            .complete_fences(&mut history);
+        Ok(history != self.history)
     }
 
     /// Whether the next revision exists. This takes one request.
@@ -124,8 +146,8 @@ impl Recorded {
         now_ms: u64,
         retry: &RetryPolicy,
     ) -> Result<Recorded, BackupError> {
-        let (backups, _) = BackupStatus::list("", store, 0, now_ms, retry).await?;
-        Recorded::with_backups(store, backups, retry).await
+        let listing = async { Ok(BackupStatus::list("", store, 0, now_ms, retry).await?.0) };
+        Recorded::after(store, listing.boxed(), retry).boxed().await
     }
 
     /// The same for a caller that has just listed the backups.
@@ -134,14 +156,28 @@ impl Recorded {
         backups: Vec<BackupStatus>,
         retry: &RetryPolicy,
     ) -> Result<Recorded, BackupError> {
-        let bases = Bases::read(store, &backups, retry).await?;
-        // It is written after its revision, so it must be read before.
-        let stated = match read_owner(store, retry).await {
-            Err(BackupError::Damaged { .. }) => None,
-            read => read?,
+        Recorded::after(store, async { Ok(backups) }.boxed(), retry)
+            .boxed()
+            .await
+    }
+
+    /// Takes four round trips: clients wait for it during a switchover.
+    async fn after(
+        store: &dyn BlobStore,
+        backups: BoxFuture<'_, Result<Vec<BackupStatus>, BackupError>>,
+        retry: &RetryPolicy,
+    ) -> Result<Recorded, BackupError> {
+        let stated = async {
+            match read_owner(store, retry).await {
+                Err(BackupError::Damaged { .. }) => Ok(None),
+                read => read,
+            }
         };
-        let (read, revision) = read_revision(store, retry).await?;
-        let traces = Traces::read(store, &read.timelines, retry).await?;
+        // Backups and the owner are written after their revision, so they must be read before.
+        let (backups, cached, stated) =
+            try_join3(backups, Bases::cached(store, retry), stated).await?;
+        let bases = Bases::read(store, &backups, cached, retry);
+        let (bases, (read, revision, traces)) = try_join(bases, read_traced(store, retry)).await?;
         let mut owner = match (stated, read.owner) {
             (Some(stated), Some(recorded)) => {
                 let is_superseded = match stated.revision {
@@ -193,8 +229,8 @@ impl Recorded {
         store: &dyn BlobStore,
         retry: &RetryPolicy,
     ) -> Result<BTreeSet<BackupId>, BackupError> {
-        let history = read_revision(store, retry).await?.0.timelines;
-        let traces = Traces::read(store, &history, retry).await?;
+        let (read, _, traces) = read_traced(store, retry).await?;
+        let history = read.timelines;
         let origins = history.all().iter().filter_map(|one| one.origin.as_ref());
         Ok(origins
             .map(|origin| origin.backup_id)

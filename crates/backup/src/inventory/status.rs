@@ -84,7 +84,12 @@ impl BackupStatus {
                 Ok::<_, BackupError>((Self { verified, ..status }, read))
             }
         });
-        let statuses: Vec<_> = statuses.buffered(LISTED_READS).try_collect().await?;
+        // In order, the few backups that the catalogue lacks would be read one after another.
+        let mut statuses: Vec<_> = statuses
+            .buffer_unordered(LISTED_READS)
+            .try_collect()
+            .await?;
+        statuses.sort_by_key(|(status, _)| status.backup_id);
         let (mut statuses, read): (Vec<Self>, Vec<_>) = statuses.into_iter().unzip();
         statuses.retain(|status| status.state != BackupState::DoesNotExist);
         Ok((statuses, ReadForList(read.into_iter().flatten().collect())))

@@ -77,6 +77,10 @@ pub struct CopyReport {
     pub there: u64,
     /// Segments of the journal behind the backup that were copied; their bytes count, too.
     pub segments: u64,
+    /// Gaps that the archive in the other store has got, because the source lacks those entries.
+    pub gaps: u64,
+    /// Whether the backup's log is archived, so that the next copy has to continue this one.
+    pub has_archive: bool,
 }
 
 /// Why a backup could not be copied.
@@ -188,16 +192,12 @@ pub async fn copy_backup(
         parallelism: options.parallelism,
         retry,
     };
-    let (segments, bytes) =
-        archive
-            .run(&history, &manifests)
-            .await
-            .map_err(|failed| match failed {
-                journal::Failed::Source(error) => CopyError::Source(error),
-                journal::Failed::Target(error) => CopyError::Target(error),
-            })?;
-    report.segments = segments;
-    report.bytes_copied += bytes;
+    let theirs = Recorded::read(&**to, options.now_ms, retry).await;
+    let theirs = theirs.map_err(CopyError::Target)?;
+    theirs.cache(&**to).await;
+    archive
+        .run(&history, &theirs, &manifests, &mut report)
+        .await?;
     Ok(report)
 }
 

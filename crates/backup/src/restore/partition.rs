@@ -155,7 +155,18 @@ pub async fn find_restorable(
     now_ms: u64,
     retry: &RetryPolicy,
 ) -> Result<RestorableBackup, RestoreError> {
-    let status = read_status(store, backup, 0, now_ms, retry).await?;
+    let reading = futures::future::join(
+        read_status(store, backup, 0, now_ms, retry),
+        read_backup(store, backup, retry),
+    );
+    let (status, mut manifests) = Box::pin(reading).await;
+    let status = status?;
+    if status.state == BackupState::Completed
+        && matches!(manifests, Err(crate::error::BackupError::NotFound { .. }))
+    {
+        // It may have been completed between the two listings.
+        manifests = read_backup(store, backup, retry).await;
+    }
     let missing = || {
         let missing = status
             .details
@@ -182,7 +193,7 @@ pub async fn find_restorable(
         }
         BackupState::Completed => {}
     }
-    let (cluster, partitions) = match read_backup(store, backup, retry).await {
+    let (cluster, partitions) = match manifests {
         Err(crate::error::BackupError::NotFound { .. }) => {
             let missing = lacking(store, &status, retry).await?;
             return Err(RestoreError::Incomplete { backup, missing });

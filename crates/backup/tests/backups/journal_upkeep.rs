@@ -227,3 +227,97 @@ async fn damage_in_the_journal_needs_a_new_backup() {
     damage(&memory, &store, 8).await;
     assert_eq!(check().await, (2, true));
 }
+
+/// Copies every tenth of hourly backups, of which the source keeps one. Returns the reported gaps,
+/// and those in the copy.
+async fn gaps_of_copies(holds: bool) -> (u64, usize) {
+    let ((memory, from), (_, to)) = (store(), store());
+    let (retry, hour_ms, mut reported) = (RetryPolicy::never(), 3_600_000, 0);
+    let mut logs = [Log::new(1), Log::new(2)];
+    logs.iter_mut().for_each(|log| log.lead(1));
+    for hours in 1..=21 {
+        let (now_ms, id) = (hours * hour_ms, BackupId(hours));
+        memory.advance(Duration::from_millis(hour_ms));
+        for log in &mut logs {
+            log.work(now_ms as i64, now_ms as i64);
+            log.store(&from, CLUSTER, &[(hours, hours + 1)]).await;
+        }
+        back_up(&from, hours, CLUSTER, logs.each_ref(), [hours; 2]).await;
+        delete_backup(&*from, BackupId(hours - 1), &retry)
+            .await
+            .unwrap();
+        trim(&*from, now_ms, now_ms, &retry).await.unwrap();
+        if hours % 10 == 1 {
+            let options = CopyOptions {
+                parallelism: 2,
+                holder: "copy".to_owned(),
+                now_ms,
+                retry,
+            };
+            reported += copy_backup(&from, &to, id, &support::Silent, &options)
+                .await
+                .unwrap()
+                .gaps;
+            if holds {
+                hold_for_copy(&*from, "elsewhere", now_ms).await.unwrap();
+            }
+        }
+    }
+    let segments = memory
+        .paths()
+        .iter()
+        .filter(|path| path.starts_with("journal/"))
+        .count();
+    assert!(segments <= 2 * 12, "what was copied is trimmed");
+    let mut planner = Planner::open(&*to, Search::any(0, retry)).await.unwrap();
+    (reported, planner.overview(0).await.unwrap().gaps.len())
+}
+
+#[tokio::test]
+async fn repeated_copies_leave_no_gap_or_report_it() {
+    assert_eq!(gaps_of_copies(true).await, (0, 0));
+    assert_eq!(gaps_of_copies(false).await, (4, 2));
+}
+
+#[tokio::test]
+async fn a_copy_fills_earlier_timelines_and_passes_old_damage() {
+    let ((ours, from), (theirs, to)) = (store(), store());
+    let retry = RetryPolicy::never();
+    let options = CopyOptions {
+        parallelism: 2,
+        holder: "copy".to_owned(),
+        now_ms: 1_000,
+        retry,
+    };
+    let copy = async |id| {
+        copy_backup(&from, &to, BackupId(id), &support::Silent, &options)
+            .await
+            .unwrap()
+    };
+    let (first, second) = (cluster(15_000), restored(1, 0));
+    back_up(&from, 7, CLUSTER, first.each_ref(), [2, 2]).await;
+    copy(7).await;
+    record_origin(&*from, &origin("c2", 29_000, 13_000, CLUSTER), &retry)
+        .await
+        .unwrap();
+    for (old, new) in first.iter().zip(&second) {
+        old.store(&from, CLUSTER, &[(0, 5), (5, 7), (7, old.next())])
+            .await;
+        new.store(&from, "c2", &[(2, 3), (3, new.next())]).await;
+    }
+    back_up(&from, 8, "c2", second.each_ref(), [3, 3]).await;
+    let archive = |of: &MemoryBlobStore| {
+        Vec::from_iter(
+            of.paths()
+                .into_iter()
+                .filter(|path| path.starts_with("journal/")),
+        )
+    };
+    let path = &archive(&ours)[1];
+    let intact = from.get(path).await.unwrap();
+    from.put(path, intact.slice(1..)).await.unwrap();
+    assert_eq!(copy(8).await.gaps, 1);
+    from.put(path, intact).await.unwrap();
+    assert_eq!(copy(8).await.segments, 1);
+    assert_eq!(archive(&theirs), archive(&ours));
+}

@@ -441,3 +441,25 @@ async fn missing_or_stale_catalogue_entries_are_read_again() {
     let (third, _) = listed().await;
     assert_eq!(third[6].details[0].checkpoint_position, Some(4711));
 }
+
+#[tokio::test]
+async fn history_of_300_backups_takes_four_round_trips() {
+    use skep_backup::history::{Recorded, refresh_caches};
+    use skep_blob::testkit::{Fault, FaultyBlobStore, Plan};
+
+    let (store, trip) = (store(), std::time::Duration::from_millis(500));
+    for id in 1..=300 {
+        complete_one(&store, id).await;
+    }
+    // As after concurrent updates.
+    store
+        .delete(&["catalogue/newest.json".to_owned()])
+        .await
+        .unwrap();
+    refresh_caches(&*store, 2_000, &never()).await.unwrap();
+    tokio::time::pause();
+    let slow = FaultyBlobStore::new(store, Plan::From(0, Fault::Slow(trip)));
+    let read = tokio::time::timeout(trip * 9 / 2, Recorded::read(&slow, 2_000, &never())).await;
+    assert_eq!(read.unwrap().unwrap().backups.len(), 300);
+    assert!(slow.calls() < 16, "{}", slow.calls());
+}

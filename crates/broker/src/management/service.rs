@@ -35,6 +35,8 @@ pub struct AdminService {
     node: Arc<ManagedNode>,
     /// Timeout of the backup store if there is an answer without it.
     store_timeout: Duration,
+    /// The same for the recovery status, which takes a dozen round trips.
+    assess_timeout: Duration,
     generates_backup_ids: bool,
     is_continuous: bool,
     purges: Purges,
@@ -50,6 +52,7 @@ impl AdminService {
         AdminService {
             node: Arc::clone(node),
             store_timeout: request_timeout / 2,
+            assess_timeout: request_timeout / 3 * 2,
             generates_backup_ids: config.backup.automatic_backups().is_some(),
             is_continuous: config.backup.continuous.is_some(),
             purges: Purges {
@@ -125,7 +128,7 @@ impl Service for AdminService {
     ) -> Reply<admin::BackupSchedule> {
         let node = &*self.node;
         let reported = report_schedule(node, node.store()?, &node.keeper, now_ms());
-        let (reported, status) = join(reported, recovery::status(node, self.store_timeout)).await;
+        let (reported, status) = join(reported, recovery::status(node, self.assess_timeout)).await;
         let behind_ms = status?.milliseconds_behind;
         Ok(admin::BackupSchedule {
             behind_ms,
@@ -137,11 +140,11 @@ impl Service for AdminService {
         &self,
         _: admin::GetRecoveryStatus,
     ) -> Reply<admin::RecoveryStatus> {
-        recovery::status(&self.node, self.store_timeout).await
+        recovery::status(&self.node, self.assess_timeout).await
     }
 
     async fn assess_recovery(&self, _: admin::AssessRecovery) -> Reply<admin::RecoveryStatus> {
-        recovery::assess(&self.node, self.store_timeout).await
+        recovery::assess(&self.node, self.assess_timeout).await
     }
 
     async fn get_backup_history(&self, request: admin::GetBackupHistory) -> Reply<admin::Overview> {

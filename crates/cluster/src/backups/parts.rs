@@ -8,10 +8,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use skep_backup::history::refresh_caches;
 use skep_backup::{
     BackupError, BackupId, Base, Cancel, ChunkIndex, IndexFiles, LogOfCheckpoint,
-    PartitionIdentity, RootHash, UploadDraft, UploadOptions, UploadRequest, WriteNotes, apart,
-    apart_and_due, complete_backup, hash_content, publish, upload_chunks,
+    PartitionIdentity, RetryPolicy, RootHash, UploadDraft, UploadOptions, UploadRequest,
+    WriteNotes, apart, apart_and_due, complete_backup, hash_content, publish, upload_chunks,
 };
 use skep_backup_service::content::{SnapshotContent, is_bookkeeping};
 use skep_backup_service::settings::BackupSettings;
@@ -34,6 +35,9 @@ const NOTED_KEYS_BYTES_MAX: usize = 64 << 20;
 
 /// Number of tasks that are remembered; more than there are frozen views.
 const PARTS_MAX: usize = 8;
+
+/// After so many backups, the caches for lists are brought up to date.
+const REFRESH_BACKUPS: u64 = 4;
 
 /// What to do with frozen content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -89,6 +93,8 @@ pub struct BackupParts {
     parts: Mutex<BTreeMap<CheckpointId, Part>>,
     /// The newest generation of backup ids that a task has had.
     generation: AtomicU64,
+    /// The number of manifests that it has written.
+    published: AtomicU64,
 }
 
 /// A thread that panics while it holds one of these locks leaves the value consistent.
@@ -106,6 +112,7 @@ impl BackupParts {
             notes: Mutex::new(WriteNotes::new(NOTED_KEYS_BYTES_MAX / partitions)),
             parts: Mutex::default(),
             generation: AtomicU64::new(0),
+            published: AtomicU64::new(0),
         }
     }
 
@@ -363,6 +370,14 @@ impl BackupParts {
             Err(error) => {
                 warn!(backup = backup_id.0, %error, "the cluster manifest could not be written; the backup is complete without it");
             }
+        }
+        let published = self.published.fetch_add(1, Ordering::Relaxed) + 1;
+        if manifest.identity.partition.0 == 1 && published.is_multiple_of(REFRESH_BACKUPS) {
+            let store = Arc::clone(store);
+            // After a failure, lists only take longer.
+            tokio::spawn(
+                async move { refresh_caches(&*store, now_ms(), &RetryPolicy::never()).await },
+            );
         }
         Ok(())
     }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use indicatif::HumanBytes;
-use skep_backup::history::{Planner, Search};
+use skep_backup::history::{Planner, Search, hold_for_copy};
 use skep_backup::{BackupId, CopyError, CopyReport, RetryPolicy};
 use skep_backup_service::store::{Purpose, open_store};
 use skep_blob::BlobStore;
@@ -41,12 +41,37 @@ pub async fn run(source: &BackupSource, id: BackupReference, to: &Path) -> Resul
     }
     let is_latest = id == BackupReference::Latest;
     let id = store.find_completed(id).await?;
+    let begun_ms = now_ms();
     let report = store.copy(id, &other).await.map_err(failure)?;
+    if report.has_archive
+        && let Err(error) = hold(&ours, &*other, begun_ms).await
+    {
+        eprintln!(
+            "warning: retention may delete archived log before the next copy: {error}. Allow writing below copy-holds/, or copy at least twice within the retention window"
+        );
+    }
+    if report.gaps > 0 {
+        eprintln!(
+            "warning: the log archive in the copy has a new gap, because the source lacks those entries. 'skep backup timeline --store={}' shows which times can be restored",
+            to.display()
+        );
+    }
     print(id, &other.location(), report, source.json)?;
     match is_latest {
         true => check(&**store.blobs(), &*other, id).await,
         false => Ok(()),
     }
+}
+
+/// Keeps retention in the source from deleting what the next copy needs.
+async fn hold(
+    source: &BackupStoreConfig,
+    copy: &dyn BlobStore,
+    begun_ms: u64,
+) -> Result<(), Failure> {
+    let source = open_store(source, Purpose::Maintain)?;
+    let held = hold_for_copy(&*source, &copy.location(), begun_ms).await;
+    held.map_err(|error| Failure::new(store::code(&error), error.to_string()))
 }
 
 /// Checks that a restore from the copy would give the current state.
@@ -95,11 +120,13 @@ fn print(id: BackupId, location: &str, report: CopyReport, json: bool) -> Result
         bytes_copied,
         there,
         segments,
+        gaps,
+        ..
     } = report;
     if json {
         let report = serde_json::json!({
             "backupId": id, "copiedObjects": copied, "copiedBytes": bytes_copied, "presentObjects": there,
-            "copiedSegments": segments,
+            "copiedSegments": segments, "newGaps": gaps,
         });
         return output::print_line(format_args!("{report}"));
     }

@@ -59,19 +59,15 @@ impl Backend {
         }
     }
 
-    /// Marks abandoned backups. A list is useful without that, and earlier releases have no history.
-    async fn mark_abandoned(&self, reports: &mut [Report]) {
+    /// The abandoned backups. A list is useful without them, and earlier releases have no history.
+    async fn abandoned(&self) -> Vec<skep_admin::BackupOverview> {
         let history = match self {
             Backend::Api(api) => api.history(Some(u64::MAX)).await,
             Backend::Store(store) => store.history(u64::MAX).await,
         };
         let mut abandoned = history.unwrap_or_default().backups;
         abandoned.retain(|backup| backup.relation == Relation::Abandoned);
-        for report in reports {
-            report.abandoned = abandoned
-                .iter()
-                .any(|one| one.backup_id == report.backup_id);
-        }
+        abandoned
     }
 
     /// The id of the given backup.
@@ -168,14 +164,22 @@ async fn list(source: &BackupSource) -> Result<(), Failure> {
         Backend::Api(api) if !source.json => Some(api),
         _ => None,
     };
-    // Both requests may have to wait for the same timeout of the store.
-    let (mut listed, recovery) =
-        tokio::join!(backend.list(), async { Some(api?.recovery().await) });
+    // All requests wait for the same store.
+    let (mut listed, abandoned, recovery, schedule) = tokio::join!(
+        backend.list(),
+        backend.abandoned(),
+        async { Some(api?.recovery().await) },
+        async { Some(api?.schedule().await) },
+    );
     if let Ok(reports) = &mut listed {
-        backend.mark_abandoned(reports).await;
+        for report in reports.iter_mut() {
+            report.abandoned = abandoned
+                .iter()
+                .any(|one| one.backup_id == report.backup_id);
+        }
         output::print(format_args!("{}", report::list(reports, source.json)?))?;
-        if let Some(api) = api {
-            let next = schedule::next(&api.schedule().await, Timestamp::now());
+        if let Some(schedule) = &schedule {
+            let next = schedule::next(schedule, Timestamp::now());
             output::print(format_args!("{next}"))?;
         }
     }

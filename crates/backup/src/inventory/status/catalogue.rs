@@ -13,7 +13,6 @@ use std::collections::BTreeMap;
 use futures::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 use skep_blob::{BlobStore, list_sorted};
-use tokio::sync::Mutex;
 
 use super::objects::{Print, Stored, by_backup, stored_backups};
 use super::read::status_of;
@@ -45,11 +44,7 @@ const READS: usize = 16;
 const READ_MAX: usize = 10_000;
 
 /// Number of unlisted backups from which it is worth saving the entries that were read.
-const WORTH_NOTING: usize = NEWEST_MAX;
-
-/// If two writers update the newest page at once, one update is lost. This lock prevents it within
-/// a process; between processes it is rare.
-static WRITES: Mutex<()> = Mutex::const_new(());
+const WORTH_NOTING: usize = 8;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Page {
@@ -197,8 +192,13 @@ pub(crate) async fn read(store: &dyn BlobStore) -> BTreeMap<BackupId, Entry> {
     let paths = pages.unwrap_or_default().into_iter().map(|page| page.path);
     let pages = stream::iter(paths).map(|path| async move { page(store, &path).await });
     let pages: Vec<Page> = pages.buffered(READS).collect().await;
-    let entries = pages.into_iter().flat_map(|page| page.backups);
-    entries.map(|entry| (entry.backup_id, entry)).collect()
+    let mut entries = Vec::from_iter(pages.into_iter().flat_map(|page| page.backups));
+    // Pages have no order, and an outdated entry must not hide its replacement.
+    entries.sort_by_key(|entry| entry.of.changed_s);
+    entries
+        .into_iter()
+        .map(|entry| (entry.backup_id, entry))
+        .collect()
 }
 
 async fn page(store: &dyn BlobStore, path: &str) -> Page {
@@ -221,7 +221,7 @@ async fn try_to_add(store: &dyn BlobStore, manifest: &ClusterManifest) -> Result
     };
     let details = manifest.partitions.iter().map(PartitionStatus::completed);
     let details: Vec<_> = details.collect();
-    add_entry(store, Entry::new(id, &details, &stored)).await
+    add_entries(store, Vec::from_iter(Entry::new(id, &details, &stored))).await
 }
 
 /// Adds a failed backup, unless a partition is still in progress.
@@ -235,7 +235,11 @@ pub(crate) async fn add_failed(
     };
     let retry = RetryPolicy::never();
     let status = status_of(store, id, &stored.objects, 0, now_ms, &retry).await?;
-    add_entry(store, Entry::new(id, &status.details, &stored)).await
+    add_entries(
+        store,
+        Vec::from_iter(Entry::new(id, &status.details, &stored)),
+    )
+    .await
 }
 
 async fn stored(store: &dyn BlobStore, id: BackupId) -> Result<Option<Stored>, BackupError> {
@@ -243,17 +247,21 @@ async fn stored(store: &dyn BlobStore, id: BackupId) -> Result<Option<Stored>, B
     Ok(by_backup(dir).remove(&id))
 }
 
-async fn add_entry(store: &dyn BlobStore, entry: Option<Entry>) -> Result<(), BackupError> {
-    let Some(entry) = entry else {
+/// Of two concurrent calls, the entries of one may be lost. A later list adds them again.
+async fn add_entries(store: &dyn BlobStore, entries: Vec<Entry>) -> Result<(), BackupError> {
+    if entries.is_empty() {
         return Ok(());
-    };
-    let _alone = WRITES.lock().await;
+    }
     let mut page = page(store, &newest()).await;
+    let was_empty = page.backups.is_empty();
     page.backups
-        .retain(|known| known.backup_id != entry.backup_id);
-    page.backups.push(entry);
+        .retain(|known| entries.iter().all(|new| new.backup_id != known.backup_id));
+    page.backups.extend(entries);
     if page.backups.len() >= NEWEST_MAX {
         write(store, page.backups).await?;
+        if was_empty {
+            return Ok(());
+        }
         page = Page::default();
     }
     let bytes = document::encode(FORMAT, &page);
@@ -264,7 +272,7 @@ async fn add_entry(store: &dyn BlobStore, entry: Option<Entry>) -> Result<(), Ba
 pub(crate) async fn note(store: &dyn BlobStore, entries: Vec<Entry>) {
     if entries.len() >= WORTH_NOTING {
         // Otherwise the next list reads them again.
-        let _ = write(store, entries).await;
+        let _ = add_entries(store, entries).await;
     }
 }
 
