@@ -51,6 +51,7 @@ struct Member {
     owned: Option<Arc<OwnedStore>>,
     in_place: Arc<InPlace>,
     file: Arc<FenceFile>,
+    log: skep_log::LogStore,
     is_demoted: watch::Sender<bool>,
 }
 
@@ -69,6 +70,7 @@ impl PrimarySite {
             owned,
             in_place: Arc::clone(in_place),
             file: Arc::clone(&shared.fence),
+            log: shared.log.clone(),
             is_demoted: watch::Sender::new(false),
         });
         let options = WatchOptions {
@@ -253,6 +255,17 @@ impl Primary for Member {
 
     fn coordinates(&self) -> bool {
         self.router.view.leads(KEEPING)
+    }
+
+    fn activity(&self) -> Option<u64> {
+        self.router
+            .view
+            .leader(KEEPING)
+            .map(|_| self.log.stats().frames)
+    }
+
+    fn expects_standby(&self) -> bool {
+        self.config.standby.enabled || self.config.standby.lease.is_some()
     }
 
     fn fence(&self) -> Fence {

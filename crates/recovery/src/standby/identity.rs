@@ -18,7 +18,7 @@ use skep_data_dir::{IdentityFile, KeptIdentity};
 use skep_engine::tables::identity;
 use skep_protocol::preview::Preview;
 use skep_protocol::values::Identity;
-use skep_standby::follow::{Data as _, Follower};
+use skep_standby::follow::{Data as _, Follower, Status};
 use skep_state::StateError;
 use skep_system::clock::now_ms;
 use tokio::time::{Instant, sleep, timeout};
@@ -92,9 +92,16 @@ impl StandbyData {
 
     /// Follows the identity for ever, if this broker needs it.
     pub async fn follow_identity(&self, follower: &Follower) {
+        // The follower's status at the last complete read, if the primary was idle then.
+        let mut idle: Option<Status> = None;
         while self.follows_identity() {
-            let mut pause = IDENTITY_POLL;
-            if let Some((recorded, cursor)) = follower.recorded().zip(self.cursor()) {
+            let (mut pause, status) = (IDENTITY_POLL, follower.status());
+            idle.take_if(|then| !status.is_idle || then.cursor != status.cursor);
+            if let Some(then) = &mut idle {
+                if std::mem::replace(&mut then.polled_ms, status.polled_ms) != status.polled_ms {
+                    lock(&self.identity.served).confirmed = Some(Instant::now());
+                }
+            } else if let Some((recorded, cursor)) = follower.recorded().zip(self.cursor()) {
                 let is_fresh = self.config.standby.delay.is_zero()
                     && now_ms().abs_diff(cursor.time_ms) < STALL_MS;
                 let read = Box::pin(self.read_identity(&recorded, is_fresh)).await;
@@ -102,6 +109,8 @@ impl StandbyData {
                     lock(&self.identity.served).problem = Some(error.to_string());
                     pause = IDENTITY_RETRY;
                 }
+                idle = Some(status)
+                    .filter(|status| status.is_idle && self.identity_problem().is_none());
             }
             sleep(pause).await;
         }

@@ -212,10 +212,11 @@ impl Follower {
         {
             is_continued = other_part::replaces(store, &cursor.log, &root.log).await?;
         }
+        let (hidden, key_ceiling) = tokio::join!(biased; hidden_backups(store), key_ceiling(store, &recorded.backups, retry));
         let view = View {
             is_continued,
-            hidden: hidden_backups(store).await?,
-            key_ceiling: key_ceiling(store, &recorded.backups, retry).await?,
+            hidden: hidden?,
+            key_ceiling: key_ceiling?,
             recorded: Arc::new(recorded),
             read_at,
         };

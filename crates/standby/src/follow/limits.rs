@@ -38,3 +38,17 @@ pub(super) const STALL_AGE_MS: u64 = 6_000;
 /// A member that has read the previous timeline this recently is only slower than its peers. After
 /// a longer time, its machine may have been resumed from a snapshot.
 pub(super) const WITNESS_MS: u64 = 15_000;
+
+/// How long nothing must have been applied before a follower relies on heartbeats. It is twice the
+/// default archive interval, so that a busy standby never does.
+pub(super) const IDLE_AFTER: Duration = Duration::from_secs(10);
+
+/// The time between heartbeats, unless a longer one was observed, and how late one may be.
+pub(super) const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
+pub(super) const HEARTBEAT_GRACE: Duration = Duration::from_secs(4);
+
+/// How often an idle follower asks for the next revision: well within [`WITNESS_MS`].
+pub(super) const IDLE_REVISION_INTERVAL: Duration = Duration::from_secs(8);
+
+/// How often it lists the backups and the archive nevertheless.
+pub(super) const IDLE_REFRESH_INTERVAL: Duration = Duration::from_secs(15 * 60);

@@ -7,6 +7,7 @@
 
 mod data;
 mod follower;
+mod idle;
 mod limits;
 mod member;
 mod point;

@@ -217,7 +217,13 @@ impl Follower {
                 return Ok(is_there);
             }
             if let Some(cursor) = &cursor {
-                let planner = self.planner(&self.view(REFRESH_INTERVAL).await?, Some(cursor))?;
+                // The way within one log does not depend on later revisions.
+                let known = self.control().view.clone();
+                let view = match known.filter(|_| origin.from.as_ref() == Some(&cursor.log)) {
+                    Some(view) => view,
+                    None => self.view(REFRESH_INTERVAL).await?,
+                };
+                let planner = self.planner(&view, Some(cursor))?;
                 match Box::pin(planner.next((cursor, &goal), Stride::Normal, &self.0.recent))
                     .await?
                 {

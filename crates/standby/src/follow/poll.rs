@@ -8,13 +8,13 @@ use skep_backup::journal::{Cursor, Stride};
 use tokio::time::{Instant, timeout};
 
 use super::follower::{Caller, Change, Follower, View};
+use super::idle::Pulse;
 use super::limits::{
-    GAP_TIMEOUT, POLL_INTERVAL, REBASE_PAUSE_MAX, REFRESH_INTERVAL, REPAIR_PAUSE_MAX,
+    GAP_TIMEOUT, IDLE_AFTER, POLL_INTERVAL, REBASE_PAUSE_MAX, REFRESH_INTERVAL, REPAIR_PAUSE_MAX,
     SLOW_POLL_INTERVAL, STALL_INTERVAL,
 };
 use super::problems;
 use super::status::Phase;
-use crate::sites::Heartbeat;
 
 /// Spaces out attempts.
 #[derive(Default)]
@@ -38,6 +38,8 @@ impl Backoff {
 enum Polled {
     Changed,
     Unchanged,
+    /// Nothing has been archived for a while.
+    Idle,
     Problem(String),
 }
 
@@ -60,6 +62,7 @@ struct Poller<'a> {
     failure: Option<String>,
     repairs: Backoff,
     heartbeats: Backoff,
+    pulse: Pulse,
     /// The last progress or search for a stalled partition, and what that has found.
     stall: (Instant, Option<String>),
 }
@@ -88,6 +91,7 @@ impl Follower {
             failure: None,
             repairs: Backoff::default(),
             heartbeats: Backoff::default(),
+            pulse: Pulse::default(),
             stall: (Instant::now(), None),
         };
         let mut status = self.subscribe();
@@ -131,20 +135,26 @@ impl Poller<'_> {
     async fn run(mut self) {
         let follower = self.follower;
         loop {
-            let (problem, pause) = match Box::pin(self.poll()).await {
+            let polled = Box::pin(self.poll()).await;
+            let is_idle = matches!(polled, Ok(Polled::Idle));
+            let (problem, pause) = match polled {
                 Ok(Polled::Changed) => {
                     (self.changed_at, self.gap_since) = (Instant::now(), None);
                     self.stall = (Instant::now(), None);
                     (None, Duration::ZERO)
                 }
-                Ok(Polled::Unchanged) => (None, POLL_INTERVAL),
+                Ok(Polled::Unchanged | Polled::Idle) => (None, POLL_INTERVAL),
                 Ok(Polled::Problem(problem)) => (Some(problem), POLL_INTERVAL * 2),
                 Err(error) => (Some(problems::of_error(&error)), SLOW_POLL_INTERVAL),
             };
             if problem.is_some() || !follower.is_held() {
                 follower.set_problem(problem.or_else(|| follower.0.data.index_failure()));
             }
-            let _ = timeout(pause, follower.0.woken.notified()).await;
+            if is_idle && Box::pin(self.pulse.await_news(follower)).await {
+                self.stall.0 = Instant::now();
+            } else {
+                let _ = timeout(pause, follower.0.woken.notified()).await;
+            }
         }
     }
 
@@ -240,9 +250,7 @@ impl Poller<'_> {
             Some(*time_ms).filter(|time| *time < u64::MAX && matches!(next, Next::Arrived));
         if complete_ms.is_none() && self.heartbeats.is_due() {
             self.heartbeats.defer(SLOW_POLL_INTERVAL);
-            let heartbeat = Heartbeat::read(&*shared.store).await?;
-            let applied = heartbeat.filter(|one| one.log == cursor.log && one.cut <= cursor.cut);
-            complete_ms = applied.map(|one| one.time_ms);
+            complete_ms = self.pulse.read(self.follower, cursor).await?;
         }
         if complete_ms > self.follower.status().complete_ms || timeline.log != cursor.log {
             self.stall = (Instant::now(), None);
@@ -278,7 +286,19 @@ impl Poller<'_> {
             .or_else(|| is_overdue.then(|| problems::not_begun(timeline)))
             .or(self.stall.1.clone());
         let problem = problem.or_else(|| lacks_archive.then(|| problems::no_archive(cursor.base)));
-        Ok(problem.map_or(Polled::Unchanged, Polled::Problem))
+        let is_idle = matches!(next, Next::End)
+            && view
+                .recorded
+                .history
+                .current()
+                .is_some_and(|one| one.log == cursor.log)
+            && self.changed_at.elapsed() >= IDLE_AFTER;
+        let polled = if is_idle {
+            Polled::Idle
+        } else {
+            Polled::Unchanged
+        };
+        Ok(problem.map_or(polled, Polled::Problem))
     }
 
     /// Replaces the state if the store has a suitable one; otherwise reports `waiting`.

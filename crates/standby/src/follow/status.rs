@@ -49,6 +49,10 @@ pub struct Status {
     pub complete_ms: Option<u64>,
     /// When the store last answered.
     pub polled_ms: Option<u64>,
+    /// Whether current heartbeats show that nothing follows the cursor.
+    pub is_idle: bool,
+    /// Whether the heartbeats have ended after a long idle time.
+    pub misses_heartbeats: bool,
     /// Why it does not advance, and what to do about it.
     pub problem: Option<String>,
     /// Whether the state lacks the identity that an in-place restore of the primary has kept.

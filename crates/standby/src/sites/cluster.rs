@@ -21,6 +21,17 @@ pub trait Primary: Send + Sync + 'static {
     /// Whether this broker leads partition 1. It does no harm if two believe so.
     fn coordinates(&self) -> bool;
 
+    /// A counter that changes with all work of this broker. While it stays the same, the store is
+    /// read less often. `None` if there is none, or no coordinator that would pass a fence on.
+    fn activity(&self) -> Option<u64> {
+        None
+    }
+
+    /// Whether its settings show that the cluster has a standby.
+    fn expects_standby(&self) -> bool {
+        true
+    }
+
     /// The highest fence that this broker knows, from its partitions or from [`Primary::raise`].
     fn fence(&self) -> Fence;
 

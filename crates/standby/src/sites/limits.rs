@@ -9,10 +9,16 @@ pub(super) const FAST_POLL: Duration = Duration::from_millis(50);
 /// The same without the continuous backup, where a standby is unlikely: as often as the store's
 /// owner is checked.
 pub(super) const SLOW_POLL: Duration = Duration::from_secs(60);
+/// The same for a broker that does no work, and so acknowledges nothing.
+pub(super) const IDLE_POLL: Duration = Duration::from_secs(5);
 /// A lease is renewed at least this often within its duration, so one failed request is harmless.
 pub(super) const RENEWALS_PER_LEASE: u32 = 4;
 /// How often the history is listed. In a replicated bucket, revisions may be skipped or replaced.
 pub(super) const RELIST_INTERVAL: Duration = Duration::from_secs(30);
+/// The same for an idle broker. A listing costs as much as twelve reads.
+pub(super) const IDLE_RELIST_INTERVAL: Duration = Duration::from_secs(15 * 60);
+/// How long an idle primary writes heartbeats although it knows of no standby.
+pub(crate) const UNSOLICITED_HEARTBEATS: Duration = Duration::from_secs(10 * 60);
 /// A poll that hangs must not delay the next one for long.
 pub(super) const POLL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Limits reading or changing the history, which takes several requests.

@@ -32,6 +32,10 @@ pub trait Local: Send + Sync + 'static {
     /// Ends the pause, and has it read the store at once.
     fn release(&self);
 
+    /// Whether the heartbeats of a primary have ended after a long idle time.
+    fn misses_heartbeats(&self) -> bool {
+        false
+    }
     /// Whether the archive has a newer identity than the state.
     fn lacks_newest_identity(&self) -> bool {
         false
@@ -79,6 +83,10 @@ impl Local for Follower {
 
     fn head(&self) -> Option<Head> {
         self.recorded().map(|recorded| recorded.head())
+    }
+
+    fn misses_heartbeats(&self) -> bool {
+        self.status().misses_heartbeats
     }
 
     fn hold(&self) -> BoxFuture<'_, ()> {

@@ -65,6 +65,10 @@ pub(super) struct Refusal {
     pub(super) reason: String,
 }
 
+/// A standby needs heartbeats. It is addressed to the key of the primary's log.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Subscription {}
+
 macro_rules! objects {
     ($($message:ty = $name:literal,)*) => {
         $(impl Message for $message {
@@ -81,6 +85,7 @@ objects! {
     Ready = "ready",
     Withdrawal = "withdrawal",
     Refusal = "refusal",
+    Subscription = "subscription",
 }
 
 #[derive(Serialize, Deserialize)]

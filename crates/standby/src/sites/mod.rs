@@ -25,6 +25,7 @@ mod watch;
 
 pub use cluster::{Peers, Primary, SUPERSEDED};
 pub use heartbeat::Heartbeat;
+pub(crate) use limits::UNSOLICITED_HEARTBEATS;
 pub use local::{Local, Planned};
 pub use site::{Site, SiteOptions};
 pub use watch::{Watch, WatchOptions};

@@ -158,6 +158,23 @@ impl<'a> Quorum<'a> {
         }
     }
 
+    /// The same, but gives up at the first obstacle. Returns whether a quorum has arrived.
+    pub(super) async fn try_reach(&mut self, point: &Point) -> bool {
+        let is_before = |at: &Point| at.log == point.log && at.cut <= point.cut;
+        self.ask(Step::Hold).await;
+        while self.points().all(is_before) && self.check(false).is_ok() {
+            self.ask(Step::Reach(point.clone())).await;
+            if self.reports.values().any(|one| one.problem.is_some()) {
+                break;
+            }
+            if self.short_of(|report| is_at(report, point)).is_none() {
+                return self.check(false).is_ok();
+            }
+            sleep(FAST_POLL).await;
+        }
+        false
+    }
+
     pub(super) fn brokers(&self) -> Vec<u32> {
         self.reports.keys().copied().collect()
     }

@@ -16,13 +16,16 @@ use skep_blob::BlobRef;
 use skep_system::clock::Clock;
 use tokio::sync::{Notify, OwnedMutexGuard, watch};
 use tokio::task::AbortHandle;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
 
 use crate::follow::problems::of_error;
 use crate::sites::cluster::Peers;
-use crate::sites::limits::{ANSWER_WAIT, POLL, POLL_TIMEOUT, STEP_TIMEOUT, STEP_WAIT};
+use crate::sites::limits::{
+    ANSWER_WAIT, HEARTBEAT_REFUSED_PAUSE, POLL, POLL_TIMEOUT, STEP_TIMEOUT, STEP_WAIT,
+};
 use crate::sites::local::{Local, Planned};
+use crate::sites::messages::{Subscription, send};
 use crate::sites::quorum::{Quorum, is_at};
 use crate::sites::revisions::{Revisions, bounded, random_id};
 use crate::sites::watch::lease_ms;
@@ -90,7 +93,7 @@ fn refused(reason: impl std::fmt::Display) -> RequestError {
 }
 
 impl Site {
-    /// For a store that is opened for writing. Only role changes write to it.
+    /// For a store that is opened for writing. Only role changes and a subscription write to it.
     pub fn new(
         store: BlobRef,
         follower: impl Local,
@@ -344,6 +347,33 @@ impl Site {
 
     /// Returns when the data is sealed, so that the broker can restart as a primary.
     pub async fn run(&self) {
+        tokio::select! {
+            biased;
+            () = self.await_seal() => {}
+            () = self.subscribe() => {}
+        }
+    }
+
+    /// Asks a primary that does not know of this standby to resume its heartbeats.
+    async fn subscribe(&self) {
+        loop {
+            sleep(POLL).await;
+            if self.local.misses_heartbeats()
+                && let Some(point) = self.local.report().point
+            {
+                if let Err(error) = send(&*self.revisions.store, &point.log, Subscription {}).await
+                {
+                    warn!(
+                        error,
+                        "the idle primary writes no heartbeats and cannot be asked for them, so the reported lag grows. If it is running, set zeebe.broker.standby.enabled=true there"
+                    );
+                }
+                sleep(HEARTBEAT_REFUSED_PAUSE).await;
+            }
+        }
+    }
+
+    async fn await_seal(&self) {
         let mut own_read = Head::default();
         let mut first_seen = (String::new(), Instant::now());
         loop {

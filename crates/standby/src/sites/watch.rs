@@ -4,6 +4,9 @@
 //!
 //! **Invariant**: a fence is lifted only on a revision that names it, so a stale read lifts none.
 
+mod beat;
+mod poll;
+
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -19,10 +22,8 @@ use tracing::{info, warn};
 
 use crate::sites::cluster::{Primary, SUPERSEDED};
 use crate::sites::handover::{hand_over, open_handover};
-use crate::sites::heartbeat::Heartbeat;
 use crate::sites::limits::{
-    CLOSE_PAUSE, HEARTBEAT_REFUSED_PAUSE, POLL, POLL_TIMEOUT, RELIST_INTERVAL, RENEWALS_PER_LEASE,
-    SLOW_POLL, STORE_TIMEOUT, SWITCHOVER_TIMEOUT_MAX,
+    CLOSE_PAUSE, POLL, POLL_TIMEOUT, RELIST_INTERVAL, STORE_TIMEOUT, SWITCHOVER_TIMEOUT_MAX,
 };
 use crate::sites::messages::{Refusal, Request, peek};
 use crate::sites::revisions::{Revisions, active, bounded};
@@ -142,14 +143,6 @@ impl Watch {
 
     /// Runs until it is dropped.
     pub async fn run(self: Arc<Self>) {
-        let looking = async {
-            loop {
-                let lease = self.state().lease.unwrap_or(Duration::MAX);
-                let is_slow = self.options.lacks_archive && !self.primary.fence().is_on();
-                let pause = if is_slow { SLOW_POLL } else { POLL };
-                tokio::join!(biased; sleep(pause.min(lease / RENEWALS_PER_LEASE)), self.look());
-            }
-        };
         let working = async {
             loop {
                 let failure = Box::pin(self.work()).await.err();
@@ -160,14 +153,19 @@ impl Watch {
                 sleep(POLL).await;
             }
         };
-        tokio::join!(biased; looking, working, self.beat());
+        tokio::join!(biased; self.poll(), working, self.beat());
     }
 
     /// Reads the history once, and applies it to the fence and the lease.
     pub async fn look(&self) {
+        self.look_within(RELIST_INTERVAL).await;
+    }
+
+    /// The same, without listing a history that was listed within this time and is unchanged.
+    async fn look_within(&self, age: Duration) {
         let mut listed = self.listed.lock().await;
         let started = Instant::now();
-        let is_fresh = listed.is_some_and(|at| at.elapsed() < RELIST_INTERVAL);
+        let is_fresh = listed.is_some_and(|at| at.elapsed() < age);
         if !is_fresh || timeout(POLL_TIMEOUT, self.is_unchanged()).await != Ok(true) {
             match self.revisions.head().await {
                 Ok(head) => self.state().head = Arc::new(head),
@@ -432,38 +430,6 @@ impl Watch {
             .amend(log, |_, own| own.closed = own.closed.or(Some(cut)))
             .await?;
         Ok(())
-    }
-
-    async fn beat(&self) {
-        let Some(interval) = self.options.heartbeat_interval else {
-            return;
-        };
-        let mut has_warned = false;
-        loop {
-            sleep(interval).await;
-            let time_ms = self.revisions.clock.now_ms();
-            let is_due = self.primary.coordinates() && self.state().read_failure.is_none();
-            if let Some((head, log)) = self.view()
-                && is_due
-                && owns(&head.history, &log)
-                && let Some(cut) = self.primary.idle_cut().await
-            {
-                let heartbeat = Heartbeat {
-                    log,
-                    cut: cut.0,
-                    time_ms,
-                };
-                let written = timeout(STORE_TIMEOUT, heartbeat.write(&*self.revisions.store)).await;
-                if let Ok(Err(error)) = written
-                    && !error.is_transient()
-                {
-                    if !std::mem::replace(&mut has_warned, true) {
-                        warn!(%error, "the heartbeat cannot be written, so a standby's lag grows while this cluster is idle. Allow overwriting it, or set zeebe.broker.standby.heartbeatInterval to 0");
-                    }
-                    sleep(HEARTBEAT_REFUSED_PAUSE).await;
-                }
-            }
-        }
     }
 
     /// The role of this broker, without its id. `active` only means that it is not fenced, and that

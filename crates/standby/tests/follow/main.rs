@@ -481,3 +481,37 @@ fn another_store_or_a_newer_archive_changes_nothing() {
         assert_eq!(disk.batches(), [1, 2]);
     });
 }
+
+#[test]
+fn an_idle_standby_is_cheap_and_notices_new_work() {
+    for (is_announced, seconds) in [(true, 2), (false, 8)] {
+        simulate(async {
+            let mut primary = Primary::start().await;
+            primary.work([2]).await;
+            let (follower, disk) = primary.followed(0).await;
+            let mut heartbeat = Heartbeat {
+                log: "a".to_owned(),
+                cut: 2_000,
+                time_ms: 0,
+            };
+            for beat in 0..363 {
+                if beat == 3 {
+                    disk.store.take_calls();
+                }
+                heartbeat.time_ms += 10_000;
+                heartbeat.write(&*primary.store).await.unwrap();
+                pass(10).await;
+                assert_eq!(follower.status().complete_ms, Some(heartbeat.time_ms));
+            }
+            let dollars = disk.store.take_dollars() * 720.0;
+            assert!(dollars < 0.8, "{dollars} a month");
+            heartbeat.cut += i64::from(is_announced);
+            heartbeat.write(&*primary.store).await.unwrap();
+            pass(seconds).await;
+            assert_eq!(follower.status().misses_heartbeats, !is_announced);
+            primary.work([3]).await;
+            pass(1).await;
+            assert_eq!(disk.batches(), [1, 2]);
+        });
+    }
+}

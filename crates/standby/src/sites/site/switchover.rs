@@ -162,7 +162,7 @@ impl Exchange<'_> {
         let (site, store) = (self.site, &*self.site.revisions.store);
         // The primary still works, so whatever takes long happens before the pause.
         site.progress("catching up");
-        loop {
+        let mut point = loop {
             let started = Instant::now();
             quorum.ask(Step::Hold).await;
             let planned = site.plan(Wanted::Newest).await?;
@@ -170,25 +170,30 @@ impl Exchange<'_> {
             if planned.point.cut != 0 {
                 quorum.reach(&planned.point, false).await?;
                 if planned.point.log == self.log && started.elapsed() < CAUGHT_UP {
-                    break;
+                    break planned.point;
                 }
             }
             sleep(FAST_POLL).await;
-        }
+        };
         send(store, attempt, Confirmation {}).await?;
         site.progress("waiting for the primary's final cut");
         let cut = receive(store, &self.id, |one: &Drained| one.attempt == attempt)
             .await
             .cut;
         site.progress("applying the primary's last work");
-        let point = loop {
-            let point = site.plan(Wanted::Newest).await?.point;
-            if point.log == self.log && point.cut >= cut {
-                break point;
-            }
-            sleep(FAST_POLL).await;
-        };
-        quorum.reach(&point, false).await?;
+        // A plan takes some twenty round trips, and the last one's base backup leads here too.
+        point.cut = point.cut.max(cut);
+        point.time_ms = point.time_ms.max(cut.unsigned_abs());
+        if !quorum.try_reach(&point).await {
+            point = loop {
+                let point = site.plan(Wanted::Newest).await?.point;
+                if point.log == self.log && point.cut >= cut {
+                    break point;
+                }
+                sleep(FAST_POLL).await;
+            };
+            quorum.reach(&point, false).await?;
+        }
         let (timeline, owner) =
             site.timeline(Cause::Switchover, self.id.clone(), &point, quorum.tokens());
         site.progress("waiting for the primary's decision");
@@ -207,10 +212,8 @@ impl Exchange<'_> {
                 .last_of(&self.log)
                 .and_then(|own| own.handover.as_ref())
                 .is_some_and(|one| one.attempt == attempt);
-            let is_outdated = matches!(
-                timeout(POLL_TIMEOUT, head.is_outdated(store)).await,
-                Ok(Ok(true))
-            );
+            let (outdated, refusal) = tokio::join!(biased; timeout(POLL_TIMEOUT, head.is_outdated(store)), peek::<Refusal>(store, &self.id));
+            let is_outdated = matches!(outdated, Ok(Ok(true)));
             if (is_outdated || listed.elapsed() > RELIST_INTERVAL)
                 && let Ok(read) = self.site.revisions.head().await
                 && read.history.current().is_some()
@@ -220,7 +223,6 @@ impl Exchange<'_> {
             if head.history.first_of(&self.id).is_some() {
                 return Ok(());
             }
-            let refusal = peek::<Refusal>(store, &self.id).await;
             if let Some(refusal) = refusal.filter(|one| one.attempt == attempt) {
                 return Err(declined(&refusal));
             }

@@ -47,6 +47,11 @@ pub struct Facts {
     pub mismatch: Option<String>,
     pub needs_store: bool,
     pub is_unreadable: bool,
+    pub activity: Option<u64>,
+    pub is_follower: bool,
+    pub misses_heartbeats: bool,
+    /// Plans that were made while clients waited.
+    pub fenced_plans: u32,
 }
 
 #[derive(Default)]
@@ -75,7 +80,13 @@ impl Primary for Shared {
         ready(Some(LOG.to_owned())).boxed()
     }
     fn coordinates(&self) -> bool {
-        true
+        !self.facts().is_follower
+    }
+    fn activity(&self) -> Option<u64> {
+        self.facts().activity
+    }
+    fn expects_standby(&self) -> bool {
+        false
     }
     fn fence(&self) -> Fence {
         self.facts().fence
@@ -135,8 +146,13 @@ impl Local for Counter {
         ready(()).boxed()
     }
     fn release(&self) {}
+    fn misses_heartbeats(&self) -> bool {
+        self.0.facts().misses_heartbeats
+    }
     fn plan(&self, _: Wanted) -> BoxFuture<'_, Result<Planned, RestoreError>> {
-        let point = point(self.0.facts().archived);
+        let mut facts = self.0.facts();
+        facts.fenced_plans += u32::from(facts.fence.is_on());
+        let point = point(facts.archived);
         ready(Ok(Planned {
             partition_count: 1,
             newest_ms: point.time_ms,
