@@ -18,6 +18,7 @@ pub mod exporters;
 pub mod instances;
 mod operations;
 pub mod orders;
+pub mod record;
 mod recovery;
 mod restores;
 pub mod standby;

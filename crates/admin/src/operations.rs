@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{Reply, RequestError};
 use crate::{
-    backups, brokers, diverged, exporters, instances, orders, recovery, restores, standby,
+    backups, brokers, diverged, exporters, instances, orders, record, recovery, restores, standby,
     standby_steps,
 };
 
@@ -207,9 +207,11 @@ operations! {
     Read get_partitions(GetPartitions {}) -> Vec<(u32, brokers::PartitionReport)>;
     /// Gets the configured distribution of partitions to brokers.
     Read get_cluster(GetCluster {}) -> Vec<brokers::ClusterBroker>;
+    /// Gets this broker's copy of the cluster record.
+    Read get_cluster_record(GetClusterRecord {}) -> record::RecordStatus;
     /// Transfers the leadership of each partition to its preferred broker.
     Write rebalance(Rebalance {}) -> ();
-    /// Pauses or resumes exporting on this broker. This persists over restarts.
+    /// Pauses or resumes exporting on all brokers. This persists over restarts.
     Write change_exporting(ChangeExporting { change: brokers::ExportingChange }) -> ();
     /// Lists the exporters of the cluster, with their progress.
     Read list_exporters(ListExporters {}) -> Vec<exporters::ExporterReport>;

@@ -123,6 +123,7 @@ impl Broker {
         let (router, receivers) = cluster::make_router(&config, data.message_partitions());
         open_indexes(&config, &router.local)?;
         let identity = in_place::identity::open(&config, &router)?;
+        let record = crate::record::open(&config, &data, &router, &exporters)?;
         let backups = |store| backup_settings(&config, &data, store, &metrics);
         let shared = Shared {
             config: Arc::new(config.clone()),
@@ -137,7 +138,8 @@ impl Broker {
             transfers: move_content(&metrics, &router),
             fence: open_fence(&router, &data)?,
             exporters: Arc::clone(&exporters),
-            exporter_control: crate::exporter_control::open(&config, &data, &router, &exporters)?,
+            exporter_control: crate::exporter_control::open(&config, &record, &router, &exporters),
+            record,
         };
         let node = managed(&shared, store, &keeper, &metrics, &identity);
         let (management, monitor) = management_api(&config, &node, loggers);
@@ -284,6 +286,8 @@ fn lead_on(
 ) -> Vec<JoinHandle<()>> {
     let (config, router) = (&shared.config, &shared.router);
     let mut work = batch_operations::start(&router.local, stopped);
+    let record = Arc::clone(&shared.record).run(shutdown::requested(stopped.clone()));
+    work.push(tokio::spawn(record));
     work.push(crate::exporter_control::start(
         &shared.exporter_control,
         stopped,
@@ -357,6 +361,7 @@ fn managed(
         metrics: Arc::clone(metrics),
         exporters: Arc::clone(&shared.exporters),
         exporter_control: Arc::clone(&shared.exporter_control),
+        record: Arc::clone(&shared.record),
         log: shared.log.clone(),
         data: shared.data.path().to_owned(),
         started_at_ms: now_ms(),

@@ -28,6 +28,7 @@ mod metrics;
 mod node;
 mod open_files;
 mod operations;
+mod record;
 mod rehearsal;
 mod replicas;
 mod servers;

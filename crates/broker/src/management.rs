@@ -27,6 +27,7 @@ use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
 use skep_cluster::exporters::ExporterControl;
 use skep_cluster::partition::Partitions;
+use skep_cluster::record::RecordService;
 use skep_cluster::router;
 use skep_cluster::router::Router;
 use skep_config::ClusterConfig;
@@ -75,6 +76,8 @@ pub struct ManagedNode {
     pub exporters: Arc<Exporters>,
     /// Disables, enables and replays them.
     pub exporter_control: Arc<ExporterControl>,
+    /// The cluster record.
+    pub record: Arc<RecordService>,
     /// The node's log.
     pub log: LogStore,
     /// The path of the data directory.
@@ -396,6 +399,7 @@ impl Node for ManagedNode {
                     .flat_map(|_| self.site.status().problems),
             )
             .chain(self.router.view.problems())
+            .chain(self.record.problem())
             .collect()
     }
 

@@ -19,6 +19,7 @@ use skep_cluster::exporters::ExporterControl;
 use skep_cluster::fence::FenceFile;
 use skep_cluster::partition::Partition;
 use skep_cluster::peers::Members;
+use skep_cluster::record::RecordService;
 use skep_cluster::router::Router;
 use skep_config::{BrokerConfig, ContinuousConfig};
 use skep_consumers::exporters::Exporters;
@@ -73,6 +74,8 @@ pub struct Shared {
     pub exporters: Arc<Exporters>,
     /// Disables, enables and replays them.
     pub exporter_control: Arc<ExporterControl>,
+    /// The cluster record.
+    pub record: Arc<RecordService>,
 }
 
 /// Starts a replica, or marks it as failed.

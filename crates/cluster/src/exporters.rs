@@ -1,39 +1,41 @@
 //! Lists and changes the exporters of the whole cluster.
 //!
-//! **Invariants**
-//! - A change needs no leader, quorum, log or sink: a stuck exporter may have filled the disk. Each
-//!   broker stores the directives, and exchanges them with every broker that it connects to.
-//! - Brokers that have exchanged their directives agree, in whatever order they did so.
+//! **Invariant**: a directive needs no leader, quorum, log or sink: a stuck exporter may have filled
+//! the disk. It is a switch of the cluster record, which stores and spreads it.
 //!
 //! **Absent on purpose**: what an exporter does when it is disabled, enabled or replayed.
 
 mod directives;
 mod stored_gaps;
 
-use std::io;
 use std::mem::discriminant;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use skep_admin::exporters::{
     BrokerExporters, DesiredState, Directive, Directives, ExporterChange, ExporterChanged,
     ExporterProgress, ExporterReport, ExporterStatus, Gap, Replay, ReplayProgress, ReplayState,
     combine,
 };
-use skep_admin::{Admin, ChangeExporter, Reply, RequestError, SyncExporters};
+use skep_admin::{
+    Admin, ChangeExporter, ChangeExporting, ExportingChange, Reply, RequestError, SyncExporters,
+};
 use skep_config::{BrokerConfig, ExporterConfig};
 use skep_consumers::exporters::{Exporters, Seen};
 use skep_exporter::ListedGap;
+use skep_record::{ExportingPhase, Register, Switches};
 use skep_system::clock::now_ms;
-use tokio::sync::{Mutex, watch};
-use tracing::{info, warn};
+use tokio::sync::Mutex;
+use tracing::info;
 
-use self::directives::DirectiveFile;
+use crate::record::level3;
 
-/// How often a broker looks for new connections and finished replays.
+/// How often a broker looks for finished replays and new gaps.
 const SYNC_INTERVAL: Duration = Duration::from_millis(500);
+
+/// A change waits twice for the other brokers within the request timeout.
+pub const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A sink's error is cut to this many characters, so that all fit into a node message.
 const ERROR_CHARS_MAX: usize = 1000;
@@ -46,8 +48,7 @@ pub struct ExporterControl {
     config: BrokerConfig,
     exporters: Arc<Exporters>,
     peers: Peers,
-    directives: watch::Sender<Directives>,
-    file: Arc<Mutex<DirectiveFile>>,
+    register: Arc<Register>,
     /// Held from the check of a change until it is stored.
     changing: Mutex<()>,
 }
@@ -60,31 +61,57 @@ struct Exchange {
 }
 
 impl ExporterControl {
-    /// Reads and applies the stored directives. Call it before the partitions start.
-    pub fn open(
+    /// Adds the configured exporters to the switches. Call it before the partitions start.
+    pub fn new(
         config: &BrokerConfig,
-        data: &Path,
+        register: &Arc<Register>,
         exporters: &Arc<Exporters>,
         peers: Peers,
-    ) -> io::Result<ExporterControl> {
-        let (mut file, mut all) = DirectiveFile::open(data)?;
-        directives::register(&mut all, config.exporters.iter().map(|one| &one.id));
-        file.store(&all);
-        let control = ExporterControl {
+    ) -> ExporterControl {
+        let mut switches = register.switches();
+        directives::register(
+            &mut switches.exporters,
+            config.exporters.iter().map(|one| &one.id),
+        );
+        register.merge_switches(&switches);
+        ExporterControl {
             config: config.clone(),
             exporters: Arc::clone(exporters),
             peers,
-            directives: watch::Sender::default(),
-            file: Arc::new(Mutex::new(file)),
+            register: Arc::clone(register),
             changing: Mutex::default(),
-        };
-        control.apply(all);
-        Ok(control)
+        }
     }
 
     /// The directives that this broker knows.
     pub fn directives(&self) -> Directives {
-        self.directives.borrow().clone()
+        self.register.switches().exporters
+    }
+
+    /// Pauses or resumes exporting on all brokers.
+    pub async fn change_exporting(
+        &self,
+        request: ChangeExporting,
+        time_limit: Duration,
+    ) -> Reply<()> {
+        let phase = match request.change {
+            ExportingChange::Pause => ExportingPhase::Paused,
+            ExportingChange::SoftPause => ExportingPhase::SoftPaused,
+            ExportingChange::Resume => ExportingPhase::Exporting,
+        };
+        let changed = self
+            .register
+            .set_exporting(phase, now_ms(), time_limit)
+            .await;
+        let (mut peers, legacy) = ((self.peers)(), self.register.legacy_brokers());
+        peers.retain(|(broker, _)| legacy.contains(broker));
+        let forward = |(broker, admin)| level3::change_exporting(broker, admin, request.clone());
+        let forwarded = join_all(peers.into_iter().map(forward)).await;
+        changed.map_err(|error| RequestError::Failed(format!(
+            "The change is in effect on broker {} and spreads from there, but {error}. Then repeat the request",
+            self.config.node_id
+        )))?;
+        forwarded.into_iter().collect()
     }
 
     /// This broker's exporters, with the partitions that it leads.
@@ -116,14 +143,18 @@ impl ExporterControl {
 
     /// The exporters of all connected brokers.
     pub async fn list(&self) -> Vec<ExporterReport> {
-        self.exchange().await.exporters
+        let exporters = self.exchange().await.exporters;
+        // A replay that is listed as completed must not run again after a crash.
+        let _ = tokio::time::timeout(PEER_TIMEOUT, self.register.store()).await;
+        exporters
     }
 
-    /// Answers the exchange of another broker.
+    /// Reports to another broker. Only an earlier release sends directives this way.
     pub async fn sync(&self, directives: Directives) -> BrokerExporters {
+        let has_directives = !directives.is_empty();
         self.apply(directives);
         BrokerExporters {
-            is_stored: self.store().await,
+            is_stored: !has_directives || self.register.store().await,
             directives: self.directives(),
             exporters: self.local(),
         }
@@ -154,15 +185,20 @@ impl ExporterControl {
         })
     }
 
-    /// Exchanges directives whenever they or the connections have changed. Never returns.
+    /// Records the end of replays, and keeps brokers of earlier releases up to date. Never returns.
     pub async fn run(self: Arc<Self>) {
         let mut agreed = None;
         loop {
-            let brokers = Vec::from_iter((self.peers)().into_iter().map(|(id, _)| id));
-            let (all, count) = (self.directives(), brokers.len() + 1);
+            let changed = self.register.changed();
+            let (all, legacy) = (self.directives(), self.register.legacy_brokers());
             let is_replaying = all.values().any(|one| one.running_replay().is_some());
-            let state = (!all.is_empty()).then_some((brokers, all));
-            if (state != agreed || is_replaying) && self.exchange().await.confirmed.len() == count {
+            let state = (!all.is_empty() && !legacy.is_empty()).then(|| (legacy.clone(), all));
+            if state == agreed && !is_replaying {
+                changed.await;
+                continue;
+            }
+            let confirmed = self.exchange().await.confirmed;
+            if legacy.iter().all(|broker| confirmed.contains(broker)) {
                 agreed = state;
             }
             tokio::time::sleep(SYNC_INTERVAL).await;
@@ -200,55 +236,37 @@ impl ExporterControl {
         Err(RequestError::Invalid(reason))
     }
 
-    /// Merges directives, and passes the changed ones to the exporters.
-    fn apply(&self, incoming: Directives) {
-        self.directives.send_modify(|all| {
-            for (id, directive) in directives::merge(all, incoming) {
-                let is_enabled = directive.state != DesiredState::Disabled;
-                if !is_enabled && self.configured(&id).is_some() {
-                    warn!(
-                        exporter = id,
-                        "the exporter is disabled: no records are kept for it"
-                    );
-                }
-                let replay = directive
-                    .running_replay()
-                    .map(|replay| skep_exporter::Replay {
-                        id: replay.id,
-                        from: replay.from_ms.cast_signed(),
-                    });
-                self.exporters.set_change(&id, directive.change_id);
-                self.exporters.control(&id, is_enabled, replay);
-                self.exporters.acknowledge(&id, directive.acknowledged_gaps);
-            }
+    fn apply(&self, exporters: Directives) {
+        self.register.merge_switches(&Switches {
+            exporters,
+            ..Switches::default()
         });
-    }
-
-    /// Whether the directives are durable afterwards.
-    async fn store(&self) -> bool {
-        let mut file = Arc::clone(&self.file).lock_owned().await;
-        let all = self.directives();
-        let stored = tokio::task::spawn_blocking(move || file.store(&all));
-        stored.await.unwrap_or(false)
     }
 
     async fn exchange(&self) -> Exchange {
+        let legacy = self.register.legacy_brokers();
         let calls = (self.peers)().into_iter().map(|(broker, admin)| {
-            let directives = self.directives();
+            let directives = match legacy.contains(&broker) {
+                true => self.directives(),
+                false => Directives::new(),
+            };
             async move { Some((broker, admin.call(SyncExporters { directives }).await.ok()?)) }
         });
-        let (mut reports, mut confirmed) = (Vec::new(), Vec::new());
-        for (broker, answer) in join_all(calls).await.into_iter().flatten() {
-            self.apply(answer.directives);
+        let (mut confirmed, answers) =
+            join(self.register.flush(PEER_TIMEOUT), join_all(calls)).await;
+        let mut reports = Vec::new();
+        for (broker, answer) in answers.into_iter().flatten() {
             reports.extend(answer.exporters);
-            confirmed.extend(answer.is_stored.then_some(broker));
+            if legacy.contains(&broker) {
+                self.apply(answer.directives);
+                confirmed.extend(answer.is_stored.then_some(broker));
+            }
         }
         reports.extend(self.local());
         let mut exporters = combine(reports, self.config.partitions_count);
         for report in &mut exporters {
             self.complete_replay(report);
         }
-        confirmed.extend(self.store().await.then_some(self.config.node_id));
         Exchange {
             exporters,
             confirmed,

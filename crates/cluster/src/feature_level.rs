@@ -54,9 +54,9 @@ impl Reports {
         oldest.into_iter().fold(self.current(), Ord::max)
     }
 
-    /// The level that leaders raise their partitions to. `connected` counts the brokers whose
+    /// The level to which the cluster may rise. `connected` counts the brokers whose
     /// report is current: one that is down may return with another release.
-    pub fn target(&self, cluster_size: usize, connected: usize) -> FeatureLevel {
+    pub fn allowed(&self, cluster_size: usize, connected: usize) -> FeatureLevel {
         let reports = || self.0.values();
         let is_new = 2 * self.0.len() > cluster_size && reports().all(|report| report.is_new);
         match reports().map(|report| report.allowed).min() {

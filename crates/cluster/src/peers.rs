@@ -1,5 +1,6 @@
 //! Connections to the other nodes, and the handling of their messages.
 
+mod record;
 mod status;
 
 use std::collections::BTreeMap;
@@ -31,11 +32,12 @@ use crate::catch_up::{Transfers, serve};
 use crate::drain::{participant, wire};
 use crate::local_partitions::LocalPartitions;
 use crate::partition::Partition;
-use crate::peer_identity::PeerIdentities;
+use crate::record::handshake::{self, PeerIdentities};
+use crate::record::level3::UnaskedBrokers;
 use crate::rights_cache::UNKNOWN_RIGHTS;
+use crate::roll_call;
 use crate::roll_call::Standing;
 use crate::topology::ClusterView;
-use crate::{peer_identity, roll_call};
 
 /// Messages of the consensus.
 const CONSENSUS: Channel = Channel::new(0);
@@ -67,6 +69,9 @@ pub struct Peers {
     /// Only set on a broker: whether its data belongs to it.
     standing: OnceLock<Standing>,
     identities: PeerIdentities,
+    unasked: UnaskedBrokers,
+    /// Only set on a broker that is not a standby.
+    record: OnceLock<Arc<skep_record::Register>>,
     /// The incarnations of this cluster's brokers that were refused.
     refused: Mutex<BTreeMap<NodeId, [u8; 16]>>,
 }
@@ -129,33 +134,10 @@ impl Peers {
     }
 
     /// The record in this broker's data directory, if the data belongs to it.
-    fn ownership(&self) -> Option<&Arc<Ownership>> {
+    pub fn ownership(&self) -> Option<&Arc<Ownership>> {
         match self.standing.get() {
             Some(Standing::Owner(ownership)) => Some(ownership),
             _ => None,
-        }
-    }
-
-    /// Records the data directories of newly connected brokers.
-    fn meet(self: &Arc<Peers>) {
-        let Some(ownership) = self.ownership() else {
-            return;
-        };
-        for node in self.identities.unasked() {
-            let (nodes, ownership) = (Arc::clone(self), Arc::clone(ownership));
-            tokio::spawn(async move {
-                let Some(answer) = nodes.call_roll(node).await else {
-                    // The broker may be connected but slow.
-                    return nodes.identities.connected(node);
-                };
-                let Some(directory) = answer.and_then(|answer| answer.directory()) else {
-                    return;
-                };
-                let noting = move || ownership.note_other(node.0, directory);
-                if let Err(error) = tokio::task::spawn_blocking(noting).await {
-                    warn!(%error, "another broker's data directory could not be recorded");
-                }
-            });
         }
     }
 
@@ -420,6 +402,7 @@ impl NodeHandler {
                         None => {}
                     }
                 }
+                self.note_release(from, &status);
                 for told in &status.exporters {
                     self.local.journals.hear(told);
                     if let Some(exporters) = &self.exporters {
@@ -514,7 +497,10 @@ impl Handler for NodeHandler {
             // would count as decided.
             nodes.refused().remove(&peer.node);
             if peer.node < GATEWAY_MIN {
-                nodes.identities.connected(peer.node);
+                nodes.unasked.insert(peer.node);
+                if let Some(register) = nodes.record() {
+                    register.connected(peer.node.0);
+                }
                 self.local.gate.broker_connected();
             }
             nodes.greet.notify_one();
@@ -525,7 +511,7 @@ impl Handler for NodeHandler {
         let nodes = self.nodes.upgrade();
         let ownership = nodes.as_ref().and_then(|nodes| nodes.ownership());
         ownership.map_or_else(Bytes::new, |ownership| {
-            peer_identity::handshake_payload(ownership)
+            handshake::handshake_payload(ownership)
         })
     }
 
@@ -550,6 +536,9 @@ impl Handler for NodeHandler {
 
     fn disconnected(&self, peer: NodeId) {
         self.view.disconnected(peer);
+        if let Some(register) = self.register() {
+            register.disconnected(peer.0);
+        }
         self.checks.forget(peer);
         self.local.remote_waits.forget(peer);
     }
@@ -597,6 +586,9 @@ impl Handler for NodeHandler {
         }
         if channel == CONSENSUS {
             return self.answer_raft(from, &payload);
+        }
+        if channel == NEWS && crate::record::wire::is_request(&payload) {
+            return self.answer_record(from, payload);
         }
         if channel == CONTENT {
             let nodes = self.nodes.upgrade();

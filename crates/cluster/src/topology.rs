@@ -56,6 +56,8 @@ struct Known {
     own: Option<NodeStatus>,
     peers: BTreeMap<NodeId, Peer>,
     features: Reports,
+    /// The level in the cluster record. Without a record, leaders raise the level themselves.
+    recorded_level: Option<FeatureLevel>,
     /// A gateway keeps the last one while it has no broker.
     site: SiteRole,
 }
@@ -116,6 +118,7 @@ impl ClusterView {
                 own: status,
                 peers: BTreeMap::new(),
                 features: Reports::default(),
+                recorded_level: None,
                 site: SiteRole::Primary,
             }),
             feature_level: AtomicU32::default(),
@@ -167,10 +170,10 @@ impl ClusterView {
                 );
             }
         }
-        let size = known.shape.cluster_size;
-        let peers = known.peers.range(..NodeId(size));
-        let connected = 1 + peers.filter(|(_, peer)| peer.status.is_some()).count();
-        let target = known.features.target(size as usize, connected);
+        let target = known
+            .recorded_level
+            .unwrap_or_else(|| known.allowed_level());
+        let target = target.max(known.features.committed());
         // The target comes first: a leader must see it before any command that needs the level.
         self.target_feature_level.store(target.0, Ordering::Release);
         self.feature_level
@@ -190,6 +193,17 @@ impl ClusterView {
     /// The level to which this broker raises the partitions that it leads.
     pub fn target_feature_level(&self) -> FeatureLevel {
         FeatureLevel(self.target_feature_level.load(Ordering::Acquire))
+    }
+
+    /// The level that the record may get.
+    pub(crate) fn allowed_level(&self) -> FeatureLevel {
+        self.known().allowed_level()
+    }
+
+    pub(crate) fn set_recorded_level(&self, level: FeatureLevel) {
+        if self.known().recorded_level.replace(level) != Some(level) {
+            self.feature_level_applied(level);
+        }
     }
 
     /// Lets the level rise up to `max`, or as far as this program supports. `is_new` says that the
@@ -437,6 +451,13 @@ impl Known {
                 .or(peers.min_by_key(|peer| peer.site))?
                 .site,
         )
+    }
+
+    fn allowed_level(&self) -> FeatureLevel {
+        let size = self.shape.cluster_size;
+        let peers = self.peers.range(..NodeId(size));
+        let connected = 1 + peers.filter(|(_, peer)| peer.status.is_some()).count();
+        self.features.allowed(size as usize, connected)
     }
 
     fn own_features(&mut self) -> Option<&mut FeatureStatus> {

@@ -4,7 +4,6 @@
 mod configured;
 pub(crate) mod identity;
 pub(crate) mod lineage;
-pub mod phase;
 mod positions;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,7 +33,6 @@ use crate::error::StartError;
 use crate::exporters::configured::Configured;
 use crate::exporters::identity::Identity;
 use crate::exporters::lineage::StoreLineage;
-use crate::exporters::phase::PhaseFile;
 use crate::exporters::positions::Positions;
 use crate::log_share::{disk_bytes, held_bytes_max};
 
@@ -53,7 +51,6 @@ pub struct Exporters {
     contests: BTreeMap<String, Arc<Contest>>,
     partition_count: u32,
     has_index: bool,
-    phase: Mutex<PhaseFile>,
     running: Mutex<Running>,
     timeline: Arc<Mutex<TimelineName>>,
     /// Whether other nodes have replicas too, so that only the leader's exporters export.
@@ -72,6 +69,10 @@ pub struct Exporters {
 
 #[derive(Default)]
 struct Running {
+    /// The cluster's phase, as far as it is known.
+    phase: Phase,
+    /// The phase of the feeds, which pause while the cluster's may be outdated.
+    feed_phase: Phase,
     feeds: Vec<(PartitionId, String, Arc<Feed>)>,
     /// Each with how long a stop waits for it.
     threads: Vec<(ExporterThread, std::time::Duration)>,
@@ -151,9 +152,6 @@ impl Exporters {
         timeline: Arc<Mutex<TimelineName>>,
         store: Option<Arc<OwnedStore>>,
     ) -> Result<Exporters, StartError> {
-        let phase = data.path().join("exporting");
-        let phase = PhaseFile::open(&phase)
-            .map_err(StartError::system(format!("read {}", phase.display())))?;
         let replicas =
             u64::from(config.partitions_count) * u64::from(config.cluster.replication_factor);
         let here = replicas.div_ceil(u64::from(config.cluster.size)).max(1);
@@ -176,7 +174,6 @@ impl Exporters {
             runtime: Handle::current(),
             log_bytes: config.exporting.log_bytes_max.unwrap_or(share),
             when_behind: config.exporting.when_behind,
-            phase: Mutex::new(phase),
             running: Mutex::default(),
             timeline,
             take_turns: config.cluster.replication_factor > 1,
@@ -192,9 +189,9 @@ impl Exporters {
     pub fn subscribe(&self, partition: PartitionId, subscribers: &mut Subscribers) -> Subscribed {
         let each = self.configured.iter().map(|Configured { id, .. }| {
             let feed = Arc::new(Feed::new(subscribers.applied_end()));
-            feed.set_phase(self.phase());
             feed.set_leads(!self.take_turns);
             let mut running = self.running();
+            feed.set_phase(running.feed_phase);
             if let Some(&(is_enabled, replay)) = running.controls.get(id) {
                 feed.control(is_enabled, replay);
             }
@@ -519,23 +516,26 @@ impl Exporters {
         }
     }
 
-    /// Pauses or resumes exporting; this persists over restarts.
-    pub fn set_phase(&self, phase: Phase) -> std::io::Result<()> {
-        let mut file = self.phase.lock().unwrap_or_else(PoisonError::into_inner);
-        file.set(phase)?;
-        for (_, _, feed) in &self.running().feeds {
-            feed.set_phase(phase);
+    /// Pauses or resumes exporting. Nothing is exported unless the phase `is_current`.
+    pub fn set_phase(&self, phase: Phase, is_current: bool) {
+        let mut running = self.running();
+        if std::mem::replace(&mut running.phase, phase) != phase {
+            info!(phase = phase.name(), "exporting");
         }
-        info!(phase = phase.name(), "exporting");
-        Ok(())
+        running.feed_phase = if is_current { phase } else { Phase::Paused };
+        for (_, _, feed) in &running.feeds {
+            feed.set_phase(running.feed_phase);
+        }
     }
 
     /// Whether exporting is paused.
     pub fn phase(&self) -> Phase {
-        self.phase
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .get()
+        self.running().phase
+    }
+
+    /// The timeline that exported records name.
+    pub fn timeline(&self) -> TimelineName {
+        *self.timeline.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The backup store, if one is configured.

@@ -17,6 +17,7 @@ use skep_backup::document::{self, DocumentError, Format};
 use skep_backup::{RestoreError, StoreOwner};
 use skep_config::BrokerConfig;
 use skep_protocol::{Feature, FeatureLevel};
+use skep_record::Switches;
 
 use crate::files::{CONTROL_LOCK, disk, fill_reserve, read_optional, remove_synced, write_synced};
 use crate::generation::{Reset, Step};
@@ -46,6 +47,9 @@ pub(crate) struct Control {
     pub reset: Option<Reset>,
     /// The remaining phases of a committed replacement.
     pub pending: Vec<Vec<Step>>,
+    /// The switches of the cluster record, which outlive all generations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub switches: Option<Switches>,
 }
 
 /// The facts that a replacement changes together.
@@ -183,6 +187,22 @@ pub fn read_store_owner(directory: &Path) -> Option<StoreOwner> {
 /// Replaces that copy durably.
 pub fn write_store_owner(directory: &Path, owner: &StoreOwner) -> Result<(), RestoreError> {
     write(directory, |all| &mut all.store_owner, Some(owner.clone()))
+}
+
+/// The switches in effect; `None` before the directory has had a cluster record.
+pub fn read_switches(directory: &Path) -> Result<Option<Switches>, RestoreError> {
+    Ok(Control::read(directory)?.switches)
+}
+
+/// Replaces or removes them durably.
+pub fn write_switches(directory: &Path, switches: Option<Switches>) -> Result<(), RestoreError> {
+    let _lock = lock(directory)?;
+    let mut control = Control::read(directory)?;
+    if control.switches == switches {
+        return Ok(());
+    }
+    control.switches = switches;
+    control.write(directory)
 }
 
 /// Differs between a directory in which a broker has run and its file-level copies. Block-level

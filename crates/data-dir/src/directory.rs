@@ -15,7 +15,7 @@
 //! partitions/{p}.indexed how far the index has read partition p
 //! partitions/{p}.index/  an index that came with its content, until the partition takes it
 //! partitions/{p}.chunks/ what has come of another replica's content, while this one is given it
-//! exporting              PAUSED or SOFT_PAUSED while exporting is paused
+//! exporting              PAUSED or SOFT_PAUSED while exporting is paused, below feature level 4
 //! restore-marker.json    a copy of the role, which keeps earlier releases out
 //! standby/               the stores of a standby
 //! set-aside/             data from before it became one

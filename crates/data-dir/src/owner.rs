@@ -34,6 +34,9 @@ pub struct Owner {
     pub directory: String,
     /// The directories of the other brokers, by node id.
     pub others: BTreeMap<u32, String>,
+    /// The copy of the cluster record, and this directory's votes on it.
+    #[serde(default, skip_serializing_if = "skep_record::Acceptor::is_empty")]
+    pub record: skep_record::Acceptor,
 }
 
 impl Owner {

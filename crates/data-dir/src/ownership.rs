@@ -13,6 +13,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use skep_backup::RestoreError;
 use skep_config::BrokerConfig;
+use skep_record::Acceptor;
 use skep_system::clock::process_nonce;
 use tracing::warn;
 
@@ -23,6 +24,8 @@ use crate::{DataDir, Owner, OwnerError};
 pub struct Ownership {
     directory: PathBuf,
     owner: Mutex<Owner>,
+    /// Held by writers, so that readers need not wait for the disk when the record changes.
+    writing: Mutex<()>,
 }
 
 /// What the content of a data directory shows about its owner.
@@ -76,12 +79,17 @@ impl Ownership {
         Ok(Ownership {
             directory: data.path().to_owned(),
             owner: Mutex::new(owner),
+            writing: Mutex::default(),
         })
     }
 
     fn owner(&self) -> MutexGuard<'_, Owner> {
         // Every change leaves the value consistent.
         self.owner.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn writing(&self) -> MutexGuard<'_, ()> {
+        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether a partition has started here before, according to the directory.
@@ -97,6 +105,7 @@ impl Ownership {
     /// Writes the owner file. This happens before the first partition starts, so that a missing
     /// partition can later be distinguished from one that never started.
     pub fn write(&self) {
+        let _writing = self.writing();
         let owner = self.owner();
         match Owner::read(&self.directory) {
             Ok(Some(written)) if written == *owner => {}
@@ -121,10 +130,39 @@ impl Ownership {
         (owner.directory.clone(), owner.others.clone())
     }
 
-    /// Records another broker's directory.
+    /// The stored copy of the cluster record, with this directory's votes.
+    pub fn record(&self) -> Acceptor {
+        self.owner().record.clone()
+    }
+
+    /// The id in that copy.
+    pub fn cluster_id(&self) -> Option<String> {
+        Some(self.owner().record.chosen.as_ref()?.cluster_id.clone())
+    }
+
+    /// Replaces that copy durably, and with it the directories and partitions that it names.
+    pub fn store_record(&self, record: Acceptor) -> Result<(), RestoreError> {
+        let _writing = self.writing();
+        let mut new = self.owner().clone();
+        if new.record == record {
+            return Ok(());
+        }
+        if let Some(chosen) = &record.chosen {
+            let others = chosen.voters().filter(|(node, _)| *node != new.node_id);
+            new.others = others.map(|(node, id)| (node, id.to_owned())).collect();
+            new.led.extend(&chosen.led_partitions);
+        }
+        new.record = record;
+        new.write(&self.directory)?;
+        *self.owner() = new;
+        Ok(())
+    }
+
+    /// Records another broker's directory, unless the cluster record does.
     pub fn note_other(&self, node: u32, directory: String) {
+        let _writing = self.writing();
         let mut owner = self.owner();
-        if owner.others.get(&node) != Some(&directory) {
+        if owner.record.chosen.is_none() && owner.others.get(&node) != Some(&directory) {
             owner.others.insert(node, directory);
             self.save(&owner);
         }
@@ -135,6 +173,7 @@ impl Ownership {
         which: fn(&mut Owner) -> &mut BTreeSet<u32>,
         partitions: impl IntoIterator<Item = u32>,
     ) {
+        let _writing = self.writing();
         let mut owner = self.owner();
         let known = which(&mut owner);
         let before = known.len();
@@ -166,6 +205,7 @@ fn configured(config: &BrokerConfig) -> Owner {
         led: BTreeSet::new(),
         directory: String::new(),
         others: BTreeMap::new(),
+        record: Acceptor::default(),
     }
 }
 
@@ -199,6 +239,7 @@ fn difference(found: &Found, wanted: &Owner, is_alone: impl Fn(&u32) -> bool) ->
             led: BTreeSet::new(),
             directory: String::new(),
             others: BTreeMap::new(),
+            record: Acceptor::default(),
             ..one.clone()
         };
         if whose(owner) != whose(wanted) {
@@ -276,6 +317,7 @@ mod tests {
             led: BTreeSet::new(),
             directory: String::new(),
             others: BTreeMap::new(),
+            record: Acceptor::default(),
         }
     }
 

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use serde_json::json;
-use skep_admin::{Admin, GetCluster, GetExporterDirectives, GetPurgeStatus, Rebalance};
+use skep_admin::{
+    Admin, GetCluster, GetClusterRecord, GetExporterDirectives, GetPurgeStatus, Rebalance,
+};
 
 use crate::responses::{no_content, ok};
 use crate::{exporters, purge};
@@ -28,6 +30,11 @@ pub async fn cluster(State(admin): State<Arc<dyn Admin>>) -> Response {
         }
         cluster
     }))
+}
+
+/// `GET /actuator/cluster/record`: a broker's copy of the cluster record.
+pub async fn record(State(admin): State<Arc<dyn Admin>>) -> Response {
+    ok(admin.call(GetClusterRecord {}).await)
 }
 
 /// `POST /actuator/rebalance`: answers 204 once each partition is led by its preferred broker.

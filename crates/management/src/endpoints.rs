@@ -308,6 +308,13 @@ pub(crate) const ROUTES: &[Route] = &[
         methods: || get(cluster::cluster),
     },
     Route {
+        path: "/actuator/cluster/record",
+        rule: Rule::System,
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || get(cluster::record),
+    },
+    Route {
         path: "/actuator/cluster/purge",
         rule: Rule::System,
         endpoint: Some(Endpoint::Cluster),
@@ -339,7 +346,7 @@ pub(crate) const ROUTES: &[Route] = &[
         path: "/actuator/exporting/{operation}",
         rule: Rule::Exporting,
         endpoint: Some(Endpoint::Exporting),
-        forwarded_by: ForwardedBy::Nobody,
+        forwarded_by: ForwardedBy::Gateways,
         methods: || post(exporting::change),
     },
     Route {

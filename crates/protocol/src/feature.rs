@@ -64,6 +64,8 @@ features! {
     /// Listing the tokens that wait at joins.
     WaitingJoins = V3,
 
+    /// The cluster record.
+    ClusterRecord = V4,
     /// Incidents for conditional events whose condition exceeds a limit.
     ConditionIncidents = V4,
     /// Data directories whose metadata is in one control file.

@@ -158,6 +158,13 @@ impl Transport {
         self.shared.peers.nodes()
     }
 
+    /// Closes the connection to a node, which may connect again.
+    pub fn disconnect(&self, node: NodeId) {
+        if let Some(connection) = self.shared.peers.get(node) {
+            connection.close();
+        }
+    }
+
     /// Disconnects a broker and refuses it until it restarts. Both sides log the reason.
     pub fn expel(&self, broker: NodeId, reason: String) {
         self.shared.peers.expel(broker, reason);
@@ -190,9 +197,7 @@ impl Transport {
 impl Drop for Transport {
     fn drop(&mut self) {
         for node in self.connected() {
-            if let Some(connection) = self.shared.peers.get(node) {
-                connection.close();
-            }
+            self.disconnect(node);
         }
     }
 }

@@ -36,6 +36,7 @@ const LEVELS: &[&[&str]] = &[
         "exporter",
         "index",
         "transport",
+        "record",
     ],
     &["partition", "data-dir", "opensearch", "postgres"],
     &["gateway", "management", "raft", "standby"],

@@ -6,9 +6,7 @@ use std::time::Duration;
 use futures::future::{join, join_all};
 use skep_admin::exporters::{BrokerExporters, Directives, ExporterChanged, ExporterReport};
 use skep_admin::standby::{ChangeReport, StandbyStatus};
-use skep_admin::{
-    self as admin, ClockChange, ClusterBroker, ExportingChange, Reply, RequestError, Service,
-};
+use skep_admin::{self as admin, ClockChange, ClusterBroker, Reply, RequestError, Service};
 use skep_backup::BackupId;
 use skep_backup::history::Planner;
 use skep_backup_service::operations;
@@ -17,7 +15,6 @@ use skep_cluster::drain::coordinator::flush;
 use skep_cluster::router;
 use skep_cluster::topology::configured_brokers;
 use skep_config::BrokerConfig;
-use skep_exporter::Phase;
 use skep_gateway::{Purges, change_clock};
 use skep_management::Node as _;
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
@@ -33,7 +30,7 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(3);
 /// The admin service of this broker.
 pub struct AdminService {
     node: Arc<ManagedNode>,
-    /// Timeout of the backup store if there is an answer without it.
+    /// Timeout of the backup store or of a quorum, if there is an answer without it.
     store_timeout: Duration,
     /// The same for the recovery status, which takes a dozen round trips.
     assess_timeout: Duration,
@@ -322,17 +319,15 @@ impl Service for AdminService {
     }
 
     async fn change_exporting(&self, request: admin::ChangeExporting) -> Reply<()> {
-        let phase = match request.change {
-            ExportingChange::Pause => Phase::Paused,
-            ExportingChange::SoftPause => Phase::SoftPaused,
-            ExportingChange::Resume => Phase::Exporting,
-        };
-        // This writes a small file, which must not block a thread of the runtime.
-        let exporters = Arc::clone(&self.node.exporters);
-        let changed = tokio::task::spawn_blocking(move || exporters.set_phase(phase)).await;
-        changed
-            .map_err(failed)?
-            .map_err(|error| failed(format!("write that exporting is {}: {error}", phase.name())))
+        let control = &self.node.exporter_control;
+        control.change_exporting(request, self.store_timeout).await
+    }
+
+    async fn get_cluster_record(
+        &self,
+        _: admin::GetClusterRecord,
+    ) -> Reply<admin::record::RecordStatus> {
+        self.node.record.status()
     }
 
     async fn list_exporters(&self, _: admin::ListExporters) -> Reply<Vec<ExporterReport>> {

@@ -1,14 +1,9 @@
 //! Starts the replicas of a node, except those that wait for the answers of other brokers.
 
-use std::sync::Arc;
-
-use skep_cluster::roll_call::Standing;
-use skep_data_dir::ownership::Ownership;
 use skep_log::GroupId;
 use skep_partition::Receiver;
 use skep_partition::thread::ReplicaThread;
 use skep_protocol::PartitionId;
-use tracing::error;
 
 use crate::replicas::waiting::WaitingReplicas;
 use crate::replicas::{Shared, start};
@@ -23,19 +18,9 @@ pub async fn start_replicas(
     receivers: Vec<Receiver>,
 ) -> (Vec<ReplicaThread>, Option<WaitingReplicas>) {
     let partitions = &shared.router.local.partitions;
-    let nodes = &shared.router.nodes;
-    let ownership = match Ownership::establish(&shared.data, &shared.config) {
-        Ok(ownership) => Arc::new(ownership),
-        Err(error) => {
-            let reason = error.to_string();
-            error!("{reason}");
-            let all = partitions.iter();
-            all.for_each(|one| partitions.set_failed(one.id, reason.clone()));
-            nodes.answer_roll_calls(Standing::Misfit(reason));
-            return (Vec::new(), None);
-        }
+    let Some(ownership) = shared.router.nodes.ownership().cloned() else {
+        return (Vec::new(), None);
     };
-    nodes.answer_roll_calls(Standing::Owner(Arc::clone(&ownership)));
     let (view, max) = (&shared.router.view, shared.config.cluster.max_feature_level);
     view.allow_feature_level(max, ownership.led().is_empty());
     let mut replicas = Vec::new();

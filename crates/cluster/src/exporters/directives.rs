@@ -1,76 +1,12 @@
-//! How directives for exporters are decided, merged and stored:
-//! `docs/internals/formats/exporter-directives.md`.
+//! Turns an operator's request into a directive: `docs/internals/formats/exporter-directives.md`.
 
 use std::collections::BTreeSet;
-use std::io;
-use std::path::{Path, PathBuf};
 
-use serde_json::{Value, json};
 use skep_admin::exporters::{
     DesiredState, Directive, Directives, ExporterChange, ExporterReport, ExporterStatus, Replay,
     ReplayState,
 };
 use skep_admin::{Reply, RequestError};
-use skep_backup::document::{self, Format};
-use skep_exporter::limits::GAPS_SHOWN;
-use tracing::error;
-
-const FORMAT: Format = Format {
-    name: "skep-exporters",
-    version: 1,
-};
-
-/// `exporters.json` in the data directory.
-pub struct DirectiveFile {
-    path: PathBuf,
-    stored: Directives,
-    is_failing: bool,
-}
-
-impl DirectiveFile {
-    /// Reads the file, if it exists.
-    pub fn open(directory: &Path) -> io::Result<(DirectiveFile, Directives)> {
-        let path = directory.join("exporters.json");
-        let stored = match std::fs::read(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Directives::new(),
-            bytes => decode(&bytes?).map_err(|reason| {
-                io::Error::other(format!(
-                    "{}: {reason}. If you delete the file, the broker takes the state of the other brokers, or enables all exporters",
-                    path.display()
-                ))
-            })?,
-        };
-        Ok((
-            DirectiveFile {
-                path,
-                stored: stored.clone(),
-                is_failing: false,
-            },
-            stored,
-        ))
-    }
-
-    /// Writes the directives if they have changed, and returns whether they are durable.
-    pub fn store(&mut self, all: &Directives) -> bool {
-        if self.stored != *all {
-            let bytes = document::encode(FORMAT, &json!({"exporters": all}));
-            match skep_system::durable::write(&self.path, &bytes) {
-                Ok(()) => self.stored.clone_from(all),
-                Err(_) if self.is_failing => {}
-                Err(error) => {
-                    error!(%error, path = %self.path.display(), "cannot store the state of exporters; retrying")
-                }
-            }
-        }
-        self.is_failing = self.stored != *all;
-        !self.is_failing
-    }
-}
-
-fn decode(bytes: &[u8]) -> Result<Directives, String> {
-    let content: Value = document::decode(FORMAT, bytes).map_err(|error| error.to_string())?;
-    serde_json::from_value(content["exporters"].clone()).map_err(|error| error.to_string())
-}
 
 /// Adds the configured exporters, so that they are still listed after their removal.
 pub fn register<'a>(all: &mut Directives, ids: impl Iterator<Item = &'a String>) {
@@ -81,33 +17,6 @@ pub fn register<'a>(all: &mut Directives, ids: impl Iterator<Item = &'a String>)
             directive.state = DesiredState::Enabled;
         }
     }
-}
-
-/// Keeps the later state and replay of each exporter, and the acknowledgements of both. Returns what
-/// has changed.
-pub fn merge(all: &mut Directives, incoming: Directives) -> Directives {
-    let merged = incoming.into_iter().filter_map(|(id, other)| {
-        let own = all.get(&id).cloned().unwrap_or_default();
-        let (change_id, state) = (own.change_id, own.state).max((other.change_id, other.state));
-        let replay = own.replay.max(other.replay);
-        let gaps = Vec::from_iter(
-            own.acknowledged_gaps
-                .union(&other.acknowledged_gaps)
-                .copied(),
-        );
-        // A partition lists only its latest gaps, but one may have been acknowledged repeatedly.
-        let latest = gaps
-            .chunk_by(|a, b| a.0 == b.0)
-            .flat_map(|gaps| gaps.iter().rev().take(4 * GAPS_SHOWN));
-        let merged = Directive {
-            acknowledged_gaps: latest.copied().collect(),
-            change_id,
-            state,
-            replay,
-        };
-        (all.insert(id.clone(), merged.clone()).as_ref() != Some(&merged)).then_some((id, merged))
-    });
-    merged.collect()
 }
 
 /// The id of a change, and the directive that makes it.
@@ -235,9 +144,12 @@ mod tests {
     }
 
     fn merged(one: &Directives, other: &Directives) -> Directives {
-        let mut all = one.clone();
-        merge(&mut all, other.clone());
-        all
+        let [mut all, other] = [one, other].map(|it| skep_record::Switches {
+            exporters: it.clone(),
+            ..Default::default()
+        });
+        skep_record::switches::merge(&mut all, &other);
+        all.exporters
     }
 
     #[test]
@@ -280,28 +192,5 @@ mod tests {
         let mut all = deleted.clone();
         register(&mut all, deleted.keys());
         assert_eq!(merged(&deleted, &all)["a"].state, DesiredState::Enabled);
-    }
-
-    #[test]
-    fn version_1_is_read_and_damage_is_named() {
-        let place = tempfile::tempdir().unwrap();
-        let all = after(
-            &after(&Directives::new(), &REPLAY, 10).unwrap(),
-            &Disable,
-            20,
-        )
-        .unwrap();
-        let (mut file, _) = DirectiveFile::open(place.path()).unwrap();
-        assert!(file.store(&all));
-        assert_eq!(DirectiveFile::open(place.path()).unwrap().1, all);
-        let golden = concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/../../testdata/golden/exporters-v1.json"
-        );
-        let golden = std::fs::read_to_string(golden).unwrap();
-        assert_eq!(decode(golden.as_bytes()).unwrap(), all);
-        std::fs::write(&file.path, golden.replace("DISABLED", "ENABLED")).unwrap();
-        let error = DirectiveFile::open(place.path()).err().unwrap();
-        assert!(error.to_string().contains("exporters.json"), "{error}");
     }
 }

@@ -24,7 +24,10 @@ pub async fn tell_status(
         // Registered before the check, so that no change in between is missed.
         let mut changed = std::pin::pin!(view.changed.notified());
         changed.as_mut().enable();
-        nodes.meet();
+        nodes.unasked.ask(nodes.ownership(), |node| {
+            let nodes = Arc::clone(&nodes);
+            async move { nodes.call_roll(node).await }
+        });
         nodes.note_led(&view).await;
         if let Some(mut status) = view.own_status() {
             let exporters = exporters.iter();

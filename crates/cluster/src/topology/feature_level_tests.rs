@@ -94,3 +94,19 @@ fn broker_of_the_first_release_counts_while_it_is_down() {
     join(&view, 1, released("8.10.0"));
     assert_eq!(view.feature_level(), OLD);
 }
+
+#[test]
+fn with_a_record_only_the_record_raises_the_level() {
+    let view = broker(None, false);
+    view.set_recorded_level(OLD);
+    (1..3).for_each(|node| join(&view, node, status(&view)));
+    assert_eq!(
+        (view.allowed_level(), view.target_feature_level()),
+        (NEW, OLD)
+    );
+    view.set_recorded_level(NEW);
+    assert_eq!(
+        (view.feature_level(), view.target_feature_level()),
+        (NEW, NEW)
+    );
+}

@@ -21,6 +21,7 @@ fn owner() -> Owner {
         begun: [1, 2].into(),
         led: [1, 2, 3, 4].into(),
         directory: "0123456789abcdef".to_owned(),
+        record: Default::default(),
         others: [(0, "fedcba9876543210".to_owned())].into(),
     }
 }

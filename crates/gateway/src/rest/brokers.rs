@@ -12,7 +12,7 @@ use skep_admin::{
     BrokerReport, ChangeExporter, ChangeExporting, ExportingChange, GetBroker, ReplicaReport,
     RequestError,
 };
-use skep_protocol::NodeId;
+use skep_protocol::{Feature, NodeId};
 use skep_query::shown_instant;
 use tokio::time::timeout;
 
@@ -229,6 +229,19 @@ pub async fn resume_exporting(asked: Asked, (): ()) -> Result<(), Problem> {
 }
 
 async fn change_exporting(asked: &Asked, change: ExportingChange) -> Result<(), Problem> {
+    if asked
+        .gateway
+        .brokers
+        .feature_level()
+        .supports(Feature::ClusterRecord)
+    {
+        return call(asked, ChangeExporting { change })
+            .await
+            .map_err(|problem| {
+                let (_, _, reason) = problem.parts();
+                Problem::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", reason)
+            });
+    }
     let brokers = 0..asked.gateway.brokers.topology().cluster_size().max(1);
     let calls = brokers.map(|id| call_on(asked, Some(NodeId(id)), ChangeExporting { change }));
     for (broker, result) in join_all(calls).await.into_iter().enumerate() {

@@ -18,7 +18,7 @@ const MOVED: &[(&str, &str)] = &[
     ),
     (
         "skep_broker::cluster::peer_identity",
-        "skep_cluster::peer_identity",
+        "skep_cluster::record::handshake",
     ),
     ("skep_broker::cluster::peers", "skep_cluster::peers"),
     ("skep_broker::cluster::requests", "skep_cluster::requests"),

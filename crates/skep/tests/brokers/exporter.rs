@@ -415,6 +415,10 @@ fn leader_that_caught_up_by_snapshot_skips_no_record() {
     cluster.rebalance(0);
     cluster.await_topology(0, |seen| seen.leader(1) == Some(0));
     let created = created.and(orders::create(&places[0], 1));
+    assert_eq!(
+        http(&places[0], "POST", "/actuator/exporting/resume").0,
+        204
+    );
 
     let has = |file: PathBuf, key| {
         fs::read_to_string(file)

@@ -18,6 +18,7 @@ mod clients;
 mod clouds;
 mod cluster;
 mod cluster_api;
+mod cluster_record;
 mod command_line;
 mod commits;
 mod common;

@@ -59,7 +59,7 @@ fn exported_positions(place: &Place) -> Vec<i64> {
 }
 
 #[track_caller]
-fn await_json(place: &Place, path: &str, wanted: impl Fn(&Value) -> bool) -> Value {
+pub fn await_json(place: &Place, path: &str, wanted: impl Fn(&Value) -> bool) -> Value {
     let end = Instant::now() + TIMEOUT;
     loop {
         let (_, body) = place.try_get(path).unwrap_or_default();

@@ -1,7 +1,7 @@
 //! Exporters to real PostgreSQL and OpenSearch servers.
 
 mod archived;
-mod control;
+pub mod control;
 mod epochs;
 mod file_recovery;
 mod files;

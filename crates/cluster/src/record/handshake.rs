@@ -1,9 +1,9 @@
 //! Detects whether another broker's data belongs to the same cluster as this broker's data,
 //! whatever the names are.
 //!
-//! Each data directory has a unique name and knows the names of the other brokers' directories. A
-//! disk may be replaced, so a directory that is new to this broker proves nothing. But if *both*
-//! brokers know another directory for each other, they have belonged to different clusters.
+//! The cluster ids decide. Without them, a directory that is new to this broker proves nothing, since
+//! a disk may be replaced; but if *both* brokers know another directory for each other, they have
+//! belonged to different clusters.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -22,21 +22,42 @@ struct KnownDirectories {
     /// The directories that it knows of other brokers, by node id.
     #[prost(btree_map = "uint32, string", tag = "2")]
     others: BTreeMap<u32, String>,
+    /// The id in its cluster record, if it has one.
+    #[prost(string, optional, tag = "3")]
+    cluster_id: Option<String>,
+}
+
+impl KnownDirectories {
+    fn of(ownership: &Ownership) -> KnownDirectories {
+        let cluster_id = ownership.cluster_id();
+        let (directory, others) = ownership.directories();
+        KnownDirectories {
+            directory,
+            others,
+            cluster_id,
+        }
+    }
+
+    fn all(&self) -> BTreeSet<&String> {
+        self.others.values().chain([&self.directory]).collect()
+    }
+
+    fn knows_another(&self, node: NodeId, its: &KnownDirectories) -> bool {
+        self.others
+            .get(&node.0)
+            .is_some_and(|id| *id != its.directory)
+    }
 }
 
 /// What this broker sends to each broker that connects to it.
 pub fn handshake_payload(ownership: &Ownership) -> Bytes {
-    let (directory, others) = ownership.directories();
-    KnownDirectories { directory, others }
-        .encode_to_vec()
-        .into()
+    KnownDirectories::of(ownership).encode_to_vec().into()
 }
 
 /// Two brokers whose data belongs to different clusters.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "node {peer} or this one (node {own}) has the data directory of another cluster: each remembers another directory for the other. Give each \
-     broker its own volume"
+    "node {peer} or this one (node {own}) has the data directory of another cluster; GET /actuator/cluster/record shows each broker's clusterId. Stop the brokers of the unwanted cluster and mount their own volumes. If those are lost, move the data directories aside: the brokers then join empty"
 )]
 pub struct ForeignPeer {
     own: NodeId,
@@ -46,23 +67,11 @@ pub struct ForeignPeer {
 /// What this broker knows about the data of the others.
 #[derive(Default)]
 pub struct PeerIdentities {
-    /// Brokers that have connected and whose directory has not been requested yet.
-    unasked: Mutex<BTreeSet<NodeId>>,
     /// Brokers whose data belongs to another cluster.
     foreign: Mutex<BTreeSet<NodeId>>,
 }
 
 impl PeerIdentities {
-    /// Called when a broker has connected.
-    pub fn connected(&self, node: NodeId) {
-        lock(&self.unasked).insert(node);
-    }
-
-    /// Brokers whose directory must be requested; each is returned once.
-    pub fn unasked(&self) -> BTreeSet<NodeId> {
-        std::mem::take(&mut lock(&self.unasked))
-    }
-
     /// Checks a broker by its message. Earlier releases send none.
     ///
     /// # Errors
@@ -75,10 +84,13 @@ impl PeerIdentities {
         payload: Bytes,
     ) -> Result<(), ForeignPeer> {
         let payload = KnownDirectories::decode(payload).unwrap_or_default();
-        let (directory, others) = ownership.directories();
-        let is_other = |known: Option<&String>, now: &String| known.is_some_and(|one| one != now);
-        let knew_another = is_other(others.get(&peer.0), &payload.directory);
-        if !knew_another || !is_other(payload.others.get(&own.0), &directory) {
+        let known = KnownDirectories::of(ownership);
+        let is_foreign = match (&known.cluster_id, &payload.cluster_id) {
+            // Volumes that were rolled back to before the record have chosen a second id.
+            (Some(ours), Some(theirs)) => ours != theirs && known.all().is_disjoint(&payload.all()),
+            _ => known.knows_another(peer, &payload) && payload.knows_another(own, &known),
+        };
+        if !is_foreign {
             lock(&self.foreign).remove(&peer);
             return Ok(());
         }
@@ -122,6 +134,27 @@ mod tests {
             ownership.note_other(node, directory.to_owned());
         }
         Arc::new(ownership)
+    }
+
+    #[test]
+    fn cluster_ids_decide_whatever_the_brokers_remember() {
+        let place = tempfile::tempdir().unwrap();
+        let recorded = |name, cluster: &str, partner: Option<u32>| {
+            let ownership = directory(&place, name, None);
+            let mut acceptor = ownership.record();
+            let record = acceptor.chosen.insert(Default::default());
+            record.cluster_id = cluster.to_owned();
+            if let Some(node) = partner {
+                record.members.entry(node).or_default().directory = Some("replaced".to_owned());
+            }
+            ownership.store_record(acceptor).unwrap();
+            handshake_payload(&ownership)
+        };
+        recorded("here", "a", Some(1));
+        let (here, met) = (directory(&place, "here", None), PeerIdentities::default());
+        let admits = |payload| met.judge(&here, NodeId(2), NodeId(1), payload).is_ok();
+        assert!(admits(recorded("same", "a", Some(2))));
+        assert!(!admits(recorded("other", "b", None)));
     }
 
     #[test]

@@ -1,0 +1,123 @@
+//! The content of the cluster record: `docs/internals/formats/cluster-record.md`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::exporters::Directives;
+
+/// One version of the facts that hold for a whole cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ClusterRecord {
+    /// Random, and chosen with the first version.
+    pub cluster_id: String,
+    /// How often a version was forced without a quorum.
+    pub epoch: u64,
+    /// Rises by one with each change.
+    pub version: u64,
+    /// Random. It orders versions whose number was reused after volumes were rolled back.
+    pub nonce: u32,
+    /// The brokers, by node id.
+    pub members: BTreeMap<u32, Member>,
+    /// The brokers with a replica, by partition.
+    pub placement: BTreeMap<u32, BTreeSet<u32>>,
+    /// How requests are spread over the partitions.
+    pub routing: Routing,
+    /// The timeline in which the cluster's log began.
+    pub timeline: Option<Timeline>,
+    /// The feature level to which leaders raise their partitions.
+    pub feature_level: u32,
+    /// The partitions that have had a leader.
+    pub led_partitions: BTreeSet<u32>,
+    /// The settings of operators.
+    pub switches: Switches,
+}
+
+impl ClusterRecord {
+    /// The members that vote on the next version, with their directory ids.
+    pub fn voters(&self) -> impl Iterator<Item = (u32, &str)> {
+        let members = self.members.iter();
+        members.filter_map(|(node, member)| Some((*node, member.directory.as_deref()?)))
+    }
+
+    /// Whether a broker with this data directory votes on the next version.
+    pub fn is_voter(&self, node: u32, directory: &str) -> bool {
+        self.voters().any(|voter| voter == (node, directory))
+    }
+}
+
+/// A broker of the cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Member {
+    /// The id of its data directory; `None` until one is admitted.
+    pub directory: Option<String>,
+}
+
+/// How requests are spread over the partitions.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Routing {
+    /// The number of partitions.
+    pub partition_count: u32,
+    /// How many of them receive messages.
+    pub message_partitions: u32,
+}
+
+/// The name of a timeline.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Timeline {
+    /// Its place in the history of the backup store.
+    pub number: u32,
+    /// Its random id, in hexadecimal.
+    pub id: String,
+}
+
+/// Settings that operators change at run time.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Switches {
+    /// Whether exporting is paused.
+    pub exporting: ExportingSwitch,
+    /// The directives for single exporters.
+    pub exporters: Directives,
+}
+
+/// The latest pause or resumption. Of two values, the greater is the later.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ExportingSwitch {
+    /// The last change that had a quorum.
+    pub change_id: u64,
+    /// The number of changes without a quorum since then.
+    pub unconfirmed_changes: u64,
+    /// The result.
+    pub phase: ExportingPhase,
+}
+
+/// Whether records are exported.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum ExportingPhase {
+    /// They are.
+    #[default]
+    Exporting,
+    /// They are, and the log keeps them.
+    SoftPaused,
+    /// They are not.
+    Paused,
+}
+
+/// A broker's copy of the record.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RecordStatus {
+    /// The broker.
+    pub node_id: u32,
+    /// Whether it reaches a majority of the voters.
+    pub has_quorum: bool,
+    /// The latest version that it knows.
+    pub record: ClusterRecord,
+    /// The switches in effect, if they include changes that are not recorded yet.
+    pub pending_switches: Option<Switches>,
+}

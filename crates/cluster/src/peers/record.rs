@@ -1,0 +1,70 @@
+//! Carries the messages of the cluster record.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use skep_protocol::node_message::NodeStatus;
+use skep_protocol::{Feature, NodeId};
+use skep_record::Register;
+use skep_record::limits::REQUEST_TIMEOUT;
+use skep_transport::GATEWAY_MIN;
+
+use super::{NEWS, NodeHandler, Peers};
+use crate::feature_level::reported_in;
+use crate::record::wire;
+
+impl Peers {
+    /// This broker's replica of the cluster record. Gateways and standbys have none.
+    pub fn record(&self) -> Option<&Arc<Register>> {
+        self.record.get()
+    }
+
+    pub(crate) fn replicate_record(&self, register: Arc<Register>) {
+        if self.record.set(register).is_err() {
+            unreachable!("a broker starts once");
+        }
+    }
+
+    pub(crate) async fn ask_record(&self, node: NodeId, request: Bytes) -> Option<Bytes> {
+        let transport = self.transport.get()?;
+        transport
+            .request(node, NEWS, request, REQUEST_TIMEOUT)
+            .await
+            .ok()
+    }
+
+    pub(crate) fn disconnect(&self, node: NodeId) {
+        if let Some(transport) = self.transport.get() {
+            transport.disconnect(node);
+        }
+    }
+}
+
+impl NodeHandler {
+    pub(super) fn register(&self) -> Option<Arc<Register>> {
+        self.nodes.upgrade()?.record().cloned()
+    }
+
+    /// A broker's status tells whether it understands the record's messages.
+    pub(super) fn note_release(&self, from: NodeId, status: &NodeStatus) {
+        if let Some(register) = self.register() {
+            let level = reported_in(status).supported;
+            register.identified(from.0, !level.supports(Feature::ClusterRecord));
+        }
+    }
+
+    pub(super) fn answer_record(
+        &self,
+        from: NodeId,
+        payload: Bytes,
+    ) -> BoxFuture<'static, Result<Bytes, String>> {
+        let register = self.register().filter(|_| from < GATEWAY_MIN);
+        Box::pin(async move {
+            let register = register.ok_or("only brokers of a primary replicate the record")?;
+            wire::answer(&register, &payload)
+                .await
+                .map_err(|error| error.to_string())
+        })
+    }
+}

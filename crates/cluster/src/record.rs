@@ -1,0 +1,236 @@
+//! Connects the cluster record (`skep_record`) to a broker: proposes the facts that the broker
+//! observes, and makes it act on the recorded ones.
+//!
+//! **Invariant**: no partition waits for the record.
+
+pub(crate) mod handshake;
+mod host;
+pub(crate) mod level3;
+pub(crate) mod wire;
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use skep_admin::{Reply, RequestError};
+use skep_config::BrokerConfig;
+use skep_consumers::exporters::Exporters;
+use skep_data_dir::{DataDir, is_rollback_expected};
+use skep_protocol::{Feature, FeatureLevel, NodeId, PartitionId};
+use skep_record::limits::RETRY_PAUSE;
+use skep_record::{ClusterRecord, Identity, Member, RecordStatus, Register, Routing, Timeline};
+use skep_system::clock::process_nonce;
+use skep_system::shutdown::unless;
+use skep_transport::STANDBY_INCARNATION;
+use tokio::time::sleep;
+use tracing::debug;
+
+use self::host::{BrokerHost, Storage};
+use crate::router::Router;
+
+/// How often the facts that send no notification are compared, in memory.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+const NO_RECORD: &str = "This broker has no cluster record. It is created at feature level 4 once a partition has a leader, and a broker with a new data directory gets it when a majority has admitted it";
+const EXPORT_WAITS: &str = "exporters wait until this broker reaches a majority of the brokers, because exporting may have been paused while it was down. Start the others, or send POST /actuator/exporting/resume to this broker";
+
+/// A broker's use of the cluster record.
+pub struct RecordService {
+    /// Its replica.
+    pub register: Arc<Register>,
+    router: Arc<Router>,
+    exporters: Arc<Exporters>,
+    /// The first version, according to the configuration and the data.
+    initial: ClusterRecord,
+}
+
+impl RecordService {
+    /// Reads the stored copy and applies its switches. Call it when the owner of the directory is
+    /// known, and before the partitions start.
+    pub fn open(
+        config: &BrokerConfig,
+        data: &DataDir,
+        router: &Arc<Router>,
+        exporters: &Arc<Exporters>,
+    ) -> io::Result<RecordService> {
+        let ownership = router.nodes.ownership().cloned();
+        let own = Identity {
+            node: config.node_id,
+            directory: ownership.as_ref().map(|it| it.directories().0),
+            cluster_size: config.cluster.size,
+        };
+        let storage = Storage {
+            directory: data.path().to_owned(),
+            ownership,
+            is_rollback_expected: is_rollback_expected(config),
+        };
+        let stored = storage.load()?;
+        let host = Arc::new(BrokerHost::new(storage, &router.nodes, exporters));
+        let register = Arc::new(Register::new(own, stored, host, process_nonce()));
+        if is_rollback_expected(config) && register.record().is_none() {
+            register.assume_current();
+        }
+        router.nodes.replicate_record(Arc::clone(&register));
+        Ok(RecordService {
+            register,
+            router: Arc::clone(router),
+            exporters: Arc::clone(exporters),
+            initial: configured(config, data),
+        })
+    }
+
+    /// This broker's copy, for operators.
+    pub fn status(&self) -> Reply<RecordStatus> {
+        let status = self.register.status();
+        status.ok_or_else(|| RequestError::NotFound(NO_RECORD.to_owned()))
+    }
+
+    /// Why exporters do not run, if the record is the reason.
+    pub fn problem(&self) -> Option<String> {
+        let is_due = || self.exporters.all().iter().any(|it| it.feed.orders().leads);
+        (!self.register.is_current() && is_due()).then(|| EXPORT_WAITS.to_owned())
+    }
+
+    /// Replicates the record until `stop`.
+    pub async fn run(self: Arc<Self>, stop: impl Future<Output = ()>) {
+        let running = async {
+            tokio::join!(self.register.run(), self.maintain());
+        };
+        unless(stop, running).await;
+        self.register.close().await;
+    }
+
+    async fn maintain(&self) {
+        loop {
+            // Registered before the checks, so that no change in between is missed.
+            let record_changed = self.register.changed();
+            let mut view_changed = std::pin::pin!(self.router.view.changed.notified());
+            view_changed.as_mut().enable();
+            self.enforce();
+            if let Err(error) = self.propose().await {
+                debug!(%error, "the cluster record cannot be updated yet");
+                if self.register.has_quorum() {
+                    sleep(RETRY_PAUSE).await;
+                }
+            }
+            tokio::select! {
+                () = record_changed => {}
+                () = view_changed => {}
+                () = sleep(CHECK_INTERVAL) => {}
+            }
+        }
+    }
+
+    fn enforce(&self) {
+        let Router {
+            nodes,
+            view,
+            local,
+            own,
+            ..
+        } = &*self.router;
+        // The rest of a superseded site never forms a majority again, and has to finish exporting.
+        if nodes.has_refused(STANDBY_INCARNATION) && local.fence.get().is_on() {
+            self.register.assume_current();
+        }
+        // They connected before both had a record. The next handshake refuses them.
+        for node in self.register.foreign_brokers() {
+            nodes.disconnect(NodeId(node));
+        }
+        let Some(record) = self.register.record() else {
+            return;
+        };
+        view.set_recorded_level(FeatureLevel(record.feature_level));
+        if let Some(reason) = conflict(&record, &self.initial, own.0)
+            && local.partitions.iter().any(|one| one.failure().is_none())
+        {
+            local.partitions.stop_all(&reason);
+        }
+    }
+
+    async fn propose(&self) -> Result<(), skep_record::ChangeError> {
+        let (view, Some(ownership)) = (&self.router.view, self.router.nodes.ownership()) else {
+            return Ok(());
+        };
+        let (mut led, level) = (view.led(), view.allowed_level());
+        // A leader shows that these brokers run a cluster, and do not wait for lost data.
+        let may_create = !led.is_empty() && view.feature_level().supports(Feature::ClusterRecord);
+        led.extend(ownership.led());
+        // Only one broker names the timeline, since the others may learn of a new one later.
+        let timeline = view
+            .leads(PartitionId(1))
+            .then(|| self.exporters.timeline());
+        let edit = |record: &mut ClusterRecord| {
+            record.led_partitions.extend(&led);
+            record.feature_level = record.feature_level.max(level.0);
+            if let Some(name) = timeline {
+                record.timeline = Some(Timeline {
+                    number: name.number,
+                    id: format!("{:016x}", name.id),
+                });
+            }
+        };
+        self.register
+            .reconcile(may_create.then_some(&self.initial), edit)
+            .await
+    }
+}
+
+fn configured(config: &BrokerConfig, data: &DataDir) -> ClusterRecord {
+    let (cluster, partition_count) = (&config.cluster, config.partitions_count);
+    let replicas = |id| cluster.distribution.replicas(id).iter().copied().collect();
+    ClusterRecord {
+        members: (0..cluster.size)
+            .map(|node| (node, Member::default()))
+            .collect(),
+        placement: (1..=partition_count).map(|id| (id, replicas(id))).collect(),
+        routing: Routing {
+            partition_count,
+            message_partitions: data.message_partitions().unwrap_or(partition_count),
+        },
+        feature_level: Feature::ClusterRecord.level().0,
+        ..ClusterRecord::default()
+    }
+}
+
+/// Why a broker must not run the partitions that it was configured for.
+fn conflict(record: &ClusterRecord, configured: &ClusterRecord, node: u32) -> Option<String> {
+    if record.routing != configured.routing {
+        let [recorded, own] = [record, configured].map(|ClusterRecord { routing, .. }| {
+            format!(
+                "{} of {}",
+                routing.message_partitions, routing.partition_count
+            )
+        });
+        return Some(format!(
+            "the cluster record routes messages to {recorded} partitions, but this broker's data to {own}. Move its data directory aside, and restore it like those of the others"
+        ));
+    }
+    let none = BTreeSet::new();
+    record.placement.iter().find_map(|(id, recorded)| {
+        let own = configured.placement.get(id).unwrap_or(&none);
+        (own != recorded && (own | recorded).contains(&node)).then(|| format!(
+            "the cluster record places partition {id} on the brokers {recorded:?}, but this broker's configuration on {own:?}. Configure the recorded placement, which GET /actuator/cluster/record shows; a restore or a switchover can change it"
+        ))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn record_overrules_the_configuration_of_a_broker() {
+        let placed = |nodes: [u32; 2]| ClusterRecord {
+            placement: [(1, nodes.into())].into(),
+            ..ClusterRecord::default()
+        };
+        let (record, mut own) = (placed([0, 1]), placed([0, 2]));
+        let stops = [0, 1, 2, 3].map(|node| conflict(&record, &own, node).is_some());
+        assert_eq!(stops, [true, true, true, false]);
+        assert_eq!(conflict(&record, &record, 0), None);
+        own.routing.message_partitions = 2;
+        assert!(conflict(&record, &own, 3).is_some());
+    }
+}

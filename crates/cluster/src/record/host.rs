@@ -1,0 +1,142 @@
+//! Gives the record a broker's disk, connections and exporters.
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
+
+use futures::future::BoxFuture;
+use skep_admin::exporters::{DesiredState, Directives};
+use skep_consumers::exporters::Exporters;
+use skep_data_dir::ownership::Ownership;
+use skep_data_dir::{read_switches, write_switches};
+use skep_exporter::limits::GAPS_SHOWN;
+use skep_exporter::{Phase, Replay};
+use skep_protocol::NodeId;
+use skep_record::limits::ACKNOWLEDGED_GAPS_MAX;
+use skep_record::{Durable, ExportingPhase, Host, Request, Response, Switches, switches};
+use tokio::sync::watch;
+use tracing::{error, warn};
+
+use super::{level3, wire};
+use crate::peers::Peers;
+
+const _: () = assert!(4 * GAPS_SHOWN <= ACKNOWLEDGED_GAPS_MAX);
+
+/// The record's sections of the control file.
+#[derive(Clone)]
+pub struct Storage {
+    pub directory: PathBuf,
+    /// `None` if the directory is another broker's: then nothing is read or written.
+    pub ownership: Option<Arc<Ownership>>,
+    pub is_rollback_expected: bool,
+}
+
+impl Storage {
+    /// Reads the state, and moves the switches to their place at this feature level.
+    pub fn load(&self) -> io::Result<Durable> {
+        let Some(ownership) = &self.ownership else {
+            return Ok(Durable::default());
+        };
+        let stored = read_switches(&self.directory).map_err(io::Error::other)?;
+        let mut switches = stored.unwrap_or_default();
+        switches::merge(&mut switches, &level3::read_files(&self.directory)?);
+        let acceptor = ownership.record();
+        let state = Durable { acceptor, switches };
+        if let Err(error) = self.write(state.clone()) {
+            warn!(%error, "the state of exporters cannot be converted for this feature level yet");
+        }
+        Ok(state)
+    }
+
+    fn write(&self, state: Durable) -> io::Result<()> {
+        let (directory, Some(ownership)) = (&self.directory, &self.ownership) else {
+            return Ok(());
+        };
+        let stored = read_switches(directory).map_err(io::Error::other)?;
+        if state.acceptor.chosen.is_some() || stored.is_some() && !self.is_rollback_expected {
+            write_switches(directory, Some(state.switches)).map_err(io::Error::other)?;
+            level3::write_files(directory, &Switches::default())?;
+        } else {
+            level3::write_files(directory, &state.switches)?;
+            write_switches(directory, None).map_err(io::Error::other)?;
+        }
+        ownership
+            .store_record(state.acceptor)
+            .map_err(io::Error::other)
+    }
+}
+
+pub struct BrokerHost {
+    storage: Storage,
+    is_failing: AtomicBool,
+    /// The connections own the register, hence the weak references.
+    nodes: Weak<Peers>,
+    exporters: Weak<Exporters>,
+    applied: watch::Sender<Directives>,
+}
+
+impl BrokerHost {
+    pub fn new(storage: Storage, nodes: &Arc<Peers>, exporters: &Arc<Exporters>) -> BrokerHost {
+        BrokerHost {
+            storage,
+            is_failing: AtomicBool::new(false),
+            nodes: Arc::downgrade(nodes),
+            exporters: Arc::downgrade(exporters),
+            applied: watch::Sender::default(),
+        }
+    }
+}
+
+impl Host for BrokerHost {
+    fn send(&self, node: u32, request: Request) -> BoxFuture<'_, Option<Response>> {
+        Box::pin(async move {
+            let (nodes, request) = (self.nodes.upgrade()?, wire::encode(&request).ok()?);
+            let response = nodes.ask_record(NodeId(node), request);
+            serde_json::from_slice(&response.await?).ok()
+        })
+    }
+
+    fn store(&self, state: Durable) -> BoxFuture<'_, bool> {
+        let storage = self.storage.clone();
+        Box::pin(async move {
+            let written = tokio::task::spawn_blocking(move || storage.write(state)).await;
+            let written = written.map_err(io::Error::other).flatten();
+            let was_failing = self.is_failing.swap(written.is_err(), Ordering::Relaxed);
+            if let (Err(error), false) = (&written, was_failing) {
+                error!(%error, directory = %self.storage.directory.display(), "cannot store the cluster record and the state of exporters; retrying");
+            }
+            written.is_ok()
+        })
+    }
+
+    fn apply(&self, switches: &Switches, is_current: bool) {
+        let Some(exporters) = self.exporters.upgrade() else {
+            return;
+        };
+        let before = self.applied.send_replace(switches.exporters.clone());
+        let all = switches.exporters.iter();
+        for (id, directive) in all.filter(|(id, new)| before.get(*id) != Some(new)) {
+            let is_enabled = directive.state != DesiredState::Disabled;
+            if !is_enabled {
+                warn!(
+                    exporter = id,
+                    "the exporter is disabled: no records are kept for it"
+                );
+            }
+            let replay = directive.running_replay().map(|replay| Replay {
+                id: replay.id,
+                from: replay.from_ms.cast_signed(),
+            });
+            exporters.set_change(id, directive.change_id);
+            exporters.control(id, is_enabled, replay);
+            exporters.acknowledge(id, directive.acknowledged_gaps.clone());
+        }
+        let phase = match switches.exporting.phase {
+            ExportingPhase::Exporting => Phase::Exporting,
+            ExportingPhase::SoftPaused => Phase::SoftPaused,
+            ExportingPhase::Paused => Phase::Paused,
+        };
+        exporters.set_phase(phase, is_current);
+    }
+}

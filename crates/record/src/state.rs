@@ -1,0 +1,193 @@
+//! A broker's state and its view of the other brokers, with the rules that follow from them.
+
+use std::collections::BTreeMap;
+
+use crate::acceptor::{Acceptor, Position, Step, Vote};
+use crate::message::Summary;
+use crate::{ClusterRecord, Member, Switches, switches};
+
+/// The broker that a register belongs to.
+#[derive(Debug, Clone)]
+pub struct Identity {
+    /// Its node id.
+    pub node: u32,
+    /// The id of its data directory; `None` if the directory is another broker's.
+    pub directory: Option<String>,
+    /// The configured number of brokers, whose majority chooses the first version.
+    pub cluster_size: u32,
+}
+
+/// The state that a broker stores.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Durable {
+    /// A restore or a promotion discards this.
+    pub acceptor: Acceptor,
+    /// The recorded switches, merged with changes that had no quorum. They outlive the record.
+    pub switches: Switches,
+}
+
+/// A connected broker.
+#[derive(Default)]
+pub(crate) struct Peer {
+    /// Distinguishes its connections: it may return with another directory.
+    pub connection: u64,
+    /// Whether its release is known.
+    pub is_identified: bool,
+    /// Whether its release has no record.
+    pub is_legacy: bool,
+    /// Its last response.
+    pub summary: Option<Summary>,
+    pub is_stored: bool,
+    /// The last [`State::revision`] that it has received.
+    pub revision: u64,
+}
+
+pub(crate) struct State {
+    pub own: Identity,
+    pub durable: Durable,
+    /// The last value of `durable` that was written.
+    pub stored: Durable,
+    /// Counts the changes of the record and the switches, from 1.
+    pub revision: u64,
+    pub peers: BTreeMap<u32, Peer>,
+    /// Whether it has learnt the changes from before its start.
+    pub is_current: bool,
+}
+
+impl State {
+    pub fn record(&self) -> Option<&ClusterRecord> {
+        self.durable.acceptor.chosen.as_ref()
+    }
+
+    pub fn summary(&self) -> Summary {
+        Summary {
+            directory: self.own.directory.clone(),
+            record: self.record().cloned(),
+            switches: self.durable.switches.clone(),
+        }
+    }
+
+    /// Whether the sender belongs to another cluster. Brokers that were rolled back to before the
+    /// first version choose a second id, but keep their directories.
+    pub fn is_foreign(&self, sender: &Summary) -> bool {
+        let both = self.record().zip(sender.record.as_ref());
+        both.is_some_and(|(own, other)| {
+            own.cluster_id != other.cluster_id
+                && !own.voters().any(|(node, id)| other.is_voter(node, id))
+        })
+    }
+
+    /// Learns from another broker. A new directory takes only a record that has admitted it, or it
+    /// could join a misplaced volume's cluster.
+    pub fn merge(&mut self, sender: &Summary) {
+        let Some(directory) = &self.own.directory else {
+            return;
+        };
+        if let Some(record) = &sender.record {
+            let is_member = self.record().is_some() || record.is_voter(self.own.node, directory);
+            if !is_member || self.is_foreign(sender) {
+                return;
+            }
+            self.learn(record);
+        }
+        switches::merge(&mut self.durable.switches, &sender.switches);
+    }
+
+    pub fn learn(&mut self, record: &ClusterRecord) {
+        self.durable.acceptor.learn(record);
+        switches::merge(&mut self.durable.switches, &record.switches);
+    }
+
+    /// Votes on the version after `base`, if this broker may.
+    pub fn vote(&mut self, base: Option<&ClusterRecord>, step: Step) -> Option<Vote> {
+        let is_voter = self.is_voter(self.own.node, self.own.directory.as_ref()?);
+        let acceptor = &mut self.durable.acceptor;
+        (is_voter && acceptor.position() == Position::of(base)).then(|| acceptor.vote(step))
+    }
+
+    fn is_voter(&self, node: u32, directory: &str) -> bool {
+        match self.record() {
+            Some(record) => record.is_voter(node, directory),
+            None => node < self.own.cluster_size,
+        }
+    }
+
+    fn voter_count(&self) -> usize {
+        let configured = self.own.cluster_size as usize;
+        self.record().map_or(configured, |it| it.voters().count())
+    }
+
+    pub fn majority(&self) -> usize {
+        self.voter_count() / 2 + 1
+    }
+
+    /// This broker and the connected ones of its cluster, with their directories.
+    pub fn present(&self) -> impl Iterator<Item = (u32, &str)> {
+        let peers = self.peers.iter().filter_map(|(node, peer)| {
+            let summary = peer.summary.as_ref().filter(|it| !self.is_foreign(it))?;
+            Some((*node, summary.directory.as_deref()?))
+        });
+        peers.chain(self.own.directory.as_deref().map(|id| (self.own.node, id)))
+    }
+
+    pub fn present_voters(&self) -> impl Iterator<Item = u32> {
+        let voters = self.present().filter(|(node, id)| self.is_voter(*node, id));
+        voters.map(|(node, _)| node)
+    }
+
+    /// Brokers without a record count towards a majority until there is one.
+    pub fn legacy_votes(&self) -> usize {
+        let counts = |peer: &&Peer| peer.is_legacy && self.record().is_none();
+        self.peers.values().filter(counts).count()
+    }
+
+    pub fn awaits_admission(&self) -> bool {
+        let mut summaries = self.peers.values().flat_map(|peer| &peer.summary);
+        self.record().is_none() && summaries.any(|summary| summary.record.is_some())
+    }
+
+    pub fn has_quorum(&self) -> bool {
+        self.own.directory.is_some()
+            && !self.awaits_admission()
+            && self.present_voters().count() + self.legacy_votes() >= self.majority()
+    }
+
+    /// Whether every majority includes a voter that has answered.
+    pub fn has_read_quorum(&self) -> bool {
+        match self.record() {
+            Some(_) => self.present_voters().count() + self.majority() > self.voter_count(),
+            None => self.has_quorum(),
+        }
+    }
+
+    /// Whether all members are present, but too few have their directories: waiting is futile.
+    pub fn has_lost_quorum(&self) -> bool {
+        let is_present = |node: &u32| self.present().any(|(present, _)| present == *node);
+        let are_all_present = |record: &ClusterRecord| record.members.keys().all(is_present);
+        !self.has_quorum() && self.record().is_some_and(are_all_present)
+    }
+
+    /// Records the directories of the present members, and the pending switches.
+    pub fn admit(&self, record: &mut ClusterRecord) {
+        for (node, id) in self.present() {
+            if let Some(Member { directory }) = record.members.get_mut(&node) {
+                *directory = Some(id.to_owned());
+            }
+        }
+        switches::merge(&mut record.switches, &self.durable.switches);
+    }
+
+    /// Whether a broker acts on these switches, or on later ones.
+    pub fn has_applied(&self, node: u32, wanted: &Switches) -> bool {
+        let summary = self.peers.get(&node).and_then(|peer| peer.summary.as_ref());
+        node == self.own.node || summary.is_some_and(|it| switches::includes(&it.switches, wanted))
+    }
+
+    /// Whether it has also stored them.
+    pub fn has_stored(&self, node: u32, wanted: &Switches) -> bool {
+        match self.peers.get(&node) {
+            Some(peer) => peer.is_stored && self.has_applied(node, wanted),
+            None => node == self.own.node && switches::includes(&self.stored.switches, wanted),
+        }
+    }
+}

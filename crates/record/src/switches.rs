@@ -1,0 +1,30 @@
+//! Merges switches. They can change without a quorum, so the order of merges must not matter.
+
+use skep_admin::exporters::Directive;
+
+use crate::Switches;
+use crate::limits::ACKNOWLEDGED_GAPS_MAX;
+
+/// Keeps the later value of each switch, and the acknowledged gaps of both.
+pub fn merge(switches: &mut Switches, other: &Switches) {
+    switches.exporting = switches.exporting.max(other.exporting);
+    for (id, directive) in &other.exporters {
+        merge_directive(switches.exporters.entry(id.clone()).or_default(), directive);
+    }
+}
+
+/// Whether `switches` has every change of `other`, or a later one.
+pub(crate) fn includes(switches: &Switches, other: &Switches) -> bool {
+    let mut merged = switches.clone();
+    merge(&mut merged, other);
+    merged == *switches
+}
+
+fn merge_directive(own: &mut Directive, other: &Directive) {
+    (own.change_id, own.state) = (own.change_id, own.state).max((other.change_id, other.state));
+    own.replay = own.replay.max(other.replay);
+    let gaps = Vec::from_iter(&own.acknowledged_gaps | &other.acknowledged_gaps);
+    let partitions = gaps.chunk_by(|a, b| a.0 == b.0);
+    let latest = partitions.flat_map(|gaps| gaps.iter().rev().take(ACKNOWLEDGED_GAPS_MAX));
+    own.acknowledged_gaps = latest.copied().collect();
+}
