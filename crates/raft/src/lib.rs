@@ -28,6 +28,8 @@ mod backlog;
 mod catch_up;
 mod codec;
 mod compaction;
+#[cfg(test)]
+mod conformance;
 mod content;
 mod damaged;
 mod handle;
