@@ -22,7 +22,7 @@ use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::partition::Partitions;
 use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
-use skep_cluster::{batch_operations, first_election, global_listeners};
+use skep_cluster::{batch_operations, global_listeners};
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_consumers::index::Indexes;
@@ -277,7 +277,7 @@ pub async fn stop_servers(stop: &watch::Sender<bool>, servers: Vec<JoinHandle<()
     }
 }
 
-/// Starts the first election, what leaders do beside processing, the exchange of exporter state,
+/// Starts what leaders do beside processing, the exchange of exporter state,
 /// and the recovery of identity.
 fn lead_on(
     shared: &Shared,
@@ -292,14 +292,6 @@ fn lead_on(
         &shared.exporter_control,
         stopped,
     ));
-    let electing = first_election::repeat_when_connected(
-        Arc::clone(router),
-        config.cluster.distribution.clone(),
-    );
-    work.push(tokio::spawn(unless(
-        shutdown::requested(stopped.clone()),
-        electing,
-    )));
     let listeners = &config.global_listeners;
     work.push(global_listeners::start(listeners, router, stopped));
     work.push(tokio::spawn(unless(

@@ -38,7 +38,7 @@ use skep_protocol::{NodeId, PartitionId};
 use skep_raft::{RaftHandle, RaftNode, RaftOptions, RaftPeers, Subscribers};
 use skep_state::{StateError, Store};
 use skep_store::{Compact, PartitionStore, StoreError, StoreOptions, WriteBack};
-use skep_system::clock::process_nonce;
+use skep_system::clock::{now_ms, process_nonce};
 use tokio::sync::oneshot;
 use tracing::{error, warn};
 
@@ -425,6 +425,11 @@ async fn open_raft(
     let members = shared.config.cluster.distribution.replicas(id.0);
     let members = members.iter().map(|node| u64::from(*node)).collect();
     let elections = &shared.config.cluster.elections;
+    let log = shared.backups.as_ref().and_then(|backups| (backups.key)());
+    let is_promoted = shared
+        .data
+        .restored()
+        .is_some_and(|marker| Some(&marker.nonce) == log.as_ref());
     let options = RaftOptions {
         applied: (applied != LocalPosition::default())
             .then_some((applied.raft_index(), applied.term)),
@@ -432,6 +437,12 @@ async fn open_raft(
         kept_entries_max: shared.config.cluster.kept_entries_max,
         heartbeat: elections.heartbeat,
         election_timeout: elections.timeout,
+        // Clients wait for a promotion, and no platform repeats one.
+        grace: match is_promoted && applied == LocalPosition::RESTORED {
+            true => elections.heartbeat,
+            false => elections.timeout * 3,
+        },
+        first_term: now_ms(),
         ..RaftOptions::new(u64::from(shared.config.node_id), members)
     };
     let group = shared.log.group(GroupId(id.0));

@@ -9,7 +9,6 @@ pub mod drain;
 pub mod exporters;
 mod feature_level;
 pub mod fence;
-pub mod first_election;
 pub mod global_listeners;
 pub mod identity_gate;
 pub mod job_delivery;

@@ -99,6 +99,8 @@ pub(crate) struct Meta {
     pub had: Option<LogId>,
     /// Ascending; at most two.
     pub memberships: Vec<(LogId, Membership)>,
+    /// An entry that is known to be committed. Earlier releases ignore it.
+    pub committed: Option<LogId>,
 }
 
 const HAS_VOTE: u8 = 1;
@@ -151,6 +153,9 @@ impl Meta {
             put_count(&mut out, bytes.len());
             out.put_slice(&bytes);
         }
+        if let Some(committed) = &self.committed {
+            put_log_id(&mut out, committed);
+        }
         out.freeze()
     }
 
@@ -191,6 +196,9 @@ impl Meta {
             }
             meta.memberships
                 .push((id, take_membership(&mut bytes.split_to(length))?));
+        }
+        if bytes.has_remaining() {
+            meta.committed = Some(take_log_id(&mut bytes)?);
         }
         Ok(meta)
     }
@@ -309,6 +317,7 @@ mod tests {
             let meta = Meta {
                 lost: true,
                 had,
+                committed: had,
                 ..meta.clone()
             };
             assert_eq!(meta.encode()[0], 2);

@@ -15,15 +15,16 @@ use tokio::time::{Instant, sleep};
 
 use crate::catch_up::Hurried;
 use crate::compaction::Kept;
+use crate::divergence::contradicts;
 use crate::incoming::{self, Incoming, Member};
 use crate::leadership::LeaderSeen;
 use crate::node::RaftError;
 use crate::peers::RaftPeers;
-use crate::rpc::{self, Appended, Request, Taken};
+use crate::rpc::{self, Account, Appended, AskVote, Request, Taken};
 use crate::state_machine::StateMachine;
 use crate::stats::RaftStats;
-use crate::types::{LogId, TypeConfig, Vote};
-use crate::voting_rights::{ProofOf, Unfollowed, VotingRights};
+use crate::types::{LogId, TypeConfig, Vote, vote};
+use crate::voting_rights::{ProofOf, Unfollowed, VotingRights, is_rollback_ignored};
 
 /// The preferred member becomes the leader when it lacks at most this many entries, which it
 /// receives within a moment.
@@ -37,6 +38,8 @@ const IS_NON_VOTING: &str =
 
 const TERMS_UNKNOWN: &str =
     "it started without data, and follows no leader until it knows the terms of most other members";
+
+const HAS_DIVERGED: &str = "it has committed entries that the leader lacks, and keeps them";
 
 /// The current role of a member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -95,6 +98,7 @@ pub struct RaftHandle {
     pub(crate) seen: watch::Receiver<LeaderSeen>,
     /// A member counts as reachable if it has answered within this time.
     pub(crate) lease: Duration,
+    pub(crate) first_term: u64,
 }
 
 impl RaftHandle {
@@ -109,23 +113,14 @@ impl RaftHandle {
         Box::pin(self.check_and_serve(from, request))
     }
 
-    /// Lets a candidate ask the others again without waiting for its timeout. The pre-vote keeps it
-    /// from deposing a leader.
-    pub fn repeat_candidacy(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async {
-            let is_candidate = self.metrics().role == MemberRole::Candidate;
-            if is_candidate && self.members.len() > 1 && !self.is_non_voting() {
-                // This fails if consensus has ended.
-                let _ = self.raft.trigger().elect(true).await;
-            }
-        })
-    }
-
     async fn check_and_serve(&self, from: u64, request: Bytes) -> Result<Bytes, RaftError> {
         if !self.members.contains(&from) || from == self.node_id {
             return Err(RaftError::Refused(format!(
                 "node {from} is not another member of this partition"
             )));
+        }
+        if self.has_diverged() {
+            return Err(RaftError::Refused(HAS_DIVERGED.to_owned()));
         }
         let request = rpc::decode_request(request);
         let request = request.map_err(|error| RaftError::Refused(error.to_string()))?;
@@ -141,11 +136,14 @@ impl RaftHandle {
                 if let Some(later) = self.later_than(&append.vote)? {
                     return Ok(rpc::encode_appended(&Appended::HigherVote(later)));
                 }
-                let proof = ProofOf::of(&append);
+                let ids = append.entries.iter().map(|entry| entry.log_id);
+                self.check_history(&append.vote, append.prev_log_id.into_iter().chain(ids))?;
+                let (proof, committed) = (ProofOf::of(&append), append.leader_commit);
                 let appended = self.raft.append_entries(append).await;
                 let appended = appended.map_err(|error| refused(error.to_string()))?;
                 if appended.is_success() {
                     self.stats.heard();
+                    self.voting_rights.hear_leader(committed);
                     self.kept.set_from(keep_from);
                     if self.voting_rights.may_be_promoted_after(&proof) {
                         self.voting_rights.promote().await;
@@ -154,15 +152,13 @@ impl RaftHandle {
                 Ok(rpc::encode_appended(&appended))
             }
             Request::Vote(ask) => {
-                check_sender(from, &ask.vote)?;
-                self.check_may_vote(from, ask.last_log_id)?;
+                self.check_candidate(from, &ask)?;
                 let voted = self.raft.vote(ask).await;
                 let voted = voted.map_err(|error| refused(error.to_string()))?;
                 Ok(rpc::encode_voted(&voted))
             }
             Request::PreVote(ask) => {
-                check_sender(from, &ask.vote)?;
-                self.check_may_vote(from, ask.last_log_id)?;
+                self.check_candidate(from, &ask)?;
                 let voted = self.raft.pre_vote(ask).await;
                 let voted = voted.map_err(|error| refused(error.to_string()))?;
                 Ok(rpc::encode_voted(&voted))
@@ -183,6 +179,7 @@ impl RaftHandle {
                 if let Some(later) = self.later_than(&offered.vote)? {
                     return Ok(rpc::encode_taken(&Taken::HigherVote(later)));
                 }
+                self.check_history(&offered.vote, [offered.last].into_iter())?;
                 let member = Member {
                     group: self.group,
                     raft: &self.raft,
@@ -192,12 +189,61 @@ impl RaftHandle {
                 let taken = self.incoming.take(member, from, offered).await;
                 Ok(rpc::encode_taken(&taken))
             }
+            Request::Survey => Ok(rpc::encode_account(&self.account())),
             Request::History => {
                 let has = self.voting_rights.has_history_with(from);
                 let has = has.map_err(|error| refused(error.to_string()))?;
                 Ok(rpc::encode_history(has))
             }
         }
+    }
+
+    fn account(&self) -> Account {
+        let (rights, store) = (&self.voting_rights, &self.voting_rights.store);
+        Account {
+            vote: store.vote().unwrap_or(vote(0, self.node_id, false)),
+            last: store.last().ok().flatten(),
+            committed: store.committed(),
+            first_term: self.first_term,
+            votes: rights.is_surveyed() && !self.is_non_voting(),
+            is_newly_restored: store.is_newly_restored(),
+            is_established: rights.has_followed() || self.metrics().role == MemberRole::Leader,
+            has_leader: self.is_leader() || self.stats.has_heard_within(self.lease),
+        }
+    }
+
+    /// Leaves the group if the leader's log, which has these ids, belongs to another history.
+    fn check_history(
+        &self,
+        leader: &Vote,
+        ids: impl Iterator<Item = LogId>,
+    ) -> Result<(), RaftError> {
+        if is_rollback_ignored() || !contradicts(&self.voting_rights.store, leader, ids) {
+            return Ok(());
+        }
+        tracing::error!(group = self.group, %leader, "the replica has committed entries that its leader lacks: the other replicas were rolled back or restored");
+        self.voting_rights.set_diverged();
+        self.raft.runtime_config().elect(false);
+        Err(RaftError::Refused(HAS_DIVERGED.to_owned()))
+    }
+
+    /// Whether this member has committed entries that its leader lacks, and so has left the group.
+    pub fn has_diverged(&self) -> bool {
+        self.voting_rights.has_diverged()
+    }
+
+    fn check_candidate(&self, from: u64, ask: &AskVote) -> Result<(), RaftError> {
+        check_sender(from, &ask.vote)?;
+        self.check_may_vote(from, ask.last_log_id)?;
+        let rights = &self.voting_rights;
+        let is_informed = rights.is_surveyed() || rights.had().is_some();
+        let is_complete = is_informed && ask.last_log_id >= rights.required();
+        // Term 0 only asks for this member's term.
+        if is_complete || ask.vote.leader_id.term == 0 || is_rollback_ignored() {
+            return Ok(());
+        }
+        let reason = "the candidate may lack entries that other members know to be committed";
+        Err(RaftError::Refused(reason.to_owned()))
     }
 
     /// The later vote that keeps a non-voting member from following this leader, if there is one.
@@ -233,7 +279,7 @@ impl RaftHandle {
     /// Whether this member may have forgotten its promises: it neither votes nor becomes a
     /// candidate until it has caught up with a leader.
     pub fn is_non_voting(&self) -> bool {
-        self.voting_rights.is_non_voting()
+        self.voting_rights.is_non_voting() || self.has_diverged()
     }
 
     /// Whether there are other members that could lead.

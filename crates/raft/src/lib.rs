@@ -20,6 +20,7 @@
 //!
 //! - A member that may have forgotten its promises neither votes nor becomes a candidate
 //!   (`voting_rights.rs`).
+//! - An entry that is known to be committed is never overwritten (`divergence.rs`).
 //!
 //! Deliberately absent: connections between nodes and the transfer of content ([`RaftPeers`]), and
 //! changes of the membership.
@@ -32,6 +33,7 @@ mod compaction;
 mod conformance;
 mod content;
 mod damaged;
+mod divergence;
 mod handle;
 mod incoming;
 mod initialized;
@@ -43,14 +45,17 @@ mod node;
 mod peers;
 mod piggyback;
 mod pipeline;
+mod quorum_loss;
 mod reader;
 mod refusal;
 mod rpc;
 mod runtime;
+mod startup;
 mod state_machine;
 mod stats;
 mod step_down;
 mod subscription;
+mod survey;
 #[cfg(feature = "testkit")]
 pub mod testkit;
 mod timing;
@@ -64,6 +69,7 @@ pub use initialized::InitializedMarker;
 pub use leadership::LeaderSeen;
 pub use node::{RaftError, RaftNode, RaftOptions};
 pub use peers::{Alone, PeerError, RaftPeers};
+pub use quorum_loss::{EntryId, Standing};
 pub use reader::LogReader;
 pub use stats::{RaftStats, SentTo};
 pub use subscription::{Retention, Subscribers, Subscription};

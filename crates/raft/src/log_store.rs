@@ -23,7 +23,7 @@ use crate::catch_up::CatchUp;
 use crate::codec::{self, Meta};
 use crate::damaged::Memory;
 use crate::inline::run_woken;
-use crate::types::{Entry, LogId, Membership, StoredMembership, TypeConfig, Vote, log_id};
+use crate::types::{Entry, LogId, Membership, StoredMembership, TypeConfig, Vote, log_id, term_of};
 
 /// Entries are read in batches of about this size, so that replaying a long log needs little
 /// memory.
@@ -34,6 +34,8 @@ pub(crate) struct LogStore {
     log: GroupLog,
     meta: Arc<Mutex<Meta>>,
     flushed: Arc<Flushed>,
+    /// Notified when the commit mark has advanced.
+    marked: Arc<Notify>,
     /// What openraft's readers begin with: it takes one for each member that it sends entries to.
     catch_up: Option<CatchUp>,
 }
@@ -71,6 +73,7 @@ impl LogStore {
             log,
             meta: Arc::new(Mutex::new(meta)),
             flushed: Arc::default(),
+            marked: Arc::default(),
             catch_up: None,
         })
     }
@@ -143,9 +146,44 @@ impl LogStore {
         self.meta().had
     }
 
+    /// The member's latest vote.
+    pub fn vote(&self) -> Option<Vote> {
+        self.meta().vote
+    }
+
+    /// The commit mark: the last entry that is known to be committed.
+    pub fn committed(&self) -> Option<LogId> {
+        self.meta().committed
+    }
+
+    /// Advances the commit mark, which becomes durable with the next metadata.
+    pub fn mark_committed(&self, id: Option<LogId>) {
+        let mut meta = self.meta();
+        if meta.committed < id {
+            meta.committed = id;
+            drop(meta);
+            self.marked.notify_one();
+        }
+    }
+
+    /// Waits until the commit mark has advanced.
+    pub async fn marked(&self) {
+        self.marked.notified().await;
+    }
+
+    /// Whether the member has restored content, and knows of no leader since.
+    pub fn is_newly_restored(&self) -> bool {
+        let meta = self.meta();
+        let is_restored = meta.purged.is_some_and(|id| term_of(&id) == 0);
+        let is_unused = !meta.lost && !meta.vote.is_some_and(|vote| vote.committed);
+        let start = meta.purged.map(|id| id.index + 1);
+        drop(meta);
+        is_restored && is_unused && self.next_index().ok() == start
+    }
+
     /// Records that the member has lost its log.
     pub async fn set_lost(&self) -> Result<(), io::Error> {
-        self.save(|meta| meta.lost = true).await
+        self.save(|meta| meta.lost = meta.non_voting).await
     }
 
     /// Whether the member may have forgotten votes and entries.
@@ -309,7 +347,7 @@ impl LogStore {
         self.queue(note, Box::new(|_| {}));
     }
 
-    fn last(&self) -> Result<Option<LogId>, io::Error> {
+    pub fn last(&self) -> Result<Option<LogId>, io::Error> {
         let next = self.next_index()?;
         match next.checked_sub(1) {
             Some(last) => self.log_id_at(last),

@@ -34,9 +34,9 @@ use crate::refusal::TellRefusal;
 use crate::state_machine::{Parts, Progress, StateMachine};
 use crate::stats::RaftStats;
 use crate::step_down::Bounds;
-use crate::timing;
 use crate::types::{Proposal, TypeConfig, log_id};
-use crate::voting_rights::{Promotion, VotingRights, form};
+use crate::voting_rights::{VotingRights, form};
+use crate::{divergence, startup, timing};
 
 /// The log is compacted when this many entries are no longer needed: often enough to keep it small,
 /// rarely enough to cost nothing.
@@ -63,6 +63,11 @@ pub struct RaftOptions {
     /// Time without a message from the leader after which the preferred member starts an election;
     /// the others wait longer, at most twice as long.
     pub election_timeout: Duration,
+    /// How long a starting member waits for the remaining members once a quorum has answered.
+    pub grace: Duration,
+    /// A group that starts without a leader continues after this term. It should exceed every term
+    /// that any copy of the group has used, as the time in milliseconds does.
+    pub first_term: u64,
 }
 
 impl RaftOptions {
@@ -76,6 +81,8 @@ impl RaftOptions {
             kept_entries_max: u64::MAX,
             heartbeat: Duration::from_millis(150),
             election_timeout: Duration::from_secs(1),
+            grace: Duration::from_millis(250),
+            first_term: 0,
         }
     }
 
@@ -169,7 +176,7 @@ pub struct RaftNode {
     compacted: (u64, u64),
     runtime: Handle,
     watcher: Option<JoinHandle<()>>,
-    /// Lets the member become a candidate some time after the start.
+    /// Lets the member become a candidate some time after the start, and saves its commit mark.
     waiting: Option<JoinHandle<()>>,
 }
 
@@ -200,12 +207,12 @@ impl RaftNode {
         let opened = open_log(&log, options.members.len() > 1).await;
         let store = opened.map_err(|e| start(e.to_string()))?;
         let formed = form(&store, &options, note).await;
-        let first_start = formed.map_err(start)?;
+        formed.map_err(start)?;
         if let Some(voters) = store.voters() {
             check_members(&voters, &options.voters()).map_err(RaftError::Options)?;
         }
         let mut node = Self::start(&options, place, log, store, events, peers).await?;
-        node.begin(first_start, place, options.election_timeout)
+        node.begin(options, place)
             .await
             .map_err(|error| start(error.to_string()))?;
         Ok(node)
@@ -223,6 +230,9 @@ impl RaftNode {
         let config = options.config(group, place)?;
         let lease = Duration::from_millis(config.election_timeout_max);
         let applied = options.applied.map(|(index, term)| log_id(index.0, term));
+        if options.members.len() > 1 {
+            store.mark_committed(applied);
+        }
         let progress = Arc::new(Progress::new(applied.as_ref()));
         let kept = Arc::new(options.kept());
         let backlog = Arc::new(Backlog::default());
@@ -270,6 +280,7 @@ impl RaftNode {
             leads,
             stats,
             seen: seen_by_others,
+            first_term: options.first_term,
             lease,
         };
         Ok(Self {
@@ -287,42 +298,16 @@ impl RaftNode {
         })
     }
 
-    /// Elects itself immediately if no other member could have been elected, or should be.
-    async fn begin(
-        &mut self,
-        first_start: bool,
-        place: usize,
-        wait: Duration,
-    ) -> Result<(), Fatal<TypeConfig>> {
-        let raft = &self.handle.raft;
-        let alone = self.handle.members.len() == 1;
-        if alone || (first_start && place == 0) {
-            raft.runtime_config().elect(true);
-            return raft.trigger().elect(false).await;
+    /// A single member elects itself immediately.
+    async fn begin(&mut self, options: RaftOptions, place: usize) -> Result<(), Fatal<TypeConfig>> {
+        if !self.handle.has_others() {
+            return self.handle.raft.trigger().elect(false).await;
         }
-        // A follower that has just started has received nothing from a leader, so it would not let
-        // members with a higher preference go first.
-        let handle = self.handle.clone();
-        self.waiting = Some(tokio::spawn(async move {
-            let (group, own) = (handle.group, handle.node_id);
-            if handle.is_non_voting() {
-                let promotion = handle.voting_rights.await_promotion(
-                    group,
-                    own,
-                    &handle.members,
-                    &*handle.peers,
-                );
-                let promotion = promotion.await;
-                tracing::info!(group, ?promotion, "votes from now on");
-                if promotion == Promotion::AsTheFirst && place == 0 {
-                    // This fails if consensus has ended.
-                    let _ = handle.raft.trigger().elect(false).await;
-                }
-            }
-            let place = u32::try_from(place).unwrap_or(u32::MAX);
-            tokio::time::sleep(wait.saturating_mul(place)).await;
-            handle.raft.runtime_config().elect(true);
-        }));
+        let starting = startup::run(self.handle.clone(), options, place);
+        let marking = divergence::save_commit_marks(self.store.clone());
+        self.waiting = Some(tokio::spawn(
+            futures::future::join(starting, marking).map(drop),
+        ));
         Ok(())
     }
 

@@ -14,7 +14,7 @@ use crate::types::{Entry, LogId, TypeConfig, Vote, log_id, vote};
 
 const VERSION: u8 = 1;
 /// All indexes are below this, so that none can overflow.
-const INDEX_MAX: u64 = 1 << 62;
+pub(crate) const INDEX_MAX: u64 = 1 << 62;
 
 pub(crate) type Append = AppendEntriesRequest<TypeConfig>;
 pub(crate) type Appended = AppendEntriesResponse<TypeConfig>;
@@ -51,6 +51,23 @@ pub(crate) enum Request {
     Offer(Offered),
     /// Asks whether the group has had a leader, as far as the member knows.
     History,
+    /// Asks for the member's [`Account`].
+    Survey,
+}
+
+/// What a member tells another one that starts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Account {
+    pub vote: Vote,
+    pub last: Option<LogId>,
+    pub committed: Option<LogId>,
+    /// See `RaftOptions::first_term`.
+    pub first_term: u64,
+    pub votes: bool,
+    pub is_newly_restored: bool,
+    /// Whether it has led or followed since its own start.
+    pub is_established: bool,
+    pub has_leader: bool,
 }
 
 /// A snapshot that a leader offers.
@@ -82,6 +99,7 @@ const PRE_VOTE: u8 = 3;
 const TRANSFER: u8 = 4;
 const OFFER: u8 = 5;
 const HISTORY: u8 = 6;
+const SURVEY: u8 = 7;
 
 /// Maximum size of a ticket or a reason.
 const TEXT_BYTES_MAX: usize = 4 << 10;
@@ -151,6 +169,7 @@ pub(crate) fn decode_request(mut bytes: Bytes) -> Result<Request, RpcError> {
         }
         OFFER => Request::Offer(take_offer(&mut bytes)?),
         HISTORY => Request::History,
+        SURVEY => Request::Survey,
         other => return Err(RpcError::Kind(other)),
     };
     no_more(&bytes)?;
@@ -319,6 +338,44 @@ pub(crate) fn decode_history(mut bytes: Bytes) -> Result<bool, RpcError> {
     let has = take_flag(&mut bytes)?;
     no_more(&bytes)?;
     Ok(has)
+}
+
+pub(crate) fn encode_survey() -> Bytes {
+    begin(SURVEY, 2).freeze()
+}
+
+/// Whether a refusal comes from a release without surveys.
+pub(crate) fn lacks_survey(refusal: &str) -> bool {
+    refusal.contains(&format!("unknown kind {SURVEY}"))
+}
+
+pub(crate) fn encode_account(account: &Account) -> Bytes {
+    let mut out = begin(SURVEY, 72);
+    put_vote(&mut out, &account.vote);
+    put_log_id(&mut out, account.last.as_ref());
+    put_log_id(&mut out, account.committed.as_ref());
+    out.put_u64_le(account.first_term);
+    out.put_u8(account.votes.into());
+    out.put_u8(account.is_newly_restored.into());
+    out.put_u8(account.is_established.into());
+    out.put_u8(account.has_leader.into());
+    out.freeze()
+}
+
+pub(crate) fn decode_account(mut bytes: Bytes) -> Result<Account, RpcError> {
+    expect(&mut bytes, SURVEY)?;
+    let account = Account {
+        vote: take_vote(&mut bytes)?,
+        last: take_log_id(&mut bytes)?,
+        committed: take_log_id(&mut bytes)?,
+        first_term: take_u64(&mut bytes)?,
+        votes: take_flag(&mut bytes)?,
+        is_newly_restored: take_flag(&mut bytes)?,
+        is_established: take_flag(&mut bytes)?,
+        has_leader: take_flag(&mut bytes)?,
+    };
+    no_more(&bytes)?;
+    Ok(account)
 }
 
 /// Appends a text, and cuts it if it is too long, as a reason may be.

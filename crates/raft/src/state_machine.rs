@@ -99,6 +99,13 @@ impl StateMachine {
             ended: false,
         }
     }
+
+    /// A single member has nobody to diverge from.
+    fn mark_committed(&self) {
+        if self.members.len() > 1 {
+            self.log.mark_committed(self.applied);
+        }
+    }
 }
 
 impl RaftStateMachine<TypeConfig> for StateMachine {
@@ -137,6 +144,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 }
             };
             self.applied = Some(id);
+            self.mark_committed();
             let size = bytes.len() as u64;
             self.kept.count(id.index, size);
             self.backlog.handed_over(size);
@@ -183,6 +191,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         installed.map_err(io::Error::other)?;
         self.applied = Some(id);
         self.membership = meta.last_membership.clone();
+        self.mark_committed();
         self.progress.installed(meta.clone());
         self.events.send(ConsensusEvent::Replaced { index, term });
         // Only now may the replica write to its store again: a transfer that starts next needs the

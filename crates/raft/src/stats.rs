@@ -100,6 +100,12 @@ impl RaftStats {
         }
     }
 
+    /// Whether a message of a leader has arrived within this time.
+    pub(crate) fn has_heard_within(&self, time: Duration) -> bool {
+        let at = self.heard_at.load(Ordering::Relaxed);
+        at > 0 && self.made.elapsed() < Duration::from_nanos(at) + time
+    }
+
     /// Notes that this member leads, and receives no heartbeats.
     pub(crate) fn leads(&self) {
         self.heard_at.store(0, Ordering::Relaxed);

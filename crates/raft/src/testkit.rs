@@ -24,6 +24,8 @@ pub struct Faults {
     pub lease_ignored: bool,
     /// A member that may have forgotten its votes may vote immediately.
     pub non_voting_votes: bool,
+    /// A restored member votes without asking whether its group has run before.
+    pub restored_votes: bool,
     /// A member with a truncated log votes for every candidate and forgets the entries that it had
     /// synced.
     pub memory_ignored: bool,
@@ -38,6 +40,7 @@ impl Faults {
         append_unsynced: false,
         lease_ignored: false,
         non_voting_votes: false,
+        restored_votes: false,
         memory_ignored: false,
         standstill_ignored: false,
     };

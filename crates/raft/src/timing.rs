@@ -44,7 +44,7 @@ pub(crate) fn config(
         // A single member has no heartbeats to send or receive.
         enable_tick: several,
         // With several members, each starts elections only when that is safe, see
-        // `RaftNode::begin`.
+        // `startup.rs`.
         enable_elect: !several,
         enable_pre_vote: Some(several),
         // With several members, a leader sends entries before they are durable on its own disk.

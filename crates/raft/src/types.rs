@@ -65,6 +65,10 @@ pub(crate) fn log_id(index: u64, term: u64) -> LogId {
     LogId::new_term_index(term, index)
 }
 
+pub(crate) fn term_of(id: &LogId) -> u64 {
+    **id.committed_leader_id()
+}
+
 pub(crate) fn vote(term: u64, node: u64, committed: bool) -> Vote {
     let leader_id = <LeaderId as openraft::vote::RaftLeaderId>::new(term, node);
     Vote {

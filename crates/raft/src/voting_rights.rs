@@ -25,13 +25,16 @@
 //! votes in later terms only. If some have not answered, it does not vote before all candidates
 //! have abandoned the elections that they had started, each after its own timeout.
 //!
+//! A **restored** member may have been restored before, and have run since. So it is non-voting too.
+//! The group starts if most members are newly restored and none that answers knows of a leader.
+//!
 //! A member that knows that it has **lost** a log never claims that the group has no history, and
 //! does not start it: all committed entries may have been in the lost logs. If it remembers its
 //! promises (`damaged.rs`), it follows and votes as it would have done with its log.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -39,32 +42,32 @@ use skep_protocol::Index;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use crate::handle::RaftHandle;
 use crate::initialized::InitializedMarker;
 use crate::log_store::LogStore;
 use crate::node::RaftOptions;
 use crate::peers::RaftPeers;
 use crate::rpc::{self, Append, AskVote};
+use crate::survey::Survey;
 use crate::types::{LogId, Vote, log_id, vote};
 
 /// Interval between two questions to the other members.
-const ASK_EVERY: Duration = Duration::from_millis(100);
+pub(crate) const ASK_EVERY: Duration = Duration::from_millis(100);
 const LOG_GONE: &str = "the log is gone, and it may have had the only copy of acknowledged commands; put it back, or restore the data directory from a backup";
 /// Timeout for an answer.
 const ASK_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Initializes an empty log. Returns whether this is the first start of a group that is certain to
-/// have no history.
+/// Initializes an empty log.
 pub(crate) async fn form(
     store: &LogStore,
     options: &RaftOptions,
     note: &dyn InitializedMarker,
-) -> Result<bool, String> {
+) -> Result<(), String> {
     let text = |error: io::Error| error.to_string();
     if store.is_empty().map_err(text)? {
-        let is_first = begin(store, options, note.is_there().map_err(text)?).await?;
+        begin(store, options, note.is_there().map_err(text)?).await?;
         // Written before the member promises anything: from now on, a missing log is noticed.
-        note.write().map_err(text)?;
-        return Ok(is_first);
+        return note.write().map_err(text);
     }
     if !note.is_there().map_err(text)?
         && let Err(error) = note.write()
@@ -89,12 +92,12 @@ pub(crate) async fn form(
         store.begin_anew().await.map_err(text)?;
         store.form(&members).await.map_err(text)?;
     }
-    Ok(false)
+    Ok(())
 }
 
-/// Initializes an empty log, either as one of the first members or as a non-voting member. Content
-/// of term 0 comes from a restore, which all members have received.
-async fn begin(store: &LogStore, options: &RaftOptions, has_begun: bool) -> Result<bool, String> {
+/// Initializes an empty log, without a vote unless the member is alone. Content of term 0 comes
+/// from a restore.
+async fn begin(store: &LogStore, options: &RaftOptions, has_begun: bool) -> Result<(), String> {
     let members = options.voters();
     let alone = members.len() == 1;
     let has_lost = has_begun || store.has_lost();
@@ -102,9 +105,12 @@ async fn begin(store: &LogStore, options: &RaftOptions, has_begun: bool) -> Resu
     if alone && !may_be_first {
         return Err(LOG_GONE.to_owned());
     }
-    let is_first = may_be_first && (alone || options.applied.is_some());
+    let votes = alone;
+    #[cfg(feature = "testkit")]
+    let votes = votes
+        || may_be_first && options.applied.is_some() && crate::testkit::faults().restored_votes;
     let begun = async {
-        store.set_non_voting(!is_first).await?;
+        store.set_non_voting(!votes).await?;
         if has_lost && !store.has_lost() {
             store.set_lost().await?;
         }
@@ -114,22 +120,42 @@ async fn begin(store: &LogStore, options: &RaftOptions, has_begun: bool) -> Resu
         }
     };
     let begun: Result<(), io::Error> = begun.await;
-    begun.map(|()| is_first).map_err(|error| error.to_string())
+    begun.map_err(|error| error.to_string())
+}
+
+/// Whether a bug is planted that the defences against rollbacks would hide.
+pub(crate) fn is_rollback_ignored() -> bool {
+    #[cfg(feature = "testkit")]
+    if crate::testkit::faults() != crate::testkit::Faults::NONE {
+        return true;
+    }
+    false
+}
+
+/// The entries that a candidate must have.
+struct Required {
+    /// The last entry before a loss, if the member remembers its promises or an operator has
+    /// accepted the loss.
+    had: Option<LogId>,
+    /// The last entry that others knew to be committed when the member started.
+    committed: Option<LogId>,
 }
 
 /// Whether a member may vote. Shared by all tasks that need to know.
 pub(crate) struct VotingRights {
-    store: LogStore,
+    pub store: LogStore,
+    /// Whether the member has learned what is committed (`startup.rs`).
+    surveyed: AtomicBool,
+    /// Whether it has followed a leader since its start.
+    followed: AtomicBool,
+    diverged: AtomicBool,
     non_voting: AtomicBool,
     /// A leader's entries have shown that the member has all committed entries. This stays true
     /// even if there is no leader any more.
     proved: AtomicBool,
     /// Whether the group is known to have had a leader.
     has_history: bool,
-    /// Whether the member has lost its log, so that the group has a history.
-    has_lost: bool,
-    /// The last entry before the loss, if the member remembers its promises.
-    had: Option<LogId>,
+    required: Mutex<Required>,
     /// Whether the member has all entries that it had before the loss.
     regained: AtomicBool,
     /// The terms of the other members.
@@ -149,8 +175,13 @@ impl VotingRights {
             has_history,
             non_voting: AtomicBool::new(store.is_non_voting()),
             proved: AtomicBool::new(false),
-            has_lost: store.has_lost(),
-            had: store.had(),
+            required: Mutex::new(Required {
+                had: store.had(),
+                committed: None,
+            }),
+            surveyed: AtomicBool::new(false),
+            followed: AtomicBool::new(false),
+            diverged: AtomicBool::new(false),
             regained: AtomicBool::new(false),
             heard: OnceLock::new(),
             store,
@@ -165,21 +196,91 @@ impl VotingRights {
 
     /// The last entry before the loss, if the member remembers it.
     pub fn had(&self) -> Option<LogId> {
-        self.had
+        self.lock().had
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Required> {
+        self.required.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The entry that a candidate must have.
+    pub fn required(&self) -> Option<LogId> {
+        let required = self.lock();
+        required
+            .committed
+            .max(required.had.filter(|_| self.is_non_voting()))
+    }
+
+    fn require(&self, committed: Option<LogId>) {
+        let mut required = self.lock();
+        required.committed = required.committed.max(committed);
+    }
+
+    /// Notes what other members know to be committed.
+    pub async fn learn(&self, survey: &Survey) {
+        self.require(survey.committed());
+        // The member must not start the group anew when they are gone.
+        let is_news = self.is_non_voting() && !self.store.has_lost();
+        if survey.committed().is_some()
+            && is_news
+            && let Err(error) = self.store.set_lost().await
+        {
+            tracing::warn!(%error, "the member could not record that its group has a history");
+        }
+    }
+
+    /// Notes a message of a leader, which makes the survey unnecessary.
+    pub fn hear_leader(&self, committed: Option<LogId>) {
+        if !self.followed.swap(true, Ordering::AcqRel) {
+            self.require(committed);
+            self.end_survey();
+        }
+    }
+
+    pub fn has_followed(&self) -> bool {
+        self.followed.load(Ordering::Acquire)
+    }
+
+    pub fn end_survey(&self) {
+        self.surveyed.store(true, Ordering::Release);
+    }
+
+    pub fn is_surveyed(&self) -> bool {
+        self.surveyed.load(Ordering::Acquire)
+    }
+
+    pub fn set_diverged(&self) {
+        self.diverged.store(true, Ordering::Release);
+    }
+
+    pub fn has_diverged(&self) -> bool {
+        self.diverged.load(Ordering::Acquire)
+    }
+
+    /// From now on the member acts as if its log had ended at `survivor`.
+    pub async fn accept_loss(&self, survivor: LogId) {
+        *self.lock() = Required {
+            had: Some(survivor),
+            committed: Some(survivor),
+        };
+        self.end_survey();
+        if self.is_non_voting() && self.store.last().is_ok_and(|last| last >= Some(survivor)) {
+            self.promote().await;
+        }
     }
 
     /// Whether the member may vote for a candidate whose last entry is `last`.
     pub fn may_vote_for(&self, last: Option<LogId>) -> bool {
         #[cfg(feature = "testkit")]
-        if self.had.is_some() && crate::testkit::faults().memory_ignored {
+        if self.had().is_some() && crate::testkit::faults().memory_ignored {
             return true;
         }
-        !self.is_non_voting() || self.had.is_some() && last >= self.had
+        !self.is_non_voting() || self.had().is_some() && last >= self.had()
     }
 
     /// Whether the member may follow a leader.
     pub fn check_leader(&self, leader: &Vote) -> Result<(), Unfollowed> {
-        if !self.is_non_voting() || self.had.is_some() {
+        if !self.is_non_voting() || self.had().is_some() {
             return Ok(());
         }
         match self.heard.get() {
@@ -200,14 +301,14 @@ impl VotingRights {
         if self.is_non_voting() && append.has_all_committed {
             self.proved.store(true, Ordering::Release);
         }
-        if self.had.is_some() && append.last >= self.had {
+        if self.had().is_some() && append.last >= self.had() {
             self.regained.store(true, Ordering::Release);
         }
         self.may_be_promoted()
     }
 
     fn may_be_promoted(&self) -> bool {
-        if self.had.is_some() {
+        if self.had().is_some() {
             return self.is_non_voting() && self.regained.load(Ordering::Acquire);
         }
         let proved = self.proved.load(Ordering::Acquire);
@@ -234,11 +335,11 @@ impl VotingRights {
     /// # Errors
     /// If the member has lost this information.
     pub fn has_history_with(&self, node: u64) -> Result<bool, io::Error> {
-        if self.has_history {
+        if self.has_history || self.store.is_newly_restored() {
             return Ok(true);
         }
-        if self.is_non_voting() && self.has_lost {
-            let had_entries = self.had.is_some_and(|had| had.index > 0);
+        if self.is_non_voting() && self.store.has_lost() {
+            let had_entries = self.had().is_some_and(|had| had.index > 0);
             if had_entries || self.store.next_index()? > 1 {
                 return Ok(true);
             }
@@ -249,16 +350,11 @@ impl VotingRights {
 
     /// Waits until the member may vote. Meanwhile it asks the other members whether the group has a
     /// history at all.
-    pub async fn await_promotion(
-        &self,
-        group: u32,
-        own: u64,
-        members: &[u64],
-        peers: &dyn RaftPeers,
-    ) -> Promotion {
+    pub async fn await_promotion(&self, member: &RaftHandle) -> Promotion {
+        let (group, own) = (member.group, member.node_id);
         while self.is_non_voting() {
             if self.heard.get().is_none()
-                && let Some(heard) = ask_terms(group, own, members, peers).await
+                && let Some(heard) = ask_terms(group, own, &member.members, &*member.peers).await
             {
                 // Only this task sets it.
                 let _ = self.heard.set(heard);
@@ -267,10 +363,7 @@ impl VotingRights {
             if self.may_be_promoted() {
                 skep_protocol::marks::hit("promoted-without-leader");
                 self.promote().await;
-            } else if !self.has_lost
-                && !self.has_history
-                && !is_begun(group, own, members, peers).await
-            {
+            } else if self.is_first_start(member).await {
                 self.promote().await;
                 if !self.is_non_voting() {
                     return Promotion::AsTheFirst;
@@ -282,6 +375,22 @@ impl VotingRights {
             }
         }
         Promotion::ByFollowing
+    }
+
+    /// Whether no leader can have existed since the member's content was created.
+    async fn is_first_start(&self, member: &RaftHandle) -> bool {
+        let is_restored = self.store.is_newly_restored();
+        if self.store.has_lost() || self.had().is_some() || self.has_history && !is_restored {
+            return false;
+        }
+        let survey = Survey::take(member).await;
+        self.learn(&survey).await;
+        let (group, own) = (member.group, member.node_id);
+        match is_restored {
+            _ if self.store.has_lost() => false,
+            true => survey.is_first_start(own),
+            false => !is_begun(group, own, &member.members, &*member.peers).await,
+        }
     }
 }
 

@@ -7,4 +7,5 @@ mod catch_up;
 mod cluster;
 mod damaged;
 mod restart;
+mod rollback;
 mod support;

@@ -103,6 +103,7 @@ impl Cluster {
                 non_voting_votes: plant == Some(Plant::NonVotingVotes),
                 memory_ignored: plant == Some(Plant::MemoryIgnored),
                 standstill_ignored: plant == Some(Plant::StandstillIgnored),
+                ..Faults::NONE
             },
         );
         let mailbox = Arc::new(Mailbox::default());

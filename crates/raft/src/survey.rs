@@ -1,0 +1,87 @@
+//! Asks the other members of a group what they have, and evaluates the answers.
+
+use futures::future::join_all;
+
+use crate::handle::RaftHandle;
+use crate::peers::PeerError;
+use crate::rpc::{self, Account, AskVote};
+use crate::types::{LogId, term_of, vote};
+
+/// The answers of one round.
+pub(crate) struct Survey {
+    pub accounts: Vec<Account>,
+    members: usize,
+}
+
+impl Survey {
+    pub async fn take(member: &RaftHandle) -> Survey {
+        let others = member.members.iter().filter(|one| **one != member.node_id);
+        let answers = join_all(others.map(|other| ask(member, *other))).await;
+        Survey {
+            accounts: answers.into_iter().flatten().collect(),
+            members: member.members.len(),
+        }
+    }
+
+    pub fn is_complete(&self) -> bool {
+        self.accounts.len() + 1 == self.members
+    }
+
+    pub fn any(&self, holds: impl Fn(&Account) -> bool) -> bool {
+        self.accounts.iter().any(holds)
+    }
+
+    /// Whether such members are a quorum together with this one.
+    pub fn is_quorum(&self, holds: impl Fn(&Account) -> bool) -> bool {
+        self.accounts.iter().filter(|one| holds(one)).count() + 1 > self.members / 2
+    }
+
+    /// The last entry of any leader that is known to be committed.
+    pub fn committed(&self) -> Option<LogId> {
+        let known = self.accounts.iter().filter_map(|one| one.committed);
+        known.filter(|id| term_of(id) > 0).max()
+    }
+
+    /// Whether the restored member `own` takes part in the first start after its restore.
+    pub fn is_first_start(&self, own: u64) -> bool {
+        let has_run = |other: &Account| {
+            let voted = other.vote.leader_id;
+            other.vote.committed
+                || voted.term > 0 && voted.voted_for == own
+                || other.last.is_some_and(|id| term_of(&id) > 0)
+        };
+        !self.any(has_run) && self.is_quorum(|other| other.is_newly_restored)
+    }
+}
+
+async fn ask(member: &RaftHandle, other: u64) -> Option<Account> {
+    let call = |request| {
+        member
+            .peers
+            .call(member.group, other, request, member.lease * 2)
+    };
+    match call(rpc::encode_survey()).await {
+        Ok(answer) => return rpc::decode_account(answer).ok(),
+        Err(PeerError::Refused(reason)) if rpc::lacks_survey(&reason) => {}
+        Err(_) => return None,
+    }
+    // A voter of an earlier release answers a pre-vote with its vote and its last entry.
+    let nothing = vote(0, member.node_id, false);
+    let voted = match call(rpc::encode_pre_vote(&AskVote::new(nothing, None))).await {
+        Ok(answer) => Some(rpc::decode_voted(answer).ok()?),
+        Err(PeerError::Refused(_)) => None,
+        Err(_) => return None,
+    };
+    let last = voted.as_ref().and_then(|voted| voted.last_log_id);
+    let vote = voted.as_ref().map_or(nothing, |voted| voted.vote);
+    Some(Account {
+        vote,
+        last,
+        committed: None,
+        first_term: 0,
+        votes: voted.is_some(),
+        is_newly_restored: last.is_some_and(|id| id.index > 0 && term_of(&id) == 0),
+        is_established: vote.committed,
+        has_leader: vote.committed,
+    })
+}
