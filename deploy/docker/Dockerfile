@@ -26,6 +26,8 @@ WORKDIR /usr/local/skep
 USER 1000
 ENV PATH="/usr/local/skep/bin:${PATH}" \
     ZEEBE_BROKER_DATA_DIRECTORY=/usr/local/skep/data
+# Brokers without data wait for a restore if the store has backups; 'skep cluster accept-empty' starts anew.
+ENV ZEEBE_BROKER_DATA_BACKUP_ONEMPTYSTART=wait
 # Clients, by gRPC and REST; other brokers; management.
 EXPOSE 26500 8080 26502 9600
 VOLUME /usr/local/skep/data

@@ -26,6 +26,8 @@ x-broker: &broker
     ZEEBE_BROKER_DATA_BACKUP_S3_ACCESSKEY: skep
     ZEEBE_BROKER_DATA_BACKUP_S3_SECRETKEY: ${S3_SECRET:-change-this}
     ZEEBE_BROKER_DATA_BACKUP_S3_FORCEPATHSTYLEACCESS: "true"
+    # Brokers without data wait for a restore if the store has backups; 'skep cluster accept-empty' starts anew.
+    ZEEBE_BROKER_DATA_BACKUP_ONEMPTYSTART: wait
     MANAGEMENT_ENDPOINTS_WEB_EXPOSURE_INCLUDE: "*"
     MANAGEMENT_SERVER_AUTHENTICATION_MODE: BASIC
     MANAGEMENT_SERVER_AUTHENTICATION_BASIC_USERS: "${SKEP_MANAGEMENT_USERNAME:-admin}:${SKEP_MANAGEMENT_PASSWORD:?choose a password for the management API}"

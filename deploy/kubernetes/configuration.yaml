@@ -14,6 +14,8 @@ data:
   ZEEBE_BROKER_DATA_BACKUP_S3_ENDPOINT: http://s3.example:9000
   ZEEBE_BROKER_DATA_BACKUP_S3_REGION: us-east-1
   ZEEBE_BROKER_DATA_BACKUP_S3_FORCEPATHSTYLEACCESS: "true"
+  # Brokers without data wait for a restore if the store has backups; 'skep cluster accept-empty' starts anew.
+  ZEEBE_BROKER_DATA_BACKUP_ONEMPTYSTART: wait
   MANAGEMENT_ENDPOINTS_WEB_EXPOSURE_INCLUDE: "*"
   ZEEBE_LOG_APPENDER: stackdriver
   # Client authentication, for brokers and gateways alike. The users belong in the Secret skep-clients: see docs/guides/deployment.md.

@@ -16,6 +16,7 @@ pub mod diverged;
 mod error;
 pub mod exporters;
 pub mod instances;
+pub mod members;
 mod operations;
 pub mod orders;
 pub mod record;

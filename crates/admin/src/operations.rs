@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{Reply, RequestError};
 use crate::{
-    backups, brokers, diverged, exporters, instances, orders, record, recovery, restores, standby,
-    standby_steps,
+    backups, brokers, diverged, exporters, instances, members, orders, record, recovery, restores,
+    standby, standby_steps,
 };
 
 /// The admin service of a broker, in this process or another.
@@ -209,6 +209,17 @@ operations! {
     Read get_cluster(GetCluster {}) -> Vec<brokers::ClusterBroker>;
     /// Gets this broker's copy of the cluster record.
     Read get_cluster_record(GetClusterRecord {}) -> record::RecordStatus;
+    /// Gets the brokers with their votes.
+    Read get_cluster_status(GetClusterStatus {}) -> members::ClusterStatus;
+    /// Continues partitions whose quorum has lost its data from their best replicas.
+    Write recover_cluster(RecoverCluster {
+        dry_run: bool,
+        /// Whether to continue without replicas that do not run.
+        force: bool,
+    }) -> members::QuorumRecovery;
+    /// Accepts that the cluster starts without the data in its backup store. Returns whether that
+    /// was still open.
+    Write accept_empty_start(AcceptEmptyStart { dry_run: bool }) -> bool;
     /// Transfers the leadership of each partition to its preferred broker.
     Write rebalance(Rebalance {}) -> ();
     /// Pauses or resumes exporting on all brokers. This persists over restarts.

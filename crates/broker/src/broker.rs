@@ -19,6 +19,7 @@ use skep_cluster::catch_up::replica::Executor;
 use skep_cluster::drain::coordinator::announce;
 use skep_cluster::fence::FenceFile;
 use skep_cluster::local_partitions::LocalPartitions;
+use skep_cluster::membership::Departure;
 use skep_cluster::partition::Partitions;
 use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
@@ -94,7 +95,6 @@ pub struct Broker {
     exporters: Arc<Exporters>,
     log: LogStore,
     governed: Governed,
-    misplaced: watch::Sender<Option<String>>,
     node: Arc<ManagedNode>,
     /// Also answers requests of other nodes.
     _management: Arc<Api>,
@@ -126,6 +126,7 @@ impl Broker {
         let record = crate::record::open(&config, &data, &router, &exporters)?;
         let backups = |store| backup_settings(&config, &data, store, &metrics);
         let shared = Shared {
+            membership: crate::membership::open(&config, &router, &data, store.as_ref()),
             config: Arc::new(config.clone()),
             data: data.clone(),
             key_floor,
@@ -146,14 +147,14 @@ impl Broker {
         node.site.check_start().await?;
         let (replicas, waiting) = start_replicas(&shared, receivers).await;
         let disk_watch = start_disk_watch(&config, &data, &log, &router.local.partitions)?;
-        let ((stop, stopped), misplaced) = (watch::channel(false), watch::Sender::new(None));
+        let (stop, stopped) = watch::channel(false);
         let mut servers = lead_on(&shared, identity, &stopped);
         if let Some(port) = internal {
-            let (place, stopped) = ((data.incarnation(), misplaced.clone()), stopped.clone());
+            let stopped = stopped.clone();
             servers.push(cluster::join(
                 &config,
                 port,
-                place,
+                data.incarnation(),
                 &monitor,
                 Some(&exporters),
                 (&management, &certificates),
@@ -183,7 +184,6 @@ impl Broker {
             exporters,
             log,
             governed,
-            misplaced,
             node,
             _management: management,
             _data: data,
@@ -209,11 +209,8 @@ impl Broker {
     /// Waits until this broker must stop, because its data does not belong here, it lacks an
     /// access check, or it needs a restart, and returns the reason.
     pub async fn unfit(&self) -> String {
-        let mut misplaced = self.misplaced.subscribe();
         tokio::select! {
-            told = misplaced.wait_for(Option::is_some) => {
-                told.ok().and_then(|told| told.clone()).unwrap_or_default()
-            }
+            Departure::Misplaced(reason) = self.node.membership.departure() => reason,
             reason = log_failed(&self.log) => reason,
             reason = self.apis.monitor.refused() => reason,
         }
@@ -225,6 +222,7 @@ impl Broker {
         tokio::select! {
             () = self.node.in_place.switched() => {}
             () = self.node.site.demoted() => {}
+            Departure::Rejoin = self.node.membership.departure() => {}
         }
     }
 
@@ -292,6 +290,11 @@ fn lead_on(
         &shared.exporter_control,
         stopped,
     ));
+    let watching = Arc::clone(&shared.membership).run();
+    work.push(tokio::spawn(unless(
+        shutdown::requested(stopped.clone()),
+        watching,
+    )));
     let listeners = &config.global_listeners;
     work.push(global_listeners::start(listeners, router, stopped));
     work.push(tokio::spawn(unless(
@@ -360,6 +363,7 @@ fn managed(
         cluster: config.cluster.clone(),
         site: PrimarySite::new(shared, owned, &in_place),
         in_place,
+        membership: Arc::clone(&shared.membership),
         restorations: Restorations::new(config, request_timeout(config)),
         is_listening: AtomicBool::new(false),
     })
@@ -582,7 +586,9 @@ fn maintain_store(
     let chunks = node.unused_chunks.clone();
     let collecting = collect_now_and_then(chunks, store.blobs.clone(), stopped.clone());
     let (router, allow_unencrypted) = (node.router.clone(), config.backup.allow_unencrypted);
+    let membership = Arc::clone(&node.membership);
     let looking = unless(shutdown::requested(stopped.clone()), async move {
+        membership.released().await;
         look_after(store.clone()).await;
         watch_encryption(store, allow_unencrypted, || router.view.feature_level()).await;
     });

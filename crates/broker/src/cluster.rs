@@ -108,7 +108,7 @@ pub async fn listen_to_nodes(
 pub fn join(
     config: &BrokerConfig,
     port: InternalPort<'_>,
-    (incarnation, misplaced): ([u8; 16], watch::Sender<Option<String>>),
+    incarnation: [u8; 16],
     monitor: &ProtectionMonitor,
     exporters: Option<&Arc<Exporters>>,
     (management, certificates): (&Arc<Api>, &Certificates),
@@ -143,7 +143,6 @@ pub fn join(
         management: Arc::downgrade(management),
         own: identity.clone(),
         checks: Arc::clone(&monitor.peers),
-        misplaced,
     };
     let contacts = &internal.contacts;
     let security = node_security(internal.tls.as_ref(), certificates)?;

@@ -165,7 +165,6 @@ fn join(
         management: Weak::new(),
         own: identity.clone(),
         checks,
-        misplaced: watch::Sender::new(None),
     };
     let security = node_security(config.tls.as_ref(), certificates)?;
     let contacts = &config.contacts;

@@ -1,6 +1,5 @@
 //! Connects in-place restores (`skep_recovery::in_place`) to this broker's peers and start.
 
-mod census;
 pub mod identity;
 pub mod startup;
 

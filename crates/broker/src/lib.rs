@@ -24,6 +24,7 @@ mod exporter_control;
 mod gateway;
 mod in_place;
 mod management;
+mod membership;
 mod metrics;
 mod node;
 mod open_files;

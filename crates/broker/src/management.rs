@@ -26,6 +26,7 @@ use skep_backup_service::store::StoreOfBroker;
 use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
 use skep_cluster::exporters::ExporterControl;
+use skep_cluster::membership::Membership;
 use skep_cluster::partition::Partitions;
 use skep_cluster::record::RecordService;
 use skep_cluster::router;
@@ -90,6 +91,8 @@ pub struct ManagedNode {
     pub in_place: Arc<InPlace>,
     /// Finds out whether a standby takes over.
     pub site: site::PrimarySite,
+    /// What the brokers know of each other's data.
+    pub membership: Arc<Membership>,
     /// Restores individual instances.
     pub restorations: instances::Restorations,
     /// Whether the ports for clients are bound, which happens after the management port.
@@ -374,15 +377,20 @@ impl Node for ManagedNode {
         let partitions = &self.partitions;
         let mut all = partitions.iter();
         let is_listening = self.is_listening.load(Ordering::Acquire);
+        let waits = self.membership.awaits_decision();
         Health {
-            started: is_listening && partitions.iter().all(|one| partitions.is_settled(one)),
-            ready: is_listening && partitions.iter().all(|one| partitions.is_ready(one)),
+            // A startup probe must not end a broker that waits for an operator.
+            started: is_listening
+                && (waits || partitions.iter().all(|one| partitions.is_settled(one))),
+            ready: is_listening && !waits && partitions.iter().all(|one| partitions.is_ready(one)),
             alive: all.len() == 0 || all.any(|one| one.failure().is_none()),
         }
     }
 
     fn is_active(&self) -> bool {
-        self.is_listening.load(Ordering::Acquire) && self.site.is_active()
+        self.is_listening.load(Ordering::Acquire)
+            && self.site.is_active()
+            && !self.membership.awaits_decision()
     }
 
     fn problems(&self) -> Vec<String> {
@@ -391,8 +399,10 @@ impl Node for ManagedNode {
         let store = store.and_then(|store| store.health.problem());
         let store = store.or_else(|| self.metrics.kept.obstacle());
         let store = store.or_else(|| self.metrics.kept.recovery()?.problem);
-        store
+        self.membership
+            .problems()
             .into_iter()
+            .chain(store)
             .chain(
                 refusal
                     .into_iter()
@@ -401,6 +411,10 @@ impl Node for ManagedNode {
             .chain(self.router.view.problems())
             .chain(self.record.problem())
             .collect()
+    }
+
+    fn stop_obstacles(&self) -> Vec<String> {
+        self.membership.stop_obstacles()
     }
 
     fn metrics(&self) -> String {

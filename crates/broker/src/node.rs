@@ -50,7 +50,7 @@ impl Node {
             configured.replace_backend(store);
         }
         let is_standby = settle_role(&config, config.standby.enabled)? == Role::Standby;
-        let has_switched = !is_standby && settle_data(&config, &environment.network).await?;
+        let has_switched = !is_standby && settle_data(&config).await?;
         prepare(SettledData {
             is_standby,
             has_switched,

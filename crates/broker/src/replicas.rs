@@ -17,6 +17,7 @@ use skep_cluster::catch_up::log::RemoteLog;
 use skep_cluster::catch_up::stored::StoredReplica;
 use skep_cluster::exporters::ExporterControl;
 use skep_cluster::fence::FenceFile;
+use skep_cluster::membership::Membership;
 use skep_cluster::partition::Partition;
 use skep_cluster::peers::Members;
 use skep_cluster::record::RecordService;
@@ -68,6 +69,8 @@ pub struct Shared {
     pub backups: Option<BackupSettings>,
     /// Transfers of content between brokers.
     pub transfers: Arc<Transfers>,
+    /// What the brokers know of each other's data.
+    pub membership: Arc<Membership>,
     /// The recorded fence.
     pub fence: Arc<FenceFile>,
     /// The exporters.

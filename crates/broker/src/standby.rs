@@ -78,9 +78,16 @@ impl StandbyBroker {
         ));
         let (stop, stopped) = watch::channel(false);
         if let Some(port) = cluster::listen_to_nodes(config, environment.network.clone()).await? {
-            let place = (STANDBY_INCARNATION, watch::Sender::new(None));
             let served = (&api, &*certificates);
-            cluster::join(config, port, place, &monitor, None, served, stopped)?;
+            cluster::join(
+                config,
+                port,
+                STANDBY_INCARNATION,
+                &monitor,
+                None,
+                served,
+                stopped,
+            )?;
         }
         let (listening, apis) = serve(
             config,

@@ -14,6 +14,7 @@ pub mod identity_gate;
 pub mod job_delivery;
 mod job_waits;
 pub mod local_partitions;
+pub mod membership;
 pub mod metrics;
 pub mod partition;
 pub mod peers;

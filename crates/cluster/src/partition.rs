@@ -25,6 +25,8 @@ pub struct Partition {
     /// The replica's backup tasks; set once it has started, if backups are possible.
     pub backups: OnceLock<Arc<BackupParts>>,
     leads: AtomicBool,
+    /// Whether the replica waits to start, so that nothing reads its inbox.
+    pub is_waiting: AtomicBool,
     failure: Mutex<Option<String>>,
     /// The latest checkpoint, for metrics; -1 before the first one.
     pub checkpoint_id: AtomicI64,
@@ -48,6 +50,7 @@ impl Partition {
             raft: OnceLock::new(),
             backups: OnceLock::new(),
             leads: AtomicBool::new(false),
+            is_waiting: AtomicBool::new(false),
             failure: Mutex::new(None),
             checkpoint_id: AtomicI64::new(-1),
             checkpoint_position: AtomicI64::new(-1),
@@ -83,6 +86,9 @@ impl Partition {
         &self,
         look: impl FnOnce(&Inspection<'_>) -> T + Send + 'static,
     ) -> Option<T> {
+        if self.is_waiting.load(Ordering::Acquire) {
+            return None;
+        }
         let (sender, answer) = oneshot::channel();
         self.inbox.push(Event::Inspect(Box::new(move |inspection| {
             // The receiver may have gone.

@@ -18,10 +18,10 @@ use skep_partition::Event;
 use skep_protocol::node_message::{
     self, ManagementRequest, NodeAnswer, NodeMessage, NodeRequest, NodeStatus,
 };
-use skep_protocol::{Envelope, Index, NodeId, PartitionId, Tenant};
+use skep_protocol::{Envelope, NodeId, PartitionId, Tenant};
 use skep_raft::{FetchedContent, Offer, PeerError, RaftPeers};
 use skep_transport::{Channel, GATEWAY_MIN, Handler, Identity, RequestError, SendError, Transport};
-use tokio::sync::{Notify, watch};
+use tokio::sync::Notify;
 use tracing::{debug, warn};
 
 pub use self::status::tell_status;
@@ -31,7 +31,7 @@ use crate::catch_up::turns::Turns;
 use crate::catch_up::{Transfers, serve};
 use crate::drain::{participant, wire};
 use crate::local_partitions::LocalPartitions;
-use crate::partition::Partition;
+use crate::membership::{self, Membership};
 use crate::record::handshake::{self, PeerIdentities};
 use crate::record::level3::UnaskedBrokers;
 use crate::rights_cache::UNKNOWN_RIGHTS;
@@ -64,6 +64,8 @@ pub struct Peers {
     transfers: OnceLock<Arc<Transfers>>,
     /// For sending the log to replicas that catch up.
     turns: Turns,
+    /// Only set on a broker. It owns this, hence the weak reference.
+    pub(crate) membership: OnceLock<Weak<Membership>>,
     /// Notified when a node has connected that has not received any status yet.
     greet: Notify,
     /// Only set on a broker: whether its data belongs to it.
@@ -121,16 +123,15 @@ impl Peers {
         }
     }
 
-    /// Sends a drain request to a broker; `None` if it does not answer.
-    pub(crate) async fn ask_to_drain(
+    /// Sends a request about a broker as a whole.
+    pub(crate) async fn ask_member(
         &self,
         node: NodeId,
         request: Bytes,
         time_limit: Duration,
-    ) -> Option<Bytes> {
-        let transport = self.transport.get()?;
-        let answer = transport.request(node, NEWS, request, time_limit);
-        answer.await.ok()
+    ) -> Result<Bytes, RequestError> {
+        let transport = self.transport.get().ok_or(SendError::NotConnected(node))?;
+        transport.request(node, NEWS, request, time_limit).await
     }
 
     /// The record in this broker's data directory, if the data belongs to it.
@@ -359,8 +360,6 @@ pub struct NodeHandler {
     pub own: Identity,
     /// The access checks of this node and of the others.
     pub checks: Arc<AccessChecks>,
-    /// Receives the reason if this broker must stop.
-    pub misplaced: watch::Sender<Option<String>>,
 }
 
 impl NodeHandler {
@@ -427,23 +426,8 @@ impl NodeHandler {
         }
     }
 
-    /// Whether no partition of this broker has ever had a leader: their logs contain only the first
-    /// entry, with the membership.
-    fn has_no_history(&self) -> bool {
-        let mut all = self.local.partitions.iter();
-        let nodes = self.nodes.upgrade();
-        let Some(ownership) = nodes.as_ref().and_then(|nodes| nodes.ownership()) else {
-            return false;
-        };
-        let is_unused = |one: &Partition| match one.raft.get() {
-            Some(raft) => raft
-                .metrics()
-                .last_index
-                .is_none_or(|last| last == Index(0)),
-            // The partition waits for the answers of the other brokers, or cannot start.
-            None => one.failure().is_none() && !ownership.has_begun(one.id.0),
-        };
-        all.len() > 0 && all.all(is_unused)
+    fn membership(&self) -> Option<Arc<Membership>> {
+        self.nodes.upgrade()?.membership.get()?.upgrade()
     }
 
     /// Answers a management request that a gateway has forwarded.
@@ -535,6 +519,7 @@ impl Handler for NodeHandler {
     }
 
     fn disconnected(&self, peer: NodeId) {
+        self.membership().inspect(|it| it.forget(peer));
         self.view.disconnected(peer);
         if let Some(register) = self.register() {
             register.disconnected(peer.0);
@@ -552,13 +537,19 @@ impl Handler for NodeHandler {
             && let Some(nodes) = self.nodes.upgrade()
         {
             nodes.refused().insert(peer.node, peer.incarnation);
+            // Only the side that dials gets an introduction.
+            nodes.learn(std::slice::from_ref(&peer.address));
         }
-        let restored = |one: &Identity| one.incarnation != [0; 16];
-        if is_of_this_cluster && restored(peer) && !restored(own) && self.has_no_history() {
-            let text = format!(
-                "this broker has no data and was not restored, and {reason}. Brokers without data would start an empty cluster beside the restored one"
-            );
-            self.misplaced.send_replace(Some(text));
+    }
+
+    fn introduction(&self) -> Bytes {
+        self.membership()
+            .map_or_else(Bytes::new, |it| it.introduction())
+    }
+
+    fn introduced(&self, peer: &Identity, reason: &str, introduction: Bytes) {
+        if let Some(membership) = self.membership() {
+            membership.meet(peer, reason, &introduction);
         }
     }
 
@@ -602,6 +593,12 @@ impl Handler for NodeHandler {
             .boxed();
         }
         if channel == NEWS {
+            if let Some((request, it)) =
+                membership::Request::decode(&payload).zip(self.membership())
+            {
+                return async move { it.answer(request).await.map_err(|error| error.message()) }
+                    .boxed();
+            }
             if let Some(request) = wire::Request::from_bytes(&payload) {
                 let local = Arc::clone(&self.local);
                 return async move {

@@ -320,6 +320,10 @@ impl Node for MonitoredNode {
         problems
     }
 
+    fn stop_obstacles(&self) -> Vec<String> {
+        self.node.stop_obstacles()
+    }
+
     fn metrics(&self) -> String {
         self.node.metrics()
     }

@@ -39,7 +39,7 @@ pub struct Answer {
     misfit: String,
     /// Partitions of which it has a complete replica.
     #[prost(uint32, repeated, tag = "2")]
-    whole: Vec<u32>,
+    pub(crate) whole: Vec<u32>,
     /// Partitions that have had a leader.
     #[prost(uint32, repeated, tag = "3")]
     led: Vec<u32>,

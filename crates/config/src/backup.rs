@@ -19,12 +19,23 @@ pub struct BackupConfig {
     pub upload: UploadLimits,
     /// Which replica uploads a partition's state.
     pub upload_from: UploadFrom,
+    /// What a cluster without data does beside a store with backups.
+    pub on_empty_start: OnEmptyStart,
     /// The continuous backup; `None` if it is off.
     pub continuous: Option<ContinuousConfig>,
     /// Schedule, retention and verification.
     pub keeper: KeeperConfig,
     /// Whether a restore refuses backups with a different partition count.
     pub validate_config: bool,
+}
+
+/// What a cluster without data does beside a store with backups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OnEmptyStart {
+    /// It serves, and reports a problem.
+    Report,
+    /// It starts no partition.
+    Wait,
 }
 
 /// Limits of a partition's upload.
@@ -71,10 +82,21 @@ impl BackupConfig {
                 bytes_per_second: (rate > 0).then_some(rate),
             },
             upload_from: upload_from(source)?,
+            on_empty_start: on_empty_start(source)?,
             continuous: ContinuousConfig::from_source(source)?,
             keeper: KeeperConfig::from_source(source)?,
             validate_config: source.boolean("zeebe.restore.validateConfig")?,
         })
+    }
+}
+
+fn on_empty_start(source: &Source) -> Result<OnEmptyStart, ConfigError> {
+    let key = "zeebe.broker.data.backup.onEmptyStart";
+    let value = source.text(key)?;
+    match value.trim().to_ascii_lowercase().as_str() {
+        "report" => Ok(OnEmptyStart::Report),
+        "wait" => Ok(OnEmptyStart::Wait),
+        _ => Err(source.wrong(key, &value, "report or wait")),
     }
 }
 

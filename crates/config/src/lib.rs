@@ -55,7 +55,7 @@ mod warnings;
 
 pub use access_checks::ChecksConfig;
 pub use authentication::{AuthenticationConfig, ManagementMode};
-pub use backup::{BackupConfig, UploadFrom, UploadLimits};
+pub use backup::{BackupConfig, OnEmptyStart, UploadFrom, UploadLimits};
 pub use backup_store::{
     AzureKeys, AzureStoreConfig, BackupKeyConfig, BackupStoreConfig, GcsStoreConfig,
     ObjectLockConfig, S3StoreConfig, ServerSideEncryption,

@@ -24,6 +24,7 @@ use crate::control::{self, CONTROL, Control, Sections};
 use crate::directory::LOCK_TIMEOUT;
 use crate::files::{create_synced, disk, move_synced, names, remove_synced};
 use crate::marker::Role;
+use crate::owner::Owner;
 use crate::{
     DataDirState, Hold, IdentityFile, KeptIdentity, RestoreMarker, inspect_data_dir, released,
 };
@@ -82,12 +83,21 @@ pub(crate) struct Replacement {
     pub install: Vec<Step>,
 }
 
+/// Ends the name of a folder with work that its cluster may lack.
+const DIVERGED: &str = "-diverged";
+
 /// The decision to continue with an empty generation.
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Reset {
-    store_owner: Option<StoreOwner>,
-    marker: Option<RestoreMarker>,
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Reset {
+    /// The key of its backup store.
+    pub store_owner: Option<StoreOwner>,
+    /// Its incarnation, unless the cluster was never restored.
+    pub marker: Option<RestoreMarker>,
+    /// What it knows of its cluster.
+    pub owner: Option<Owner>,
+    /// Whether the current generation may have work that the cluster lacks.
+    pub has_diverged: bool,
 }
 
 impl Places {
@@ -206,30 +216,37 @@ impl Places {
             .map_err(disk("lock data directory", &self.data))
     }
 
-    /// Records that the broker continues as an empty primary, of the incarnation in `marker`.
+    /// Records that the broker continues as an empty primary.
     /// The broker may be running: [`Places::recover`] sets the current generation aside.
-    pub fn begin_empty(
-        &self,
-        marker: Option<RestoreMarker>,
-        store_owner: Option<StoreOwner>,
-    ) -> Result<(), RestoreError> {
+    pub fn begin_empty(&self, reset: Reset) -> Result<(), RestoreError> {
         create_synced(&self.data)?;
         let _lock = control::lock(&self.data)?;
         let mut control = Control::read(&self.data)?;
         control.sections = Some(released::import(&self.data)?);
-        control.reset = Some(Reset {
-            store_owner,
-            marker,
-        });
+        control.reset = Some(reset);
         control.write(&self.data)
+    }
+
+    /// The folders that were set aside with work that the cluster may lack.
+    pub fn diverged(&self) -> Vec<PathBuf> {
+        let entries = std::fs::read_dir(self.data.join(ASIDE))
+            .into_iter()
+            .flatten();
+        let folders = entries.flatten().map(|entry| entry.path());
+        let mut found: Vec<_> = folders
+            .filter(|it| it.to_string_lossy().ends_with(DIVERGED))
+            .collect();
+        found.sort();
+        found
     }
 
     fn reset(&self, reset: Reset) -> Result<(), RestoreError> {
         let mut id = now_ms();
-        while self.aside(&id.to_string()).data.exists() {
+        let suffix = if reset.has_diverged { DIVERGED } else { "" };
+        while self.aside(&format!("{id}{suffix}")).data.exists() {
             id += 1;
         }
-        let folder = Path::new(ASIDE).join(id.to_string());
+        let folder = Path::new(ASIDE).join(format!("{id}{suffix}"));
         let mut sections = Sections::read(&self.data)?;
         let (former, mut retire) = (sections.take_generation(), abandon_restores(&folder));
         if CONTENT
@@ -247,6 +264,7 @@ impl Places {
         }
         sections.role = reset.marker.map(|marker| Role::Restored(marker.into()));
         sections.store_owner = reset.store_owner;
+        sections.owner = reset.owner;
         sections.switch = None;
         self.replace(Replacement {
             generation: self.current_generation()?.saturating_add(1),

@@ -18,7 +18,7 @@ use skep_system::clock::process_nonce;
 use tracing::warn;
 
 use crate::error::OpenError;
-use crate::{DataDir, Owner, OwnerError};
+use crate::{DataDir, EmptyStart, Owner, OwnerError};
 
 /// A data directory that belongs to this broker.
 pub struct Ownership {
@@ -72,6 +72,11 @@ impl Ownership {
                 // If one partition has content, the others have some, too.
                 led: (1..=wanted.partitions_count).filter(|_| is_used).collect(),
                 begun: found.there,
+                empty_start: if is_used {
+                    EmptyStart::No
+                } else {
+                    EmptyStart::Unchecked
+                },
                 directory: format!("{:016x}", process_nonce()),
                 ..wanted
             }
@@ -90,6 +95,36 @@ impl Ownership {
 
     fn writing(&self) -> MutexGuard<'_, ()> {
         self.writing.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The owner of a directory that gets all its data from the other brokers.
+    pub fn of_empty_replica(config: &BrokerConfig) -> Owner {
+        Owner {
+            led: (1..=config.partitions_count).collect(),
+            directory: format!("{:016x}", process_nonce()),
+            ..configured(config)
+        }
+    }
+
+    /// Whether the cluster has started without the data in its backup store.
+    pub fn empty_start(&self) -> EmptyStart {
+        self.owner().empty_start
+    }
+
+    /// Records a later state than the present one. Only an operator's decision and its cause must
+    /// outlast a start at which no partition began.
+    pub fn advance_empty_start(&self, state: EmptyStart) {
+        if self.empty_start() >= state {
+            return;
+        }
+        let _writing = self.writing();
+        let mut owner = self.owner();
+        if owner.empty_start < state {
+            owner.empty_start = state;
+            if state != EmptyStart::No || !owner.begun.is_empty() {
+                self.save(&owner);
+            }
+        }
     }
 
     /// Whether a partition has started here before, according to the directory.
@@ -203,6 +238,7 @@ fn configured(config: &BrokerConfig) -> Owner {
         kept: (1..=config.partitions_count).filter(keeps).collect(),
         begun: BTreeSet::new(),
         led: BTreeSet::new(),
+        empty_start: EmptyStart::No,
         directory: String::new(),
         others: BTreeMap::new(),
         record: Acceptor::default(),
@@ -237,6 +273,7 @@ fn difference(found: &Found, wanted: &Owner, is_alone: impl Fn(&u32) -> bool) ->
         let whose = |one: &Owner| Owner {
             begun: BTreeSet::new(),
             led: BTreeSet::new(),
+            empty_start: EmptyStart::No,
             directory: String::new(),
             others: BTreeMap::new(),
             record: Acceptor::default(),
@@ -315,6 +352,7 @@ mod tests {
             kept: kept.collect(),
             begun: BTreeSet::new(),
             led: BTreeSet::new(),
+            empty_start: EmptyStart::No,
             directory: String::new(),
             others: BTreeMap::new(),
             record: Acceptor::default(),

@@ -9,7 +9,9 @@ use skep_admin::Admin;
 
 use crate::permissions::Rule;
 use crate::responses::nothing;
-use crate::{backups, clock, cluster, exporters, exporting, health, in_place, purge, standby};
+use crate::{
+    backups, clock, cluster, exporters, exporting, health, in_place, members, purge, standby,
+};
 
 /// An endpoint, which operators expose or not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -313,6 +315,27 @@ pub(crate) const ROUTES: &[Route] = &[
         endpoint: Some(Endpoint::Cluster),
         forwarded_by: ForwardedBy::Gateways,
         methods: || get(cluster::record),
+    },
+    Route {
+        path: "/actuator/cluster/status",
+        rule: Rule::System,
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || get(members::status),
+    },
+    Route {
+        path: "/actuator/cluster/recover",
+        rule: Rule::Standby,
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || post(members::recover),
+    },
+    Route {
+        path: "/actuator/cluster/acceptEmptyStart",
+        rule: Rule::Standby,
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || post(members::accept_empty_start),
     },
     Route {
         path: "/actuator/cluster/purge",

@@ -8,7 +8,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
-use serde_json::json;
+use serde_json::{Value, json};
 use skep_admin::{Admin, GetPartitions};
 
 use crate::responses::{json_response, ok};
@@ -31,6 +31,11 @@ pub struct HideDetails;
 type Hidden = Option<Extension<HideDetails>>;
 
 fn report(up: bool, problems: &[String], hidden: Hidden) -> Response {
+    let (status, body) = describe(up, problems, hidden);
+    json_response(status, &body)
+}
+
+fn describe(up: bool, problems: &[String], hidden: Hidden) -> (StatusCode, Value) {
     let (status, word) = if up {
         (StatusCode::OK, "UP")
     } else {
@@ -40,7 +45,7 @@ fn report(up: bool, problems: &[String], hidden: Hidden) -> Response {
         true => json!({"status": word}),
         false => json!({"status": word, "details": {"problems": problems}}),
     };
-    json_response(status, &body)
+    (status, body)
 }
 
 /// Returns the node's current health, and problems that need attention.
@@ -48,12 +53,21 @@ pub type HealthNow = Arc<dyn Fn() -> (Health, Vec<String>) + Send + Sync>;
 
 /// `GET /actuator/health` and `/actuator/health/{probe}`. Also `GET /health`, `/ready` and
 /// `/startup`, as in 8.1: they answer 204 or 503 without a body.
-pub fn routes(now: &HealthNow) -> Router {
+pub fn routes(now: &HealthNow, node: Arc<dyn Node>) -> Router {
     let mut router = Router::new();
     let health = Arc::clone(now);
+    let about = Arc::clone(&node);
+    let safe_to_stop = move |hidden: Hidden| async move {
+        let obstacles = about.stop_obstacles();
+        report(obstacles.is_empty(), &obstacles, hidden)
+    };
+    router = router.route("/actuator/health/safeToStop", get(safe_to_stop));
     let status = move |hidden: Hidden| async move {
         let (health, problems) = health();
-        report(up(&health, "health").unwrap_or(false), &problems, hidden)
+        let (status, mut body) =
+            describe(up(&health, "health").unwrap_or(false), &problems, hidden);
+        body["safeToStop"] = node.stop_obstacles().is_empty().into();
+        json_response(status, &body)
     };
     router = router.route("/actuator/health", get(status));
     let health = Arc::clone(now);

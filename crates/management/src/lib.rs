@@ -22,6 +22,7 @@ mod health;
 mod in_place;
 mod link;
 mod loggers;
+mod members;
 mod node;
 mod permissions;
 mod purge;

@@ -13,6 +13,11 @@ pub trait Node: Send + Sync + 'static {
     /// another cluster.
     fn problems(&self) -> Vec<String>;
 
+    /// Why stopping this node would leave a partition without a quorum.
+    fn stop_obstacles(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Metrics in Prometheus' text format.
     fn metrics(&self) -> String;
 }

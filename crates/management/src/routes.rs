@@ -151,11 +151,12 @@ pub async fn serve<C: Clone + Send + Sync + 'static>(
 fn of_process(exposure: &Exposure, node: Arc<dyn Node>, loggers: Arc<dyn Loggers>) -> Router {
     let about = Arc::clone(&node);
     let active = health::active(Arc::clone(&node));
-    let health: HealthNow = Arc::new(move || (node.health(), node.problems()));
+    let probed = Arc::clone(&node);
+    let health: HealthNow = Arc::new(move || (probed.health(), probed.problems()));
     let metrics: MetricsNow = Arc::new(move || about.metrics());
     let mut router = Router::new();
     if exposure.has(Endpoint::Health) {
-        router = router.merge(health::routes(&health)).merge(active);
+        router = router.merge(health::routes(&health, node)).merge(active);
     }
     if exposure.has(Endpoint::Prometheus) {
         router = router.merge(health::metrics(&metrics));

@@ -24,4 +24,4 @@ pub use directory::{DataDirectory, places};
 pub use host::{Clock, Disk, Host, Peers, SystemClock};
 pub use node::InPlace;
 pub use read::Read;
-pub use startup::{await_verdict, settle};
+pub use startup::{ALL_TIMEOUT, await_verdict, settle};

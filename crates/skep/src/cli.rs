@@ -7,6 +7,7 @@ use clap::{Args, Parser, Subcommand};
 use skep_protocol::Tenant;
 
 use crate::backup::BackupArguments;
+use crate::cluster::ClusterArguments;
 use crate::exporters::ExportersArguments;
 use crate::identity::IdentityCommand;
 use crate::instances::{
@@ -59,6 +60,8 @@ pub enum Command {
     Restore(RestoreArguments),
     /// Take, list, show, verify, delete and wait for backups.
     Backup(BackupArguments),
+    /// Show which brokers vote, recover a lost quorum, or accept an empty start.
+    Cluster(ClusterArguments),
     /// Show a standby cluster's lag, promote it, or switch over to it.
     Standby(StandbyArguments),
     /// List, disable, enable, delete and replay exporters.

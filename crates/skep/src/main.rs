@@ -20,6 +20,7 @@ mod backup;
 mod broker;
 mod cli;
 mod client;
+mod cluster;
 mod configuration;
 mod credentials;
 mod dev;
@@ -77,6 +78,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
             Command::Restore(arguments) => restore::run(arguments).await,
             Command::Backup(arguments) => backup::run(arguments).await,
             Command::Exporters(arguments) => exporters::run(arguments).await,
+            Command::Cluster(arguments) => cluster::run(arguments).await,
             Command::Standby(arguments) => standby::run(arguments).await,
             Command::Identity(command) => identity::run(command).await,
             Command::Completions { shell } => manual::completions(shell),

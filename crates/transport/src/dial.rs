@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use bytes::Bytes;
 use skep_protocol::NodeId;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, warn};
 
 use crate::connection::Connection;
 use crate::handshake::{self, Refusal};
-use crate::hello::Mismatch;
+use crate::hello::{INQUIRY_INCARNATION, Identity, Mismatch};
 use crate::limits::{ADDRESSES_MAX, HANDSHAKE_TIMEOUT, REDIAL_MAX, REDIAL_MIN};
 use crate::node::{Shared, Stream, converse};
 use crate::security;
@@ -81,15 +82,44 @@ fn complain(address: &str, refusal: &Refusal, said: &mut Option<String>) {
     *said = Some(text);
 }
 
+async fn connect(shared: &Shared, address: &str) -> Result<Stream, Refusal> {
+    let stream = shared.network.connect(address).await?;
+    security::dialled(shared.security.as_ref(), address, stream).await
+}
+
+/// Gets the introduction of a broker that would accept this one.
+async fn inquire(shared: &Shared, address: &str) -> Option<Bytes> {
+    let mut stream = connect(shared, address).await.ok()?;
+    let own = Identity {
+        incarnation: INQUIRY_INCARNATION,
+        ..shared.own.clone()
+    };
+    handshake::dial(&mut stream, &own).await.err()?;
+    handshake::introduction(&mut stream).await
+}
+
 async fn dial(shared: &Shared, address: &str) -> Result<(Stream, Connection), Refusal> {
     let attempt = async {
-        let stream = shared.network.connect(address).await?;
-        let mut stream = security::dialled(shared.security.as_ref(), address, stream).await?;
-        let (peer, payload) = handshake::dial(&mut stream, &shared.own).await?;
+        let mut stream = connect(shared, address).await?;
+        let dialled = handshake::dial(&mut stream, &shared.own).await;
+        if let Err(refusal @ Refusal::Mismatch(reason, peer)) = &dialled
+            && refusal.is_introduced()
+        {
+            let introduction = handshake::introduction(&mut stream)
+                .await
+                .unwrap_or_default();
+            shared
+                .handler
+                .introduced(peer, &reason.to_string(), introduction);
+        }
+        let (peer, payload) = dialled?;
         if let Some(reason) = shared.peers.expulsion(&peer) {
             return Err(Refusal::Expelled(reason));
         }
         if let Err(reason) = shared.handler.admits(&peer, payload) {
+            drop(stream);
+            let introduction = inquire(shared, address).await.unwrap_or_default();
+            shared.handler.introduced(&peer, &reason, introduction);
             return Err(Refusal::Mismatch(Mismatch::Data(reason), peer));
         }
         Ok((stream, Connection::new(peer, shared.own.node)))

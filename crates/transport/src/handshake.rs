@@ -8,7 +8,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::connection::{Connection, read_exactly};
 use crate::hello::{HelloError, Identity, Mismatch};
-use crate::limits::HELLO_BYTES_MAX;
+use crate::limits::{HELLO_BYTES_MAX, INTRODUCTION_BYTES_MAX};
 use crate::peers::Peers;
 
 /// Why no connection was established.
@@ -44,6 +44,16 @@ impl From<io::Error> for Refusal {
             Some(reason) => Refusal::Tls(reason),
             None => Refusal::Io(error),
         }
+    }
+}
+
+impl Refusal {
+    /// Whether the dialled side follows this refusal with its introduction.
+    pub fn is_introduced(&self) -> bool {
+        matches!(
+            self,
+            Refusal::Mismatch(Mismatch::Incarnation { .. } | Mismatch::Role(_), _)
+        )
     }
 }
 
@@ -110,6 +120,15 @@ pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
     Ok(connection)
 }
 
+/// Reads the verdict and the introduction after such a refusal. Earlier releases send none.
+pub(crate) async fn introduction(stream: &mut (impl AsyncRead + Unpin)) -> Option<Bytes> {
+    get(stream).await.ok()?;
+    match stream.read_u32_le().await.ok()? as usize {
+        length @ ..=INTRODUCTION_BYTES_MAX => read_exactly(stream, length).await.ok(),
+        _ => None,
+    }
+}
+
 fn verdict(code: u8, text: &str) -> Bytes {
     let mut out = BytesMut::new();
     out.put_u8(code);
@@ -119,7 +138,7 @@ fn verdict(code: u8, text: &str) -> Bytes {
     out.freeze()
 }
 
-async fn put(stream: &mut (impl AsyncWrite + Unpin), message: &[u8]) -> io::Result<()> {
+pub(crate) async fn put(stream: &mut (impl AsyncWrite + Unpin), message: &[u8]) -> io::Result<()> {
     let length = u32::try_from(message.len()).expect("handshake messages are small");
     stream.write_u32_le(length).await?;
     stream.write_all(message).await?;

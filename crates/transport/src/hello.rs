@@ -14,6 +14,9 @@ pub const GATEWAY_MIN: NodeId = NodeId(1 << 31);
 /// The incarnation of all standby brokers, whose data changes with the primary's.
 pub const STANDBY_INCARNATION: [u8; 16] = *b"skep-standby-001";
 
+/// The incarnation in the hello of a broker that only wants the other one's introduction.
+pub(crate) const INQUIRY_INCARNATION: [u8; 16] = *b"skep-inquiry-001";
+
 /// Size of the cluster, which must be configured alike on all brokers. A gateway sends zeros, and
 /// learns it from the brokers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -59,7 +62,7 @@ pub(crate) enum Mismatch {
         ours: String,
     },
     #[error(
-        "node {node} has the {theirs}, this one has the {ours}. If one belongs to a former primary, keep its data and give each site its own contact points: that site then saves its work and becomes a standby. Otherwise move aside the data directory of the one that was not restored with the others, and restore the same there"
+        "node {node} has the {theirs}, this one has the {ours}. If one belongs to a former primary, keep its data and give each site its own contact points: that site then saves its work and becomes a standby. Otherwise the one that was not restored with the others rejoins them once they have a quorum. If they cannot have one without it, move its data directory aside and restore the same there"
     )]
     Incarnation {
         node: NodeId,

@@ -29,6 +29,9 @@ pub const SERVED_BYTES_MAX: usize = 64 << 20;
 /// Largest handshake message: how much an unknown peer can make this node read.
 pub const HELLO_BYTES_MAX: usize = 2_048;
 
+/// Size of the introduction to a refused broker, which has about 100 bytes for each partition.
+pub const INTRODUCTION_BYTES_MAX: usize = 1 << 20;
+
 /// Longest text in a handshake message.
 pub const HELLO_TEXT_BYTES_MAX: usize = 255;
 

@@ -16,7 +16,7 @@ use crate::connection::Connection;
 use crate::dial::{Addresses, keep_connected, within};
 use crate::frame::Channel;
 use crate::handshake::{self, Refusal};
-use crate::hello::{HelloError, Identity, Mismatch};
+use crate::hello::{HelloError, INQUIRY_INCARNATION, Identity, Mismatch};
 use crate::limits::{
     HANDSHAKE_TIMEOUT, HANDSHAKES_MAX, NEW_CONNECTIONS, REDIAL_MIN, REFUSALS_SAID_MAX,
 };
@@ -38,6 +38,14 @@ pub trait Handler: Send + Sync + 'static {
     /// A node was refused because it has another cluster name, restore or configuration. It tries
     /// again about every second.
     fn refused(&self, _peer: &Identity, _reason: &str) {}
+
+    /// Sent to each broker that has dialled this one and is refused for its data or its role.
+    fn introduction(&self) -> Bytes {
+        Bytes::new()
+    }
+
+    /// Such a refusal has ended a dial of this node. An earlier release's `introduction` is empty.
+    fn introduced(&self, _peer: &Identity, _reason: &str, _introduction: Bytes) {}
 
     /// Sent to each node that has dialled this one and is accepted, before anything else: up to
     /// 2,000 bytes.
@@ -83,6 +91,7 @@ impl Shared {
     pub fn tell_refused(&self, refusal: &Refusal) {
         match refusal {
             Refusal::Mismatch(Mismatch::Itself, _) => {}
+            Refusal::Mismatch(_, peer) if peer.incarnation == INQUIRY_INCARNATION => {}
             Refusal::Mismatch(mismatch, peer) => self.handler.refused(peer, &mismatch.to_string()),
             _ => {}
         }
@@ -237,6 +246,7 @@ async fn listen(
             match accepted {
                 Ok((stream, connection)) => converse(&shared, stream, connection.into()).await,
                 Err(Refusal::Connected(_)) => {}
+                Err(Refusal::Mismatch(_, peer)) if peer.incarnation == INQUIRY_INCARNATION => {}
                 Err(Refusal::Io(error)) => debug!(%error, "a connection failed during its handshake"),
                 // Refused peers keep trying, so each reason is logged once.
                 Err(refusal) if refusals.is_new(from.ip(), &refusal) => {
@@ -255,6 +265,10 @@ async fn accept(shared: &Shared, stream: Stream) -> Result<(Stream, Connection),
         match handshake::accept(&mut stream, &shared.own, &shared.peers, &payload).await {
             Ok(connection) => Ok((stream, connection)),
             Err(refusal) => {
+                if refusal.is_introduced() {
+                    // An earlier release has gone by now.
+                    let _ = handshake::put(&mut stream, &shared.handler.introduction()).await;
+                }
                 if let (Refusal::Hello(HelloError::Tls), Stream::Plain(stream)) = (&refusal, stream)
                 {
                     skep_tls::no_tls(stream).await;

@@ -1,5 +1,5 @@
 # The first primary, until its standby follows it; then apply ../site to it as well.
-# Never use it to rebuild a site: its empty brokers would accept commands beside the primary.
+# Never use it to rebuild a site: its empty brokers would wait for a restore, and not become a standby.
 #   kubectl --context east apply --kustomize deploy/standby/first-start
 # Brokers that already run read the new settings after
 #   kubectl --context east --namespace skep rollout restart statefulset/skep

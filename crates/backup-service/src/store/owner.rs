@@ -6,6 +6,7 @@
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -62,6 +63,9 @@ pub struct OwnedStore {
     timeline: Arc<std::sync::Mutex<TimelineName>>,
     others: OnceLock<Arc<dyn Peers>>,
     last: Mutex<Option<Checked>>,
+    is_read_only: AtomicBool,
+    /// Whether the others can have a quorum without this broker, which then rejoins them.
+    pub(super) can_rejoin: bool,
     /// Once a standby has replaced the cluster: the directory of its log archive, which it may
     /// still complete, and the error for every other change.
     superseded: OnceLock<(String, BlobError)>,
@@ -125,6 +129,8 @@ impl OwnedStore {
             timeline: Arc::default(),
             others: OnceLock::new(),
             last: Mutex::new(None),
+            is_read_only: AtomicBool::new(false),
+            can_rejoin: false,
             superseded: OnceLock::new(),
         }
     }
@@ -157,7 +163,10 @@ impl OwnedStore {
     /// The timeline of other brokers that have repeated this broker's restore. They have the same
     /// incarnation, so they would accept it as a member.
     async fn repetition(&self) -> Option<u32> {
-        let restored = self.restored.as_ref().filter(|_| self.cluster_size > 1)?;
+        let restored = self
+            .restored
+            .as_ref()
+            .filter(|_| self.cluster_size > 1 && !self.can_rejoin)?;
         let key = self.key()?;
         self.unproven_owner().await.ok()??;
         let recorded = Recorded::read(&*self.store, self.clock.now_ms(), &RetryPolicy::never())
@@ -229,6 +238,18 @@ impl OwnedStore {
     fn name_timeline(&self, number: u32, log: &str) {
         let mut name = self.timeline.lock().unwrap_or_else(PoisonError::into_inner);
         *name = timeline_name(number, log.as_bytes());
+    }
+
+    /// While this is set, the broker reads the store without claiming it, and changes nothing.
+    pub fn set_read_only(&self, is_read_only: bool) {
+        self.is_read_only.store(is_read_only, Ordering::Release);
+    }
+
+    fn read_only_refusal(&self) -> Option<BlobError> {
+        let text = "this broker changes nothing before its partitions start; its health says why they wait";
+        self.is_read_only
+            .load(Ordering::Acquire)
+            .then(|| self.error(text.to_owned()))
     }
 
     /// Enables questions to other brokers.
@@ -332,6 +353,9 @@ impl OwnedStore {
     }
 
     async fn checked_within(&self, valid_for: Duration) -> Result<(), BlobError> {
+        if self.read_only_refusal().is_some() {
+            return Ok(());
+        }
         if let Some((_, refusal)) = self.superseded.get() {
             return Err(refusal.clone());
         }
@@ -489,6 +513,9 @@ impl Guard for OwnedStore {
     }
 
     fn before_write<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<(), BlobError>> {
+        if let Some(refusal) = self.read_only_refusal() {
+            return Box::pin(async { Err(refusal) });
+        }
         // Chunks and segments are frequent, and harm no other cluster.
         let is_checked = match self.superseded.get() {
             Some((archive, _)) => !path.starts_with(archive),
@@ -501,6 +528,9 @@ impl Guard for OwnedStore {
     }
 
     fn before_delete(&self) -> BoxFuture<'_, Result<(), BlobError>> {
+        if let Some(refusal) = self.read_only_refusal() {
+            return Box::pin(async { Err(refusal) });
+        }
         Box::pin(self.checked_within(FENCE_INTERVAL))
     }
 }

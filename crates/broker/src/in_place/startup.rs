@@ -3,17 +3,14 @@
 
 use std::time::Duration;
 
-use skep_admin::RequestError;
 use skep_backup_service::store::StoreOfBroker;
 use skep_config::BrokerConfig;
 use skep_data_dir::{Hold, Stage, inspect_data_dir};
 use skep_recovery::in_place::{self, DataDirectory, places};
-use skep_tls::Network;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
 use crate::BrokerError;
-use crate::in_place::census::was_decided;
 
 /// How long to wait until a broker that is being killed releases the directory.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
@@ -21,7 +18,7 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Prepares the data directory for the start of a broker. Returns whether it has other content now.
-pub async fn settle(config: &BrokerConfig, network: &Network) -> Result<bool, BrokerError> {
+pub async fn settle(config: &BrokerConfig) -> Result<bool, BrokerError> {
     let places = places(config);
     inspect_data_dir(&places.data)
         .map_err(|error| BrokerError::DataDirectory(error.to_string()))?;
@@ -35,15 +32,11 @@ pub async fn settle(config: &BrokerConfig, network: &Network) -> Result<bool, Br
         // Another broker works there, which is said when this one opens the directory.
         return Ok(false);
     }
-    let mut unasked = None;
-    let cause = &mut unasked;
-    let ask = move |switch| async move {
-        let decided = was_decided(config, network, &switch).await;
-        decided.map_err(|error| RequestError::Failed(cause.insert(error).to_string()))
-    };
-    let settled = in_place::settle(&DataDirectory::new(config), config.node_id, ask).await;
-    // The kind of a failure to listen determines the exit code.
-    settled.map_err(|error| unasked.unwrap_or_else(|| failed(error)))
+    // A promise is kept: the running broker holds its replicas back until it knows the outcome.
+    let undecided = |_| async { Ok(false) };
+    in_place::settle(&DataDirectory::new(config), config.node_id, undecided)
+        .await
+        .map_err(failed)
 }
 
 fn failed(error: impl std::fmt::Display) -> BrokerError {

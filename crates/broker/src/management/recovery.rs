@@ -125,6 +125,10 @@ pub async fn status(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
 
 /// Archives all acknowledged work before the broker stops, or logs why it cannot be restored.
 pub async fn archive_the_rest(node: &ManagedNode) {
+    // The others have left this broker's data behind, or it has none.
+    if node.membership.departure().now_or_never().is_some() || node.membership.hold().is_some() {
+        return;
+    }
     if !node.keeper.continuous || node.store.is_none() {
         return;
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::future::{join, join_all};
 use skep_admin::exporters::{BrokerExporters, Directives, ExporterChanged, ExporterReport};
+use skep_admin::members::{ClusterStatus, QuorumRecovery};
 use skep_admin::standby::{ChangeReport, StandbyStatus};
 use skep_admin::{self as admin, ClockChange, ClusterBroker, Reply, RequestError, Service};
 use skep_backup::BackupId;
@@ -60,6 +61,11 @@ impl AdminService {
         }
     }
 
+    /// A cluster that waits with no data has no identity to keep.
+    fn restores_identity(&self, is_requested: bool) -> bool {
+        is_requested || self.node.membership.awaits_decision()
+    }
+
     /// Archives recent work first, or a restore to a time would stop before it. If that fails, the
     /// plan names the earlier restore point.
     async fn archive_for(&self, target: &admin::RestoreTarget) {
@@ -67,6 +73,7 @@ impl AdminService {
         if let admin::RestoreTarget::Stored(selection) = target
             && matches!(selection.point, admin::Point::At(_))
             && self.is_continuous
+            && !node.membership.awaits_decision()
         {
             let flushing = flush(&node.router, &node.cluster.distribution, Fence::default());
             let _ = tokio::time::timeout(FLUSH_TIMEOUT, flushing).await;
@@ -137,7 +144,15 @@ impl Service for AdminService {
         &self,
         _: admin::GetRecoveryStatus,
     ) -> Reply<admin::RecoveryStatus> {
-        recovery::status(&self.node, self.assess_timeout).await
+        let mut status = recovery::status(&self.node, self.assess_timeout).await?;
+        let problems = self
+            .node
+            .membership
+            .empty_start_problem()
+            .into_iter()
+            .chain(status.problem);
+        status.problem = problems.reduce(|first, second| format!("{first}. {second}"));
+        Ok(status)
     }
 
     async fn assess_recovery(&self, _: admin::AssessRecovery) -> Reply<admin::RecoveryStatus> {
@@ -217,7 +232,10 @@ impl Service for AdminService {
         let mut check = self
             .node
             .in_place
-            .check(request.target, request.restore_identity)
+            .check(
+                request.target,
+                self.restores_identity(request.restore_identity),
+            )
             .await?;
         // The store does not know of work that has not reached it.
         let status = self.node.metrics.kept.recovery().filter(|_| is_stored);
@@ -229,7 +247,10 @@ impl Service for AdminService {
         self.archive_for(&request.target).await;
         self.node
             .in_place
-            .begin_to_lead(request.target, request.restore_identity)
+            .begin_to_lead(
+                request.target,
+                self.restores_identity(request.restore_identity),
+            )
             .await
     }
 
@@ -303,6 +324,26 @@ impl Service for AdminService {
             &self.node.cluster,
             self.node.partitions.count(),
         ))
+    }
+
+    async fn get_cluster_status(&self, _: admin::GetClusterStatus) -> Reply<ClusterStatus> {
+        Ok(ClusterStatus {
+            members: self.node.membership.members().await,
+            problems: self.node.problems(),
+        })
+    }
+
+    async fn recover_cluster(&self, request: admin::RecoverCluster) -> Reply<QuorumRecovery> {
+        self.node.site.check_unfenced()?;
+        self.node.membership.recover(request).await
+    }
+
+    async fn accept_empty_start(&self, request: admin::AcceptEmptyStart) -> Reply<bool> {
+        Ok(self
+            .node
+            .membership
+            .accept_empty_start(request.dry_run)
+            .await)
     }
 
     async fn rebalance(&self, _: admin::Rebalance) -> Reply<()> {

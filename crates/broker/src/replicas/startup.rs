@@ -1,11 +1,11 @@
 //! Starts the replicas of a node, except those that wait for the answers of other brokers.
 
-use skep_log::GroupId;
+use std::sync::atomic::Ordering;
+
 use skep_partition::Receiver;
 use skep_partition::thread::ReplicaThread;
-use skep_protocol::PartitionId;
 
-use crate::replicas::waiting::WaitingReplicas;
+use crate::replicas::waiting::{WaitingReplicas, needs_roll_call};
 use crate::replicas::{Shared, start};
 
 /// Starts every replica of this node. A replica that cannot start is marked as failed, and the
@@ -23,10 +23,12 @@ pub async fn start_replicas(
     };
     let (view, max) = (&shared.router.view, shared.config.cluster.max_feature_level);
     view.allow_feature_level(max, ownership.led().is_empty());
+    let is_held = shared.membership.hold().is_some();
     let mut replicas = Vec::new();
     let mut waiting = Vec::new();
     for (receiver, partition) in receivers.into_iter().zip(partitions.iter()) {
-        if shared.config.cluster.internal.is_some() && has_nothing(shared, partition.id) {
+        if is_held || needs_roll_call(shared, partition.id) {
+            partition.is_waiting.store(true, Ordering::Release);
             waiting.push((partition.id, receiver));
             continue;
         }
@@ -35,11 +37,4 @@ pub async fn start_replicas(
     }
     let waiting = (!waiting.is_empty()).then(|| WaitingReplicas::new(shared, ownership, waiting));
     (replicas, waiting)
-}
-
-/// Whether this broker has neither a store nor a log of a partition.
-fn has_nothing(shared: &Shared, id: PartitionId) -> bool {
-    let log = shared.log.group(GroupId(id.0));
-    let is_unused = log.next_index().is_ok_and(|next| next == 0);
-    !shared.data.has_store(id.0) && is_unused && log.meta().is_ok_and(|meta| meta.is_none())
 }

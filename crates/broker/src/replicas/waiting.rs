@@ -1,13 +1,16 @@
 //! Replicas without any data on this broker: they start when the other brokers have said what they
-//! know about their partitions ([`skep_cluster::roll_call`]).
+//! know about their partitions ([`skep_cluster::roll_call`]). So do all replicas of a broker that
+//! is held back ([`skep_cluster::membership::Membership::hold`]).
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::join_all;
 use skep_cluster::peers::Peers;
 use skep_cluster::roll_call::{Heard, Missing, Verdict};
 use skep_data_dir::ownership::Ownership;
+use skep_log::GroupId;
 use skep_partition::thread::ReplicaThread;
 use skep_partition::{Event, Receiver};
 use skep_protocol::PartitionId;
@@ -90,6 +93,7 @@ impl With {
         let shared = &self.shared;
         let (mut heard, mut grown) = (Heard::new(), Instant::now());
         while !waiting.is_empty() {
+            shared.membership.released().await;
             let count = heard.len();
             heard = ask_all(&shared.router.nodes).await;
             if heard.len() > count {
@@ -97,7 +101,7 @@ impl With {
             }
             for (id, receiver) in std::mem::take(&mut waiting) {
                 let accepted = shared.data.begins_empty(id.0).exists();
-                let verdict = match accepted {
+                let verdict = match accepted || !needs_roll_call(shared, id) {
                     true => Verdict::Begin,
                     false => self
                         .missing(id)
@@ -141,6 +145,7 @@ impl With {
         shared.router.view.set_problem(id, None);
         self.ownership.write();
         let partition = shared.router.local.partitions.get(id)?;
+        partition.is_waiting.store(false, Ordering::Release);
         start(shared, &self.ownership, partition, receiver).await
     }
 
@@ -165,4 +170,14 @@ async fn ask_all(nodes: &Peers) -> Heard {
     let brokers = nodes.brokers().into_iter();
     let asked = brokers.map(|node| async move { Some((node.0, nodes.call_roll(node).await?)) });
     join_all(asked).await.into_iter().flatten().collect()
+}
+
+/// Whether this broker has peers, and neither a store nor a log of a partition.
+pub fn needs_roll_call(shared: &Shared, id: PartitionId) -> bool {
+    let log = shared.log.group(GroupId(id.0));
+    let is_unused = log.next_index().is_ok_and(|next| next == 0);
+    shared.config.cluster.internal.is_some()
+        && !shared.data.has_store(id.0)
+        && is_unused
+        && log.meta().is_ok_and(|meta| meta.is_none())
 }

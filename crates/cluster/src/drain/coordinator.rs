@@ -125,8 +125,8 @@ async fn ask_others(router: &Router, request: &Request) -> Vec<(u32, Option<Answ
     let ask = |node: NodeId| async move {
         let asked = router
             .nodes
-            .ask_to_drain(node, request.to_bytes(), ANSWER_TIMEOUT);
-        let answer = asked.await.and_then(|one| Answer::decode(one).ok());
+            .ask_member(node, request.to_bytes(), ANSWER_TIMEOUT);
+        let answer = asked.await.ok().and_then(|one| Answer::decode(one).ok());
         if let Some(fence) = answer.as_ref().and_then(|answer| answer.fence) {
             router.local.raise_fence(fence);
         }

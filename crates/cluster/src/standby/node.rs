@@ -16,13 +16,14 @@ use tokio::time::timeout;
 use tracing::{error, info};
 
 use super::checks::check_owner;
+use crate::membership::{Host, Membership};
 use crate::router::Router;
 use crate::standby_reads::Reads;
 
 /// How often the peers' roles and the primary's access checks are examined without other news.
 const LOOK_INTERVAL: Duration = Duration::from_millis(200);
 
-const BESIDE_PRIMARY: &str = "This broker is a standby, but another broker of its cluster runs as a primary. If this one belongs to the primary and has lost its disk: stop it, move the content of its data directory aside, and start it once with zeebe.broker.standby.enabled=false. It then copies its data from the other replicas";
+const BESIDE_PRIMARY: &str = "This broker is a standby, but another broker of its cluster runs as a primary. If this one belongs to the primary and has lost its disk, it rejoins by itself. Beside an earlier release, stop it, move the content of its data directory aside, and start it once with zeebe.broker.standby.enabled=false. It then copies its data from the other replicas";
 
 /// The parts of a standby broker.
 pub struct Standby {
@@ -34,7 +35,27 @@ pub struct Standby {
     pub(super) follower: Follower,
     pub(super) site: Arc<Site>,
     pub(super) reads: Arc<Reads>,
+    pub(super) membership: Arc<Membership>,
     pub(super) started_at_ms: u64,
+}
+
+/// Keeps a standby from giving up the data with which it is about to be promoted.
+pub(super) struct StandbyHost {
+    pub data: Arc<StandbyData>,
+    pub follower: Follower,
+}
+
+impl Host for StandbyHost {
+    fn may_join(&self, log: Option<&str>) -> bool {
+        let Some(recorded) = self.follower.recorded() else {
+            return self.data.cursor().is_none();
+        };
+        let history = &recorded.history;
+        match history.current().and_then(|it| history.first_of(&it.log)) {
+            Some(first) => Some(&*first.log) == log && !self.follower.takes_part(first),
+            None => self.data.cursor().is_none(),
+        }
+    }
 }
 
 impl Standby {
@@ -46,12 +67,14 @@ impl Standby {
         )?);
         let following = async {
             let identity = self.data.follow_identity(&self.follower);
-            tokio::join!(self.follower.run(), identity, keeper.run());
+            let membership = Arc::clone(&self.membership).run();
+            tokio::join!(self.follower.run(), identity, keeper.run(), membership);
             std::future::pending().await
         };
         let timeline = tokio::select! {
             () = self.site.run() => return Ok(()),
             never = following => never,
+            _ = self.membership.departure() => return Ok(()),
             timeline = self.watch() => timeline,
         };
         info!(
@@ -110,6 +133,7 @@ impl Standby {
             started: true,
             ready: self.data.cursor().is_some()
                 && self.data.knows_identity()
+                && !self.membership.is_beside_primary()
                 && self.reads.exposure().is_none(),
             alive: true,
         }

@@ -15,7 +15,8 @@ use skep_standby::sites::{Peers, Site, SiteOptions};
 use skep_system::clock::{SystemClock, now_ms};
 
 use super::checks::{StandbyError, check_store, first_look};
-use super::node::Standby;
+use super::node::{Standby, StandbyHost};
+use crate::membership::Membership;
 use crate::router::Router;
 use crate::standby_reads::Reads;
 
@@ -70,7 +71,12 @@ impl Standby {
             .allow_feature_level(config.cluster.max_feature_level, false);
         router.view.set_site(SiteRole::Standby);
         reads.publish(&router.view);
+        let host = StandbyHost {
+            data: data.clone(),
+            follower: follower.clone(),
+        };
         Ok(Arc::new(Standby {
+            membership: Membership::new(&config, router, None, Box::new(host)),
             site: Site::new(writable, follower.clone(), peers, clock, options),
             router: Arc::clone(router),
             started_at_ms: now_ms(),

@@ -69,6 +69,11 @@ pub(super) const PROPERTIES: &[Property] = &[
         "Which replica of a partition uploads its state: LEADER, or FOLLOWER to spare the leader (which uploads it if no follower can).",
     ),
     key(
+        "zeebe.broker.data.backup.onEmptyStart",
+        "report",
+        "What a cluster without data does if the store has backups, until a restore or 'skep cluster accept-empty': report (it serves, and health reports it) or wait (it serves nothing, also while the store cannot be read).",
+    ),
+    key(
         "zeebe.broker.data.backup.continuous",
         "false",
         "Whether the partitions' logs are stored all the time, so that every second since the first backup can be restored, and the loss of all brokers loses at most continuousInterval and checkpointInterval together.",

@@ -290,7 +290,12 @@ fn reset_and_forced_adoption_set_everything_aside() {
     };
     let adopted = start_with_crashes("restored", |places| adoption.write(&places.data).unwrap());
     let reset = start_with_crashes("restored", |places| {
-        places.begin_empty(Some(next.clone()), None).unwrap()
+        places
+            .begin_empty(Reset {
+                marker: Some(next.clone()),
+                ..Reset::default()
+            })
+            .unwrap()
     });
     assert_eq!(marker(&reset.1), next);
     let moved =

@@ -19,6 +19,7 @@ fn owner() -> Owner {
         replication_factor: 2,
         kept: [1, 2, 4].into(),
         begun: [1, 2].into(),
+        empty_start: Default::default(),
         led: [1, 2, 3, 4].into(),
         directory: "0123456789abcdef".to_owned(),
         record: Default::default(),

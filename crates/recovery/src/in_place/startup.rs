@@ -11,7 +11,7 @@ use tracing::info;
 use crate::in_place::host::{Clock, Disk};
 
 /// After this time the answers of most brokers are enough; until then all are awaited.
-const ALL_TIMEOUT: Duration = Duration::from_secs(10);
+pub const ALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Completes a committed switch, or removes what will not be needed. `was_committed` asks the other
 /// brokers about a promise. Returns whether the data was exchanged.

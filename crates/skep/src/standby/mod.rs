@@ -16,8 +16,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use skep_admin::standby::{ChangeOutcome, ChangeReport, SiteRole, StandbyStatus};
 
-pub use arguments::StandbyArguments;
-use arguments::{Confirmation, StandbyCommand};
+use arguments::StandbyCommand;
+pub use arguments::{Confirmation, StandbyArguments};
 use wait::Goal;
 
 use crate::failure::{Code, Failure};

@@ -46,6 +46,7 @@ mod keeper;
 mod large_entries;
 mod loggers;
 mod lost_backups;
+mod lost_volumes;
 mod metrics;
 mod misplaced_data;
 mod moments;

@@ -4,11 +4,10 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
 use std::collections::BTreeSet;
-use std::time::Instant;
 
-use crate::common::cluster::{Cluster, Topology, begin};
+use crate::common::cluster::{Cluster, Topology, await_ready, begin};
 use crate::common::orders::{Created, create, deploy, each_once, each_once_at, pay};
-use crate::common::{PAUSE, Place, Running, TIMEOUT};
+use crate::common::{PAUSE, Place, Running};
 
 const PARTITIONS: u32 = 3;
 const INSTANCES: usize = 60;
@@ -37,56 +36,23 @@ fn all_led(seen: &Topology) -> bool {
     (1..=PARTITIONS).all(|partition| seen.leader(partition).is_some())
 }
 
-/// Waits until a broker is healthy and returns its health report.
-fn await_healthy(place: &Place) -> String {
-    let end = Instant::now() + TIMEOUT;
-    loop {
-        let (status, health) = place.get("/actuator/health");
-        if status == 200 {
-            return health;
-        }
-        assert!(Instant::now() < end, "{status}: {health}");
-        std::thread::sleep(PAUSE);
-    }
-}
-
 #[test]
-fn broker_of_an_older_backup_is_refused_by_the_cluster() {
-    let (cluster, brokers, _) = with_backup();
+fn broker_of_an_older_backup_gets_the_data_of_the_others() {
+    let (cluster, brokers, created) = with_backup();
     let places = &cluster.places;
+    let created = created.and(create(&places[0], 3));
     places[1].take_backup(2);
     lose_all(&cluster, brokers);
     restore(&places[2], 1);
     restore(&places[1], 2);
     restore(&places[0], 2);
     let mut brokers: Vec<Running> = places.iter().map(begin).collect();
-    let stray = brokers.pop().unwrap();
-    for (broker, place) in brokers.iter_mut().zip(places) {
-        broker.line("the broker is running");
-        let said = broker.line("node 2 has the data of restore");
-        assert!(said.contains("restore the same there"), "{said}");
-        // The other two brokers belong to the same restore.
-        let health = await_healthy(place);
-        assert!(
-            health.contains("node 2 has the data of restore"),
-            "{health}"
-        );
-    }
-    let mut stray = stray;
-    stray.line("has the data of restore");
-    let (status, health) = places[2].get("/actuator/health/readiness");
-    assert_eq!(status, 503, "{health}");
-    assert!(health.contains("restore the same there"), "{health}");
-    let seen = cluster.topology(2);
-    assert_eq!(seen.count("LEADER"), 0, "it serves nothing");
-    assert_eq!(cluster.await_topology(0, all_led).count("Broker "), 2);
-    // After restoring the right backup, it joins the cluster.
-    stray.kill();
-    places[2].lose_data();
-    restore(&places[2], 2);
-    let third = begin(&places[2]);
-    cluster.await_topology(0, |seen| seen.count(", HEALTHY") == 9);
-    drop(third);
+    brokers[2].line("has the data of restore");
+    brokers[2].line("rejoins them as an empty replica");
+    places.iter().for_each(await_ready);
+    // The quorum now needs it.
+    brokers.remove(0).stop();
+    each_once(&created, &places[2]);
 }
 
 #[test]

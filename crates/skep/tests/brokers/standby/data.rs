@@ -59,7 +59,7 @@ fn broker_that_missed_the_promotion_joins_as_an_empty_replica() {
 }
 
 #[test]
-fn broker_of_the_first_primary_is_told_how_to_rejoin_after_losing_its_disk() {
+fn broker_of_the_first_primary_rejoins_without_its_disk() {
     let mut a = primary(3, 1);
     let mut brokers = a.start();
     deploy(&a.places[0]);
@@ -70,10 +70,8 @@ fn broker_of_the_first_primary_is_told_how_to_rejoin_after_losing_its_disk() {
         a.places[2].lose_data();
         a.set("ZEEBE_BROKER_STANDBY_ENABLED", enabled);
         brokers.push(launch(&a.places[2]));
-        await_standby(&a.places[2], |status| match enabled {
-            "true" => status["problems"].to_string().contains("enabled=false"),
-            _ => status["active"] == true,
-        });
+        await_standby(&a.places[2], |status| status["active"] == true);
+        crate::common::cluster::await_ready(&a.places[2]);
     }
     await_active(&a);
     brokers.remove(0).stop();

@@ -1,0 +1,37 @@
+//! Connects `skep_cluster::membership` to the backup store of a primary.
+
+use std::sync::Arc;
+
+use skep_backup_service::store::{OwnedStore, StoreOfBroker};
+use skep_cluster::membership::{Host, Membership};
+use skep_cluster::router::Router;
+use skep_config::BrokerConfig;
+use skep_data_dir::DataDir;
+
+struct Primary {
+    store: Option<Arc<OwnedStore>>,
+}
+
+impl Host for Primary {
+    fn store(&self) -> Option<&OwnedStore> {
+        self.store.as_deref()
+    }
+}
+
+/// For a broker that has not started its replicas yet.
+pub fn open(
+    config: &BrokerConfig,
+    router: &Arc<Router>,
+    data: &DataDir,
+    store: Option<&StoreOfBroker>,
+) -> Arc<Membership> {
+    let host = Primary {
+        store: store.map(|store| Arc::clone(&store.owned)),
+    };
+    Membership::new(
+        &Arc::new(config.clone()),
+        router,
+        data.restored().cloned(),
+        Box::new(host),
+    )
+}

@@ -1,0 +1,360 @@
+//! Compares this broker's data with that of the other brokers, connected or refused.
+//!
+//! Their reports decide whether it rejoins with other data or another role, whether it can be
+//! stopped, whether a quorum is lost, and whether the cluster has started empty. None of this needs
+//! a leader or a quorum.
+
+mod empty_start;
+mod quorum;
+mod recover;
+mod rejoin;
+mod report;
+#[cfg(test)]
+mod tests;
+mod watch;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::join_all;
+use skep_admin::members::MemberStatus;
+use skep_admin::{Reply, RequestError};
+use skep_backup_service::store::OwnedStore;
+use skep_config::BrokerConfig;
+use skep_data_dir::{EmptyStart, RestoreMarker, Stage, Switch};
+use skep_protocol::{NodeId, PartitionId};
+use skep_recovery::in_place::places;
+use skep_transport::{Identity, RequestError as AskError};
+use tokio::sync::watch::Sender;
+use tokio::time::{Instant, timeout};
+
+use self::empty_start::Finding;
+pub(crate) use self::report::Request;
+use self::report::{Content, Replica, Report, Reports};
+use crate::router::Router;
+
+/// Interval of the polls while a broker lacks a vote or is refused.
+const UNSETTLED_INTERVAL: Duration = Duration::from_millis(200);
+/// Timeout of another broker's answer.
+const ASK_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a refused broker counts as running; it is dialled every second.
+const STRANGER_LIFETIME: Duration = Duration::from_secs(3);
+
+/// What depends on the broker's role.
+pub trait Host: Send + Sync {
+    /// The backup store of a primary.
+    fn store(&self) -> Option<&OwnedStore> {
+        None
+    }
+
+    /// Whether the broker may become an empty replica of the primary with this log.
+    fn may_join(&self, _log: Option<&str>) -> bool {
+        true
+    }
+
+    /// Makes keys jump, and begins a timeline, before the broker next leads.
+    fn branch(&self) {}
+}
+
+/// Why the broker has to stop.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Departure {
+    /// To start again with the role and incarnation of the others.
+    Rejoin,
+    /// It cannot join them, for this reason.
+    Misplaced(String),
+}
+
+/// A broker of this cluster's name and shape that was refused.
+struct Stranger {
+    incarnation: [u8; 16],
+    reason: String,
+    /// Earlier releases send none.
+    report: Option<Report>,
+    seen: Instant,
+}
+
+#[derive(Default)]
+struct State {
+    peers: Reports,
+    strangers: BTreeMap<u32, Stranger>,
+    finding: Finding,
+    /// The in-place restore whose outcome was unknown at the start, and still is.
+    promise: Option<Switch>,
+    diverged: Vec<PathBuf>,
+}
+
+impl State {
+    fn strangers(&self) -> impl Iterator<Item = (u32, &Stranger)> {
+        let all = self.strangers.iter().map(|(broker, it)| (*broker, it));
+        all.filter(|(_, it)| it.seen.elapsed() < STRANGER_LIFETIME)
+    }
+}
+
+/// This broker's knowledge of the data of all brokers.
+pub struct Membership {
+    config: Arc<BrokerConfig>,
+    router: Arc<Router>,
+    host: Box<dyn Host>,
+    marker: Option<RestoreMarker>,
+    started: Instant,
+    state: Mutex<State>,
+    departure: Sender<Option<Departure>>,
+}
+
+impl Membership {
+    /// For a broker that has not joined its cluster yet, and whose data comes from this restore.
+    pub fn new(
+        config: &Arc<BrokerConfig>,
+        router: &Arc<Router>,
+        marker: Option<RestoreMarker>,
+        host: Box<dyn Host>,
+    ) -> Arc<Membership> {
+        // An unreadable record has already failed the start.
+        let switch = places(config).switch().ok().flatten();
+        let state = State {
+            promise: switch.filter(|it| it.stage == Stage::Promised),
+            ..State::default()
+        };
+        let membership = Arc::new(Membership {
+            config: Arc::clone(config),
+            router: Arc::clone(router),
+            host,
+            marker,
+            started: Instant::now(),
+            state: Mutex::new(state),
+            departure: Sender::new(None),
+        });
+        membership.find_diverged_data();
+        router
+            .nodes
+            .membership
+            .get_or_init(|| Arc::downgrade(&membership));
+        membership
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        // Every change leaves the value consistent.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn find_diverged_data(&self) {
+        let found = places(&self.config).diverged();
+        self.state().diverged = found;
+    }
+
+    /// Waits until the broker has to stop.
+    pub async fn departure(&self) -> Departure {
+        let mut departure = self.departure.subscribe();
+        let told = departure.wait_for(Option::is_some).await;
+        told.ok()
+            .and_then(|it| it.clone())
+            .expect("this owns the sender")
+    }
+
+    fn is_standby(&self) -> bool {
+        self.router.local.standby.get().is_some()
+    }
+
+    fn has_promised(&self) -> bool {
+        self.router
+            .local
+            .identity_gate
+            .get()
+            .is_some_and(|gate| (gate.has_promised)())
+    }
+
+    /// The other brokers in the topology.
+    fn connected(&self) -> Vec<u32> {
+        let topology = self.router.view.topology();
+        let all = topology.brokers().iter().map(|one| one.node.0);
+        all.filter(|one| *one != self.config.node_id).collect()
+    }
+
+    fn report(&self) -> Report {
+        let (local, is_standby) = (&self.router.local, self.is_standby());
+        let is_leaving = local.leaves() || self.departure.borrow().is_some();
+        let mut report = Report {
+            is_standby,
+            is_changing: is_leaving || self.has_promised() || local.fence.get().is_on(),
+            has_leader: !is_standby && !self.router.view.led().is_empty(),
+            connected: self
+                .connected()
+                .into_iter()
+                .chain([self.config.node_id])
+                .collect(),
+            empty_start: self.empty_start(),
+            marker: self.marker.clone(),
+            ..Report::default()
+        };
+        if is_standby {
+            report.content = Content::Used;
+            return report;
+        }
+        let is_undecided = self.state().promise.is_some();
+        for partition in local.partitions.iter() {
+            let raft = partition.raft.get();
+            let replica = raft.map(Replica::of).unwrap_or_default();
+            report.has_diverged |= raft.is_some_and(|raft| raft.has_diverged());
+            report.content = report.content.max(replica.content());
+            if partition.failure().is_some() || is_undecided {
+                report.content = Content::Used;
+            } else if !is_leaving {
+                report.replicas.insert(partition.id.0, replica);
+            }
+        }
+        report
+    }
+
+    /// The report with what must be read from the disk, which health probes must not wait for.
+    fn full_report(&self) -> Report {
+        Report {
+            store_owner: places(&self.config).store_owner(),
+            ..self.report()
+        }
+    }
+
+    fn peers(&self) -> Reports {
+        let (connected, mut peers) = (self.connected(), self.state().peers.clone());
+        peers.retain(|broker, _| connected.contains(broker));
+        peers
+    }
+
+    fn reports(&self) -> Reports {
+        let mut reports = self.peers();
+        reports.insert(self.config.node_id, self.report());
+        reports
+    }
+
+    async fn ask(&self, broker: u32, request: &Request) -> Result<Bytes, AskError> {
+        self.router
+            .nodes
+            .ask_member(NodeId(broker), request.encode(), ASK_TIMEOUT)
+            .await
+    }
+
+    /// Updates the reports of the connected brokers.
+    async fn poll(&self) {
+        let all = self.connected().into_iter().map(|broker| async move {
+            let report = match self.ask(broker, &Request::Report).await {
+                Ok(bytes) => serde_json::from_slice(&bytes).ok(),
+                Err(AskError::Refused { .. }) => self.ask_earlier_release(broker).await,
+                Err(_) => None,
+            };
+            match report {
+                Some(report) => self.state().peers.insert(broker, report),
+                None => self.state().peers.remove(&broker),
+            };
+        });
+        join_all(all).await;
+    }
+
+    async fn ask_earlier_release(&self, broker: u32) -> Option<Report> {
+        let whole = self.router.nodes.call_roll(NodeId(broker)).await??.whole;
+        let (content, empty_start) = match whole.is_empty() {
+            true => (Content::Empty, EmptyStart::Unchecked),
+            false => (Content::Used, EmptyStart::No),
+        };
+        Some(Report {
+            replicas: whole
+                .into_iter()
+                .map(|id| (id, Replica::voter((1, 1))))
+                .collect(),
+            content,
+            empty_start,
+            is_partial: true,
+            ..Report::default()
+        })
+    }
+
+    /// This broker's encoded report.
+    pub(crate) fn introduction(&self) -> Bytes {
+        report::encode(&self.full_report())
+    }
+
+    /// Executes a request of a connected broker.
+    pub(crate) async fn answer(&self, request: Request) -> Reply<Bytes> {
+        match request {
+            Request::Report => {}
+            Request::AcceptEmptyStart => self.advance_empty_start(EmptyStart::Accepted),
+            // The others have no log to branch from, and cannot be elected first.
+            Request::Branch if self.report().content == Content::Used => self.host.branch(),
+            Request::Branch => {}
+            Request::Recover { partitions, term } => {
+                let all = join_all(partitions.iter().map(|loss| self.accept_loss(loss, term)));
+                let text = "A replica has not started yet. Repeat the command";
+                timeout(ASK_TIMEOUT, all)
+                    .await
+                    .map_err(|_| RequestError::Unavailable(text.to_owned()))?;
+            }
+        }
+        Ok(self.introduction())
+    }
+
+    /// Forgets the report of a broker whose connection has ended: it may return with other data.
+    pub(crate) fn forget(&self, broker: NodeId) {
+        self.state().peers.remove(&broker.0);
+    }
+
+    /// Notes a refused broker of this cluster's name and shape.
+    pub(crate) fn meet(&self, peer: &Identity, reason: &str, introduction: &[u8]) {
+        let stranger = Stranger {
+            incarnation: peer.incarnation,
+            reason: reason.to_owned(),
+            report: serde_json::from_slice(introduction).ok(),
+            seen: Instant::now(),
+        };
+        if self
+            .state()
+            .strangers
+            .insert(peer.node.0, stranger)
+            .is_none()
+        {
+            self.router.view.changed.notify_waiters();
+        }
+    }
+
+    /// Why partitions would have no quorum without this broker.
+    pub fn stop_obstacles(&self) -> Vec<String> {
+        quorum::stop_obstacles(&self.config, &self.peers(), self.config.node_id)
+    }
+
+    /// What needs an operator's attention.
+    pub fn problems(&self) -> Vec<String> {
+        let reports = self.reports();
+        let mut problems: Vec<String> =
+            self.losses(&reports).iter().map(quorum::describe).collect();
+        problems.extend(self.hold().or_else(|| self.empty_start_problem()));
+        for (broker, _) in reports.iter().filter(|(_, it)| it.has_diverged) {
+            problems.push(format!("Broker {broker} has acknowledged work that the other brokers have lost. It sets its data aside and rejoins once they have a quorum without it: start all of them"));
+        }
+        problems.extend(self.state().diverged.iter().map(|folder| format!(
+            "This broker's former data was set aside in {}, because the other brokers were rolled back or restored without it. It may have acknowledged work that the cluster has lost: see 'skep backup timeline'. Move or delete the folder to clear this report",
+            folder.display()
+        )));
+        problems
+    }
+
+    /// The brokers with their votes.
+    pub async fn members(&self) -> Vec<MemberStatus> {
+        self.poll().await;
+        let (reports, view) = (self.reports(), &self.router.view);
+        let select = |holds: &dyn Fn(u32) -> bool| {
+            (1..=self.config.partitions_count)
+                .filter(|id| holds(*id))
+                .collect()
+        };
+        let all = (0..self.config.cluster.size).map(|broker| MemberStatus {
+            broker_id: broker,
+            connected: reports.contains_key(&broker),
+            replicas: select(&|id| self.config.cluster.distribution.keeps(broker, id)),
+            votes: select(&|id| reports.get(&broker).is_some_and(|it| it.votes_in(id))),
+            leads: select(&|id| view.leader(PartitionId(id)) == Some(NodeId(broker))),
+            safe_to_stop: quorum::stop_obstacles(&self.config, &reports, broker).is_empty(),
+        });
+        all.collect()
+    }
+}

@@ -1,0 +1,126 @@
+//! What brokers tell each other about their data: `docs/internals/formats/member-report.md`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use skep_admin::members::LostQuorum;
+use skep_backup::StoreOwner;
+use skep_data_dir::{EmptyStart, RestoreMarker};
+use skep_raft::{EntryId, RaftHandle};
+
+/// Version and type of a request.
+const PREFIX: [u8; 2] = [1, 96];
+
+/// A request to a connected broker, which answers with its report.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum Request {
+    Report,
+    AcceptEmptyStart,
+    /// Makes keys jump before the broker next leads.
+    Branch,
+    Recover {
+        partitions: Vec<LostQuorum>,
+        term: u64,
+    },
+}
+
+impl Request {
+    pub fn encode(&self) -> Bytes {
+        [&PREFIX[..], &encode(self)].concat().into()
+    }
+
+    pub fn decode(bytes: &[u8]) -> Option<Request> {
+        serde_json::from_slice(bytes.strip_prefix(&PREFIX)?).ok()
+    }
+}
+
+pub(super) fn encode(value: &impl Serialize) -> Bytes {
+    serde_json::to_vec(value)
+        .expect("maps have numbers as keys")
+        .into()
+}
+
+/// How much a broker has to lose.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub(super) enum Content {
+    #[default]
+    Empty,
+    /// A restore on which no leader has worked.
+    Restored,
+    Used,
+}
+
+/// The state of a broker. It has the key of the store, hence no `Debug`.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct Report {
+    pub is_standby: bool,
+    /// Whether it is fenced, or about to stop or to exchange its data.
+    pub is_changing: bool,
+    pub has_diverged: bool,
+    pub has_leader: bool,
+    pub content: Content,
+    /// The brokers in its topology, itself included.
+    pub connected: BTreeSet<u32>,
+    /// The replicas that run or wait for data, by partition.
+    pub replicas: BTreeMap<u32, Replica>,
+    pub empty_start: EmptyStart,
+    pub marker: Option<RestoreMarker>,
+    pub store_owner: Option<StoreOwner>,
+    /// Whether it runs an earlier release, of which only the votes are known.
+    #[serde(skip)]
+    pub is_partial: bool,
+}
+
+/// Reports by node id.
+pub(super) type Reports = BTreeMap<u32, Report>;
+
+impl Report {
+    pub fn votes_in(&self, partition: u32) -> bool {
+        self.replicas.get(&partition).is_some_and(|one| one.votes)
+    }
+}
+
+/// See [`skep_raft::Standing`]. An entry is a term and an index.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Replica {
+    /// Whether it has full voting rights, and has caught up since its start.
+    pub votes: bool,
+    pub last: (u64, u64),
+    pub requires: Option<(u64, u64)>,
+}
+
+impl Replica {
+    pub fn of(raft: &RaftHandle) -> Replica {
+        let (standing, pair) = (raft.standing(), |id: EntryId| (id.term, id.index));
+        Replica {
+            votes: !raft.is_non_voting() && standing.requires <= Some(standing.last),
+            last: pair(standing.last),
+            requires: standing.requires.map(pair),
+        }
+    }
+
+    pub fn voter(last: (u64, u64)) -> Replica {
+        Replica {
+            votes: true,
+            last,
+            requires: Some((0, 0)),
+        }
+    }
+
+    pub fn content(&self) -> Content {
+        match self.last {
+            (0, 0) => Content::Empty,
+            (0, _) => Content::Restored,
+            _ => Content::Used,
+        }
+    }
+
+    pub fn supports(&self, candidate: &Replica) -> bool {
+        self.requires
+            .is_some_and(|required| required.max(self.last) <= candidate.last)
+    }
+}

@@ -1,0 +1,95 @@
+//! Decisions of broker 0 of three.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+use skep_config::{BrokerConfig, Source};
+
+use super::quorum::{groups, stop_obstacles};
+use super::rejoin::Situation;
+use super::report::{Replica, Report, Reports};
+
+fn config() -> BrokerConfig {
+    let variables = [
+        ("CLUSTERSIZE", "3"),
+        ("REPLICATIONFACTOR", "3"),
+        ("INITIALCONTACTPOINTS", "127.0.0.1:1"),
+    ];
+    let variables =
+        variables.map(|(name, value)| (format!("ZEEBE_BROKER_CLUSTER_{name}"), value.to_owned()));
+    BrokerConfig::from_source(&Source::new("", "", variables).unwrap()).unwrap()
+}
+
+/// One letter for each broker: empty, restored, voter, with a leader, changing, standby, connected
+/// to a twin of broker 0, or absent.
+fn reports(letters: &str) -> Reports {
+    let all = (0..)
+        .zip(letters.chars())
+        .filter(|(_, letter)| *letter != '-');
+    all.map(|(broker, letter)| {
+        let replica = match letter {
+            'e' => Replica::default(),
+            'r' => Replica {
+                last: (0, 1),
+                ..Replica::default()
+            },
+            _ => Replica::voter((2, 9)),
+        };
+        let report = Report {
+            content: replica.content(),
+            replicas: [(1, replica)].into(),
+            has_leader: "lct".contains(letter),
+            is_changing: letter == 'c',
+            is_standby: letter == 's',
+            connected: [if letter == 't' { 0 } else { broker }].into(),
+            ..Report::default()
+        };
+        (broker, report)
+    })
+    .collect()
+}
+
+#[test]
+fn stop_is_safe_only_if_the_others_are_a_quorum() {
+    for (letters, is_safe) in [("vvv", true), ("evv", true), ("vve", false), ("vv-", false)] {
+        assert_eq!(
+            stop_obstacles(&config(), &reports(letters), 0).is_empty(),
+            is_safe,
+            "{letters}"
+        );
+    }
+}
+
+#[test]
+fn quorum_is_lost_only_if_lost_data_prevents_the_election() {
+    let config = config();
+    let loss = |letters| groups(&config).next().unwrap().loss(&reports(letters));
+    for letters in ["eee", "rrr", "rre", "r--", "vve", "v--"] {
+        assert_eq!(loss(letters), None, "{letters}");
+    }
+    for letters in ["eve", "rvr", "ere", "-vr"] {
+        assert_eq!(loss(letters).unwrap().survivor, 1, "{letters}");
+    }
+    assert_eq!(loss("-vr").unwrap().absent, [0]);
+}
+
+#[test]
+fn data_is_given_up_only_for_a_working_quorum() {
+    let rejoins = |letters| {
+        let mut others = reports(letters);
+        let situation = Situation {
+            config: &config(),
+            own: others.remove(&0).unwrap(),
+            peers: Reports::new(),
+            strangers: [([7; 16], others)].into(),
+        };
+        situation.model().is_some()
+    };
+    for letters in ["ev-", "es-", "rll", "rss", "vll", "sl-"] {
+        assert!(rejoins(letters), "{letters}");
+    }
+    for letters in [
+        "er-", "ett", "rl-", "rs-", "rcc", "cll", "vle", "vvv", "vss", "vtt", "scc",
+    ] {
+        assert!(!rejoins(letters), "{letters}");
+    }
+}

@@ -1,0 +1,211 @@
+//! The task that polls the other brokers, holds the replicas back, and rejoins.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use skep_backup::RestoreError;
+use skep_data_dir::ownership::Ownership;
+use skep_data_dir::{Census, Reset, RestoreMarker, Switch};
+use skep_recovery::in_place::{ALL_TIMEOUT, places};
+use skep_recovery::standby::{Adoption, adopt};
+use tokio::time::{Instant, sleep, timeout};
+use tracing::{error, warn};
+
+use super::quorum::groups;
+use super::rejoin::Situation;
+use super::report::{Content, Report, Reports};
+use super::{ASK_TIMEOUT, Departure, Membership, UNSETTLED_INTERVAL};
+
+/// Interval of the polls while all connected brokers vote. Losing a vote changes the topology.
+const SETTLED_INTERVAL: Duration = Duration::from_secs(5);
+/// How long a reason to rejoin must last: every running broker is dialled in that time.
+const REJOIN_DELAY: Duration = Duration::from_millis(1_500);
+/// How long an empty broker waits for restored ones to elect a leader.
+const MISPLACED_DELAY: Duration = Duration::from_secs(10);
+
+/// Whether a condition has held for some time.
+#[derive(Default)]
+struct Streak(Option<Instant>);
+
+impl Streak {
+    fn lasts(&mut self, holds: bool, time: Duration) -> bool {
+        self.0 = holds.then(|| self.0.unwrap_or_else(Instant::now));
+        self.0.is_some_and(|since| since.elapsed() >= time)
+    }
+}
+
+impl Membership {
+    /// Runs until it is dropped, or the broker has to stop.
+    pub async fn run(self: Arc<Self>) {
+        let watching = async { self.departure.send_replace(Some(self.watch().await)) };
+        tokio::join!(self.inspect_store(), watching);
+    }
+
+    async fn watch(&self) -> Departure {
+        let (mut replaced, mut misplaced) = (Streak::default(), Streak::default());
+        loop {
+            let mut changed = std::pin::pin!(self.router.view.changed.notified());
+            changed.as_mut().enable();
+            self.poll().await;
+            self.settle_empty_start();
+            self.find_diverged_data();
+            let is_held = self.hold().is_some();
+            let model = self
+                .situation(self.full_report())
+                .model()
+                .filter(|it| self.can_adopt(it));
+            let reason = self.misplacement().filter(|_| model.is_none());
+            if misplaced.lasts(reason.is_some(), MISPLACED_DELAY) {
+                return Departure::Misplaced(reason.unwrap_or_default());
+            }
+            if replaced.lasts(model.is_some(), REJOIN_DELAY)
+                && let Some(model) = model
+            {
+                match self.rejoin(model).await {
+                    Ok(true) => return Departure::Rejoin,
+                    Ok(false) => {}
+                    Err(error) => error!(%error, "this broker cannot rejoin its cluster yet"),
+                }
+                replaced = Streak::default();
+            }
+            sleep(UNSETTLED_INTERVAL).await;
+            if !is_held && self.is_settled() {
+                let _ = timeout(SETTLED_INTERVAL, changed).await;
+            }
+        }
+    }
+
+    fn is_settled(&self) -> bool {
+        let reports = self.reports();
+        let votes = |broker, id| {
+            reports
+                .get(broker)
+                .is_none_or(|it: &Report| it.is_standby || it.votes_in(id))
+        };
+        let is_alone = self.state().strangers().next().is_none();
+        is_alone
+            && reports.len() > self.connected().len()
+            && groups(&self.config)
+                .all(|group| group.brokers.iter().all(|one| votes(one, group.id)))
+    }
+
+    fn situation(&self, own: Report) -> Situation<'_> {
+        let mut situation = Situation {
+            config: &self.config,
+            own,
+            peers: self.peers(),
+            strangers: Default::default(),
+        };
+        for (broker, stranger) in self.state().strangers() {
+            let group: &mut Reports = situation.strangers.entry(stranger.incarnation).or_default();
+            group.extend(stranger.report.clone().map(|report| (broker, report)));
+        }
+        situation
+    }
+
+    /// Whether this standby broker should be a replica of the primary that its peers run.
+    pub fn is_beside_primary(&self) -> bool {
+        self.situation(self.report()).model().is_some()
+    }
+
+    fn can_adopt(&self, model: &Report) -> bool {
+        // Data of another node id or shape is a mistake in the configuration.
+        let is_own_data = self.is_standby() || self.router.nodes.ownership().is_some();
+        let log = model.store_owner.as_ref().map(|owner| owner.key.as_str());
+        is_own_data
+            && !model.is_partial
+            && match model.is_standby {
+                true => self.config.backup.continuous.is_some(),
+                false => self.host.may_join(log),
+            }
+    }
+
+    /// Why this empty broker must not start a cluster.
+    fn misplacement(&self) -> Option<String> {
+        let reason = self
+            .state()
+            .strangers()
+            .find(|(_, it)| it.incarnation != [0; 16])?
+            .1
+            .reason
+            .clone();
+        (!self.is_standby() && self.marker.is_none() && self.situation(self.report()).is_empty()).then(|| format!(
+            "this broker has no data and was not restored, and {reason}. Brokers without data would start an empty cluster beside the restored one"
+        ))
+    }
+
+    /// Why the replicas must not start yet. The backup store is read-only meanwhile.
+    pub fn hold(&self) -> Option<String> {
+        let promise = self.state().promise.clone();
+        let promise =
+            promise.filter(|it| self.has_promised() && self.is_committed(it) != Some(false));
+        let reason = match promise {
+            Some(Switch { id, .. }) => Some(format!(
+                "This broker has promised to take part in the restore {id}, and waits for the others to tell its outcome. Start them"
+            )),
+            None => {
+                self.state().promise = None;
+                self.misplacement().or_else(|| {
+                    self.empty_start_problem()
+                        .filter(|_| self.awaits_decision())
+                })
+            }
+        };
+        if let Some(store) = self.host.store() {
+            store.set_read_only(reason.is_some());
+        }
+        reason
+    }
+
+    /// Waits until the replicas may start.
+    pub async fn released(&self) {
+        while self.hold().is_some() {
+            sleep(UNSETTLED_INTERVAL).await;
+        }
+    }
+
+    fn is_committed(&self, switch: &Switch) -> Option<bool> {
+        let mut census = Census {
+            decided: self.router.nodes.has_refused(switch.incarnation.0),
+            undecided: self.connected().into_iter().collect(),
+        };
+        let state = self.state();
+        let others = state
+            .strangers()
+            .filter(|(_, it)| it.incarnation != switch.incarnation.0);
+        census.undecided.extend(others.map(|(broker, _)| broker));
+        census.verdict(
+            self.config.cluster.size,
+            switch.decided_by,
+            self.started.elapsed() >= ALL_TIMEOUT,
+        )
+    }
+
+    /// Records that the next start adopts the role and incarnation of `model`, unless this
+    /// broker's data is the more recent.
+    async fn rejoin(&self, model: Report) -> Result<bool, RestoreError> {
+        let own = self.report();
+        let has_work = own.content == Content::Used && !own.is_standby;
+        if let Some(store) = self.host.store().filter(|_| has_work && !own.has_diverged) {
+            // A majority of old snapshots does not own the store.
+            let owner = timeout(ASK_TIMEOUT, store.unproven_owner()).await;
+            if !matches!(owner, Ok(Ok(Some(_)))) {
+                return Ok(false);
+            }
+        }
+        warn!(content = ?own.content, as_standby = model.is_standby, "the other brokers have other data; this one rejoins them as an empty replica");
+        match model.is_standby {
+            true => adopt(&self.config, Adoption::default())?,
+            false => places(&self.config).begin_empty(Reset {
+                marker: model.marker.map(|marker| RestoreMarker {
+                    partitions: Vec::new(),
+                    ..marker
+                }),
+                owner: Some(Ownership::of_empty_replica(&self.config)),
+                store_owner: model.store_owner,
+                has_diverged: has_work,
+            })?,
+        }
+        Ok(true)
+    }
+}
