@@ -224,6 +224,8 @@ zeebe:
         uploadBytesPerSecond: 0
         # Which replica of a partition uploads its state: LEADER, or FOLLOWER to spare the leader (which uploads it if no follower can).
         uploadFrom: LEADER
+        # What a cluster without data does if the store has backups, until a restore or 'skep cluster accept-empty': report (it serves, and health reports it) or wait (it serves nothing, also while the store cannot be read).
+        onEmptyStart: report
         # Whether the partitions' logs are stored all the time, so that every second since the first backup can be restored, and the loss of all brokers loses at most continuousInterval and checkpointInterval together.
         continuous: false
         # With the continuous backup: time between two moments that can be restored, from 100ms to 1h.
