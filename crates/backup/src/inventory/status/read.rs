@@ -39,8 +39,9 @@ pub async fn read_backup(
     backup: BackupId,
     retry: &RetryPolicy,
 ) -> Result<(ClusterManifest, Vec<PartitionManifest>), BackupError> {
-    let objects = backup_objects(store, backup, retry).await?;
-    let cluster = match ClusterManifest::read(store, backup, retry).await? {
+    let listing = backup_objects(store, backup, retry);
+    let (objects, cluster) = try_join(listing, ClusterManifest::read(store, backup, retry)).await?;
+    let cluster = match cluster {
         Some((cluster, _)) => Some(cluster),
         None => gather(store, backup, &objects, retry).await?,
     };

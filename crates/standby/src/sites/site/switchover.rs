@@ -168,8 +168,12 @@ impl Exchange<'_> {
             let planned = site.plan(Wanted::Newest).await?;
             // A new backup would have to be loaded, but the archive passes it soon.
             if planned.point.cut != 0 {
+                // In a distant store, the round trips alone can take longer than the limit.
+                let planning = started.elapsed();
                 quorum.reach(&planned.point, false).await?;
-                if planned.point.log == self.log && started.elapsed() < CAUGHT_UP {
+                if planned.point.log == self.log
+                    && started.elapsed() < planning + CAUGHT_UP.max(planning)
+                {
                     break planned.point;
                 }
             }

@@ -105,8 +105,10 @@ async fn handover_takes_few_round_trips_and_no_plan() {
         timeout_ms: None,
     };
     let _ = timeout(Duration::ZERO, standby.broker(0).switchover(request)).await;
+    // A slow plan must not count as a backlog.
+    world.facts().planning = Duration::from_secs(5);
     let mut trips = 0;
-    for _ in 0..100 {
+    for _ in 0..200 {
         sleep(trip).await;
         let facts = world.facts();
         trips += u32::from(facts.fence.is_on() && facts.sealed.len() < 3);

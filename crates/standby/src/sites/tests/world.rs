@@ -52,6 +52,7 @@ pub struct Facts {
     pub misses_heartbeats: bool,
     /// Plans that were made while clients waited.
     pub fenced_plans: u32,
+    pub planning: Duration,
 }
 
 #[derive(Default)]
@@ -153,13 +154,16 @@ impl Local for Counter {
         let mut facts = self.0.facts();
         facts.fenced_plans += u32::from(facts.fence.is_on());
         let point = point(facts.archived);
-        ready(Ok(Planned {
+        let planned = Planned {
             partition_count: 1,
             newest_ms: point.time_ms,
             point,
             notes: Vec::new(),
-        }))
-        .boxed()
+        };
+        match facts.planning {
+            Duration::ZERO => ready(Ok(planned)).boxed(),
+            time => sleep(time).map(|()| Ok(planned)).boxed(),
+        }
     }
     fn check<'a>(&'a self, _: &'a Origin) -> BoxFuture<'a, Result<(), RestoreError>> {
         ready(Ok(())).boxed()
