@@ -156,16 +156,14 @@ async fn start_replica(
     shared.transfers.register(id, Arc::new(stored), pins);
     shared.transfers.serve_log_of(exporters);
     let backups = shared.backups.clone();
-    let backups = backups.map(|settings| take_part_in_backups(shared, partition, settings));
     let effects = NodeEffects {
         partition: id,
-        upgradable_directory: Some(shared.data.path().to_owned())
-            .filter(|_| !skep_data_dir::is_rollback_expected(&shared.config)),
+        upgradable_directory: shared.data.upgradable_path(&shared.config),
         log: shared.log.clone(),
         router: Arc::clone(&shared.router),
         write_back: Arc::clone(&shared.write_back),
         store: Arc::clone(&store) as Arc<dyn Compact>,
-        backups,
+        backups: backups.map(|settings| take_part_in_backups(shared, partition, settings)),
         runtime: tokio::runtime::Handle::current(),
         elected: None,
         exporters: Arc::clone(exporters),

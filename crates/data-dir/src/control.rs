@@ -19,11 +19,11 @@ use skep_config::BrokerConfig;
 use skep_protocol::{Feature, FeatureLevel};
 use skep_record::Switches;
 
+use crate::BROKER_LOCK;
 use crate::files::{CONTROL_LOCK, disk, fill_reserve, read_optional, remove_synced, write_synced};
-use crate::generation::{Reset, Step};
 use crate::marker::Role;
 use crate::released::{self, SeparateFile};
-use crate::{Activation, BROKER_LOCK, FenceRecord, Owner, Switch};
+use crate::sections::{Reset, Sections, Step};
 
 pub(crate) const CONTROL: &str = "control.json";
 
@@ -52,19 +52,6 @@ pub(crate) struct Control {
     pub switches: Option<Switches>,
 }
 
-/// The facts that a replacement changes together.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Sections {
-    /// `None` for a primary that was never restored.
-    pub role: Option<Role>,
-    pub owner: Option<Owner>,
-    pub store_owner: Option<StoreOwner>,
-    pub activation: Option<Activation>,
-    pub fence: Option<FenceRecord>,
-    pub switch: Option<Switch>,
-}
-
 /// Selects a section.
 type Field<T> = fn(&mut Sections) -> &mut Option<T>;
 
@@ -73,16 +60,6 @@ impl Sections {
     pub fn read(directory: &Path) -> Result<Sections, RestoreError> {
         let sections = Control::read(directory)?.sections;
         sections.map_or_else(|| released::read_all(directory), Ok)
-    }
-
-    /// Removes and returns the sections that belong to the generation, and not to the directory.
-    pub fn take_generation(&mut self) -> Sections {
-        Sections {
-            role: self.role.take(),
-            owner: self.owner.take(),
-            store_owner: self.store_owner.take(),
-            ..Sections::default()
-        }
     }
 }
 
@@ -161,6 +138,24 @@ pub(crate) fn write<T: SeparateFile>(
     released::write_barrier(directory, role.as_ref())
 }
 
+/// Locks out earlier releases, and returns the sections for the control file.
+pub(crate) fn import(directory: &Path) -> Result<Sections, RestoreError> {
+    let sections = Sections::read(directory)?;
+    released::write_barrier(directory, sections.role.as_ref())?;
+    Ok(sections)
+}
+
+/// Returns a directory without pending changes to the layout that earlier releases open.
+pub(crate) fn export(directory: &Path, mut control: Control) -> Result<(), RestoreError> {
+    if let Some(sections) = control.sections.take() {
+        released::write_barrier(directory, sections.role.as_ref())?;
+        released::write_all_but_role(directory, &sections)?;
+        control.is_consolidated = false;
+        control.write(directory)?;
+    }
+    released::write(directory, released::read::<Role>(directory)?.as_ref())
+}
+
 /// Whether the configuration holds a feature level whose releases do not read the control file.
 pub fn is_rollback_expected(config: &BrokerConfig) -> bool {
     let held = config.cluster.max_feature_level.map(FeatureLevel);
@@ -172,7 +167,7 @@ pub fn consolidate(directory: &Path) -> Result<(), RestoreError> {
     let _lock = lock(directory)?;
     let mut control = Control::read(directory)?;
     if !control.is_consolidated {
-        control.sections = Some(released::import(directory)?);
+        control.sections = Some(import(directory)?);
         control.is_consolidated = true;
         control.write(directory)?;
     }

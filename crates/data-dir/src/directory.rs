@@ -32,20 +32,19 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use skep_backup::RestoreError;
+use skep_config::BrokerConfig;
 use skep_system::clock::now_ms;
 use tracing::{info, warn};
 
 use crate::control::{self, Control, fingerprint};
 use crate::error::OpenError;
 use crate::files::remove_synced;
+use crate::hold::LOCK_TIMEOUT;
 use crate::target::IN_PROGRESS;
 use crate::{BROKER_LOCK, DataDirState, Hold, RestoreMarker, inspect_data_dir};
 
 /// The directory of the log.
 const LOG: &str = "log";
-
-/// How long to wait until a broker that is being killed releases the directory.
-pub(crate) const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A data directory that this process has locked; released when the last clone is dropped.
 #[derive(Clone)]
@@ -115,6 +114,11 @@ impl DataDir {
     /// Whether its [`fingerprint`] has changed since the previous start.
     pub fn is_copy(&self) -> bool {
         self.is_copy
+    }
+
+    /// Its path, unless it must keep the layout of earlier releases.
+    pub fn upgradable_path(&self, config: &BrokerConfig) -> Option<PathBuf> {
+        (!control::is_rollback_expected(config)).then(|| self.path.clone())
     }
 
     /// The path of the directory.

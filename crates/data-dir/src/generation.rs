@@ -15,19 +15,16 @@ mod tests;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
-use serde::{Deserialize, Serialize};
-use skep_backup::{RestoreError, StoreOwner};
+use skep_backup::RestoreError;
 use skep_system::clock::now_ms;
 use tracing::warn;
 
-use crate::control::{self, CONTROL, Control, Sections};
-use crate::directory::LOCK_TIMEOUT;
+use crate::control::{self, CONTROL, Control};
 use crate::files::{create_synced, disk, move_synced, names, remove_synced};
+use crate::hold::LOCK_TIMEOUT;
 use crate::marker::Role;
-use crate::owner::Owner;
-use crate::{
-    DataDirState, Hold, IdentityFile, KeptIdentity, RestoreMarker, inspect_data_dir, released,
-};
+use crate::sections::{Reset, Sections, Step, Volume};
+use crate::{DataDirState, Hold, IdentityFile, KeptIdentity, inspect_data_dir, released};
 
 /// The generation that an in-place restore prepares.
 pub(crate) const NEXT: &str = "next-restore";
@@ -55,24 +52,6 @@ pub struct Places {
     pub index: Option<PathBuf>,
 }
 
-/// One of the [`Places`]. Steps have relative paths, since a volume may be mounted elsewhere next.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) enum Volume {
-    Data,
-    Index,
-}
-
-/// A durable step of a replacement. A missing source means that it is done.
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) enum Step {
-    Move(Volume, PathBuf, PathBuf),
-    Remove(Volume, PathBuf),
-    /// Writes the sections of a retired generation into its folder.
-    Describe(PathBuf, Box<Sections>),
-}
-
 /// The plan for replacing a generation.
 pub(crate) struct Replacement {
     pub generation: u64,
@@ -86,20 +65,6 @@ pub(crate) struct Replacement {
 /// Ends the name of a folder with work that its cluster may lack.
 const DIVERGED: &str = "-diverged";
 
-/// The decision to continue with an empty generation.
-#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub struct Reset {
-    /// The key of its backup store.
-    pub store_owner: Option<StoreOwner>,
-    /// Its incarnation, unless the cluster was never restored.
-    pub marker: Option<RestoreMarker>,
-    /// What it knows of its cluster.
-    pub owner: Option<Owner>,
-    /// Whether the current generation may have work that the cluster lacks.
-    pub has_diverged: bool,
-}
-
 impl Places {
     /// The number of a primary's current generation.
     pub fn current_generation(&self) -> Result<u64, RestoreError> {
@@ -110,7 +75,7 @@ impl Places {
     pub(crate) fn replace(&self, replacement: Replacement) -> Result<(), RestoreError> {
         let _lock = control::lock(&self.data)?;
         let mut control = Control::read(&self.data)?;
-        released::import(&self.data)?;
+        control::import(&self.data)?;
         control.generation = replacement.generation;
         control.sections = Some(replacement.sections);
         control.reset = None;
@@ -131,7 +96,7 @@ impl Places {
             control.write(&self.data)?;
         }
         if !control.is_consolidated
-            && let Err(error) = released::export(&self.data, control)
+            && let Err(error) = control::export(&self.data, control)
         {
             warn!(%error, "earlier releases cannot open the data directory yet; the next start tries again");
         }
@@ -222,7 +187,7 @@ impl Places {
         create_synced(&self.data)?;
         let _lock = control::lock(&self.data)?;
         let mut control = Control::read(&self.data)?;
-        control.sections = Some(released::import(&self.data)?);
+        control.sections = Some(control::import(&self.data)?);
         control.reset = Some(reset);
         control.write(&self.data)
     }

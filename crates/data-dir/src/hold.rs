@@ -12,6 +12,9 @@ use std::time::{Duration, Instant};
 /// The file that a running broker locks; earlier releases lock only this file.
 pub const BROKER_LOCK: &str = "broker.lock";
 
+/// How long to wait until a broker that is being killed releases the directory.
+pub(crate) const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
+
 /// Pause between two attempts to lock.
 const PAUSE: Duration = Duration::from_millis(20);
 

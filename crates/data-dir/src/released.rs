@@ -10,9 +10,9 @@ use bytes::Bytes;
 use skep_backup::document::{self, DocumentError, Format};
 use skep_backup::{RestoreError, StoreOwner};
 
-use crate::control::{Control, Sections};
 use crate::files::{read_optional, remove_file, remove_synced, write_synced};
 use crate::marker::Role;
+use crate::sections::Sections;
 use crate::{Activation, FenceRecord, Owner, Switch};
 
 pub(crate) const MARKER: &str = "restore-marker.json";
@@ -154,13 +154,6 @@ pub(crate) fn has_barrier(directory: &Path) -> bool {
     bytes.is_ok_and(|bytes| document::decode::<Option<Role>>(BARRIER_FORMAT, &bytes).is_ok())
 }
 
-/// Locks out earlier releases, and returns the sections for the control file.
-pub(crate) fn import(directory: &Path) -> Result<Sections, RestoreError> {
-    let sections = Sections::read(directory)?;
-    write_barrier(directory, sections.role.as_ref())?;
-    Ok(sections)
-}
-
 /// Deletes the files that the control file has superseded.
 pub(crate) fn remove_imported(directory: &Path) -> Result<(), RestoreError> {
     let names = [
@@ -175,17 +168,6 @@ pub(crate) fn remove_imported(directory: &Path) -> Result<(), RestoreError> {
         .try_for_each(|name| remove_file(&directory.join(name)))
 }
 
-/// Returns a directory without pending changes to the layout that earlier releases open.
-pub(crate) fn export(directory: &Path, mut control: Control) -> Result<(), RestoreError> {
-    if let Some(sections) = control.sections.take() {
-        write_barrier(directory, sections.role.as_ref())?;
-        write_all_but_role(directory, &sections)?;
-        control.is_consolidated = false;
-        control.write(directory)?;
-    }
-    write(directory, read::<Role>(directory)?.as_ref())
-}
-
 /// Completes the folder of a retired generation, so that it is a data directory of its own. An
 /// earlier release that was interrupted may have moved some of the files there already.
 pub(crate) fn describe(folder: &Path, sections: &Sections) -> Result<(), RestoreError> {
@@ -197,7 +179,10 @@ pub(crate) fn describe(folder: &Path, sections: &Sections) -> Result<(), Restore
     write(folder, all.role.or(moved.role).as_ref())
 }
 
-fn write_all_but_role(directory: &Path, sections: &Sections) -> Result<(), RestoreError> {
+pub(crate) fn write_all_but_role(
+    directory: &Path,
+    sections: &Sections,
+) -> Result<(), RestoreError> {
     write(directory, sections.owner.as_ref())?;
     write(directory, sections.store_owner.as_ref())?;
     write(directory, sections.activation.as_ref())?;

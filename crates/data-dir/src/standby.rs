@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 
 use skep_backup::{RestoreError, StoreOwner};
 
-use crate::control::{self, Sections, read_store_owner};
+use crate::control::{self, read_store_owner};
 use crate::files::{names, remove_synced, sync_dir, sync_tree};
 use crate::generation::{
-    ASIDE, CONTENT, PARTITIONS, Places, Replacement, STANDBY, Step, Volume, abandon_restores,
+    ASIDE, CONTENT, PARTITIONS, Places, Replacement, STANDBY, abandon_restores,
 };
 use crate::marker::{Role, RoleChange, StandbyRecord};
 use crate::partition_directory;
+use crate::sections::{Sections, Step, Volume};
 
 impl StandbyRecord {
     /// Writes the record durably.

@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use skep_backup::RestoreError;
 
-use crate::control::{self, Sections};
+use crate::control;
 use crate::files::{bytes_below, create_synced, move_synced, names, remove_synced};
-use crate::generation::{DISCARDED, KEPT, NEXT, Places, Replacement, Step, Volume};
+use crate::generation::{DISCARDED, KEPT, NEXT, Places, Replacement};
 use crate::identity::{IdentityFile, KeptIdentity};
 use crate::marker::Incarnation;
+use crate::sections::{Sections, Step, Volume};
 use crate::target::{DataDirState, inspect_data_dir};
 
 /// How far a switch is.

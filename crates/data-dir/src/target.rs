@@ -36,12 +36,13 @@ use serde::{Deserialize, Serialize};
 use skep_backup::document::Format;
 use skep_backup::{BackupId, RestoreError, RestorePoint, document};
 
-use crate::control::{self, CONTROL, Sections};
+use crate::control::{self, CONTROL};
 use crate::files::{disk, names, remove_file, remove_synced, sync_dir, sync_tree};
-use crate::generation::{Places, Replacement, Step, Volume};
+use crate::generation::{Places, Replacement};
 use crate::hold::{Hold, is_at};
 use crate::marker::{RestoreMarker, Role, StandbyRecord};
 use crate::released::MARKER;
+use crate::sections::{Sections, Step, Volume};
 
 pub(crate) const IN_PROGRESS: &str = "restore-in-progress.json";
 /// Created by the file system itself in its root directory.

@@ -13,8 +13,8 @@ use super::*;
 use crate::files::crash;
 use crate::released::MARKER;
 use crate::{
-    Activation, Adopted, DataDir, FenceRecord, Incarnation, Owner, RestoreTarget, RoleChange,
-    Stage, StandbyRecord, Switch, consolidate,
+    Activation, Adopted, DataDir, FenceRecord, Incarnation, Owner, RestoreMarker, RestoreTarget,
+    RoleChange, Stage, StandbyRecord, Switch, consolidate,
 };
 
 const TESTDATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../testdata");

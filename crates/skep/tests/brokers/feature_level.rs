@@ -101,6 +101,31 @@ fn rollback_works_until_the_level_rises() {
 
 #[test]
 #[ignore = "needs an earlier build's program: tools/previous-build"]
+fn rollback_works_after_an_in_place_restore() {
+    let place = Place::new(1);
+    let old = start_previous(&place, "the broker is running");
+    deploy(&place);
+    let created = create(&place, 3);
+    place.take_backup(1);
+    assert_eq!(old.stop(), Some(0));
+    let raised = place.start();
+    create(&place, 1);
+    assert_eq!(raised.stop(), Some(0));
+    let mut command = place.command(crate::common::SKEP);
+    let held = Running::spawn(
+        command
+            .arg("broker")
+            .env(MAX_LEVEL, FeatureLevel::RELEASED.to_string()),
+    );
+    place.skep(&["restore", "cluster", "--backupId=1", "--yes"]);
+    let created = created.and(create(&place, 2));
+    held.kill();
+    let _old = start_previous(&place, "the broker is running");
+    assert_eq!(crate::common::orders::each_once(&created, &place), 5);
+}
+
+#[test]
+#[ignore = "needs an earlier build's program: tools/previous-build"]
 fn raised_cluster_keeps_old_gateways_but_no_old_broker() {
     let mut cluster = Cluster::new(2, 1, 1);
     let embedded = cluster.places[0].serve_rest();
