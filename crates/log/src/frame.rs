@@ -5,6 +5,8 @@ use bytes::Bytes;
 use crc32c::{crc32c, crc32c_append};
 
 pub(crate) const ALIGN: u64 = 512;
+/// What a disk writes at once, and so what an interrupted write may destroy.
+pub(crate) const SECTOR: u64 = 4096;
 /// Offset of a segment's first batch, after two copies of the header.
 pub(crate) const DATA_START: u64 = 2 * ALIGN;
 pub(crate) const BATCH_HEADER: usize = 32;

@@ -7,7 +7,7 @@
 //! log, never ahead of it.
 //!
 //! Invariant: of the three copies of a mark, the durable one and the newest one are never
-//! overwritten.
+//! overwritten. Nor are their sectors, unless the disk is full.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -18,8 +18,9 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use crc32c::crc32c;
 
-use crate::error::LogError;
+use crate::error::{LogError, is_full};
 use crate::files::{File, FileSystem};
+use crate::frame::SECTOR;
 use crate::group::Remembered;
 use crate::ledger::GroupLedger;
 use crate::recovery::Recovered;
@@ -28,6 +29,7 @@ use crate::{Drive, GroupId};
 const MAGIC: &[u8; 4] = b"SKM1";
 const MARK_BYTES: usize = 512;
 const COPIES: usize = 3;
+const SLOTS_IN_SECTOR: usize = SECTOR as usize / MARK_BYTES;
 /// Offsets of the segment number, the metadata and the checksum.
 const SEGMENT: usize = 96;
 const BLOB: usize = 104;
@@ -98,10 +100,29 @@ pub(crate) fn head_of(entry: &Bytes) -> Bytes {
 #[derive(Debug, Default)]
 struct Kept {
     mark: Mark,
-    /// Position of the mark's copies in the file.
-    place: usize,
-    newest: usize,
-    durable: usize,
+    /// The slots that copies are written to, each in a sector of its own. Chosen at the first write.
+    slots: Vec<usize>,
+    newest: Option<usize>,
+    durable: Option<usize>,
+}
+
+impl Kept {
+    /// Writes a copy, and returns its slot.
+    fn write(&self, file: &dyn File, bytes: &[u8]) -> io::Result<usize> {
+        let is_free = |slot: &usize| ![self.newest, self.durable].contains(&Some(*slot));
+        let write = |slot: Option<usize>| {
+            let slot = slot.expect("at most two of three slots are in use");
+            file.write_at((slot * MARK_BYTES) as u64, bytes)
+                .map(|()| slot)
+        };
+        match (write(self.slots.iter().copied().find(is_free)), self.newest) {
+            // A log must open on a full disk, and this space is allocated already.
+            (Err(error), Some(newest)) if is_full(&error) => {
+                write((newest - newest % COPIES..).find(is_free))
+            }
+            (written, _) => written,
+        }
+    }
 }
 
 /// The state of the log as a whole, as recorded in the marks.
@@ -129,6 +150,8 @@ pub(crate) struct Marks {
     drive: Drive,
     /// Since when, and after which batch, the newest marks are not durable.
     unsynced: Option<(Instant, u64)>,
+    /// An emptied group keeps no segment, so an older mark would soon report its log as lost.
+    has_emptied_group: bool,
 }
 
 impl Marks {
@@ -148,6 +171,7 @@ impl Marks {
             extent: Extent::default(),
             drive,
             unsynced: None,
+            has_emptied_group: false,
         };
         let mut newest: BTreeMap<u32, u64> = BTreeMap::new();
         for (number, bytes) in data[..read].chunks_exact(MARK_BYTES).enumerate() {
@@ -162,12 +186,11 @@ impl Marks {
             let seen = newest.entry(group).or_default();
             if extent.revision > *seen {
                 *seen = extent.revision;
-                let (place, copy) = (number / COPIES, number % COPIES);
                 let kept = Kept {
                     mark,
-                    place,
-                    newest: copy,
-                    durable: copy,
+                    slots: Vec::new(),
+                    newest: Some(number),
+                    durable: Some(number),
                 };
                 marks.kept.insert(group, kept);
             }
@@ -204,19 +227,19 @@ impl Marks {
     /// Updates the mark of a group; [`Marks::write`] writes it.
     pub fn set(&mut self, group: u32, mark: Mark) {
         self.unwritten.insert(group);
-        if let Some(kept) = self.kept.get_mut(&group) {
-            kept.mark = mark;
-            return;
-        }
-        // After a power failure, the marks of any group may be missing while later ones exist.
-        let is_free = |place: &usize| self.kept.values().all(|kept| kept.place != *place);
-        let place = (0..).find(is_free).unwrap_or_default();
-        let kept = Kept {
-            mark,
-            place,
-            ..Kept::default()
-        };
-        self.kept.insert(group, kept);
+        self.has_emptied_group |= mark.next == 0 && mark.blob.is_none();
+        self.kept.entry(group).or_default().mark = mark;
+    }
+
+    /// Slots in unused sectors. Earlier releases take each three consecutive slots for the copies
+    /// of one group, so each slot begins such a triple.
+    fn free_slots(&self) -> Vec<usize> {
+        let all = self.kept.values();
+        let slots = all.flat_map(|kept| kept.slots.iter().chain(&kept.newest).chain(&kept.durable));
+        let used: BTreeSet<usize> = slots.map(|slot| slot / SLOTS_IN_SECTOR).collect();
+        let free = (0..).filter(|sector| !used.contains(sector)).take(COPIES);
+        free.map(|sector| (sector * SLOTS_IN_SECTOR).next_multiple_of(COPIES))
+            .collect()
     }
 
     /// Updates the marks durably to the recovered state of the log. Those of damaged groups are
@@ -279,16 +302,18 @@ impl Marks {
 
     fn write_noted(&mut self, flags: u8) -> io::Result<()> {
         while let Some(group) = self.unwritten.first().copied() {
+            let is_first = self
+                .kept
+                .get(&group)
+                .is_some_and(|kept| kept.slots.is_empty());
+            let slots = is_first.then(|| self.free_slots());
             let Some(kept) = self.kept.get_mut(&group) else {
                 unreachable!("only marks that are kept are noted")
             };
-            let free = |copy: &usize| *copy != kept.newest && *copy != kept.durable;
-            let copy = (0..COPIES).find(free).unwrap_or_default();
+            kept.slots.extend(slots.into_iter().flatten());
             self.extent.revision += 1;
             let bytes = encode(group, &kept.mark, &self.extent, self.boot, flags);
-            let offset = (kept.place * COPIES + copy) * MARK_BYTES;
-            self.file.write_at(offset as u64, &bytes)?;
-            kept.newest = copy;
+            kept.newest = Some(kept.write(&*self.file, &bytes)?);
             self.unwritten.remove(&group);
             self.unsynced
                 .get_or_insert_with(|| (Instant::now(), self.extent.batch));
@@ -300,6 +325,7 @@ impl Marks {
     pub fn due_in(&self) -> Option<Duration> {
         let (since, batch) = self.unsynced?;
         Some(match self.drive {
+            _ if self.has_emptied_group => Duration::ZERO,
             Drive::Threads => SYNC_EVERY.saturating_sub(since.elapsed()),
             Drive::Caller if self.extent.batch >= batch + SYNC_EVERY_BATCHES => Duration::ZERO,
             Drive::Caller => SYNC_EVERY,
@@ -308,6 +334,7 @@ impl Marks {
 
     /// Makes all marks durable.
     pub fn sync(&mut self) -> io::Result<()> {
+        self.has_emptied_group = false;
         // Includes the marks whose earlier write or sync has failed.
         if let Err(error) = self.write_noted(0).and_then(|()| self.file.sync()) {
             // The kernel may have dropped the unwritten data, and the next sync would not report

@@ -29,6 +29,9 @@ pub struct LogOptions {
     pub move_bytes_max: u64,
     /// Number of full segments that may remain before live frames are moved out of the oldest one.
     pub segments_kept: usize,
+    /// While the log has at most this many segments, batches do not share a sector. A longer log is
+    /// packed, because retention counts the bytes of entries, and padding can be many times more.
+    pub padded_segments_max: usize,
     /// Pause before writing to a full disk is tried again.
     pub full_retry: Duration,
     /// File that records how far the log is synced; by default in the log's directory. In another
@@ -49,6 +52,7 @@ impl Default for LogOptions {
             cache_bytes: 1 << 20,
             move_bytes_max: 1 << 20,
             segments_kept: 2,
+            padded_segments_max: 4,
             full_retry: Duration::from_millis(250),
             marks: None,
             salt: RandomState::new().hash_one("skep-log"),

@@ -229,7 +229,9 @@ pub(crate) fn scan(
         next.number == last + 1 && next.bytes == options.segment_bytes && next.cut_to.is_none()
     });
     let prepared = usable.then(|| surplus.remove(0));
-    let unproven = whole.filter(|(segment, _)| *segment == tail.segment && cut_off.is_none());
+    // Writing a batch again puts it at risk, so a mark spares it.
+    let is_proven = cut_off.is_some() || marks.extent().batch.saturating_add(1) >= next_sequence;
+    let unproven = whole.filter(|(segment, _)| *segment == tail.segment && !is_proven);
     Ok(Recovered {
         ledger,
         segments: used,

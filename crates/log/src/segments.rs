@@ -32,7 +32,8 @@ impl Segment {
     /// the kernel considers it written, and syncs it only if it is written again.
     pub fn make_durable(&self, unproven: Option<Range<u64>>) -> io::Result<()> {
         if let Some(range) = unproven {
-            let mut batch = vec![0; (range.end - range.start) as usize];
+            let mut batch =
+                vec![0; (range.end.next_multiple_of(frame::SECTOR) - range.start) as usize];
             let read = self.file.read_at(range.start, &mut batch)?;
             self.file.write_at(range.start, &batch[..read])?;
         }

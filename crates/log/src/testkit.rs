@@ -149,6 +149,33 @@ impl MemFiles {
         disk.names = names;
     }
 
+    /// Like [`MemFiles::crash`], on a disk that leaves garbage in whole sectors of 4 KiB that it was
+    /// writing, including their bytes that were durable before.
+    pub fn crash_destroying_sectors(&self, random: &mut Random) {
+        let size = crate::frame::SECTOR as usize;
+        let mut written = Vec::new();
+        for (file, content) in self.disk().contents.iter().enumerate() {
+            let sectors = |(start, end): &(usize, usize)| start / size..end.div_ceil(size);
+            // The data of a failed sync may have been written again since.
+            let unwritten = content.unwritten.iter().flat_map(sectors).filter(|at| {
+                content.durable.chunks(size).nth(*at) != content.current.chunks(size).nth(*at)
+            });
+            let all = content.dirty.iter().flat_map(sectors).chain(unwritten);
+            written.extend(all.map(|sector| (file, sector)));
+        }
+        self.crash(random);
+        for (file, sector) in written.into_iter().filter(|_| random.below(2) == 0) {
+            let content = &mut self.disk().contents[file];
+            for bytes in [&mut content.durable, &mut content.current] {
+                bytes
+                    .chunks_mut(size)
+                    .nth(sector)
+                    .unwrap_or_default()
+                    .fill(0xa5);
+            }
+        }
+    }
+
     /// Simulates the death of the process while the kernel continues: written data still exists,
     /// but of the data of a failed sync perhaps only the durable part. Open handles fail from now
     /// on.

@@ -54,6 +54,8 @@ enum Stuck {
 struct Batch {
     frames: Vec<Placed>,
     bytes: Vec<u8>,
+    /// Its end in the segment. The remaining bytes are zeros.
+    end: u64,
 }
 
 impl Writer {
@@ -116,6 +118,7 @@ impl Writer {
         if state.urgent == 0 && (!lazy_too || state.queue.is_empty()) {
             return Next::Nothing;
         }
+        self.skip_used_sector(state.segments.len());
         let room = (self.active.bytes.saturating_sub(self.offset) as usize)
             .saturating_sub(frame::BATCH_HEADER);
         let limit = self.shared.options.batch_bytes_max;
@@ -138,6 +141,14 @@ impl Writer {
         }
         state.is_writing = true;
         Next::Frames(frames)
+    }
+
+    /// Keeps the next write away from acknowledged batches. The first batch shares its sector with
+    /// the header, which nothing depends on until that batch is durable.
+    fn skip_used_sector(&mut self, segments: usize) {
+        if self.offset > frame::DATA_START && segments <= self.shared.options.padded_segments_max {
+            self.offset = self.offset.next_multiple_of(frame::SECTOR);
+        }
     }
 
     /// Continues in the prepared segment, or has it replaced if the next frame needs a larger one.
@@ -188,14 +199,20 @@ impl Writer {
             };
             placed.push((header, position, pending));
         }
+        let mut bytes = self.encoder.finish(self.sequence);
+        let end = self.offset + bytes.len() as u64;
+        // The kernel would have to read a page that is only partly written.
+        let filled = end.next_multiple_of(frame::SECTOR).min(self.active.bytes);
+        bytes.resize((filled.max(end) - self.offset) as usize, 0);
         Batch {
             frames: placed,
-            bytes: self.encoder.finish(self.sequence),
+            bytes,
+            end,
         }
     }
 
     fn write(&mut self, batch: Batch) -> Step {
-        let end = self.offset + batch.bytes.len() as u64;
+        let (end, length) = (batch.end, batch.end - self.offset);
         assert!(
             end <= self.active.bytes,
             "a batch ends at {end} within its segment"
@@ -210,7 +227,7 @@ impl Writer {
         self.shared.sync_times.observe(begun.elapsed());
         self.offset = end;
         self.sequence += 1;
-        let callbacks = self.account(batch.frames, batch.bytes.len() as u64);
+        let callbacks = self.account(batch.frames, length);
         self.encoder.give_back(batch.bytes);
         self.acknowledge(callbacks)
     }
@@ -473,6 +490,7 @@ impl Writer {
         if !orderly {
             return;
         }
+        self.skip_used_sector(1);
         if self.offset + frame::ALIGN > self.active.bytes {
             // If there is no space for the mark, the log looks as after a crash, which is harmless.
             let Some(next) = self.shared.lock().prepared.take() else {

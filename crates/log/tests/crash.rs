@@ -21,14 +21,15 @@ fn options() -> LogOptions {
         cache_bytes: 1 << 10,
         move_bytes_max: 2 << 10,
         segments_kept: 1,
+        padded_segments_max: 2,
         salt: 7,
         drive: Drive::Caller,
         ..LogOptions::default()
     }
 }
 
-fn open(files: &MemFiles) -> (LogStore, RecoveryReport) {
-    LogStore::open(Arc::new(files.clone()), Path::new("/log"), options()).unwrap()
+fn open(files: &MemFiles, options: &LogOptions) -> (LogStore, RecoveryReport) {
+    LogStore::open(Arc::new(files.clone()), Path::new("/log"), options.clone()).unwrap()
 }
 
 /// The expected content of a group.
@@ -106,6 +107,8 @@ fn op() -> impl Strategy<Value = Op> {
 /// durable.
 struct Harness {
     files: MemFiles,
+    options: LogOptions,
+    crash: fn(&MemFiles, &mut Random),
     store: LogStore,
     history: BTreeMap<u32, Vec<Model>>,
     durable: Arc<Mutex<BTreeMap<u32, usize>>>,
@@ -117,18 +120,31 @@ struct Harness {
 impl Harness {
     fn new() -> Self {
         let files = MemFiles::new();
-        let (store, _) = open(&files);
+        let (store, _) = open(&files, &options());
         let history = (0..GROUPS)
             .map(|group| (group, vec![Model::default()]))
             .collect();
         Self {
             files,
+            options: options(),
+            crash: MemFiles::crash,
             store,
             history,
             durable: Arc::default(),
             counter: 0,
             has_lost_writes: false,
         }
+    }
+
+    /// On a disk that destroys sectors, after a first batch.
+    fn destroying_sectors(padded_segments_max: usize) -> Self {
+        let mut harness = Self::new();
+        harness.options.segment_bytes = 32 << 10;
+        harness.options.padded_segments_max = padded_segments_max;
+        harness.crash = MemFiles::crash_destroying_sectors;
+        harness.run(Op::Meta { group: 0, bytes: 1 });
+        harness.run(Op::Close);
+        harness
     }
 
     fn log(&self, group: u32) -> GroupLog {
@@ -215,7 +231,7 @@ impl Harness {
                 }
             }
             Op::Crash { seed } => {
-                self.files.crash(&mut Random::new(seed));
+                (self.crash)(&self.files, &mut Random::new(seed));
                 self.reopen();
             }
             Op::Kill { seed } => {
@@ -250,7 +266,7 @@ impl Harness {
     }
 
     fn reopen(&mut self) {
-        let (store, report) = open(&self.files);
+        let (store, report) = open(&self.files, &self.options);
         assert_eq!(report.damaged, []);
         self.store = store;
         for (group, history) in &mut self.history {
@@ -278,6 +294,15 @@ proptest! {
         }
         harness.run(Op::Crash { seed: 1 });
         harness.run(Op::Close);
+    }
+
+    #[test]
+    fn destroyed_sector_has_nothing_that_was_acknowledged(ops in prop::collection::vec(op(), 1..80)) {
+        let mut harness = Harness::destroying_sectors(usize::MAX);
+        for op in ops {
+            harness.run(op);
+        }
+        harness.run(Op::SyncFails { seed: 1, power_lost: true });
     }
 
     #[test]
@@ -393,7 +418,7 @@ fn failed_sync_refuses_all_writes_until_the_store_is_reopened() {
     harness.store.drive();
     assert_eq!(*results.lock().unwrap(), [false, false]);
     assert!(matches!(harness.store.status(), LogStatus::Failed(_)));
-    let (store, _) = open(&harness.files);
+    let (store, _) = open(&harness.files, &options());
     assert!(matches!(store.status(), LogStatus::Open));
 }
 
@@ -458,5 +483,46 @@ fn data_of_a_failed_sync_is_rewritten_before_it_is_durable() {
         });
         // The recovered state is relied on: a member of a group acknowledges it to the others.
         harness.run(Op::Crash { seed: !seed });
+    }
+}
+
+/// The marks that were being written are destroyed too, so their durable copies must tell.
+#[test]
+fn destroyed_sector_of_a_packed_log_is_reported() {
+    let mut reported = 0;
+    for seed in 0..40 {
+        let mut harness = Harness::destroying_sectors(0);
+        harness.run(Op::Meta { group: 1, bytes: 1 });
+        while harness.store.drive() {}
+        harness.files.set_faults(Faults {
+            fail_sync: true,
+            ..Faults::default()
+        });
+        harness.log(1).save_meta(Bytes::new(), Box::new(|_| {}));
+        harness.store.drive();
+        harness
+            .files
+            .crash_destroying_sectors(&mut Random::new(seed));
+        let log = open(&harness.files, &harness.options).0.group(GroupId(0));
+        match log.damage() {
+            Some(_) => reported += 1,
+            None => assert!(log.meta().unwrap().is_some()),
+        }
+    }
+    assert!(reported > 0);
+}
+
+#[test]
+fn reset_group_is_not_missed_when_its_segment_is_gone() {
+    for seed in 0..20 {
+        let mut harness = Harness::new();
+        harness.run(Op::Meta { group: 0, bytes: 1 });
+        harness.run(Op::Close);
+        harness.run(Op::Reset { group: 0 });
+        for bytes in 0..8 {
+            harness.run(Op::Meta { group: 1, bytes });
+            while harness.store.drive() {}
+        }
+        harness.run(Op::Crash { seed });
     }
 }

@@ -17,6 +17,7 @@ fn options() -> LogOptions {
     LogOptions {
         segment_bytes: 16 << 10,
         segments_kept: 1,
+        padded_segments_max: 0,
         salt: 7,
         drive: Drive::Caller,
         marks: Some(MARKS.into()),

@@ -62,7 +62,12 @@ fn large_entries_survive_a_crash_at_any_step() {
         group.purge_before(end);
         group.append(vec![(end, vec![1; fits].into())], Box::new(Result::unwrap));
         while log.drive() {}
-        assert!(files.dump().values().all(|file| file.len() <= SEGMENT));
+        assert!(
+            files
+                .dump()
+                .iter()
+                .all(|(path, file)| path.ends_with("synced") || file.len() <= SEGMENT)
+        );
     }
 }
 

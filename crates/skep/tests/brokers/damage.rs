@@ -148,7 +148,7 @@ struct Frame {
 /// The entries of the partition in the log, oldest first (docs/internals/formats/log.md).
 fn frames(place: &Place) -> Vec<Frame> {
     const DATA_START: usize = 1024;
-    const ALIGN: usize = 512;
+    const SECTOR: usize = 4096;
     const BATCH_HEADER: usize = 32;
     const FRAME_HEADER: usize = 36;
     const ENTRY: u8 = 1;
@@ -170,7 +170,7 @@ fn frames(place: &Place) -> Vec<Frame> {
                 }
                 at += FRAME_HEADER + payload;
             }
-            batch = at.next_multiple_of(ALIGN);
+            batch = at.next_multiple_of(SECTOR);
         }
     }
     frames
