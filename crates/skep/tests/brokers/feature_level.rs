@@ -87,7 +87,7 @@ fn rollback_works_until_the_level_rises() {
     assert_eq!(level_of(&place), Some(FeatureLevel::LATEST));
     await_recorded(&place, 1, &created.and(create(&place, 1)));
     raised.kill();
-    start_previous(&place, "newer version").kill();
+    drop(start_previous(&place, "newer version"));
     // The base backup is older than the barrier, so only the log archive has the level.
     place.lose_data();
     let refused = previous(&place)
