@@ -410,6 +410,11 @@ impl Node for ManagedNode {
             )
             .chain(self.router.view.problems())
             .chain(self.record.problem())
+            .chain(
+                self.partitions
+                    .iter()
+                    .find_map(|one| one.counters.metrics.get()?.loss_problem(one.id, now_ms())),
+            )
             .collect()
     }
 

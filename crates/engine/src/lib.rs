@@ -41,6 +41,7 @@ mod subject;
 pub mod tables;
 
 pub use behaviours::channel::{targets_with_undelivered, undelivered};
+pub use behaviours::channel_resync::{channel_disagrees, channel_state};
 pub use census::running_instances;
 pub use context::{Context, EngineConfig, Rules};
 pub use due::Due;
@@ -49,6 +50,7 @@ pub use inventory::Inventory;
 pub use outcome::{JobGroup, Outcome, Send};
 pub use skep_bpmn::timer::TimeZone;
 pub use subject::{Subject, Watch};
+pub use tables::channels::{ChannelLoss, channel_loss};
 
 #[cfg(test)]
 mod tests;

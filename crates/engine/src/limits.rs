@@ -275,3 +275,7 @@ pub const JOBS_SKIPPED_AT_ONCE_MAX: usize = 1_000;
 
 /// Forbidden processes that the answer to an activation names. Each costs two reads.
 pub const SKIPPED_PROCESSES_MAX: usize = 8;
+
+/// Keys that a partition skips at least after a channel has detected a loss. Twice as many for each
+/// of 63 channels stay below the distance between two key floors.
+pub const KEYS_SKIPPED_AFTER_LOSS: u64 = 1 << 28;

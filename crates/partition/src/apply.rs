@@ -1,6 +1,7 @@
 //! Applies committed entries: the epoch fence, and the effects of this replica's own proposals.
 
 use skep_engine::tables::checkpoint::{self, Checkpoint};
+use skep_engine::tables::prefix;
 use skep_protocol::{BatchHeader, CheckpointId, EnvelopeBody, LogEntry, Response, WriteOp};
 use skep_state::{KeyBytes, Op};
 use tracing::debug;
@@ -125,6 +126,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             index: log_id.index,
             source,
         })?;
+        self.channels.is_published &= batch
+            .writes
+            .iter()
+            .all(|(key, _)| key[..] != [prefix::CHANNEL_LOSS]);
         self.overlay.apply(
             batch
                 .writes
@@ -139,6 +144,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.metrics.committed(batch.proposed.elapsed());
         self.effects.applied(&batch.activity);
         self.answer(batch.responses, batch.dry_runs);
+        // A resynchronisation is always acknowledged.
+        self.channels.is_published &= batch.acknowledgements.is_empty();
         if !batch.sends.is_empty() || !batch.acknowledgements.is_empty() {
             let latest = self.applied_checkpoint()?;
             for send in batch.sends {
@@ -147,14 +154,12 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                     number: send.number,
                     command: send.command,
                 };
-                let envelope = self.envelope(latest, body);
-                self.effects.send(send.target, envelope);
+                self.send(send.target, latest, body)?;
             }
             for (target, number) in batch.acknowledgements {
                 let latest = self.acknowledgement_tag(latest);
                 let body = EnvelopeBody::Acknowledgement { number };
-                let envelope = self.envelope(latest, body);
-                self.effects.send(target, envelope);
+                self.send(target, latest, body)?;
             }
         }
         for (job_type, tenant) in &batch.jobs_available {

@@ -148,6 +148,7 @@ impl Event {
             generation: 0,
             body: EnvelopeBody::Acknowledgement { number: 0 },
             cut: at_least,
+            channel: None,
         })
     }
 }
@@ -226,7 +227,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.is_uncut_next() && !self.cuts.is_last
     }
 
-    fn others(&self) -> impl Iterator<Item = PartitionId> + use<C, E> {
+    pub(crate) fn others(&self) -> impl Iterator<Item = PartitionId> + use<C, E> {
         let own = self.config.partition;
         (1..=self.config.partition_count)
             .map(PartitionId)
@@ -261,6 +262,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             generation: latest.generation,
             body,
             cut,
+            channel: None,
         }
     }
 }

@@ -27,6 +27,7 @@ mod apply;
 mod backups;
 mod bookkeeping;
 mod boxed;
+mod channels;
 mod clock;
 pub mod consensus;
 mod crash_marker;

@@ -103,3 +103,6 @@ pub const WAITED_TYPE_BYTES_MAX: usize = 512;
 /// Drained marks in the table of waiters, one for each type, partition and scope, at which all are
 /// forgotten. They take a few megabytes.
 pub const DRAINED_MARKS_MAX: usize = 32 * JOB_WAITERS_MAX;
+
+/// How long health reports a loss between partitions: long enough to be seen after a holiday.
+pub const LOSS_REPORTED_MS: i64 = 7 * 24 * 60 * 60 * 1_000;

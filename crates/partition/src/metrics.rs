@@ -4,12 +4,13 @@
 pub(crate) mod activity;
 pub(crate) mod ages;
 
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use skep_engine::ChannelLoss;
 use skep_histogram::{Bounds, Histogram, Seen};
-use skep_protocol::Intent;
+use skep_protocol::{Intent, PartitionId};
 
 /// From receiving a command until its evaluation: almost nothing, or as long as the batches before
 /// it take.
@@ -37,6 +38,8 @@ pub struct ReplicaMetrics {
     evaluated: Box<[OnceLock<Box<Histogram>>]>,
     /// -1 if the number is not known.
     open_incidents: AtomicI64,
+    /// Followers set it too.
+    loss: Mutex<Option<ChannelLoss>>,
 }
 
 impl Default for ReplicaMetrics {
@@ -46,6 +49,7 @@ impl Default for ReplicaMetrics {
             committed: Histogram::new(COMMITTED),
             evaluated: Intent::ALL.iter().map(|_| OnceLock::new()).collect(),
             open_incidents: AtomicI64::new(-1),
+            loss: Mutex::default(),
         }
     }
 }
@@ -77,6 +81,19 @@ impl ReplicaMetrics {
     pub fn open_incidents(&self) -> Option<i64> {
         let number = self.open_incidents.load(Ordering::Relaxed);
         (number >= 0).then_some(number)
+    }
+
+    pub(crate) fn replace_loss(&self, loss: Option<ChannelLoss>) -> Option<ChannelLoss> {
+        std::mem::replace(
+            &mut self.loss.lock().unwrap_or_else(PoisonError::into_inner),
+            loss,
+        )
+    }
+
+    /// Describes a recent loss between this partition and another one.
+    pub fn loss_problem(&self, own: PartitionId, now_ms: u64) -> Option<String> {
+        let loss = *self.loss.lock().unwrap_or_else(PoisonError::into_inner);
+        crate::channels::describe(own, loss?, now_ms.cast_signed())
     }
 
     /// How long client commands waited.

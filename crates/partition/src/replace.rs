@@ -96,6 +96,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         );
         self.overlay = Overlay::new(self.overlay.store());
         self.undelivered.clear();
+        self.channels.is_published = false;
         self.applied = read_supported(&self.overlay)?;
         self.effects
             .feature_level_applied(self.applied.feature_level());

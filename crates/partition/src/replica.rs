@@ -10,6 +10,7 @@ use skep_protocol::{BatchEncoder, CheckpointId, Command, Fence, Key, NodeId, Par
 use skep_state::{Applied, Overlay, Store};
 use tracing::{info, warn};
 
+use crate::channels::Channels;
 use crate::clock::Clock;
 use crate::consensus::{ConsensusEvent, Unproposed};
 use crate::crash_marker::{CrashMarker, NoCrashMarker};
@@ -120,6 +121,7 @@ pub struct Replica<C, E> {
     pub(crate) given_up: Vec<CheckpointId>,
     pub(crate) held_back: HeldBack,
     pub(crate) resend: Resend,
+    pub(crate) channels: Channels,
     pub(crate) cuts: Cuts,
     pub(crate) fences: Fences,
     /// Crash marker: says what is being evaluated.
@@ -184,6 +186,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             given_up: Vec::new(),
             held_back: HeldBack::default(),
             resend: Resend::default(),
+            channels: Channels::default(),
             crash_marker: Box::new(NoCrashMarker),
             to_ban: Vec::new(),
             to_refuse: Vec::new(),
@@ -224,7 +227,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 submitted: Some(submitted),
             }),
             Event::DryRun(dry_run) => self.queue.push_back(Queued::DryRun(dry_run)),
-            Event::Envelope(envelope) => self.take_envelope(envelope),
+            Event::Envelope(envelope) => self.take_envelope(envelope)?,
             Event::Fence(fence) => self.fences.known = self.fences.known.max(fence),
             Event::Consensus(event) => self.handle_consensus(event)?,
             Event::Flushed(ticket) => {
@@ -265,7 +268,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             self.refuse_queue(&Refusal::NotLeader);
         }
         self.write_back_if_due();
-        Ok(())
+        self.publish_loss()
     }
 
     /// Asks consensus for more entries, unless too much applied data is missing in the store: this
@@ -308,11 +311,13 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
     /// Accepts an envelope. Only a leader does, and only up to a limit; the sender repeats a lost
     /// one.
-    fn take_envelope(&mut self, envelope: skep_protocol::Envelope) {
+    fn take_envelope(&mut self, envelope: skep_protocol::Envelope) -> Result<(), ReplicaError> {
         let room = self.queue.len() < ENVELOPES_WAITING_MAX;
-        if self.hear_cut(&envelope) && room && !matches!(self.leadership, Leadership::Follower) {
+        let has_work = self.hear_cut(&envelope) || self.compare_channel(&envelope)?;
+        if has_work && room && !matches!(self.leadership, Leadership::Follower) {
             self.queue.push_back(Input::Envelope(envelope).into());
         }
+        Ok(())
     }
 
     /// Queues a command of the replica's own behind the others.

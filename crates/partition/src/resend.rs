@@ -32,6 +32,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     /// sent.
     pub(crate) fn resend_all(&mut self) -> Result<(), ReplicaError> {
         self.resend = Resend::default();
+        self.probe_all()?;
         for target in skep_engine::targets_with_undelivered(&self.overlay.applied())? {
             self.resend_to(target)?;
         }
@@ -50,6 +51,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             .collect();
         for target in overdue {
             self.resend.sent_at.remove(&target);
+            self.probe(target)?;
             self.resend_to(target)?;
         }
         Ok(())
@@ -68,8 +70,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 number: send.number,
                 command: send.command,
             };
-            let envelope = self.envelope(latest, body);
-            self.effects.send(target, envelope);
+            self.send(target, latest, body)?;
         }
         Ok(())
     }

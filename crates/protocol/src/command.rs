@@ -150,6 +150,37 @@ pub struct Envelope {
     pub body: EnvelopeBody,
     /// The sender's latest cut; [`CutId::NONE`] if it makes none.
     pub cut: CutId,
+    /// The sender's end of the channel; it needs [`Feature::ChannelResync`](crate::Feature).
+    pub channel: Option<ChannelState>,
+}
+
+/// One end of a channel, which the other end compares with its own to detect lost state.
+///
+/// A stamp is the time at which a command was first sent, or 0 if that is unknown. It tells the
+/// command from another one that got the same number after a loss.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+pub struct ChannelState {
+    /// Own commands up to this number have left the outbox.
+    #[prost(uint64, tag = "1")]
+    pub acknowledged: u64,
+    /// The stamp of the last of them.
+    #[prost(int64, tag = "2")]
+    pub acknowledged_stamp: i64,
+    /// Number of the last command that was taken from the other end.
+    #[prost(uint64, tag = "3")]
+    pub taken: u64,
+    /// The stamp of that command.
+    #[prost(int64, tag = "4")]
+    pub taken_stamp: i64,
+    /// The stamp of the envelope's command.
+    #[prost(int64, tag = "5")]
+    pub stamp: i64,
+    /// The stamp of the command before it.
+    #[prost(int64, tag = "6")]
+    pub previous_stamp: i64,
+    /// Whether the other end is asked for its state.
+    #[prost(bool, tag = "7")]
+    pub is_probe: bool,
 }
 
 /// Content of an [`Envelope`].
@@ -171,11 +202,17 @@ pub enum EnvelopeBody {
 }
 
 const ENVELOPE_VERSION: u8 = 1;
+/// Has the state of the channel after the version.
+const ENVELOPE_VERSION_2: u8 = 2;
 
 impl Envelope {
     /// Encodes the envelope (docs/internals/formats/envelope.md).
     pub fn encode(&self) -> Vec<u8> {
         let mut out = vec![ENVELOPE_VERSION];
+        if let Some(channel) = &self.channel {
+            out[0] = ENVELOPE_VERSION_2;
+            put_bytes(&mut out, &prost::Message::encode_to_vec(channel));
+        }
         put_varint(&mut out, u64::from(self.source.0));
         put_i64(&mut out, self.checkpoint_id.0);
         match &self.body {
@@ -202,15 +239,19 @@ impl Envelope {
     /// follows there.
     pub fn decode(bytes: &[u8]) -> Result<Envelope, DecodeError> {
         let reader = &mut Reader::new(bytes);
-        match reader.u8("envelope version")? {
-            ENVELOPE_VERSION => {}
+        let channel = match reader.u8("envelope version")? {
+            ENVELOPE_VERSION => None,
+            ENVELOPE_VERSION_2 => {
+                let state = <ChannelState as prost::Message>::decode(reader.bytes("channel")?);
+                Some(state.map_err(|_| DecodeError::invalid("channel", "it is malformed"))?)
+            }
             code => {
                 return Err(DecodeError::Unknown {
                     what: "envelope version",
                     code: u64::from(code),
                 });
             }
-        }
+        };
         let source = u32::try_from(reader.varint("source partition")?)
             .map_err(|_| DecodeError::invalid("source partition", "it exceeds 32 bits"))?;
         let checkpoint_id = CheckpointId(reader.i64("checkpoint id")?);
@@ -239,6 +280,7 @@ impl Envelope {
             generation: generation(reader)?,
             body,
             cut,
+            channel,
         })
     }
 }
@@ -288,6 +330,7 @@ mod tests {
             generation: 0,
             body,
             cut: CutId::NONE,
+            channel: None,
         })
     }
 
@@ -337,11 +380,24 @@ mod tests {
     }
 
     #[test]
-    fn envelopes_of_version_1_can_be_read() {
+    fn envelopes_of_all_versions_can_be_read() {
+        let channel = Some(ChannelState {
+            acknowledged: 1,
+            acknowledged_stamp: 2,
+            taken: 3,
+            taken_stamp: 4,
+            stamp: 5,
+            previous_stamp: 6,
+            is_probe: true,
+        });
         let files = [
             ("envelope-v1.bin", envelopes()),
             ("envelope-v1-cut.bin", with_cuts()),
             ("envelope-v1-generation.bin", after_resets(with_cuts())),
+            (
+                "envelope-v2.bin",
+                with_cuts().map(|one| Envelope { channel, ..one }),
+            ),
         ];
         for (name, [envelope, _]) in files {
             let path = format!(

@@ -66,6 +66,8 @@ features! {
 
     /// The cluster record.
     ClusterRecord = V4,
+    /// Channels between partitions that detect a loss, and continue after it.
+    ChannelResync = V4,
     /// Incidents for conditional events whose condition exceeds a limit.
     ConditionIncidents = V4,
     /// Data directories whose metadata is in one control file.

@@ -42,7 +42,9 @@ pub mod with_names;
 pub use actor::{Actor, ActorKind};
 pub use batch::{Batch, BatchChanges, BatchEncoder, BatchHeader, EpochEntry, LogEntry, WriteOp};
 pub use batch_records::BatchRecords;
-pub use command::{Command, Envelope, EnvelopeBody, RequestId, Response, ResponseResult};
+pub use command::{
+    ChannelState, Command, Envelope, EnvelopeBody, RequestId, Response, ResponseResult,
+};
 pub use cut::{CUT_KEY, Cut};
 pub use error::DecodeError;
 pub use feature::Feature;

@@ -21,7 +21,7 @@
 //! has one. If a partition is unreachable for long, the fault has to be repaired; its commands must
 //! not be lost.
 
-use skep_protocol::{Command, OperationReference, PartitionId, RecordValue};
+use skep_protocol::{Command, Feature, OperationReference, PartitionId, RecordValue};
 use skep_state::{Read, StateError};
 
 use crate::behaviours::deployments;
@@ -48,7 +48,15 @@ pub(crate) fn send(p: &mut Processing, target: PartitionId, command: Command) ->
     let mut channel = channels::get(p.txn, target)?;
     channel.sent += 1;
     channels::set(p.txn, target, &channel);
-    channels::keep(p.txn, target, channel.sent, &without_content(&command));
+    let is_stamped = p.context.feature_level.supports(Feature::ChannelResync);
+    let stamp = if is_stamped { p.now() } else { 0 };
+    channels::keep(
+        p.txn,
+        target,
+        channel.slot(channel.sent),
+        &without_content(&command),
+        stamp,
+    );
     p.outcome.sends.push(Send {
         target,
         number: channel.sent,
@@ -95,7 +103,7 @@ pub fn undelivered(
     let numbers = channel.acknowledged + 1..=channel.sent;
     let (mut sends, mut bytes) = (Vec::new(), 0);
     for number in numbers.take(limit) {
-        let command = with_content(state, channels::kept(state, target, number)?)?;
+        let command = with_content(state, channels::kept(state, target, channel.slot(number))?)?;
         bytes += command.value.encoded_len();
         sends.push(Send {
             target,

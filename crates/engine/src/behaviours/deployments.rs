@@ -128,6 +128,9 @@ fn keep_process(
         drains: false,
         is_whole: true,
     };
+    if let Some(lost) = processes::superseded_by(p.txn, &definition)? {
+        close_starts_of(p, lost.key())?;
+    }
     processes::insert(p.txn, &definition)?;
     definition.resource = content(new, &process.resource_name).to_vec();
     let key = Key(process.process_definition_key);

@@ -9,6 +9,7 @@ pub(crate) mod bindings;
 pub(crate) mod business_ids;
 pub(crate) mod calls;
 pub(crate) mod channel;
+pub(crate) mod channel_resync;
 pub(crate) mod compensation;
 pub(crate) mod condition_starts;
 pub(crate) mod conditions;

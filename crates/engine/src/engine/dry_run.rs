@@ -31,7 +31,7 @@ use crate::processing::Processing;
 use crate::processors::{batch_operation_execution, identity};
 use crate::remembered::Remembered;
 use crate::subject::{Subject, Unwatched};
-use crate::tables::{channels, message_queues};
+use crate::tables::{channels, message_queues, messages};
 use crate::{Context, EngineConfig};
 
 /// What a command would do, or why it would be rejected.
@@ -50,7 +50,8 @@ impl Engine {
     /// The creation of a batch operation stands for what the operation does to one item, whose key
     /// the command has. A COMMAND_DISTRIBUTION command asks how far the other partitions have applied
     /// the commands of this one. A signal is only checked against the rights of its sender.
-    /// A MESSAGE_SUBSCRIPTION command asks whether the message with its key is still queued.
+    /// A MESSAGE_SUBSCRIPTION command asks whether the message with its key is still queued, and a
+    /// MESSAGE command whether its id is free.
     ///
     /// # Errors
     /// If the state cannot be read. The caller must stop the replica.
@@ -146,6 +147,14 @@ fn look_up(
     }
     Ok(Some(match &command.value {
         RecordValue::CommandDistribution(_) => Ok(backlogs(txn)?),
+        RecordValue::Message(message) if !message.message_id.is_empty() => {
+            match messages::is_duplicate(txn, &command.tenant, message)? {
+                true => Err(Rejection::already_exists(
+                    "A message with this id is buffered",
+                )),
+                false => Ok(Preview::default()),
+            }
+        }
         RecordValue::MessageSubscription(value) => {
             let key = &value.correlation_key;
             match message_queues::contains(txn, &command.tenant, key, command.key)? {

@@ -64,8 +64,9 @@ impl Underway {
         }
         for (other, sender) in others {
             let taken = channels::get(state, *other)?.taken;
-            for number in taken + 1..=channels::get(*sender, partition)?.sent {
-                underway.add(channels::kept(*sender, partition, number)?);
+            let channel = channels::get(*sender, partition)?;
+            for number in taken + 1..=channel.sent {
+                underway.add(channels::kept(*sender, partition, channel.slot(number))?);
             }
         }
         Ok(underway)
@@ -240,6 +241,19 @@ impl PastInstance {
         all.any(|one| {
             one.key == subscription.0 && one.value.state == process_message_subscriptions::OPENING
         })
+    }
+
+    /// The JSON of its variables, and of those that it is about to receive.
+    pub fn json_values(&self) -> impl Iterator<Item = &String> {
+        let own = self.elements.iter().flat_map(|element| {
+            let variables = element.variables.iter().map(|one| &one.variable.value);
+            variables
+                .chain(element.lists.iter().flat_map(|part| &part.items))
+                .chain(element.triggers.iter().map(|one| &one.value.variables))
+                .chain(element.compensations.iter().map(|one| &one.value.variables))
+        });
+        let messages = self.messages.iter().chain(&self.inbox);
+        own.chain(messages.map(|one| &one.variables))
     }
 
     /// Its approximate size in memory.

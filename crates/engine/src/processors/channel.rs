@@ -1,9 +1,10 @@
 //! Handles messages from other partitions: their commands, each accepted once and in order, and
 //! acknowledgements of ours.
 
-use skep_protocol::{Command, Envelope, EnvelopeBody, Intent, PartitionId};
+use skep_protocol::{ChannelState, Command, Envelope, EnvelopeBody, Feature, Intent, PartitionId};
 
 use super::purge;
+use crate::behaviours::channel_resync::{reconcile, stamps_match};
 use crate::processing::{Processing, Result};
 use crate::tables::channels;
 
@@ -29,8 +30,17 @@ pub(crate) fn receive(p: &mut Processing, envelope: &Envelope) -> Result<Receive
     if source == p.config.partition || !(1..=p.config.partition_count).contains(&source.0) {
         return Ok(Received::Nothing);
     }
+    let level = p.context.feature_level;
+    let other = envelope
+        .channel
+        .filter(|_| level.supports(Feature::ChannelResync));
+    if let Some(other) = &other {
+        reconcile(p, source, other)?;
+    }
     match &envelope.body {
-        EnvelopeBody::Command { number, command } => take(p, source, *number, command),
+        EnvelopeBody::Command { number, command } => {
+            take(p, source, *number, command, &other.unwrap_or_default())
+        }
         EnvelopeBody::Acknowledgement { number } => acknowledged(p, source, *number),
     }
 }
@@ -43,12 +53,16 @@ fn take(
     source: PartitionId,
     number: u64,
     command: &Command,
+    other: &ChannelState,
 ) -> Result<Received> {
     let mut channel = channels::get(p.txn, source)?;
     let is_stale = number <= channel.last_stale && !matches!(command.intent, Intent::Purge(_));
-    let is_next = number == channel.taken + 1 && (is_stale || !purge::blocks(p, command)?);
+    let is_next = number == channel.taken + 1
+        && stamps_match(other.previous_stamp, channel.taken_stamp)
+        && (is_stale || !purge::blocks(p, command)?);
     if is_next {
         channel.taken = number;
+        channel.taken_stamp = other.stamp;
         channels::set(p.txn, source, &channel);
     }
     p.outcome.acknowledgements.push((source, channel.taken));
@@ -65,8 +79,9 @@ fn take(
 fn acknowledged(p: &mut Processing, source: PartitionId, number: u64) -> Result<Received> {
     let mut channel = channels::get(p.txn, source)?;
     if number > channel.acknowledged && number <= channel.sent {
+        channel.acknowledged_stamp = channel.stamp(p.txn, source, number)?;
         for forgotten in channel.acknowledged + 1..=number {
-            channels::forget(p.txn, source, forgotten);
+            channels::forget(p.txn, source, channel.slot(forgotten));
         }
         channel.acknowledged = number;
         channels::set(p.txn, source, &channel);

@@ -124,9 +124,11 @@ fn begin(p: &mut Processing, value: &values::Purge, completed: u64) -> Result<()
         let marker = Command::new(Key::NONE, PurgeIntent::Mark, marker);
         // A deployment cannot be sent again once its resources are deleted.
         for number in channel.acknowledged + 1..=channel.sent {
-            if let RecordValue::Deployment(_) = channels::kept(p.txn, other, number)?.value {
-                channels::forget(p.txn, other, number);
-                channels::keep(p.txn, other, number, &marker);
+            let slot = channel.slot(number);
+            if let RecordValue::Deployment(_) = channels::kept(p.txn, other, slot)?.value {
+                let stamp = channel.stamp(p.txn, other, number)?;
+                channels::forget(p.txn, other, slot);
+                channels::keep(p.txn, other, slot, &marker, stamp);
             }
         }
         channel::send(p, other, marker)?;

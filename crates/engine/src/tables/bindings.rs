@@ -7,7 +7,7 @@ use prost::Message;
 use skep_protocol::{Key, Tenant};
 use skep_state::{Read, StateError, TableKey, Txn, Visit};
 
-use super::{decode, delete, insert, read, scan, tenant_key};
+use super::{decode, delete, insert, put, read, scan, tenant_key};
 
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 struct Bound {
@@ -91,7 +91,8 @@ impl Bindings {
         let by_deployment = self.deployment_key(&origin.tenant, origin.id, origin.deployment);
         insert(txn, &by_deployment, &bound);
         if !origin.tag.is_empty() {
-            insert(txn, &self.tag_key(origin), &bound);
+            // A version number can be assigned again after a loss.
+            put(txn, &self.tag_key(origin), &bound);
         }
     }
 

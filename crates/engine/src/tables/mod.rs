@@ -223,6 +223,8 @@ pub mod prefix {
     pub const CHANNELS: u8 = 80;
     /// Unacknowledged commands: (target, number).
     pub const OUTBOX: u8 = 81;
+    /// The latest loss that a channel has detected.
+    pub const CHANNEL_LOSS: u8 = 86;
     /// The latest checkpoint.
     pub const CHECKPOINT: u8 = 82;
     /// Running and failed backups: (checkpoint id).

@@ -270,3 +270,15 @@ pub(crate) fn release_resource(
 pub(crate) fn delete_resource(txn: &mut dyn Txn, deployment: Key, resource_name: &str) {
     delete_value(txn, &resource_key(deployment, resource_name));
 }
+
+/// The latest version of a process, if a new definition takes its place after a loss.
+pub(crate) fn superseded_by(
+    state: &dyn Read,
+    new: &values::Process,
+) -> Result<Option<Version>, StateError> {
+    let (tenant, id) = (&Tenant::from_stored(&new.tenant), &new.bpmn_process_id);
+    match VERSIONS.is_reassigned(state, tenant, id, new.version)? {
+        true => latest(state, tenant, id),
+        false => Ok(None),
+    }
+}

@@ -3,12 +3,14 @@
 //!
 //! **Invariants**
 //! - The versions of an id are 1, 2, 3 …; a number is never assigned twice, even after deletions.
+//!   Only a deployment partition that has lost state does so; see [`Versions::is_reassigned`].
 //! - The latest version is the highest existing one.
 
 use prost::Message;
 use skep_protocol::{Key, Tenant};
 use skep_state::{Read, StateError, TableKey, Txn};
 
+use super::channels::channel_loss;
 use super::{delete, insert, put, read, tenant_key};
 
 /// A version of an id.
@@ -115,6 +117,18 @@ impl Versions {
         Ok(None)
     }
 
+    /// Whether the deployment partition has lost this version, and now assigns its number again.
+    /// The new one then replaces it and all later ones, so that the partitions agree on the latest.
+    pub fn is_reassigned(
+        self,
+        state: &dyn Read,
+        tenant: &Tenant,
+        id: &str,
+        version: i32,
+    ) -> Result<bool, StateError> {
+        Ok(version < self.next(state, tenant, id)? && channel_loss(state)?.is_some())
+    }
+
     /// Adds a version, which becomes the latest of its id if its number is the highest.
     pub fn insert(
         self,
@@ -124,6 +138,12 @@ impl Versions {
         version: i32,
         key: Key,
     ) -> Result<(), StateError> {
+        if self.is_reassigned(txn, tenant, id, version)? {
+            for lost in version..self.next(txn, tenant, id)? {
+                delete(txn, &self.numbered_key(tenant, id, lost));
+            }
+            delete(txn, &self.latest_key(tenant, id));
+        }
         let numbered = Version {
             version,
             key: key.0,

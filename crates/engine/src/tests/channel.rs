@@ -24,6 +24,7 @@ fn envelope(source: u32, body: EnvelopeBody) -> Envelope {
         generation: 0,
         body,
         cut: CutId::NONE,
+        channel: None,
     }
 }
 
@@ -174,10 +175,9 @@ fn a_command_for_the_own_partition_is_a_follow_up() {
 #[should_panic(expected = "ahead of itself")]
 fn a_channel_never_has_more_acknowledged_than_sent() {
     let channel = channels::Channel {
-        last_stale: 0,
         sent: 1,
         acknowledged: 2,
-        taken: 0,
+        ..Default::default()
     };
     channels::set(&mut Content::default(), PartitionId(2), &channel);
 }

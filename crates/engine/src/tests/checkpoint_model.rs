@@ -281,6 +281,7 @@ impl Model {
             generation: 0,
             body,
             cut: CutId::NONE,
+            channel: None,
         };
         let content = &mut moment.nodes[target as usize - 1].content;
         let outcome = self.evaluators[target as usize - 1].evaluate(

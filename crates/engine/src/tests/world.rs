@@ -119,6 +119,7 @@ impl World {
             generation: 0,
             body,
             cut: CutId::NONE,
+            channel: None,
         };
         if self.random(100) < self.lost {
             return;
@@ -164,6 +165,7 @@ impl World {
             generation: 0,
             body,
             cut: CutId::NONE,
+            channel: None,
         };
         self.evaluate(target, Input::Envelope(envelope))
     }

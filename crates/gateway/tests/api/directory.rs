@@ -92,6 +92,7 @@ impl State {
                 generation: 0,
                 body,
                 cut: CutId::NONE,
+                channel: None,
             };
             if self.down.contains(&target.0) {
                 self.undelivered.push((target.0, envelope));

@@ -49,6 +49,7 @@ fn envelope_in(generation: u64, checkpoint_id: CheckpointId) -> Event {
             command: Command::new(Key::NONE, MessageIntent::Publish, message),
         },
         cut: CutId::NONE,
+        channel: None,
     })
 }
 

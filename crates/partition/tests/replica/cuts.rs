@@ -63,6 +63,7 @@ fn envelope(cut: CutId, body: EnvelopeBody) -> Event {
         generation: 0,
         body,
         cut,
+        channel: None,
     })
 }
 

@@ -120,6 +120,7 @@ fn timeouts_and_envelopes_wait_but_cuts_and_reads_do_not() {
         generation: 0,
         body: EnvelopeBody::Command { number: 1, command },
         cut: CutId(place.now),
+        channel: None,
     };
     place.handle(Event::Envelope(envelope.clone()));
     let (sender, answers) = channel();

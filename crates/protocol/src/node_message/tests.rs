@@ -45,6 +45,7 @@ fn messages() -> Vec<NodeMessage> {
                 generation: 0,
                 body: EnvelopeBody::Acknowledgement { number: 300 },
                 cut: CutId::NONE,
+                channel: None,
             },
         },
         NodeMessage::Status(NodeStatus {

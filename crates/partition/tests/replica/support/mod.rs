@@ -127,25 +127,31 @@ impl Place {
 
     /// Creates the same for partition 1 of several.
     pub fn among(partition_count: u32, log: &[Bytes]) -> Place {
-        Place::open(partition_count, false, None, 0, log)
+        Place::open(1, partition_count, false, None, 0, log)
     }
 
     /// Creates the same with a clock that clients may set.
     pub fn with_clock(log: &[Bytes]) -> Place {
-        Place::open(1, true, None, 0, log)
+        Place::open(1, 1, true, None, 0, log)
     }
 
     /// Creates the same for partition 1 of three, with a cut each second.
     pub fn with_cuts(controls_clock: bool, log: &[Bytes]) -> Place {
-        Place::open(3, controls_clock, Some(Duration::from_secs(1)), 0, log)
+        Place::open(1, 3, controls_clock, Some(Duration::from_secs(1)), 0, log)
     }
 
     /// Creates the same with a key floor.
     pub fn with_key_floor(key_floor: u64, log: &[Bytes]) -> Place {
-        Place::open(1, false, None, key_floor, log)
+        Place::open(1, 1, false, None, key_floor, log)
+    }
+
+    /// Creates the same for one of two partitions.
+    pub fn of_pair(partition: u32, log: &[Bytes]) -> Place {
+        Place::open(partition, 2, false, None, 0, log)
     }
 
     fn open(
+        partition: u32,
         partition_count: u32,
         controls_clock: bool,
         cuts: Option<Duration>,
@@ -153,7 +159,7 @@ impl Place {
         log: &[Bytes],
     ) -> Place {
         let config = ReplicaConfig {
-            partition: PartitionId(1),
+            partition: PartitionId(partition),
             partition_count,
             message_partitions: partition_count,
             node: NodeId(0),
