@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::instances::{Current, InstanceKey};
+use crate::instances::{Current, Input, InstanceKey, Outcome};
 
 /// Selects a page.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,22 +41,42 @@ pub struct Divergence {
     pub changes: Vec<Change>,
     /// The number of further such changes, which are not listed.
     pub changes_omitted: u64,
+    /// Documents and messages that the current timeline lacks. Only the first page has them.
+    #[serde(default)]
+    pub inputs: Vec<Input>,
     /// What the operator should know, such as why the list may be incomplete.
     pub notes: Vec<String>,
 }
 
 impl Divergence {
-    /// The command that restores this page's instances with [`Instance::is_restorable`].
+    /// The options of [`Divergence::restore_command`].
+    pub fn restore_options(&self) -> Option<String> {
+        let inputs = if self.has_restorable_inputs() {
+            " --with-inputs"
+        } else {
+            ""
+        };
+        Some(format!("--timeline {}{inputs}", self.timeline?))
+    }
+
+    /// Whether a document or message can be restored.
+    pub fn has_restorable_inputs(&self) -> bool {
+        self.inputs
+            .iter()
+            .any(|one| one.outcome == Outcome::Restorable)
+    }
+
+    /// The command that restores this page's inputs, and its instances with [`Instance::is_restorable`].
     pub fn restore_command(&self) -> Option<String> {
         let restorable = self.instances.iter().filter(|one| one.is_restorable);
         let keys: Vec<String> = restorable
             .map(|one| one.process_instance_key.into())
             .collect();
-        let timeline = self.timeline.filter(|_| !keys.is_empty())?;
-        Some(format!(
-            "skep restore instances --timeline {timeline} {}",
-            keys.join(" ")
-        ))
+        let options = self
+            .restore_options()
+            .filter(|_| !keys.is_empty() || self.has_restorable_inputs())?;
+        let command = format!("skep restore instances {options} {}", keys.join(" "));
+        Some(command.trim_end().to_owned())
     }
 }
 
@@ -83,6 +103,9 @@ pub struct Instance {
     pub is_restorable: bool,
     /// The instance of the current timeline as which it has been restored.
     pub restored_as: Option<InstanceKey>,
+    /// Why restoring it would start its work twice. It is then not restorable.
+    #[serde(default)]
+    pub duplicate_reason: Option<String>,
 }
 
 /// A deployment, a message, an identity change or the like.

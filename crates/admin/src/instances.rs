@@ -51,6 +51,13 @@ pub struct Selection {
     pub timeline: Option<u32>,
     /// Whether to restore instances that were restored before.
     pub again: bool,
+    /// Whether to restore instances whose cause occurs again on the current timeline.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub allow_duplicates: bool,
+    /// Whether to restore all documents and buffered messages that only `timeline` has, and the
+    /// documents of instances that were restored before.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub with_inputs: bool,
     /// The maximum number of instances that [`Mode::Find`] lists.
     pub limit: Option<u32>,
     /// The preview to execute, instead of a new selection.
@@ -159,6 +166,28 @@ pub struct Instance {
     pub warnings: Vec<String>,
 }
 
+/// The kind of an [`Input`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum InputKind {
+    Document,
+    Message,
+}
+
+/// A document or message that the cluster lacks.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Input {
+    pub kind: InputKind,
+    /// The id of the document, or the name of the message.
+    pub name: String,
+    pub tenant_id: String,
+    /// `Restorable`, `Restored` or `Refused`.
+    pub outcome: Outcome,
+    /// Why it is not restored, or how it differs from the original.
+    pub detail: Option<String>,
+}
+
 /// The result for all selected instances.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -170,6 +199,8 @@ pub struct Report {
     pub not_found: Vec<InstanceKey>,
     /// Whether the search index answered.
     pub has_index: bool,
+    #[serde(default)]
+    pub inputs: Vec<Input>,
 }
 
 /// Why a restoration failed as a whole.

@@ -208,6 +208,15 @@ impl Documents {
         Ok(head)
     }
 
+    /// Sends one step of the restore of a document.
+    pub async fn restore(
+        &self,
+        intent: DocumentIntent,
+        document: StoredDocument,
+    ) -> Result<(), StoreError> {
+        self.replicated.send(intent, document).await.map(drop)
+    }
+
     /// Checks access by the id alone. Earlier releases did not record whose a document is.
     fn check_without_hash(&self, document: &StoredDocument) -> Result<(), StoreError> {
         if self.replicated.tenants.is_none() || !document.tenant_ids.is_empty() {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use clap::Args;
 use serde_json::{Value, json};
-use skep_admin::instances::{Instance, Mode, Outcome, Report};
+use skep_admin::instances::{Input, InputKind, Instance, Mode, Outcome, Report};
 
 use crate::backup::find::{
     PastArguments, has_store, instance_key, prepare, print_json, print_warnings, shown_elements,
@@ -33,6 +33,13 @@ pub struct InstancesToRestore {
     /// Bring them back even if they have come back before
     #[arg(long)]
     pub again: bool,
+    /// Restore them even if the current timeline has started the same work again
+    #[arg(long)]
+    pub allow_duplicates: bool,
+    /// Also restore all documents and buffered messages that only --timeline has, and the missing
+    /// documents of instances that are back already
+    #[arg(long)]
+    pub with_inputs: bool,
     /// Print JSON for programs
     #[arg(long)]
     pub json: bool,
@@ -48,7 +55,10 @@ impl InstancesToRestore {
     pub fn are_wanted(&self) -> Result<bool, Failure> {
         match (
             &self.instances,
-            self.past.is_empty() && self.past.at.is_none() && self.rest.tenant.is_none(),
+            self.past.is_empty()
+                && self.past.at.is_none()
+                && self.rest.tenant.is_none()
+                && !(self.with_inputs || self.allow_duplicates),
         ) {
             (Some(_), _) => Ok(true),
             (None, true) => Ok(false),
@@ -68,7 +78,8 @@ pub async fn run(
     dry_run: bool,
 ) -> Result<(), Failure> {
     let keys = arguments.instances.as_deref().unwrap_or_default();
-    if keys.is_empty() && arguments.past.is_empty() {
+    let selects_none = keys.is_empty() && arguments.past.is_empty();
+    if selects_none && !(arguments.with_inputs && timeline.is_some()) {
         let text = "say which instances: by their keys, or by --process, --variable, --element, --state or --ended-since. --process '*' means all";
         return Err(Failure::new(Code::Usage, text));
     }
@@ -83,25 +94,30 @@ pub async fn run(
         .clone_from(&arguments.rest.tenant);
     selection.timeline = timeline;
     selection.again = arguments.again;
+    selection.allow_duplicates = arguments.allow_duplicates;
+    selection.with_inputs = arguments.with_inputs;
     let (mut report, prepared) =
         prepare(store, Api::connect(&arguments.rest).await?, selection).await?;
     if !arguments.json {
-        if report.instances.is_empty() {
+        if report.instances.is_empty() && !selects_none {
             return Err(none_found(&report));
         }
         preview(&report)?;
     }
     let is_ready: Vec<bool> = report.instances.iter().map(is_accepted).collect();
     let ready = is_ready.iter().filter(|is_ready| **is_ready).count();
-    if ready > 0 && !dry_run {
-        if !is_consented(
-            &arguments.consent,
-            &format!("Bring {ready} instances back?"),
-        )? {
+    let inputs = count_inputs(&report, Outcome::Restorable);
+    if ready + inputs > 0 && !dry_run {
+        let question = match inputs {
+            0 => format!("Bring {ready} instances back?"),
+            _ => format!("Bring {ready} instances and {inputs} inputs back?"),
+        };
+        if !is_consented(&arguments.consent, &question)? {
             return output::print_line(format_args!("Nothing was changed"));
         }
         report = prepared.execute().await?;
         if !arguments.json {
+            output::print(format_args!("{}", inputs_table(&report.inputs)))?;
             let sent = report.instances.iter().zip(is_ready);
             outcome(
                 &sent
@@ -115,9 +131,49 @@ pub async fn run(
     }
     match dry_run {
         true => Ok(()),
+        false if arguments.with_inputs && count_inputs(&report, Outcome::Restored) < inputs => {
+            Err(Failure::new(
+                Code::Refused,
+                "some inputs did not come back, for the reasons above",
+            ))
+        }
         // A filter on a past state usually also matches instances that never ended.
         false => verdict(&report, arguments.json || !keys.is_empty()),
     }
+}
+
+fn count_inputs(report: &Report, outcome: Outcome) -> usize {
+    report
+        .inputs
+        .iter()
+        .filter(|one| one.outcome == outcome)
+        .count()
+}
+
+/// The documents and messages that the cluster lacks; empty if there are none.
+pub fn inputs_table(inputs: &[Input]) -> String {
+    if inputs.is_empty() {
+        return String::new();
+    }
+    let mut rows = vec![["INPUT", "NAME", "RESULT"].map(str::to_owned).to_vec()];
+    rows.extend(inputs.iter().map(|one| {
+        let kind = match one.kind {
+            InputKind::Document => "document",
+            InputKind::Message => "message",
+        };
+        let outcome = match one.outcome {
+            Outcome::Restorable => "can be restored",
+            Outcome::Restored => "restored",
+            _ => "NOT restored",
+        };
+        let result = match &one.detail {
+            Some(detail) => format!("{outcome}: {detail}"),
+            None => outcome.to_owned(),
+        };
+        vec![kind.to_owned(), one.name.clone(), result]
+    }));
+    table::add_tenants(&mut rows, inputs.iter().map(|one| &*one.tenant_id));
+    table::table(&rows)
 }
 
 fn none_found(report: &Report) -> Failure {
@@ -179,6 +235,7 @@ fn preview(report: &Report) -> Result<(), Failure> {
             keys.join(", ")
         ))?;
     }
+    output::print(format_args!("{}", inputs_table(&report.inputs)))?;
     print_warnings(&ready);
     let (can, all) = (ready.len(), report.instances.len() + missing);
     output::print_line(format_args!("{can} of {all} instances can come back"))

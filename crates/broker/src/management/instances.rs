@@ -98,11 +98,10 @@ impl Cluster for OwnCluster {
 
     fn submit(&self, sent: Submission) -> BoxFuture<'_, Result<Submitted, PastError>> {
         Box::pin(async move {
-            let version = if sent.is_version_2 { 2 } else { 1 };
             let answer = self.0.submit(
                 (sent.key, sent.tenant),
                 sent.content,
-                version,
+                sent.version,
                 sent.is_dry_run,
             );
             Ok(answer.await.map_err(refusal))

@@ -27,7 +27,7 @@ pub async fn preview(
 }
 
 /// The same on a given partition.
-pub(super) async fn on_partition(
+pub async fn on_partition(
     brokers: &dyn Brokers,
     partition: PartitionId,
     command: &Command,

@@ -41,6 +41,7 @@ mod recovery;
 mod resources;
 mod restoration;
 mod restoration_client;
+mod restoration_inputs;
 mod restoration_jobs;
 pub mod routes;
 mod search;

@@ -1,16 +1,19 @@
 //! Ended process instances that come back from a backup.
 
-use axum::response::Response;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::Value;
 use skep_protocol::Tenant;
+use skep_protocol::access::{IdSet, Permission};
 
 use super::asked::{Answer, Asked, Json};
 use super::dry_runs::{CommandPreview, DRY_RUN, is_wanted, preview};
 use super::older::Older;
 use super::problem::Problem;
 use super::restoration_client::check_version;
+use super::restoration_inputs::{INPUT_VERSION, Input};
 use super::shape::{Key, Schemas, Shape, answers, requests};
 use crate::commands::restoration;
 
@@ -45,6 +48,8 @@ answers! {
 pub enum Restored {
     Back(Box<RestoredInstance>),
     Tried(Box<CommandPreview>),
+    /// A document or message was accepted.
+    Input,
 }
 
 impl Answer for Restored {
@@ -55,6 +60,7 @@ impl Answer for Restored {
 
     fn respond(self, older: Option<Older>) -> Response {
         match self {
+            Restored::Input => StatusCode::NO_CONTENT.into_response(),
             Restored::Back(instance) => Json(*instance).respond(older),
             Restored::Tried(preview) => Json(*preview).respond(older),
         }
@@ -70,6 +76,19 @@ pub async fn bring_back(asked: Asked, sent: Restoration) -> Result<Restored, Pro
         let detail = "Expected the content of a process instance as Base64. 'skep restore --instances' takes it out of a backup";
         return Err(Problem::invalid_argument(detail));
     };
+    if sent.content_version == Some(INPUT_VERSION) {
+        let input = Input::decode(&past)?;
+        if let Some(created) = input.resource_type() {
+            asked
+                .caller
+                .require(created, Permission::Create, IdSet::WILDCARD)?;
+        }
+        let is_dry_run = is_wanted(&asked.query, &[DRY_RUN])?;
+        input
+            .submit(&asked.gateway, &asked.documents, terms, is_dry_run)
+            .await?;
+        return Ok(Restored::Input);
+    }
     check_version(&*asked.gateway.brokers, sent.content_version.unwrap_or(1))?;
     let key = asked.key()?;
     let command = restoration::restoration_of(key, past);

@@ -11,6 +11,7 @@ use skep_query::{Entity, SearchRequest};
 use tokio::time::{Instant, sleep};
 
 use super::problem::Problem;
+use super::restoration_inputs::{INPUT_VERSION, Input};
 use super::search::Indexes;
 use crate::access::Caller;
 use crate::brokers::Brokers;
@@ -18,10 +19,12 @@ use crate::commands::{Gateway, Terms, dry_runs, restoration};
 use crate::config::GatewayConfig;
 use crate::limits::SAME_PARTITION_PAUSE;
 use crate::queries::Queries;
+use crate::stored_documents::Documents;
 
 /// Access to the cluster on behalf of a client. An error is a status with its reason.
 pub struct RestorationClient {
     gateway: Arc<Gateway>,
+    documents: Documents,
     indexes: Indexes,
     actor: Option<Arc<Actor>>,
 }
@@ -110,6 +113,7 @@ impl RestorationClient {
         let (gateway, _) = Gateway::new(GatewayConfig::default(), Arc::clone(&brokers));
         RestorationClient {
             gateway,
+            documents: Documents::new(&GatewayConfig::default(), Arc::clone(&brokers)),
             indexes: Indexes {
                 brokers,
                 queries,
@@ -132,7 +136,7 @@ impl RestorationClient {
         Ok(request.response(&page))
     }
 
-    /// Restores an instance, and returns its new key unless this is a dry run.
+    /// Restores an instance or an input. Returns the key of a new instance.
     pub async fn submit(
         &self,
         (key, tenant): (Key, Tenant),
@@ -141,7 +145,9 @@ impl RestorationClient {
         is_dry_run: bool,
     ) -> Result<Option<Key>, (u16, String)> {
         let (gateway, deadline) = (&*self.gateway, Instant::now() + self.indexes.time_limit);
-        check_version(&*gateway.brokers, version).map_err(refusal)?;
+        if version != INPUT_VERSION {
+            check_version(&*gateway.brokers, version).map_err(refusal)?;
+        }
         loop {
             let command = restoration::restoration_of(key.0, content.clone());
             let terms = Terms {
@@ -152,14 +158,23 @@ impl RestorationClient {
                 tenant: tenant.clone(),
             };
             let answer = match is_dry_run {
+                _ if version == INPUT_VERSION => {
+                    let input = Input::decode(&content).map_err(refusal)?;
+                    input
+                        .submit(gateway, &self.documents, terms, is_dry_run)
+                        .await
+                        .map(|()| None)
+                }
                 true => dry_runs::preview(gateway, command, terms)
                     .await
-                    .map(|_| None),
+                    .map(|_| None)
+                    .map_err(Problem::from),
                 false => restoration::bring_back(gateway, command, terms)
                     .await
-                    .map(|created| Some(Key(created.process_instance_key))),
+                    .map(|created| Some(Key(created.process_instance_key)))
+                    .map_err(Problem::from),
             };
-            match answer.map_err(|failure| Problem::from(failure).parts()) {
+            match answer.map_err(Problem::parts) {
                 Err((_, "RESOURCE_EXHAUSTED", _)) if Instant::now() < deadline => {
                     sleep(SAME_PARTITION_PAUSE).await
                 }

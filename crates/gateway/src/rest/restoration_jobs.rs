@@ -51,6 +51,13 @@ pub async fn start(asked: Asked, selection: Selection) -> Result<Json<Job>, Prob
             .caller
             .require(ResourceType::Backup, Permission::Restore, IdSet::WILDCARD)?;
     }
+    if selection.with_inputs {
+        for created in [ResourceType::Document, ResourceType::Message] {
+            asked
+                .caller
+                .require(created, Permission::Create, IdSet::WILDCARD)?;
+        }
+    }
     if let Some(id) = &selection.filter.tenant_id {
         asked.tenant(Some(id))?;
     }
@@ -113,6 +120,8 @@ impl Shape for Selection {
             ("at", text),
             ("timeline", &u32::schema(schemas)),
             ("again", &bool::schema(schemas)),
+            ("allowDuplicates", &bool::schema(schemas)),
+            ("withInputs", &bool::schema(schemas)),
             ("limit", &u32::schema(schemas)),
             ("previewId", text),
         ])
@@ -152,11 +161,19 @@ impl Shape for Job {
             ("reason", &nullable(text)),
             ("warnings", &list(text)),
         ]);
+        let input = object(&[
+            ("kind", &one_of(&["DOCUMENT", "MESSAGE"])),
+            ("name", text),
+            ("tenantId", text),
+            ("outcome", &outcome),
+            ("detail", &nullable(text)),
+        ]);
         let result = object(&[
             ("restorePoint", point),
             ("instances", &list(&instance)),
             ("notFound", &list(key)),
             ("hasIndex", flag),
+            ("inputs", &list(&input)),
         ]);
         let failure = object(&[("message", text), ("exitCode", number)]);
         object(&[

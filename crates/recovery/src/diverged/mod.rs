@@ -18,7 +18,7 @@ use skep_admin::diverged::{Divergence, Query};
 use skep_admin::instances::{Mode, Outcome, Requester, Selection};
 use skep_admin::{Reply, RequestError};
 use skep_backup::RestoreError;
-use skep_protocol::Key;
+use skep_protocol::{Key, ValueType};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
@@ -73,7 +73,7 @@ impl Job {
                 && let Err(error) = add_restored(&restorer, head.timeline, work).await
             {
                 head.notes.push(format!(
-                    "Instances that are already restored may not be marked: {error}"
+                    "Instances that are restored or were started again may not be marked, and missing documents and messages are not listed: {error}"
                 ));
             }
             let finished = Arc::new(Finished {
@@ -208,11 +208,13 @@ fn page(head: &Divergence, work: &Work, after: i64, limit: usize, is_operator: b
         page.changes = work.changes.values().flatten().cloned().collect();
         page.changes.sort_by_key(|change| change.time_ms);
         page.changes_omitted = work.changes_omitted;
+        page.inputs.clone_from(&work.inputs);
     }
     page
 }
 
-/// Marks the instances that have been restored. Only their partitions know that, and a preview asks them.
+/// Previews the restore, which shows the missing inputs, and the instances that are restored
+/// already or were started again.
 async fn add_restored(
     restorer: &Restorer,
     timeline: Option<u32>,
@@ -226,16 +228,28 @@ async fn add_restored(
             "more than {most} would have to be checked"
         )));
     }
-    if keys.is_empty() {
+    let with_inputs = [ValueType::Document, ValueType::Message]
+        .iter()
+        .any(|kind| work.changes.contains_key(kind));
+    if keys.is_empty() && !with_inputs {
         return Ok(());
     }
     let selection = Selection {
         mode: Mode::Preview,
         process_instance_keys: keys,
         timeline,
+        with_inputs,
         ..Selection::default()
     };
-    for report in restorer.plan(selection).await?.report().instances {
+    let plan = restorer.plan(selection).await?;
+    for (key, reason) in plan.duplicates() {
+        if let Some(one) = work.instances.get_mut(&key.0) {
+            (one.duplicate_reason, one.is_restorable) = (Some(reason.clone()), false);
+        }
+    }
+    let preview = plan.report();
+    work.inputs = preview.inputs;
+    for report in preview.instances {
         if report.outcome == Outcome::AlreadyRestored
             && let Some(one) = work
                 .instances

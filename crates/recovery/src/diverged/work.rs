@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use skep_admin::diverged::{Change, Instance};
-use skep_admin::instances::InstanceKey;
+use skep_admin::instances::{Input, InstanceKey};
 use skep_protocol::access::{Permission, ResourceType, Rights};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{
@@ -34,6 +34,7 @@ pub(super) struct Work {
     pub is_cut: bool,
     pub changes: BTreeMap<ValueType, Vec<Change>>,
     pub changes_omitted: u64,
+    pub inputs: Vec<Input>,
 }
 
 impl Work {
@@ -158,6 +159,7 @@ impl Work {
             current: None,
             is_restorable: false,
             restored_as: None,
+            duplicate_reason: None,
         });
         if self.instances.len() > self.capacity {
             self.instances.pop_last();

@@ -21,18 +21,27 @@ use super::{at_point, cluster, messages};
 use crate::past::{PastError, PastState, Point, decode};
 use crate::restore::WantedPoint;
 
+/// When the log archive should have what has happened until now.
+pub(super) fn archive_deadline(run: &Run) -> Instant {
+    let continuous = run.restorer.config.backup.continuous.as_ref();
+    let interval = continuous.map_or(Duration::ZERO, |config| config.interval);
+    Instant::now() + (2 * interval + UPLOAD_TIME).min(ARCHIVE_WAIT_MAX)
+}
+
 pub(super) fn read(
     run: &mut Run,
     newest: &Point,
     mut keys: BTreeSet<Key>,
 ) -> Result<(), PastError> {
-    let continuous = run.restorer.config.backup.continuous.as_ref();
-    let interval = continuous.map_or(Duration::ZERO, |config| config.interval);
-    let deadline = Instant::now() + (2 * interval + UPLOAD_TIME).min(ARCHIVE_WAIT_MAX);
+    let deadline = archive_deadline(run);
     let mut older = None;
     loop {
         let point = older.as_ref().unwrap_or(newest);
+        let found = run.found.len();
         keys = read_from(run, point, &keys, deadline)?;
+        if run.found.len() > found {
+            run.points.insert(point.base_time_ms(), point.clone());
+        }
         if keys.is_empty() {
             return Ok(());
         }

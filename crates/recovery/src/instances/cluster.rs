@@ -11,7 +11,7 @@ use skep_query::Entity;
 use super::limits::PAGE;
 use crate::past::PastError;
 
-/// An encoded `PastInstance` for the partition of a key.
+/// An encoded `PastInstance` for the partition of a key, or a command that restores an input.
 pub struct Submission {
     /// Selects the partition.
     pub key: Key,
@@ -19,9 +19,9 @@ pub struct Submission {
     pub tenant: Tenant,
     /// The encoded instance.
     pub content: Vec<u8>,
-    /// Whether it needs version 2 of the format. A cluster with a lower feature level must refuse it
-    /// with status 400.
-    pub is_version_2: bool,
+    /// The version of the format that it needs. A cluster that lacks it must refuse it with status
+    /// 400.
+    pub version: u32,
     /// Whether to change nothing.
     pub is_dry_run: bool,
 }

@@ -54,3 +54,9 @@ pub(super) const JOBS_KEPT_MAX: usize = 4;
 pub(super) const JOB_KEPT: Duration = Duration::from_secs(15 * 60);
 /// How long a request waits for a job: well below the request timeout.
 pub(super) const JOB_WAIT: Duration = Duration::from_secs(2);
+/// How long a document is kept that had expired before it was restored.
+pub(super) const DOCUMENT_EXTENSION_DAYS: i64 = 30;
+/// Bytes of an input's name in a report, which must fit into a node message.
+pub(super) const INPUT_NAME_BYTES_MAX: usize = 200;
+/// How much later than the first partition the others may take a cut or a checkpoint.
+pub(super) const CUT_SPREAD_MS: i64 = 1_000;

@@ -9,13 +9,18 @@
 
 mod at_point;
 mod before_end;
+mod causes;
 mod cluster;
+mod comparison;
+mod documents;
+mod inputs;
 mod jobs;
 mod limits;
 mod messages;
 mod plan;
 mod run;
 mod select;
+mod side_work;
 
 use std::sync::Arc;
 
@@ -106,9 +111,14 @@ fn validate(selection: &Selection) -> Result<(), PastError> {
         "the tenant id is empty"
     } else if keys.iter().any(|key| key.0 <= 0) {
         "process instance keys must be positive"
+    } else if selection.with_inputs && selection.timeline.is_some() && selection.at.is_some() {
+        "the inputs of a timeline are those at its end; leave out --at or --with-inputs"
     } else if selection.mode == Mode::Find {
         return select::parse_at(selection).map(drop);
-    } else if keys.is_empty() && selection.filter == Filter::default() {
+    } else if keys.is_empty()
+        && selection.filter == Filter::default()
+        && !select::has_only_inputs(selection)
+    {
         "select instances by keys or by a filter. The process id '*' selects all"
     } else if selection.limit.is_some() {
         "a limit applies only to mode FIND"

@@ -10,7 +10,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use prost::Message;
 use serde_json::Value;
-use skep_admin::instances::{InstanceKey, Outcome, Report, RestorePoint};
+use skep_admin::instances::{InputKind, InstanceKey, Outcome, Report, RestorePoint};
 use skep_engine::limits::PAST_INSTANCE_BYTES_MAX;
 use skep_engine::past::{self, Claim, PastInstance};
 use skep_protocol::{Key, Tenant, routing, values};
@@ -20,17 +20,20 @@ use super::Restorer;
 use super::cluster::{
     Cluster, Refusal, Submission, Submitted, current_in, key_in, millis, rows_with, text_in,
 };
+use super::inputs::{self, PastInput};
 use super::run::Candidate;
 use crate::past::PastError;
 
-const BAD_REQUEST: u16 = 400;
+pub(super) const BAD_REQUEST: u16 = 400;
 const FORBIDDEN: u16 = 403;
+pub(super) const CONFLICT: u16 = 409;
 const NOT_FOUND: u16 = 404;
 
 /// The selected instances with their content.
 pub struct Plan {
     pub(super) candidates: Vec<Candidate>,
     pub(super) definitions: BTreeMap<i64, values::Process>,
+    pub(super) inputs: Vec<PastInput>,
     pub(super) not_found: Vec<InstanceKey>,
     /// The point at which the search began.
     pub(super) point: RestorePoint,
@@ -54,12 +57,33 @@ impl Plan {
             instances,
             not_found: self.not_found.clone(),
             has_index: self.has_index,
+            inputs: self.inputs.iter().map(|one| one.report.clone()).collect(),
         }
+    }
+
+    /// The instances whose work the current timeline starts too, each with the reason.
+    pub(crate) fn duplicates(&self) -> impl Iterator<Item = (InstanceKey, &String)> {
+        let refused = self
+            .candidates
+            .iter()
+            .filter(|one| one.report.outcome == Outcome::Refused);
+        refused.filter_map(|one| {
+            Some((
+                one.report.former_process_instance_key,
+                one.duplicate_reason.as_ref()?,
+            ))
+        })
     }
 
     /// Restores the instances that passed the preview.
     pub async fn execute(mut self, restorer: &Restorer) -> Result<Report, PastError> {
-        self.send_all(restorer, false).await.map_err(|error| {
+        let restored = async {
+            // A worker may need a document at once. A start message must find its key occupied.
+            inputs::restore(&mut self.inputs, InputKind::Document, &*restorer.cluster).await?;
+            self.send_all(restorer, false).await?;
+            inputs::restore(&mut self.inputs, InputKind::Message, &*restorer.cluster).await
+        };
+        restored.await.map_err(|error| {
             PastError::Unreachable(format!(
                 "{error}. Some instances may be restored; repeat the command for the others"
             ))
@@ -259,7 +283,11 @@ impl Sender<'_> {
             tenant: tenant.clone(),
             content: content.encode_to_vec(),
             // The probe after a dry run finds out whether the cluster has inboxes.
-            is_version_2: !is_dry_run && !content.inbox.is_empty(),
+            version: if is_dry_run || content.inbox.is_empty() {
+                1
+            } else {
+                2
+            },
             is_dry_run,
         };
         self.cluster.submit(submission).await
@@ -287,7 +315,7 @@ impl Sender<'_> {
             key,
             tenant: candidate.tenant.clone(),
             content: claim.into_probe().encode_to_vec(),
-            is_version_2: true,
+            version: 2,
             is_dry_run: true,
         };
         match self.cluster.submit(probe).await? {

@@ -17,7 +17,7 @@ use skep_state::{Read, StateError};
 use super::Restorer;
 use super::cluster::current_of;
 use super::limits::{ELEMENTS_MAX, WARNINGS_MAX};
-use crate::past::{PastError, Reader};
+use crate::past::{PastError, Point, Reader};
 
 /// An instance that was read from a past state.
 pub(super) struct Candidate {
@@ -27,6 +27,8 @@ pub(super) struct Candidate {
     pub tenant: Tenant,
     /// `None` if it is only listed, or too large.
     pub content: Option<PastInstance>,
+    /// Why restoring it would start its work twice.
+    pub duplicate_reason: Option<String>,
 }
 
 impl Candidate {
@@ -61,6 +63,8 @@ pub(super) struct Run<'a> {
     pub definitions: BTreeMap<i64, values::Process>,
     /// Approximate memory of `found` and `definitions`.
     pub bytes: usize,
+    /// The points from which instances were read, by the time of their base.
+    pub points: BTreeMap<u64, Point>,
 }
 
 impl Run<'_> {
@@ -82,17 +86,22 @@ impl Run<'_> {
     /// Whether the instances of a definition exist for this run. Others are reported as not found.
     pub fn sees(&self, definition: &values::Process) -> bool {
         let tenant = Tenant::from_stored(&definition.tenant);
-        self.filter
-            .tenant_id
-            .as_ref()
-            .is_none_or(|id| id == tenant.id())
+        self.sees_tenant(&tenant)
             && self.restorer.rights.as_ref().is_none_or(|rights| {
                 let readable = rights.ids(
                     ResourceType::ProcessDefinition,
                     Permission::ReadProcessInstance,
                 );
-                rights.has_tenant(&tenant) && readable.contains(&definition.bpmn_process_id)
+                readable.contains(&definition.bpmn_process_id)
             })
+    }
+
+    pub fn sees_tenant(&self, tenant: &Tenant) -> bool {
+        let (wanted, rights) = (
+            self.filter.tenant_id.as_ref(),
+            self.restorer.rights.as_ref(),
+        );
+        wanted.is_none_or(|id| id == tenant.id()) && rights.is_none_or(|it| it.has_tenant(tenant))
     }
 
     pub fn wants_process(&self, id: &str) -> bool {
@@ -161,6 +170,7 @@ impl Run<'_> {
             root: key,
             tenant,
             content: None,
+            duplicate_reason: None,
         };
         while let Some(found) = past::find(state, candidate.root)?
             && found.called_by.is_some()

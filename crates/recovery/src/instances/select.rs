@@ -9,8 +9,8 @@ use skep_protocol::Key;
 
 use super::plan::Plan;
 use super::run::Run;
-use super::{Restorer, at_point, before_end, cluster};
-use crate::past::{PastError, Reader};
+use super::{Restorer, at_point, before_end, cluster, comparison, documents, inputs};
+use crate::past::{PastError, Point, Reader};
 use crate::restore::WantedPoint;
 
 /// The requested restore point.
@@ -65,6 +65,7 @@ pub(super) fn plan(
         missing: BTreeSet::new(),
         definitions: BTreeMap::new(),
         bytes: 0,
+        points: BTreeMap::new(),
     };
     let keys = selected_keys(&mut run, selection)?;
     let at = parse_at(selection)?;
@@ -99,6 +100,18 @@ pub(super) fn plan(
         merge_called(&mut run, &roots);
     }
     run.checkpoint()?;
+    run.points.insert(point.base_time_ms(), point.clone());
+    finish(run, selection, &point, limit)
+}
+
+/// Checks the instances against the current timeline and the cluster, and adds their inputs.
+fn finish(
+    mut run: Run,
+    selection: &Selection,
+    point: &Point,
+    limit: usize,
+) -> Result<Plan, PastError> {
+    let side = comparison::compare(&mut run, selection, point.base.cluster.partition_count)?;
     for (key, candidate) in &mut run.found {
         candidate.report.current = run.current.remove(key);
         if let Some(content) = &mut candidate.content {
@@ -106,17 +119,36 @@ pub(super) fn plan(
         }
     }
     let mut plan = Plan {
-        candidates: run.found.into_values().take(limit).collect(),
-        definitions: run.definitions,
+        candidates: std::mem::take(&mut run.found)
+            .into_values()
+            .take(limit)
+            .collect(),
+        definitions: std::mem::take(&mut run.definitions),
+        inputs: Vec::new(),
         not_found: run.missing.iter().map(|key| InstanceKey(key.0)).collect(),
-        point: at_point::describe(&point, run.end_ms),
+        point: at_point::describe(point, run.end_ms),
         message_partitions: point.message_partitions(),
         has_index: run.has_index,
     };
     if selection.mode != Mode::Find {
-        reader.runtime.block_on(plan.check(restorer))?;
+        run.reader.runtime.block_on(plan.check(run.restorer))?;
+        let side = side.filter(|_| selection.with_inputs).unwrap_or_default();
+        plan.inputs = documents::missing(&mut run, &plan.candidates, &side, selection.with_inputs)?;
+        plan.inputs.extend(inputs::missing_messages(&run, side)?);
     }
     Ok(plan)
+}
+
+/// Whether a selection asks for the inputs of a timeline, and for no instance.
+pub(super) fn has_only_inputs(selection: &Selection) -> bool {
+    let filter = Filter {
+        tenant_id: None,
+        ..selection.filter.clone()
+    };
+    selection.with_inputs
+        && selection.timeline.is_some()
+        && selection.process_instance_keys.is_empty()
+        && filter == Filter::default()
 }
 
 /// The keys that the selection names or the index finds; `None` if the past state is to be searched.
@@ -129,7 +161,7 @@ fn selected_keys(run: &mut Run, selection: &Selection) -> Result<Option<BTreeSet
     let (filter, restorer) = (&selection.filter, run.restorer);
     if filter.state.is_none() && filter.ended_since.is_none() {
         run.look_up(&named);
-        return Ok((!named.is_empty()).then_some(named));
+        return Ok((!named.is_empty() || has_only_inputs(selection)).then_some(named));
     }
     let matching = cluster::matching(&*restorer.cluster, filter, 10 * restorer.limits.instances);
     run.current = run.reader.runtime.block_on(matching)?;

@@ -64,6 +64,7 @@ impl PastError {
 }
 
 /// A backup, or a later point in the log archive.
+#[derive(Clone)]
 pub(crate) struct Point {
     pub base: RestorableBackup,
     /// `None` for the backup itself.

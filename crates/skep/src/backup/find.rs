@@ -83,6 +83,7 @@ pub fn print_json(report: &Report, fields: fn(&Instance) -> Value) -> Result<(),
         "backupId": report.restore_point.backup_id,
         "instances": instances.collect::<Vec<_>>(),
         "notFound": report.not_found,
+        "inputs": report.inputs,
     });
     output::print(format_args!("{}", table::to_json(&all)?))
 }

@@ -9,6 +9,7 @@ use tokio::time::sleep;
 use super::Site;
 use crate::backup::time;
 use crate::failure::Failure;
+use crate::restore_instances::inputs_table;
 use crate::table::{add_tenants, shown, table};
 use crate::text::{counted, line};
 
@@ -77,19 +78,48 @@ fn text(all: &Divergence) -> String {
     if all.changes_omitted > 0 {
         text += &format!("and {} more\n", all.changes_omitted);
     }
+    if !all.inputs.is_empty() {
+        text += &format!("\n{}", inputs_table(&all.inputs));
+    }
+    text += &duplicates(&all.instances);
     let restorable = all.instances.iter().filter(|it| it.is_restorable).count();
     if let Some(mut command) = all.restore_command() {
         if restorable > COMMAND_KEYS_MAX {
             command = format!(
-                "skep restore instances --timeline {timeline} KEY...   (--json marks them with isRestorable)"
+                "skep restore instances {} KEY...   (--json marks them with isRestorable)",
+                all.restore_options().unwrap_or_default()
             );
         }
         text += &format!(
-            "\nTo restore the {} that only timeline {timeline} has:\n  {command}\n",
-            counted(restorable, "running instance")
+            "\nTo restore the {}{} that only timeline {timeline} has:\n  {command}\n",
+            counted(restorable, "running instance"),
+            if all.has_restorable_inputs() {
+                " and the inputs"
+            } else {
+                ""
+            }
         );
     }
     text
+}
+
+fn duplicates(instances: &[Instance]) -> String {
+    let lines: String = instances
+        .iter()
+        .filter_map(|one| {
+            Some(format!(
+                "  {}: {}\n",
+                one.process_instance_key.0,
+                line(one.duplicate_reason.as_ref()?)
+            ))
+        })
+        .collect();
+    match lines.is_empty() {
+        true => lines,
+        false => format!(
+            "\nThese would run twice, and are restored only with --allow-duplicates:\n{lines}"
+        ),
+    }
 }
 
 fn instances(instances: &[Instance]) -> String {
@@ -115,6 +145,7 @@ fn instances(instances: &[Instance]) -> String {
             one.state.clone(),
             match (&one.current, one.restored_as) {
                 (_, Some(key)) => format!("restored as {}", key.0),
+                _ if one.duplicate_reason.is_some() => "started again".to_owned(),
                 (Some(current), None) => current.state.clone(),
                 (None, None) => absent.to_owned(),
             },

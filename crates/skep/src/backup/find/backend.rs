@@ -25,7 +25,7 @@ const ROUTE: &str = "/process-instance-restorations";
 
 /// A preview that can be executed.
 pub enum Prepared {
-    Local(Restorer, Plan),
+    Local(Restorer, Box<Plan>),
     Remote(Api, String),
 }
 
@@ -81,7 +81,7 @@ pub async fn prepare(
         rights: None,
     };
     let plan = restorer.plan(selection).await?;
-    Ok((plan.report(), Prepared::Local(restorer, plan)))
+    Ok((plan.report(), Prepared::Local(restorer, Box::new(plan))))
 }
 
 impl Prepared {
@@ -132,6 +132,9 @@ impl From<PastError> for Failure {
 async fn post(api: &Api, path: &str, body: &Value) -> Result<Result<Value, Refusal>, PastError> {
     let answer = api.command(Method::POST, path, body).await;
     match answer.map_err(|failure| PastError::Unreachable(failure.to_string()))? {
+        Ok(answer) if answer.is_empty() && body.get("contentVersion").is_some() => {
+            Ok(Ok(Value::Null))
+        }
         Ok(answer) => serde_json::from_slice(&answer).map(Ok).map_err(|error| {
             PastError::Rejected(format!(
                 "the answer is not JSON ({error}). Is --rest the address of a gateway's REST API?"
@@ -164,8 +167,8 @@ impl Cluster for Api {
             if !submission.tenant.is_default() {
                 body["tenantId"] = json!(submission.tenant.id());
             }
-            if submission.is_version_2 {
-                body["contentVersion"] = json!(2);
+            if submission.version > 1 {
+                body["contentVersion"] = json!(submission.version);
             }
             Ok(post(self, &path, &body)
                 .await?
