@@ -57,6 +57,9 @@ pub struct StoreOfBroker {
 pub async fn open_configured_store(
     config: &BrokerConfig,
 ) -> Result<Option<StoreOfBroker>, SetupError> {
+    if config.is_drill {
+        return Ok(None);
+    }
     if !config.backup.enabled {
         info!("backups are switched off by zeebe.broker.experimental.features.enableBackup");
         return Ok(None);

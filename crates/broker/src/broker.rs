@@ -34,6 +34,7 @@ use skep_log::{LogOptions, LogStatus, LogStore, RealFiles};
 use skep_management::{Api, Loggers};
 use skep_partition::Event;
 use skep_partition::thread::ReplicaThread;
+use skep_recovery::drill;
 use skep_recovery::identity::Keeper;
 use skep_store::{StoreOptions, WriteBack};
 use skep_system::clock::now_ms;
@@ -137,7 +138,7 @@ impl Broker {
             write_back: Arc::clone(&write_back),
             backups: store.as_ref().map(backups),
             transfers: move_content(&metrics, &router),
-            fence: open_fence(&router, &data)?,
+            fence: open_fence(&config, &router, &data)?,
             exporters: Arc::clone(&exporters),
             exporter_control: crate::exporter_control::open(&config, &record, &router, &exporters),
             record,
@@ -353,6 +354,8 @@ fn managed(
         unused_chunks: UnusedChunks::new(config.node_id),
         keeper: Arc::clone(keeper),
         backups_enabled: config.backup.enabled,
+        is_drill: config.is_drill,
+        drill_store: drill::open_store(config),
         metrics: Arc::clone(metrics),
         exporters: Arc::clone(&shared.exporters),
         exporter_control: Arc::clone(&shared.exporter_control),
@@ -429,7 +432,14 @@ pub async fn serve(
     Ok((listening, apis))
 }
 
-fn open_fence(router: &Router, data: &DataDir) -> Result<Arc<FenceFile>, BrokerError> {
+fn open_fence(
+    config: &BrokerConfig,
+    router: &Router,
+    data: &DataDir,
+) -> Result<Arc<FenceFile>, BrokerError> {
+    if config.is_drill {
+        router.local.raise_fence(drill::NO_FENCE);
+    }
     let opened = FenceFile::open(&router.local, data.path()).map(Arc::new);
     opened.map_err(|error| BrokerError::DataDirectory(error.to_string()))
 }

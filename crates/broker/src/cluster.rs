@@ -18,7 +18,7 @@ use skep_partition::{FlowControl, Receiver, inbox};
 use skep_protocol::{NodeId, PartitionId};
 use skep_system::clock::process_nonce;
 use skep_tls::{Network, Sockets};
-use skep_transport::{Identity, Shape, Transport};
+use skep_transport::{DRILL_SUFFIX, Identity, Shape, Transport};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::info;
@@ -26,6 +26,11 @@ use tracing::info;
 use crate::BrokerError;
 use crate::certificates::Certificates;
 use crate::servers::{listen, node_security, report};
+
+/// The name by which the nodes of a cluster recognise each other.
+pub fn network_name(config: &BrokerConfig) -> String {
+    config.cluster_name.clone() + if config.is_drill { DRILL_SUFFIX } else { "" }
+}
 
 fn shape(config: &BrokerConfig) -> Shape {
     let ClusterConfig {
@@ -130,7 +135,7 @@ pub fn join(
     let identity = Identity {
         node: router.own,
         life: process_nonce(),
-        cluster: config.cluster_name.clone(),
+        cluster: network_name(config),
         incarnation,
         shape: shape(config),
         address,

@@ -133,3 +133,9 @@ impl PartitionError {
         |source| PartitionError::System { action, source }
     }
 }
+
+impl From<skep_recovery::drill::DrillError> for BrokerError {
+    fn from(error: skep_recovery::drill::DrillError) -> BrokerError {
+        BrokerError::DataDirectory(error.to_string())
+    }
+}

@@ -41,6 +41,7 @@ use skep_protocol::{
     CheckpointId, CheckpointIntent, Command, FeatureLevel, Intent, Key, PartitionId, Position,
     RecordValue, values,
 };
+use skep_recovery::drill;
 use skep_recovery::in_place::InPlace;
 use skep_system::clock::now_ms;
 use tokio::time::{Instant, timeout};
@@ -71,6 +72,10 @@ pub struct ManagedNode {
     pub keeper: Arc<KeeperSettings>,
     /// Whether backups are enabled.
     pub backups_enabled: bool,
+    /// Whether this broker is a drill.
+    pub is_drill: bool,
+    /// What a drill has in place of `store`; it is read-only.
+    pub drill_store: Option<BlobRef>,
     /// Metrics.
     pub metrics: Arc<Metrics>,
     /// The exporters.
@@ -101,11 +106,15 @@ pub struct ManagedNode {
 
 impl ManagedNode {
     fn store(&self) -> Result<&BlobRef, RequestError> {
-        self.store_of_broker().map(|store| &store.blobs)
+        match &self.drill_store {
+            Some(store) => Ok(store),
+            None => self.store_of_broker().map(|store| &store.blobs),
+        }
     }
 
     fn store_of_broker(&self) -> Result<&StoreOfBroker, RequestError> {
         match &self.store {
+            _ if self.is_drill => Err(RequestError::Conflict(drill::REFUSAL.to_owned())),
             _ if !self.backups_enabled => Err(RequestError::Disabled),
             None => Err(RequestError::NoStore),
             Some(store) => Ok(store),
@@ -120,7 +129,7 @@ impl ManagedNode {
         attempt: impl Fn() -> F,
         is_repeated: impl Fn(&BrokerError) -> bool,
     ) -> Result<T, RequestError> {
-        self.store()?;
+        self.store_of_broker()?;
         let here = self.partitions.get(PartitionId(partition));
         let failed = || here.is_some_and(|here| here.failure().is_some());
         let deadline = Instant::now() + LEADER_TIMEOUT;
@@ -180,7 +189,7 @@ impl ManagedNode {
 
     /// Deletes a backup, and frees its space if that is possible at once.
     async fn delete_backup(&self, id: BackupId) -> Result<(), RequestError> {
-        let store = self.store()?;
+        let store = &self.store_of_broker()?.blobs;
         delete_backup(&**store, id, &RetryPolicy::default())
             .await
             .map_err(|error| failed(&error))?;
@@ -408,6 +417,7 @@ impl Node for ManagedNode {
                     .into_iter()
                     .flat_map(|_| self.site.status().problems),
             )
+            .chain(self.is_drill.then(|| drill::NOTICE.to_owned()))
             .chain(self.router.view.problems())
             .chain(self.record.problem())
             .chain(

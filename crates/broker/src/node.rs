@@ -49,6 +49,9 @@ impl Node {
         {
             configured.replace_backend(store);
         }
+        skep_recovery::drill::prepare(&config)
+            .await
+            .map_err(BrokerError::from)?;
         let is_standby = settle_role(&config, config.standby.enabled)? == Role::Standby;
         let has_switched = !is_standby && settle_data(&config).await?;
         prepare(SettledData {

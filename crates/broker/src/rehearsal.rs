@@ -2,8 +2,8 @@
 //! outside of it.
 //!
 //! **Invariants**
-//! - The broker reaches nothing and nobody: it has no backup store, no exporters, no other nodes
-//!   and no gateway, and its management API listens on a free loopback port.
+//! - The broker reaches nothing and nobody: it is a drill without other nodes or a gateway, and
+//!   its management API listens on a free loopback port.
 //! - Its clock stands at the beginning of 1970, so no timer, message or job is ever due.
 //! - The directory is removed however the rehearsal ends, unless the process is killed.
 
@@ -231,19 +231,14 @@ fn alone(config: &BrokerConfig, partitions: u32, directory: &Path) -> BrokerConf
     config.cluster.distribution = Distribution::round_robin(config.partitions_count, 1, 1);
     config.cluster.internal = None;
     config.data.directory = directory.to_owned();
-    if let Some(index) = &mut config.index {
-        index.directory = directory.join("index");
-    }
     config.controls_clock = true;
-    config.backup.store = None;
-    config.exporters.clear();
     config.gateway = None;
     config.checks.disabled = !config.checks.enabled;
     config.checks.serves_clients = false;
     config.management.address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     config.management.tls = None;
     config.management.also = None;
-    config
+    config.into_drill()
 }
 
 /// Compares a restored partition with its manifest, and stops its clock. Returns what runs in it.

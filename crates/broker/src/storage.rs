@@ -31,6 +31,7 @@ impl Storage {
     pub async fn open(config: &BrokerConfig) -> Result<Storage, BrokerError> {
         let store = open_configured_store(config).await?;
         let data = open_owned(config)?;
+        skep_recovery::drill::mark(config)?;
         let starting = StartingData {
             directory: data.path(),
             marker: data.restored(),

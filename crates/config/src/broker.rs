@@ -1,7 +1,7 @@
 //! A broker's configuration.
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::http::{self, ManagementConfig, RestConfig, address};
@@ -59,6 +59,10 @@ pub struct BrokerConfig {
     pub checks: ChecksConfig,
     /// The management API.
     pub management: ManagementConfig,
+    /// Whether it is the result of [`BrokerConfig::into_drill`].
+    pub is_drill: bool,
+    /// Whether a drill's data may become ordinary data.
+    pub accepts_drill_data: bool,
 }
 
 /// Data directory and log.
@@ -138,7 +142,7 @@ impl BrokerConfig {
         }
         let management = http::management(source, gateway.as_mut())?;
         let below = "zeebe.broker.gateway";
-        Ok(BrokerConfig {
+        let config = BrokerConfig {
             node_id,
             partitions_count,
             cluster,
@@ -168,7 +172,38 @@ impl BrokerConfig {
             checks: ChecksConfig::from_source(source, below, gateway.as_ref(), &management)?,
             management,
             gateway,
+            is_drill: false,
+            accepts_drill_data: source.boolean("zeebe.broker.acceptDrillData")?,
+        };
+        Ok(match source.boolean("zeebe.broker.drill")? {
+            true => config.into_drill(),
+            false => config,
         })
+    }
+
+    /// Removes everything by which a broker writes outside of its data directory. The settings of
+    /// the backup store remain for restores, which open it read-only.
+    #[must_use]
+    pub fn into_drill(mut self) -> BrokerConfig {
+        self.is_drill = true;
+        self.backup.enabled = false;
+        self.backup.continuous = None;
+        self.backup.keeper.schedule = None;
+        self.standby = StandbyConfig::default();
+        self.exporters.clear();
+        let data = &self.data.directory;
+        let is_outside = |path: &Path| {
+            !path
+                .strip_prefix(data)
+                .is_ok_and(|rest| rest.iter().all(|part| part != ".."))
+        };
+        if let Some(index) = self.index.as_mut().filter(|it| is_outside(&it.directory)) {
+            index.directory = data.join("index");
+        }
+        if let Some(gateway) = &mut self.gateway {
+            gateway.documents.take_if(|path| is_outside(path));
+        }
+        self
     }
 }
 

@@ -422,6 +422,16 @@ const AFTER_BACKUPS: &[Property] = &[
         "Largest document that clients may upload, from 1KB to 16GB.",
     ),
     key(
+        "zeebe.broker.drill",
+        "false",
+        "Run or restore as a drill: the backup store is only read, exporters and standby settings are off, and only other drill brokers are joined. The data directory is marked as a drill's.",
+    ),
+    key(
+        "zeebe.broker.acceptDrillData",
+        "false",
+        "Start a data directory that has run as a drill as an ordinary broker, with everything that the drill did. Set it for one start only.",
+    ),
+    key(
         "zeebe.broker.timeZone",
         "",
         "Time zone in which cron timers and intervals of days, weeks, months and years are counted, such as Europe/Berlin; the same on all brokers. If not given, that of the machine: TZ, then /etc/localtime.",

@@ -42,6 +42,9 @@ pub(crate) struct Control {
     pub fingerprint: Option<String>,
     /// Whether the sections stay here after a replacement, because no rollback is expected.
     pub is_consolidated: bool,
+    /// Whether the directory belongs to a drill, in all its generations.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_drill: bool,
     pub sections: Option<Sections>,
     /// The empty generation that the next start begins.
     pub reset: Option<Reset>,
@@ -198,6 +201,21 @@ pub fn write_switches(directory: &Path, switches: Option<Switches>) -> Result<()
     }
     control.switches = switches;
     control.write(directory)
+}
+
+/// Whether a directory belongs to a drill.
+pub fn is_drill_data(directory: &Path) -> Result<bool, RestoreError> {
+    Ok(directory.is_dir() && Control::read(directory)?.is_drill)
+}
+
+/// Records whether a directory belongs to a drill.
+pub fn set_drill_data(directory: &Path, is_drill: bool) -> Result<(), RestoreError> {
+    let _lock = lock(directory)?;
+    Control {
+        is_drill,
+        ..Control::read(directory)?
+    }
+    .write(directory)
 }
 
 /// Differs between a directory in which a broker has run and its file-level copies. Block-level

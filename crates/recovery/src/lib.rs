@@ -1,6 +1,7 @@
 //! Rebuilds state from a backup store.
 
 pub mod diverged;
+pub mod drill;
 pub mod identity;
 pub mod in_place;
 pub mod instances;

@@ -13,7 +13,7 @@ use skep_protocol::values::check;
 use tracing::{info, warn};
 
 use crate::again::start_again;
-use crate::cli::ConfigArguments;
+use crate::cli::BrokerArguments;
 use crate::configuration::Configuration;
 use crate::failure::{Code, Failure};
 use crate::interrupt::Interrupts;
@@ -69,7 +69,7 @@ fn timeline_of_environment() -> Result<Option<u32>, Failure> {
 }
 
 /// Runs a broker until it is stopped by a signal, or a restore if the environment requests one.
-pub async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
+pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(), Failure> {
     let asked = Asked::read(&env::var("ZEEBE_RESTORE").unwrap_or_default())?;
     if asked == Asked::Restore {
         let arguments = OfflineArguments {
@@ -79,11 +79,12 @@ pub async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
             },
             nonce: env::var("ZEEBE_RESTORE_NONCE").unwrap_or_default(),
             dry_run: false,
-            config: arguments,
+            drill,
+            config,
         };
         return restore::offline(arguments).await;
     }
-    let configuration = configuration::of_broker(arguments.config.as_deref())?;
+    let configuration = configuration::of_broker(config.config.as_deref())?.with_drill(drill);
     let first = match asked {
         Asked::RestoreIfEmpty if configuration.read.cluster.size > 1 => {
             let text = "ZEEBE_RESTORE=if-empty is for a single broker: one of several that has lost its disk would go back alone. Start the cluster without it, and run 'skep restore --cluster'";
@@ -271,6 +272,11 @@ fn welcome(config: &BrokerConfig, listening: Listening, program: &str) -> String
         whole(&config.data.directory),
         backups(config),
     ));
+    if config.is_drill {
+        text.push_str(
+            "  drill              isolated from production: no backups, exporters or standby\n",
+        );
+    }
     if config.controls_clock {
         text.push_str("  test mode          tests may set the clock and purge all data\n");
     }
@@ -363,6 +369,8 @@ fn whole(path: &Path) -> String {
 
 fn backups(config: &BrokerConfig) -> String {
     match &config.backup.store {
+        Some(store) if config.is_drill => format!("{} (read-only)", store.place()),
+        None if config.is_drill => "none".to_owned(),
         _ if !config.backup.enabled => {
             "off (zeebe.broker.experimental.features.enableBackup)".to_owned()
         }

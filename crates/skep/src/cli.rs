@@ -49,7 +49,7 @@ Exit codes: docs/reference/exit-codes.md. Configuration: config/application.yaml
 pub enum Command {
     /// Run a broker with its gateway and management API.
     #[command(after_help = BROKER_HELP)]
-    Broker(ConfigArguments),
+    Broker(BrokerArguments),
     /// Run a broker for development: only for this machine, with backups, without configuration.
     #[command(after_help = DEV_HELP)]
     Dev(DevArguments),
@@ -210,6 +210,17 @@ pub struct ConfigArguments {
     /// distribution, if it exists]
     #[arg(long, value_name = "FILE", env = "SKEP_CONFIG")]
     pub config: Option<PathBuf>,
+}
+
+/// `skep broker`.
+#[derive(Debug, Args)]
+pub struct BrokerArguments {
+    /// Run a backup or a cloned volume in isolation from production's backup store, exporters and
+    /// brokers; variable ZEEBE_BROKER_DRILL
+    #[arg(long)]
+    pub drill: bool,
+    #[command(flatten)]
+    pub config: ConfigArguments,
 }
 
 /// `skep dev`.

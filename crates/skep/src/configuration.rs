@@ -37,6 +37,16 @@ pub struct Configuration<T> {
     pub warnings: Vec<String>,
 }
 
+impl Configuration<BrokerConfig> {
+    /// Applies the option `--drill`.
+    pub fn with_drill(mut self, is_given: bool) -> Self {
+        if is_given {
+            self.read = self.read.into_drill();
+        }
+        self
+    }
+}
+
 /// The configuration of a broker; a restore reads it as well.
 pub fn of_broker(named: Option<&Path>) -> Result<Configuration<BrokerConfig>, Failure> {
     check(&read(named, "broker")?, BrokerConfig::from_source)

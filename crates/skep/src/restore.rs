@@ -13,6 +13,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use skep_backup::{Cancel, PartitionId, Progress, RestoreError};
 use skep_backup_service::store::open_blob_store;
 use skep_config::BrokerConfig;
+use skep_data_dir::{DataDirState, inspect_data_dir, set_drill_data};
 use skep_recovery::restore::{RestoreRequest, restore};
 use tracing::{info, warn};
 
@@ -95,6 +96,7 @@ async fn restore_directory(
     begin_logging: fn(),
 ) -> Result<(), Failure> {
     let (choice, timeline) = (arguments.point.choice()?, arguments.point.timeline);
+    let configuration = configuration.with_drill(arguments.drill);
     begin_logging();
     for warning in &configuration.warnings {
         warn!("{warning}");
@@ -138,6 +140,11 @@ pub async fn restore_configured(
     } else {
         Arc::new(Lines::default())
     };
+    // A repeated restore changes nothing, and must not mark a directory that production uses.
+    let is_new = matches!(
+        inspect_data_dir(&config.data.directory),
+        Ok(DataDirState::Empty | DataDirState::Interrupted)
+    );
     let cancel = Cancel::new();
     let mut restoring = pin!(restore(config, &store, &request, progress, cancel.clone()));
     let restored = tokio::select! {
@@ -152,7 +159,11 @@ pub async fn restore_configured(
             }
         }
     };
-    report::say(&restored?, config, nonce);
+    let restored = restored?;
+    if config.is_drill && is_new && !dry_run {
+        set_drill_data(&config.data.directory, true)?;
+    }
+    report::say(&restored, config, nonce);
     Ok(())
 }
 

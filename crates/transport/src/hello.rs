@@ -6,6 +6,10 @@ use skep_protocol::NodeId;
 use crate::limits::HELLO_TEXT_BYTES_MAX;
 
 const MAGIC: &[u8; 8] = b"SKEPNODE";
+/// Earlier releases take this for another protocol, and not for a misconfigured member.
+const DRILL_MAGIC: &[u8; 8] = b"SKEPDRIL";
+/// Ends the cluster name of a drill's nodes.
+pub const DRILL_SUFFIX: &str = " (drill)";
 const VERSION: u16 = 1;
 
 /// Standalone gateways draw random node ids from here on; brokers have lower ones.
@@ -53,6 +57,8 @@ pub(crate) enum Mismatch {
     Itself,
     #[error("two nodes are configured as node {0}; give each its own nodeId")]
     SameNode(NodeId),
+    #[error("only one of the two nodes belongs to a drill, so they ignore each other")]
+    Drill,
     #[error(
         "node {node} is of cluster '{theirs}', this one of '{ours}'; the nodes of a cluster need the same clusterName"
     )]
@@ -117,8 +123,15 @@ fn incarnation_name(incarnation: [u8; 16]) -> String {
 }
 
 impl Identity {
+    fn is_drill(&self) -> bool {
+        self.cluster.ends_with(DRILL_SUFFIX)
+    }
+
     /// Checks whether this node may connect to `peer`.
     pub(crate) fn check(&self, peer: &Identity) -> Result<(), Mismatch> {
+        if peer.is_drill() != self.is_drill() {
+            return Err(Mismatch::Drill);
+        }
         let node = peer.node;
         if node == self.node {
             return Err(match peer.life == self.life {
@@ -154,7 +167,7 @@ impl Identity {
 
     pub(crate) fn encode(&self) -> Bytes {
         let mut out = BytesMut::new();
-        out.put_slice(MAGIC);
+        out.put_slice(if self.is_drill() { DRILL_MAGIC } else { MAGIC });
         out.put_u16_le(VERSION);
         out.put_u32_le(self.node.0);
         out.put_u64_le(self.life);
@@ -172,7 +185,8 @@ impl Identity {
     }
 
     pub(crate) fn decode(mut bytes: Bytes) -> Result<Identity, HelloError> {
-        if bytes.len() < MAGIC.len() + 2 || bytes.split_to(MAGIC.len()) != MAGIC[..] {
+        let magic = bytes.split_to(MAGIC.len().min(bytes.len()));
+        if bytes.len() < 2 || magic != MAGIC[..] && magic != DRILL_MAGIC[..] {
             return Err(HelloError::Magic);
         }
         match bytes.get_u16_le() {
@@ -183,7 +197,7 @@ impl Identity {
             return Err(HelloError::Damaged);
         };
         let expected = bytes.split_off(content).get_u32_le();
-        let begin = crc32c::crc32c(&[&MAGIC[..], &VERSION.to_le_bytes()].concat());
+        let begin = crc32c::crc32c(&[&magic[..], &VERSION.to_le_bytes()].concat());
         if crc32c::crc32c_append(begin, &bytes) != expected {
             return Err(HelloError::Damaged);
         }

@@ -37,6 +37,6 @@ mod writer;
 
 pub use error::{RequestError, SendError};
 pub use frame::Channel;
-pub use hello::{GATEWAY_MIN, Identity, STANDBY_INCARNATION, Shape};
+pub use hello::{DRILL_SUFFIX, GATEWAY_MIN, Identity, STANDBY_INCARNATION, Shape};
 pub use node::{Handler, Transport};
 pub use security::Security;

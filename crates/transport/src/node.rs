@@ -90,7 +90,7 @@ pub(crate) struct Shared {
 impl Shared {
     pub fn tell_refused(&self, refusal: &Refusal) {
         match refusal {
-            Refusal::Mismatch(Mismatch::Itself, _) => {}
+            Refusal::Mismatch(Mismatch::Itself | Mismatch::Drill, _) => {}
             Refusal::Mismatch(_, peer) if peer.incarnation == INQUIRY_INCARNATION => {}
             Refusal::Mismatch(mismatch, peer) => self.handler.refused(peer, &mismatch.to_string()),
             _ => {}

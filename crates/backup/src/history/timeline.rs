@@ -181,6 +181,21 @@ impl History {
         self.0.push(timeline);
     }
 
+    /// A copy in which a rollback has a parent too. It is for comparing records, not for restores.
+    #[must_use]
+    pub fn across_rollbacks(&self) -> History {
+        let mut linked = History::default();
+        for mut timeline in self.0.iter().cloned() {
+            let source = timeline
+                .rollback
+                .as_ref()
+                .and_then(|it| linked.last_of(&it.from));
+            timeline.parent = timeline.parent.or(source.map(|it| it.number));
+            linked.0.push(timeline);
+        }
+        linked
+    }
+
     /// Whether numbers and parents are in order, which every walk through the history relies on.
     pub(crate) fn is_ordered(&self) -> bool {
         (1..).zip(&self.0).all(|(number, timeline)| {

@@ -99,8 +99,12 @@ impl PrimarySite {
     }
 
     fn watch(&self) -> Reply<&Watch> {
+        let reason = match self.member.config.is_drill {
+            true => skep_recovery::drill::REFUSAL,
+            false => NO_ARCHIVE,
+        };
         self.linked()
-            .ok_or_else(|| RequestError::Conflict(NO_ARCHIVE.to_owned()))
+            .ok_or_else(|| RequestError::Conflict(reason.to_owned()))
     }
 
     /// Reads the history once, so that a superseded broker fires no timer when it starts.
@@ -160,7 +164,8 @@ impl PrimarySite {
     /// Whether clients belong here. One partition without a leader does not change that.
     pub fn is_active(&self) -> bool {
         let router = &self.member.router;
-        router.local.fence.refusal().is_none()
+        !self.member.config.is_drill
+            && router.local.fence.refusal().is_none()
             && router.view.topology().is_active()
             && self.linked().is_none_or(|watch| watch.status().active)
     }

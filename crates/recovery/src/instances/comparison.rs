@@ -112,7 +112,7 @@ pub(super) fn compare(
         .reader
         .runtime
         .block_on(Planner::open(&*run.reader.store, search))?;
-    let history = planner.recorded().history.clone();
+    let history = planner.recorded().history.across_rollbacks();
     drop(planner);
     let both = history.get(number).zip(history.current());
     let Some((side, current)) = both.filter(|(side, current)| side.log != current.log) else {
@@ -134,7 +134,9 @@ pub(super) fn compare(
     if let Some(began) = branches.iter().filter_map(|one| one.began).max() {
         since = since.min(began + CUT_SPREAD_MS);
     }
-    work.is_incomplete = branches.iter().any(|one| one.is_incomplete);
+    let has_archive = run.restorer.config.backup.continuous.is_some()
+        || branches.iter().any(|one| one.began.is_some());
+    work.is_incomplete = !has_archive || branches.iter().any(|one| one.is_incomplete);
     let has_inputs =
         selection.with_inputs && !(work.messages.is_empty() && work.documents.is_empty());
     let mut unarchived = BTreeSet::new();
@@ -221,4 +223,4 @@ fn judge(run: &mut Run, work: &SideWork, unarchived: &BTreeSet<String>, is_allow
 
 /// Why the timelines were compared only in part.
 pub(super) const INCOMPLETE: &str =
-    "the log archive since the branch point has a gap, or is too large to be compared";
+    "the log archive since the branch point is incomplete, or too large to be compared";

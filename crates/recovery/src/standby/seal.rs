@@ -5,9 +5,9 @@
 //! store: the role change is committed by then, and the origin's backup may have been deleted.
 
 use serde::Deserialize as _;
-use skep_backup::history::{Origin, Timeline};
+use skep_backup::history::{Cause, Origin, Timeline};
 use skep_backup::journal::Cursor;
-use skep_backup::{PartitionId, RestoreError, RetryPolicy, StoreOwner, read_backup};
+use skep_backup::{PartitionId, RestoreError, RestorePoint, RetryPolicy, StoreOwner, read_backup};
 use skep_data_dir::{
     IdentityFile, Incarnation, KeptIdentity, RestoreMarker, RoleChange, StandbyRecord,
 };
@@ -18,6 +18,7 @@ use skep_protocol::{CheckpointId, CutId, FEATURE_LEVEL_KEY, Position};
 use skep_state::{Layer, Op, StateError};
 use skep_system::clock::now_ms;
 
+use crate::drill::{self, DrillError};
 use crate::restore::added::completion;
 use crate::restore::journal::{note_cut, put};
 use crate::restore::message_partitions;
@@ -27,6 +28,36 @@ use crate::standby::generation::{Partition, apply};
 use crate::standby::open::clear_checkpoints;
 
 impl StandbyData {
+    /// Seals the data where it is, with a timeline that no store records. Copies of several brokers
+    /// form a cluster only if they are at the same point.
+    pub(crate) async fn seal_for_drill(&self) -> Result<(), DrillError> {
+        let head = self
+            .current()
+            .head()
+            .filter(|it| it.stage != Stage::Adopted);
+        let cursor = head.ok_or(DrillError::NoState)?.cursor;
+        drill::mark(&self.config)?;
+        let point = RestorePoint {
+            backup: cursor.base,
+            cut: CutId(cursor.cut),
+        };
+        let incarnation = Incarnation::of_moment(point, &cursor.log, "drill");
+        let incarnation = format!("{:032x}", u128::from_be_bytes(incarnation.0));
+        let timeline = Timeline {
+            origin: Some(Origin {
+                backup_id: cursor.base,
+                cut: cursor.cut,
+                from: Some(cursor.log),
+                partition_count: self.config.partitions_count,
+            }),
+            incarnation: Some(incarnation.clone()),
+            // As in a promotion, rights that were revoked after this point stay revoked.
+            kept_identity: self.has_other_identity().then(|| incarnation.clone()),
+            ..Timeline::new(Cause::Restore, &incarnation, now_ms())
+        };
+        Ok(self.seal_at(&timeline, 0).await?)
+    }
+
     pub(super) async fn seal_at(
         &self,
         timeline: &Timeline,

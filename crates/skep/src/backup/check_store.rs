@@ -13,6 +13,9 @@ use crate::{output, text};
 pub async fn run(source: &BackupSource) -> Result<(), Failure> {
     let (store, broker) = Store::find(source).await?;
     let is_of_broker = !matches!(source.store, Some(Some(_)));
+    if is_of_broker && broker.is_drill {
+        return Err(Failure::new(Code::Usage, skep_recovery::drill::REFUSAL));
+    }
     let report = check_store(&store, is_of_broker.then_some(&broker)).await?;
     match source.json {
         true => output::print_line(format_args!("{}", as_json(&report)))?,

@@ -22,11 +22,11 @@ pub async fn run(source: &BackupSource, arguments: KeysArguments) -> Result<(), 
         keep,
     } = arguments;
     let rotate = rotate || !remove.is_empty();
+    let (store, config) = Store::find(source).await?;
     let purpose = match rotate || add.is_some() {
-        true => Purpose::Maintain,
+        true => super::store::maintenance(&config),
         false => Purpose::Read,
     };
-    let (store, _) = Store::find(source).await?;
     let Some((blobs, configured)) = open_keys(&store, purpose)? else {
         let text = "backups are not encrypted: no key is configured. Set \
                     zeebe.broker.data.backup.encryption.keyFile, or one of the keys beside it";

@@ -33,6 +33,14 @@ const READS: usize = 8;
 /// Time between condemning and deleting a chunk that an upload may still need.
 const COLLECT_GRACE: Duration = Duration::from_secs(8 * 60 * 60);
 
+/// How a command that changes the store may open it: with a drill's configuration, read-only.
+pub const fn maintenance(config: &BrokerConfig) -> Purpose {
+    match config.is_drill {
+        true => Purpose::Read,
+        false => Purpose::Maintain,
+    }
+}
+
 /// The configured store.
 pub struct Store {
     blobs: BlobRef,
@@ -43,7 +51,7 @@ impl Store {
     /// The store that the arguments name, to delete, verify or repair its backups.
     pub async fn open_writable(source: &BackupSource) -> Result<Store, Failure> {
         let (store, config) = Store::find(source).await?;
-        let blobs = open_store(&store, Purpose::Maintain)?;
+        let blobs = open_store(&store, maintenance(&config))?;
         Ok(Store { blobs, config })
     }
 

@@ -136,6 +136,10 @@ pub struct OfflineArguments {
     /// same point then cannot join
     #[arg(long, value_name = "TEXT", default_value = "", value_parser = nonce, env = "ZEEBE_RESTORE_NONCE")]
     pub nonce: String,
+    /// Restore for a drill: only 'skep broker --drill' then starts on the directory; variable
+    /// ZEEBE_BROKER_DRILL
+    #[arg(long)]
+    pub drill: bool,
     /// Print what would be done, without reading the content or changing anything
     #[arg(long)]
     pub dry_run: bool,
@@ -195,8 +199,12 @@ impl RestoreArguments {
         }
         let (offline, single) = (self.offline, self.single);
         let (dry_run, restore_identity) = (offline.dry_run, self.restore_identity);
+        let is_whole = self.cluster || self.undo.is_some() || self.discard_previous.is_some();
+        if offline.drill && (is_whole || single.are_wanted()?) {
+            let text = "--drill applies only to 'skep restore offline'. To restore within a running drill, give its address without --drill";
+            return Err(Failure::new(Code::Usage, text));
+        }
         if single.are_wanted()? {
-            let is_whole = self.cluster || self.undo.is_some() || self.discard_previous.is_some();
             if is_whole {
                 let text =
                     "--instances cannot be combined with --cluster, --undo or --discard-previous";
@@ -302,6 +310,7 @@ mod tests {
         for line in [
             "--dry-run cluster",
             "undo --to now",
+            "--cluster --drill",
             "--undo --timeline 2",
             "cluster --backupId=1 --timeline 2",
             "--cluster --instances 2251799813685249",

@@ -5,6 +5,7 @@
 
 mod data;
 mod diverged;
+mod drills;
 mod failback;
 mod operators;
 mod searches;
