@@ -6,7 +6,9 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use skep_admin::diverged::Divergence;
-use skep_backup::history::{Cause, History, Origin, Planner, Search, Target, Timeline, Wanted};
+use skep_backup::history::{
+    Ancestry, Cause, History, Origin, Planner, Search, Target, Timeline, Wanted,
+};
 use skep_backup::journal::{JournalCursor, Moment, NextBatches, read_journal};
 use skep_backup::{PartitionId, RestoreError, RetryPolicy, SinkError};
 use skep_protocol::{Batch, LogEntry};
@@ -33,6 +35,11 @@ pub(super) fn read(
         });
     };
     let number = side.number;
+    if branch_point(&history, side).is_none()
+        && let Some(found) = read_rolled_back(reader, &mut planner, side, work)?
+    {
+        return Ok(found);
+    }
     let origin = branch_point(&history, side).ok_or_else(|| {
         PastError::Invalid(format!("timeline {number} does not branch off the current one. 'skep backup timeline' lists the timelines"))
     })?;
@@ -85,6 +92,62 @@ pub(super) fn read(
         notes,
         ..Divergence::default()
     })
+}
+
+/// The same for work that rolled-back volumes have left behind. Each partition then has its own
+/// branch point, which is no restore point. `None` if the timelines are not related in this way.
+fn read_rolled_back(
+    reader: &Reader,
+    planner: &mut Planner<'_>,
+    side: &Timeline,
+    work: &mut Work,
+) -> Result<Option<Divergence>, PastError> {
+    let (history, runtime) = (
+        planner.recorded().history.across_rollbacks(),
+        &reader.runtime,
+    );
+    let is_related = |current: &&Timeline| {
+        current.log != side.log && history.ancestry(current).any(|one| one.log == side.log)
+    };
+    let Some(current) = history.current().filter(is_related) else {
+        return Ok(None);
+    };
+    let tip = runtime.block_on(planner.find(Target {
+        wanted: Wanted::Newest,
+        timeline: Some(side.number),
+    }))?;
+    let mut found = Divergence {
+        timeline: Some(side.number),
+        from_ms: tip.time_ms,
+        to_ms: tip.time_ms,
+        notes: vec!["The volumes were rolled back, so only archived work is listed".to_owned()],
+        ..Divergence::default()
+    };
+    for partition in 1..=tip.base.cluster.partition_count {
+        let ancestry = Ancestry {
+            store: reader.store.clone(),
+            history: history.clone(),
+            log: side.log.clone(),
+            partition: PartitionId(partition),
+        };
+        let Some(shared) = runtime.block_on(ancestry.agreement(&current.log))? else {
+            found.notes.push(format!("The log archive of partition {partition} does not have the branch point, so its work is not listed. 'skep backup find --timeline {}' shows its instances", side.number));
+            continue;
+        };
+        let mut archive = runtime.block_on(ancestry.read_after(shared))?;
+        while let Some(read) = runtime.block_on(archive.read())? {
+            for (entry, after) in read.batches {
+                reader.pace()?;
+                let time_ms = after.time.max(0).unsigned_abs();
+                found.from_ms = found.from_ms.min(time_ms);
+                found.to_ms = found.to_ms.max(time_ms);
+                for record in &decode(&entry)?.records {
+                    work.add(record, Place { partition, time_ms });
+                }
+            }
+        }
+    }
+    Ok(Some(found))
 }
 
 fn other_timelines(history: &History, side: &Timeline) -> Option<String> {

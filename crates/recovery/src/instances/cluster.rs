@@ -11,6 +11,11 @@ use skep_query::Entity;
 use super::limits::PAGE;
 use crate::past::PastError;
 
+pub(super) const BAD_REQUEST: u16 = 400;
+pub(super) const FORBIDDEN: u16 = 403;
+pub(super) const NOT_FOUND: u16 = 404;
+pub(super) const CONFLICT: u16 = 409;
+
 /// An encoded `PastInstance` for the partition of a key, or a command that restores an input.
 pub struct Submission {
     /// Selects the partition.

@@ -15,10 +15,9 @@ use skep_protocol::{Command, DocumentIntent, Key, RecordValue, Tenant, routing};
 use skep_state::StateError;
 use skep_system::clock::now_ms;
 
-use super::cluster::text_in;
+use super::cluster::{BAD_REQUEST, text_in};
 use super::inputs::{Content, PastInput, truncate};
 use super::limits::{CUT_SPREAD_MS, DOCUMENT_EXTENSION_DAYS};
-use super::plan::BAD_REQUEST;
 use super::run::{Candidate, Run};
 use super::side_work::{SideWork, shares_tenant};
 use crate::past::{PastError, PastState, Point, decode};
@@ -159,7 +158,7 @@ impl Search {
             Ok(_) => {}
             Err(refusal) if refusal.status == BAD_REQUEST => {
                 input.refuse(format!(
-                    "{}. Repeat the command with --with-inputs when its id is free",
+                    "{}. Resolve that, and repeat the command with --with-inputs",
                     refusal.detail
                 ));
                 self.done.push(input);

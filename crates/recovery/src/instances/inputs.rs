@@ -12,10 +12,9 @@ use skep_protocol::values::{Message, StoredDocument};
 use skep_protocol::{Command, DocumentIntent, Key, MessageIntent, Tenant};
 use skep_system::clock::{now_ms, process_nonce};
 
-use super::cluster::{Cluster, Refusal, Submission, Submitted};
+use super::cluster::{BAD_REQUEST, CONFLICT, Cluster, Refusal, Submission, Submitted};
 use super::comparison::INCOMPLETE;
 use super::limits::INPUT_NAME_BYTES_MAX;
-use super::plan::{BAD_REQUEST, CONFLICT};
 use super::run::Run;
 use super::side_work::{SideWork, restored_id};
 use crate::past::PastError;

@@ -18,16 +18,12 @@ use skep_query::Entity;
 
 use super::Restorer;
 use super::cluster::{
-    Cluster, Refusal, Submission, Submitted, current_in, key_in, millis, rows_with, text_in,
+    BAD_REQUEST, Cluster, FORBIDDEN, NOT_FOUND, Refusal, Submission, Submitted, current_in, key_in,
+    millis, rows_with, text_in,
 };
 use super::inputs::{self, PastInput};
 use super::run::Candidate;
 use crate::past::PastError;
-
-pub(super) const BAD_REQUEST: u16 = 400;
-const FORBIDDEN: u16 = 403;
-pub(super) const CONFLICT: u16 = 409;
-const NOT_FOUND: u16 = 404;
 
 /// The selected instances with their content.
 pub struct Plan {
