@@ -209,7 +209,7 @@ fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
         seed: process_nonce() ^ u64::from(id.0),
         time_zone: shared.time_zone.clone(),
         cuts: continuous.map(|continuous| continuous.cut_interval),
-        key_floor: shared.key_floor,
+        key_floor: shared.key_floor.max(floor_after_loss(shared, id)),
         controls_clock: shared.config.controls_clock,
         rules: Rules {
             boundary_keys_in_activity_scope: shared.config.boundary_keys_in_activity_scope,
@@ -450,4 +450,13 @@ async fn open_raft(
     let peers: Arc<dyn RaftPeers> = Arc::new(Members(Arc::clone(&shared.router.nodes)));
     let begun = initialized_file::InitializedFile(shared.data.begun(id.0));
     Ok(RaftNode::open(options, group, &begun, events, peers).await?)
+}
+
+/// The other partitions still know keys of one whose loss was accepted.
+fn floor_after_loss(shared: &Shared, id: PartitionId) -> u64 {
+    use skep_engine::limits::KEYS_SKIPPED_AFTER_LOSS as SKIPPED;
+    match shared.data.begins_empty(id.0).exists() {
+        true => SKIPPED + process_nonce() % SKIPPED,
+        false => 0,
+    }
 }

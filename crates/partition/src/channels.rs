@@ -8,11 +8,12 @@
 use std::collections::BTreeSet;
 
 use skep_engine::tables::checkpoint::Checkpoint;
-use skep_engine::{ChannelLoss, channel_disagrees, channel_loss, channel_state};
-use skep_protocol::{ChannelState, Envelope, EnvelopeBody, Feature, PartitionId};
+use skep_engine::tables::keys;
+use skep_engine::{ChannelLoss, Context, Input, channel_disagrees, channel_loss, channel_state};
+use skep_protocol::{ChannelState, Envelope, EnvelopeBody, Feature, Intent, PartitionId};
 use tracing::error;
 
-use crate::limits::LOSS_REPORTED_MS;
+use crate::limits::{DEPLOYMENT_KEYS_SKIPPED_MAX, LOSS_REPORTED_MS};
 use crate::replica::Replica;
 use crate::{Consensus, Effects, ReplicaError};
 
@@ -104,6 +105,24 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             self.channels.unconfirmed.remove(&envelope.source);
         }
         Ok(disagrees)
+    }
+
+    /// Lets a deployment skip some keys until all partitions have answered. One that has a lost
+    /// definition with the same key would take the new one for a repetition.
+    pub(crate) fn with_unused_keys(
+        &self,
+        input: &Input,
+        mut context: Context,
+    ) -> Result<Context, ReplicaError> {
+        if !self.channels.unconfirmed.is_empty()
+            && matches!(input, Input::Client { command, .. } if matches!(command.intent, Intent::Deployment(_)))
+            && let given @ 1.. = keys::given(&self.overlay)?
+        {
+            context.key_floor = context
+                .key_floor
+                .max(given + context.seed % DEPLOYMENT_KEYS_SKIPPED_MAX);
+        }
+        Ok(context)
     }
 
     /// Makes the loss of the applied state visible to health checks.

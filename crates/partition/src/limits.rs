@@ -106,3 +106,7 @@ pub const DRAINED_MARKS_MAX: usize = 32 * JOB_WAITERS_MAX;
 
 /// How long health reports a loss between partitions: long enough to be seen after a holiday.
 pub const LOSS_REPORTED_MS: i64 = 7 * 24 * 60 * 60 * 1_000;
+
+/// Keys that a deployment skips at most while a loss is not ruled out. Definitions are few, so this
+/// makes a collision unlikely, and it is far below the distance between two key floors.
+pub const DEPLOYMENT_KEYS_SKIPPED_MAX: u64 = 1 << 20;

@@ -387,6 +387,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             key_floor: self.config.key_floor,
             feature_level: self.leading().feature_level,
         };
+        let context = self.with_unused_keys(&input, context)?;
         let request = request_of(&input);
         let begun = Instant::now();
         let (mut outcome, writes) = self.evaluate_safely(&input, &context)?;

@@ -186,3 +186,14 @@ fn new_deployment_replaces_the_lost_versions() {
     pair.places[1].create();
     assert_eq!(pair.places[1].activate().len(), 1);
 }
+
+#[test]
+fn deployment_before_the_first_contact_reuses_no_key() {
+    let (mut pair, ends) = Pair::with_history(FeatureLevel::LATEST);
+    pair.places[0].deploy(&ProcessBuilder::new("lost").start().end().xml());
+    pair.exchange();
+    pair.restart(0, ends[3][0]);
+    pair.places[0].deploy_task();
+    pair.exchange();
+    assert!(pair.places[1].try_create("").is_ok());
+}
