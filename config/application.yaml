@@ -271,6 +271,10 @@ zeebe:
       requireHashWithoutTenant: false
       # Largest document that clients may upload, from 1KB to 16GB.
       maxSize: 100MB
+    # Run or restore as a drill: the backup store is only read, exporters and standby settings are off, and only other drill brokers are joined. The data directory is marked as a drill's.
+    drill: false
+    # Start a data directory that has run as a drill as an ordinary broker, with everything that the drill did. Set it for one start only.
+    acceptDrillData: false
     # Time zone in which cron timers and intervals of days, weeks, months and years are counted, such as Europe/Berlin; the same on all brokers. If not given, that of the machine: TZ, then /etc/localtime.
     timeZone:
     experimental:
