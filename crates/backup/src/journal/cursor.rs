@@ -7,12 +7,11 @@ use bytes::Bytes;
 use skep_blob::BlobStore;
 
 use crate::format::manifest::PartitionManifest;
-use crate::journal::frontier::Segments;
+use crate::journal::mark::Mark;
 use crate::journal::moment::Moment;
 use crate::journal::names::JournalName;
 use crate::journal::reader::{End, OnGap, Outcome, Progress, Reader, Start};
-use crate::journal::recent::RecentSegments;
-use crate::journal::step::Mark;
+use crate::journal::recent::{RecentSegments, Segments};
 use crate::limits::SEGMENT_READS;
 use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;

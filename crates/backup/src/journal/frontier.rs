@@ -5,21 +5,20 @@
 use std::sync::Arc;
 
 use futures::{StreamExt, TryStreamExt, stream};
-use skep_blob::BlobStore;
 use skep_protocol::{CutId, Index};
 
 use crate::error::BackupError;
 use crate::ids::PartitionId;
 use crate::journal::listing::{list_from, list_next, list_page};
+use crate::journal::mark::Mark;
 use crate::journal::moment::{Part, Stretch};
 use crate::journal::names::{JournalName, SegmentName, cover};
 use crate::journal::place::LogPlace;
-use crate::journal::recent::RecentSegments;
+use crate::journal::recent::Segments;
 use crate::journal::segment::Segment;
-use crate::journal::step::{Cursor, Mark};
+use crate::journal::step::Cursor;
 use crate::journal::survey::{FIRST_OF_RESTORED, Until, up_to};
 use crate::limits::{MANIFEST_READS, STEP_BYTES, STEP_SEGMENTS};
-use crate::retry::RetryPolicy;
 use crate::testkit::Bug;
 
 /// How far one step goes.
@@ -80,14 +79,6 @@ impl Ahead {
             false => Err(self.gap.clone().map_or(Halt::End, Halt::Gap)),
         }
     }
-}
-
-/// Reads segments for the planner of a standby.
-#[derive(Clone, Copy)]
-pub(crate) struct Segments<'a> {
-    pub(crate) store: &'a dyn BlobStore,
-    pub(crate) recent: &'a RecentSegments,
-    pub(crate) retry: &'a RetryPolicy,
 }
 
 impl Segments<'_> {

@@ -6,11 +6,10 @@ use skep_protocol::{CutId, Epoch, Position, Sequence};
 
 use crate::format::manifest::PartitionManifest;
 use crate::ids::PartitionId;
-use crate::journal::frontier::Segments;
 use crate::journal::moment::{Moment, Stretch, shown};
 use crate::journal::place::LogPlace;
 use crate::journal::reader::{End, OnGap, Outcome, Progress, Reader, Start};
-use crate::journal::recent::RecentSegments;
+use crate::journal::recent::{RecentSegments, Segments};
 use crate::restore::partition::SinkError;
 use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;

@@ -12,12 +12,12 @@ use bytes::Bytes;
 use futures::{StreamExt, stream};
 use skep_protocol::{CutId, DecodeError, Index, LogEntry, Position};
 
-use crate::journal::frontier::Segments;
 use crate::journal::listing::list_next;
+use crate::journal::mark::Mark;
 use crate::journal::names::{JournalName, SegmentName, cover};
 use crate::journal::place::{Effect, LogPlace};
+use crate::journal::recent::Segments;
 use crate::journal::segment::Segment;
-use crate::journal::step::Mark;
 use crate::limits::SEGMENT_READS;
 use crate::restore_error::RestoreError;
 

@@ -18,6 +18,14 @@ type Entries = VecDeque<(JournalName, SegmentName, Arc<Segment>)>;
 /// Segments of one partition that are kept: the first and the last of a step, and one between.
 const PER_PARTITION: usize = 3;
 
+/// The source from which segments are read.
+#[derive(Clone, Copy)]
+pub(crate) struct Segments<'a> {
+    pub(crate) store: &'a dyn BlobStore,
+    pub(crate) recent: &'a RecentSegments,
+    pub(crate) retry: &'a RetryPolicy,
+}
+
 /// Decoded segments. Clones share them.
 #[derive(Clone, Default)]
 pub struct RecentSegments(Arc<Mutex<Entries>>);

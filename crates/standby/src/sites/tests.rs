@@ -43,7 +43,8 @@ const FORCED: Promote = Promote {
 fn run<T>(bug: Option<Bug>, scenario: impl Future<Output = T>) -> T {
     let mut builder = tokio::runtime::Builder::new_current_thread();
     let runtime = builder.enable_time().start_paused(true).build().unwrap();
-    simulate(bug, || runtime.block_on(scenario))
+    simulate(bug);
+    runtime.block_on(scenario)
 }
 
 #[test]
