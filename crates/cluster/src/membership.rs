@@ -19,7 +19,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::join_all;
+use futures::future::{BoxFuture, join_all};
 use skep_admin::members::MemberStatus;
 use skep_admin::{Reply, RequestError};
 use skep_backup_service::store::OwnedStore;
@@ -32,8 +32,8 @@ use tokio::sync::watch::Sender;
 use tokio::time::{Instant, timeout};
 
 use self::empty_start::Finding;
-pub(crate) use self::report::Request;
-use self::report::{Content, Replica, Report, Reports};
+use self::report::{Content, Replica, Report, Reports, Request};
+use crate::peers::Reporter;
 use crate::router::Router;
 
 /// Interval of the polls while a broker lacks a vote or is refused.
@@ -132,7 +132,7 @@ impl Membership {
         router
             .nodes
             .membership
-            .get_or_init(|| Arc::downgrade(&membership));
+            .get_or_init(|| Arc::<Membership>::downgrade(&membership));
         membership
     }
 
@@ -270,13 +270,8 @@ impl Membership {
         })
     }
 
-    /// This broker's encoded report.
-    pub(crate) fn introduction(&self) -> Bytes {
-        report::encode(&self.full_report())
-    }
-
     /// Executes a request of a connected broker.
-    pub(crate) async fn answer(&self, request: Request) -> Reply<Bytes> {
+    async fn answer(&self, request: Request) -> Reply<Bytes> {
         match request {
             Request::Report => {}
             Request::AcceptEmptyStart => self.advance_empty_start(EmptyStart::Accepted),
@@ -292,29 +287,6 @@ impl Membership {
             }
         }
         Ok(self.introduction())
-    }
-
-    /// Forgets the report of a broker whose connection has ended: it may return with other data.
-    pub(crate) fn forget(&self, broker: NodeId) {
-        self.state().peers.remove(&broker.0);
-    }
-
-    /// Notes a refused broker of this cluster's name and shape.
-    pub(crate) fn meet(&self, peer: &Identity, reason: &str, introduction: &[u8]) {
-        let stranger = Stranger {
-            incarnation: peer.incarnation,
-            reason: reason.to_owned(),
-            report: serde_json::from_slice(introduction).ok(),
-            seen: Instant::now(),
-        };
-        if self
-            .state()
-            .strangers
-            .insert(peer.node.0, stranger)
-            .is_none()
-        {
-            self.router.view.changed.notify_waiters();
-        }
     }
 
     /// Why partitions would have no quorum without this broker.
@@ -356,5 +328,39 @@ impl Membership {
             safe_to_stop: quorum::stop_obstacles(&self.config, &reports, broker).is_empty(),
         });
         all.collect()
+    }
+}
+
+impl Reporter for Membership {
+    fn introduction(&self) -> Bytes {
+        report::encode(&self.full_report())
+    }
+
+    fn forget(&self, broker: NodeId) {
+        self.state().peers.remove(&broker.0);
+    }
+
+    fn meet(&self, peer: &Identity, reason: &str, introduction: &[u8]) {
+        let stranger = Stranger {
+            incarnation: peer.incarnation,
+            reason: reason.to_owned(),
+            report: serde_json::from_slice(introduction).ok(),
+            seen: Instant::now(),
+        };
+        if self
+            .state()
+            .strangers
+            .insert(peer.node.0, stranger)
+            .is_none()
+        {
+            self.router.view.changed.notify_waiters();
+        }
+    }
+
+    fn serve(self: Arc<Self>, request: &[u8]) -> Option<BoxFuture<'static, Result<Bytes, String>>> {
+        let request = Request::decode(request)?;
+        Some(Box::pin(async move {
+            self.answer(request).await.map_err(|error| error.message())
+        }))
     }
 }

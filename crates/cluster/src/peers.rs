@@ -1,6 +1,7 @@
 //! Connections to the other nodes, and the handling of their messages.
 
 mod record;
+mod reporter;
 mod status;
 
 use std::collections::BTreeMap;
@@ -24,6 +25,7 @@ use skep_transport::{Channel, GATEWAY_MIN, Handler, Identity, RequestError, Send
 use tokio::sync::Notify;
 use tracing::{debug, warn};
 
+pub(crate) use self::reporter::Reporter;
 pub use self::status::tell_status;
 use crate::access_checks::{AccessChecks, declared_in};
 use crate::catch_up::fetch::{self, Leader};
@@ -31,7 +33,6 @@ use crate::catch_up::turns::Turns;
 use crate::catch_up::{Transfers, serve};
 use crate::drain::{participant, wire};
 use crate::local_partitions::LocalPartitions;
-use crate::membership::{self, Membership};
 use crate::record::handshake::{self, PeerIdentities};
 use crate::record::level3::UnaskedBrokers;
 use crate::rights_cache::UNKNOWN_RIGHTS;
@@ -65,7 +66,7 @@ pub struct Peers {
     /// For sending the log to replicas that catch up.
     turns: Turns,
     /// Only set on a broker. It owns this, hence the weak reference.
-    pub(crate) membership: OnceLock<Weak<Membership>>,
+    pub(crate) membership: OnceLock<Weak<dyn Reporter>>,
     /// Notified when a node has connected that has not received any status yet.
     greet: Notify,
     /// Only set on a broker: whether its data belongs to it.
@@ -426,7 +427,7 @@ impl NodeHandler {
         }
     }
 
-    fn membership(&self) -> Option<Arc<Membership>> {
+    fn membership(&self) -> Option<Arc<dyn Reporter>> {
         self.nodes.upgrade()?.membership.get()?.upgrade()
     }
 
@@ -593,11 +594,8 @@ impl Handler for NodeHandler {
             .boxed();
         }
         if channel == NEWS {
-            if let Some((request, it)) =
-                membership::Request::decode(&payload).zip(self.membership())
-            {
-                return async move { it.answer(request).await.map_err(|error| error.message()) }
-                    .boxed();
+            if let Some(answer) = self.membership().and_then(|it| it.serve(&payload)) {
+                return answer;
             }
             if let Some(request) = wire::Request::from_bytes(&payload) {
                 let local = Arc::clone(&self.local);

@@ -211,6 +211,9 @@ impl RaftNode {
         if let Some(voters) = store.voters() {
             check_members(&voters, &options.voters()).map_err(RaftError::Options)?;
         }
+        if options.members.len() > 1 {
+            store.mark_committed(options.applied.map(|(index, term)| log_id(index.0, term)));
+        }
         let mut node = Self::start(&options, place, log, store, events, peers).await?;
         node.begin(options, place)
             .await
@@ -230,9 +233,6 @@ impl RaftNode {
         let config = options.config(group, place)?;
         let lease = Duration::from_millis(config.election_timeout_max);
         let applied = options.applied.map(|(index, term)| log_id(index.0, term));
-        if options.members.len() > 1 {
-            store.mark_committed(applied);
-        }
         let progress = Arc::new(Progress::new(applied.as_ref()));
         let kept = Arc::new(options.kept());
         let backlog = Arc::new(Backlog::default());
@@ -245,7 +245,6 @@ impl RaftNode {
             backlog: Arc::clone(&backlog),
             members: options.members.iter().copied().collect(),
         });
-        let voting_rights = options.voting_rights(&store);
         let stats = Arc::new(RaftStats::new(options.node_id, &options.members));
         let network = options.network(group, (&peers, &kept, &stats));
         let (id, config) = (options.node_id, Arc::new(config));
@@ -271,7 +270,7 @@ impl RaftNode {
             raft,
             node_id: id,
             group,
-            voting_rights,
+            voting_rights: options.voting_rights(&store),
             incoming: Arc::default(),
             peers,
             members: options.members.clone().into(),

@@ -10,12 +10,12 @@ use skep_data_dir::{EmptyStart, RestoreMarker};
 use skep_raft::{EntryId, RaftHandle};
 
 /// Version and type of a request.
-const PREFIX: [u8; 2] = [1, 96];
+const HEADER: [u8; 2] = [1, 96];
 
 /// A request to a connected broker, which answers with its report.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) enum Request {
+pub(super) enum Request {
     Report,
     AcceptEmptyStart,
     /// Makes keys jump before the broker next leads.
@@ -28,11 +28,11 @@ pub(crate) enum Request {
 
 impl Request {
     pub fn encode(&self) -> Bytes {
-        [&PREFIX[..], &encode(self)].concat().into()
+        [&HEADER[..], &encode(self)].concat().into()
     }
 
     pub fn decode(bytes: &[u8]) -> Option<Request> {
-        serde_json::from_slice(bytes.strip_prefix(&PREFIX)?).ok()
+        serde_json::from_slice(bytes.strip_prefix(&HEADER)?).ok()
     }
 }
 
