@@ -279,6 +279,7 @@ impl Membership {
             Request::Branch if self.report().content == Content::Used => self.host.branch(),
             Request::Branch => {}
             Request::Recover { partitions, term } => {
+                self.recover_record().await;
                 let all = join_all(partitions.iter().map(|loss| self.accept_loss(loss, term)));
                 let text = "A replica has not started yet. Repeat the command";
                 timeout(ASK_TIMEOUT, all)

@@ -45,11 +45,6 @@ impl Membership {
                 term: now_ms(),
             })
             .await?;
-            if let Some(register) = self.router.nodes.record().filter(|it| !it.has_quorum())
-                && let Err(error) = register.force().await
-            {
-                warn!(%error, "the cluster record has no quorum until all brokers are connected");
-            }
             let view = &self.router.view;
             let is_led = |one: &LostQuorum| view.leader(PartitionId(one.partition_id)).is_some();
             let elected = timeout(
@@ -108,6 +103,17 @@ impl Membership {
             .flatten()
             .next()
             .map_or(Ok(()), |text| Err(RequestError::Unavailable(text)))
+    }
+
+    /// Continues the cluster record from this broker's copy, if it has one and no quorum.
+    pub(super) async fn recover_record(&self) {
+        if let Some(register) = self.router.nodes.record()
+            && register.record().is_some()
+            && !register.has_quorum()
+            && let Err(error) = register.force().await
+        {
+            warn!(%error, "the recovered cluster record is not stored yet");
+        }
     }
 
     /// Lets this broker's replica vote for the survivor.
