@@ -24,6 +24,7 @@ mod recovery;
 mod restores;
 pub mod standby;
 pub mod standby_steps;
+mod writers;
 
 pub use backups::*;
 pub use brokers::*;
@@ -31,3 +32,4 @@ pub use error::{Reply, RequestError};
 pub use operations::*;
 pub use recovery::*;
 pub use restores::*;
+pub use writers::*;

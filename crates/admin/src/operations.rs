@@ -132,6 +132,8 @@ operations! {
     Read preview_restore(PreviewRestore { selection: restores::Selection }) -> recovery::RestorePreview;
     /// Gets this broker's key of the backup store, or its token until it has one.
     Read get_store_key(GetStoreKey {}) -> Option<String>;
+    /// Gets this broker's relation to the backup store, if it has one.
+    Read get_writer(GetWriter {}) -> Option<crate::WriterStatus>;
     /// Makes this cluster the owner of the backup store.
     Write take_store_over(TakeStoreOver {}) -> ();
 

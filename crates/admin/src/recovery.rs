@@ -127,6 +127,9 @@ pub struct TimelineOverview {
     pub parent: Option<u32>,
     /// Why it began.
     pub cause: Cause,
+    /// Whether it continues from an older copy of its parent's data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub rolled_back: bool,
     /// Its relation to the current state.
     pub relation: Relation,
     /// When it began, if that is known.

@@ -187,6 +187,7 @@ impl Journals {
             position: one.position.clone(),
             inbox,
             begin: worker::beginning(opened),
+            opened: worker::place_of(opened).ok(),
             control: Arc::clone(&one.control),
             shown: Arc::clone(&one.shown),
             in_memory: Arc::clone(&self.in_memory),

@@ -2,20 +2,21 @@
 
 use std::sync::Arc;
 
-use skep_backup::{BackupError, Listings, StoreOwner};
-use skep_blob::{BlobErrorKind, BlobRef};
+use skep_backup::{BackupError, Listings};
+use skep_blob::BlobRef;
 use skep_config::{UploadFrom, UploadLimits};
 use tokio::runtime::Handle;
 
 use crate::metrics::BackupMetrics;
+use crate::store::OwnedStore;
 
 /// Settings and resources that all uploads of a node share.
 #[derive(Clone)]
 pub struct BackupSettings {
     /// The backup store.
     pub store: BlobRef,
-    /// The key by which the store knows this cluster, as far as this node has it.
-    pub key: Arc<dyn Fn() -> Option<String> + Send + Sync>,
+    /// The cluster's ownership of the store; `None` if the store is not guarded.
+    pub owned: Option<Arc<OwnedStore>>,
     /// Name of the cluster.
     pub cluster_id: String,
     /// Number of partitions of the cluster.
@@ -40,10 +41,14 @@ impl BackupSettings {
     /// The timeline of this cluster in the store, which is its key; `None` if the store has no owner
     /// yet.
     pub async fn timeline(&self) -> Result<Option<String>, BackupError> {
-        // Every request settles who owns the store, and fails if that is another cluster.
-        match self.store.head(StoreOwner::PATH).await {
-            Err(error) if error.kind() != BlobErrorKind::NotFound => Err(error.into()),
-            _ => Ok((self.key)()),
+        if let Some(owned) = &self.owned {
+            owned.confirm_log().await?;
         }
+        Ok(self.key())
+    }
+
+    /// The key by which the store knows this cluster, as far as this node has it.
+    pub fn key(&self) -> Option<String> {
+        self.owned.as_ref()?.key()
     }
 }

@@ -3,10 +3,13 @@
 mod activation;
 mod check;
 mod claim;
+mod continuity;
 mod encryption;
 pub mod key;
+mod liveness;
 mod open;
 mod owner;
+mod session;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -27,10 +30,12 @@ use crate::error::SetupError;
 pub use activation::{StartingData, activate, timeline_name};
 pub use check::check_store;
 pub use claim::{Peers, line};
+pub use continuity::Continuity;
 pub use encryption::watch_encryption;
 pub use key::read_key;
 pub use open::{Purpose, open_blob_store, open_for_standby, open_keys, open_store};
-pub use owner::{OwnedStore, place};
+pub use owner::{OwnedStore, SinkRefusal, place};
+pub use session::Standing;
 
 /// How long a broker without data waits for the store to report a wrong configuration.
 const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -83,7 +88,7 @@ pub async fn open_configured_store(
     let cluster = (config.cluster_name.as_str(), config.cluster.size);
     let mut owned = OwnedStore::new(Arc::clone(&opened), cluster, data, &found);
     owned.can_rejoin = config.cluster.replication_factor > 2;
-    let owned = Arc::new(owned);
+    let owned = Arc::new(owned.of_broker(config.node_id));
     Ok(Some(StoreOfBroker {
         blobs: Arc::new(GuardedStore::new(opened, owned.clone())),
         owned,
@@ -152,6 +157,8 @@ impl StoreHealth {
 pub async fn look_after(store: StoreOfBroker) {
     let mut pause = PROBE_PAUSE_MIN;
     for attempt in 0u64.. {
+        store.owned.decided().await;
+        let standing = store.owned.standing();
         let nonce = format!("{:016x}-{attempt}", process_nonce());
         let found = match store.owned.checked().await {
             Ok(()) => probe(&*store.blobs, &nonce).await,
@@ -192,7 +199,8 @@ pub async fn look_after(store: StoreOfBroker) {
                 }
             }
         }
-        tokio::time::sleep(pause).await;
+        // A new standing ends the pause.
+        let _ = timeout(pause, store.owned.await_standing(|now| now != standing)).await;
         pause = PROBE_PAUSE_MAX.min(pause * 2);
     }
 }

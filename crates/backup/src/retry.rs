@@ -44,7 +44,7 @@ impl RetryPolicy {
 
     /// Calls until an attempt succeeds. Returns the first error that is not transient, or the last
     /// one.
-    pub(crate) async fn run<T, F>(&self, mut call: impl FnMut() -> F) -> Result<T, BlobError>
+    pub async fn run<T, F>(&self, mut call: impl FnMut() -> F) -> Result<T, BlobError>
     where
         F: Future<Output = Result<T, BlobError>>,
     {

@@ -44,6 +44,10 @@ pub enum Bug {
     UnansweredCommitLifts,
     /// The loser of two promotions repeats its write on the winner's revision.
     LostPromotionRepeated,
+    /// A new leader continues the timeline without comparing its log with the store.
+    ArchiveNotCompared,
+    /// A cluster takes the store without asking whether its owner is running.
+    OwnerNotProbed,
 }
 
 thread_local! {

@@ -43,7 +43,7 @@ use skep_system::shutdown::{every, unless};
 use skep_tls::Network;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
+use tokio::task::{JoinHandle, JoinSet};
 use tracing::{debug, error, info, warn};
 
 use crate::certificates::Certificates;
@@ -96,6 +96,8 @@ pub struct Broker {
     exporters: Arc<Exporters>,
     log: LogStore,
     governed: Governed,
+    /// Keeps the writer session, until the archive and the exporters have stopped.
+    session: JoinSet<()>,
     node: Arc<ManagedNode>,
     /// Also answers requests of other nodes.
     _management: Arc<Api>,
@@ -115,7 +117,7 @@ impl Broker {
         let storage = Storage::open(&config).await?;
         let exporters = Arc::new(storage.open_exporters(&config)?);
         let log = open_log(&config, &storage.data)?;
-        let (store, data, key_floor) = storage.check_log(&config, &log).await;
+        let (store, data, continuity) = storage.check_log(&config, &log).await;
         let governed = govern_by(&log)?;
         let write_back = start_write_back()?;
         let certificates = Arc::new(Certificates::default());
@@ -127,10 +129,16 @@ impl Broker {
         let record = crate::record::open(&config, &data, &router, &exporters)?;
         let backups = |store| backup_settings(&config, &data, store, &metrics);
         let shared = Shared {
-            membership: crate::membership::open(&config, &router, &data, store.as_ref()),
+            membership: crate::membership::open(
+                &config,
+                &router,
+                &data,
+                store.as_ref(),
+                &continuity,
+            ),
             config: Arc::new(config.clone()),
             data: data.clone(),
-            key_floor,
+            continuity,
             time_zone: keeper.zone.clone(),
             log: log.clone(),
             store_options: StoreOptions::default(),
@@ -185,6 +193,7 @@ impl Broker {
             exporters,
             log,
             governed,
+            session: keep_session(&node),
             node,
             _management: management,
             _data: data,
@@ -263,6 +272,11 @@ impl Broker {
         if let Err(error) = joined.await {
             error!(%error, "the broker did not stop cleanly");
         }
+        drop(self.session);
+        if let Some(store) = &self.node.store {
+            let is_ending = self.node.in_place.switched().now_or_never().is_some();
+            store.owned.leave_session(is_ending).await;
+        }
         info!("the broker has stopped");
     }
 }
@@ -303,6 +317,18 @@ fn lead_on(
         identity.run(),
     )));
     work
+}
+
+fn keep_session(node: &ManagedNode) -> JoinSet<()> {
+    let mut task = JoinSet::new();
+    if let Some(store) = &node.store {
+        let (owned, membership) = (Arc::clone(&store.owned), Arc::clone(&node.membership));
+        task.spawn(async move {
+            membership.released().await;
+            owned.keep_session().await;
+        });
+    }
+    task
 }
 
 fn start_write_back() -> Result<Arc<WriteBack>, BrokerError> {
@@ -517,10 +543,9 @@ fn backup_settings(
     store: &StoreOfBroker,
     metrics: &Metrics,
 ) -> BackupSettings {
-    let owned = Arc::clone(&store.owned);
     BackupSettings {
         store: store.blobs.clone(),
-        key: Arc::new(move || owned.key()),
+        owned: Some(Arc::clone(&store.owned)),
         cluster_id: config.cluster_name.clone(),
         partition_count: config.partitions_count,
         message_partitions: data.message_partitions(),

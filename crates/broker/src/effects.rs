@@ -5,13 +5,15 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use skep_backup_service::store::Continuity;
 use skep_cluster::backups::PartitionBackups;
 use skep_cluster::job_delivery::return_undelivered;
 use skep_cluster::router::Router;
 use skep_consumers::exporters::Exporters;
 use skep_partition::consensus::ConsensusEvent;
 use skep_partition::{
-    Activity, Bookkeeping, Effects, Event, FrozenBackup, Happened, LocalPosition, Refusal, Role,
+    Activity, Bookkeeping, Effects, EpochStart, Event, FrozenBackup, Happened, LocalPosition,
+    Refusal, Role,
 };
 use skep_protocol::values::JobBatch;
 use skep_protocol::{
@@ -39,6 +41,8 @@ pub struct NodeEffects {
     pub store: Arc<dyn Compact>,
     /// The node's exporters.
     pub exporters: Arc<Exporters>,
+    /// Compares a new leader's log with the backup store.
+    pub continuity: Arc<Continuity>,
     /// When consensus elected this replica; `None` unless it is about to lead.
     pub elected: Option<Instant>,
     /// The partition's uploads; `None` without a backup store.
@@ -48,6 +52,14 @@ pub struct NodeEffects {
 impl Effects for NodeEffects {
     fn elected(&mut self) {
         self.elected = Some(Instant::now());
+    }
+
+    fn epoch_started(&mut self, start: &EpochStart) {
+        self.continuity.begin_epoch(self.partition, start);
+    }
+
+    fn key_floor(&self) -> u64 {
+        self.continuity.key_floor()
     }
 
     fn respond(&mut self, response: Response) {

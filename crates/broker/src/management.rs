@@ -405,12 +405,14 @@ impl Node for ManagedNode {
     fn problems(&self) -> Vec<String> {
         let refusal = self.router.local.fence.refusal();
         let store = self.store.as_ref();
+        let ownership = store.and_then(|store| store.owned.problem());
         let store = store.and_then(|store| store.health.problem());
         let store = store.or_else(|| self.metrics.kept.obstacle());
         let store = store.or_else(|| self.metrics.kept.recovery()?.problem);
         self.membership
             .problems()
             .into_iter()
+            .chain(ownership)
             .chain(store)
             .chain(
                 refusal

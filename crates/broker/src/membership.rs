@@ -2,19 +2,24 @@
 
 use std::sync::Arc;
 
-use skep_backup_service::store::{OwnedStore, StoreOfBroker};
+use skep_backup_service::store::{Continuity, OwnedStore, StoreOfBroker};
 use skep_cluster::membership::{Host, Membership};
 use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
 use skep_data_dir::DataDir;
 
 struct Primary {
+    continuity: Arc<Continuity>,
     store: Option<Arc<OwnedStore>>,
 }
 
 impl Host for Primary {
     fn store(&self) -> Option<&OwnedStore> {
         self.store.as_deref()
+    }
+
+    fn branch(&self) {
+        self.continuity.branch();
     }
 }
 
@@ -24,8 +29,10 @@ pub fn open(
     router: &Arc<Router>,
     data: &DataDir,
     store: Option<&StoreOfBroker>,
+    continuity: &Arc<Continuity>,
 ) -> Arc<Membership> {
     let host = Primary {
+        continuity: Arc::clone(continuity),
         store: store.map(|store| Arc::clone(&store.owned)),
     };
     Membership::new(

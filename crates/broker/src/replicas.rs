@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use skep_backup_service::settings::BackupSettings;
+use skep_backup_service::store::Continuity;
 use skep_cluster::backups::PartitionBackups;
 use skep_cluster::backups::parts::BackupParts;
 use skep_cluster::catch_up::Transfers;
@@ -53,8 +54,8 @@ pub struct Shared {
     pub config: Arc<BrokerConfig>,
     /// The data directory.
     pub data: DataDir,
-    /// Key counters start above this value.
-    pub key_floor: u64,
+    /// Decides when keys jump and a timeline begins.
+    pub continuity: Arc<Continuity>,
     /// The time zone for timers and expressions.
     pub time_zone: TimeZone,
     /// The log.
@@ -166,6 +167,7 @@ async fn start_replica(
         backups: backups.map(|settings| take_part_in_backups(shared, partition, settings)),
         runtime: tokio::runtime::Handle::current(),
         elected: None,
+        continuity: Arc::clone(&shared.continuity),
         exporters: Arc::clone(exporters),
     };
     let mut replica = BoxedReplica::open(
@@ -209,7 +211,7 @@ fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
         seed: process_nonce() ^ u64::from(id.0),
         time_zone: shared.time_zone.clone(),
         cuts: continuous.map(|continuous| continuous.cut_interval),
-        key_floor: shared.key_floor.max(floor_after_loss(shared, id)),
+        key_floor: floor_after_loss(shared, id),
         controls_clock: shared.config.controls_clock,
         rules: Rules {
             boundary_keys_in_activity_scope: shared.config.boundary_keys_in_activity_scope,
@@ -426,7 +428,7 @@ async fn open_raft(
     let members = shared.config.cluster.distribution.replicas(id.0);
     let members = members.iter().map(|node| u64::from(*node)).collect();
     let elections = &shared.config.cluster.elections;
-    let log = shared.backups.as_ref().and_then(|backups| (backups.key)());
+    let log = shared.backups.as_ref().and_then(BackupSettings::key);
     let is_promoted = shared
         .data
         .restored()

@@ -2,16 +2,15 @@
 
 use std::sync::{Arc, Mutex};
 
-use skep_backup::PartitionId;
 use skep_backup_service::store::{
-    StartingData, StoreOfBroker, activate, open_configured_store, timeline_name,
+    Continuity, StartingData, StoreOfBroker, activate, open_configured_store, timeline_name,
 };
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_data_dir::DataDir;
 use skep_data_dir::ownership::open_owned;
 use skep_log::{GroupId, LogStore};
-use skep_protocol::{Index, TimelineName};
+use skep_protocol::TimelineName;
 use skep_system::clock::now_ms;
 
 use crate::BrokerError;
@@ -21,8 +20,7 @@ use crate::in_place::startup;
 pub struct Storage {
     pub store: Option<StoreOfBroker>,
     pub data: DataDir,
-    /// Key counters start above this value.
-    pub key_floor: u64,
+    pub continuity: Arc<Continuity>,
     /// The timeline in which the log began.
     pub timeline: Arc<Mutex<TimelineName>>,
 }
@@ -37,22 +35,28 @@ impl Storage {
             marker: data.restored(),
             is_first_run: !data.log().exists(),
         };
-        let (key_floor, timeline) = match &store {
-            Some(store) => (
-                store.owned.activate(starting).await?,
-                store.owned.timeline(),
-            ),
+        let (continuity, timeline) = match &store {
+            Some(store) => {
+                store.owned.activate(starting).await?;
+                (store.owned.continuity(), store.owned.timeline())
+            }
             None => {
                 let activation = activate(starting, None, now_ms()).await;
                 let name = timeline_name(activation.next_timeline, &activation.incarnation.0);
-                (activation.key_floor, Arc::new(name.into()))
+                (
+                    Arc::new(Continuity::new(data.path(), activation)),
+                    Arc::new(name.into()),
+                )
             }
         };
+        if data.is_copy() && !starting.is_first_run {
+            continuity.jump_keys();
+        }
         startup::take_store_over(config, store.as_ref()).await;
         Ok(Storage {
             store,
             data,
-            key_floor,
+            continuity,
             timeline,
         })
     }
@@ -67,32 +71,24 @@ impl Storage {
         )?)
     }
 
-    /// Compares the log with its backups, and returns the store, the directory and the key floor.
-    /// One of several brokers may be behind them at any time.
+    /// Reads what new leaders compare their logs with, before any replica starts.
     pub async fn check_log(
-        mut self,
+        self,
         config: &BrokerConfig,
         log: &LogStore,
-    ) -> (Option<StoreOfBroker>, DataDir, u64) {
-        if let Some(store) = &self.store
-            && config.cluster.size == 1
-        {
-            // A partition with a missing or damaged log does not start.
-            let ends = (1..=config.partitions_count).filter_map(|id| {
-                let group = log.group(GroupId(id));
-                let end = group
-                    .next_index()
-                    .ok()
-                    .filter(|end| *end > 0 && group.damage().is_none())?;
-                Some((PartitionId(id), Index(end)))
-            });
-            let ends: Vec<_> = ends.collect();
-            self.key_floor = store
-                .owned
-                .branch_if_rolled_back(&ends)
-                .await
-                .unwrap_or(self.key_floor);
+    ) -> (Option<StoreOfBroker>, DataDir, Arc<Continuity>) {
+        if let Some(store) = &self.store {
+            let is_here = |id: &u32| {
+                config
+                    .cluster
+                    .distribution
+                    .replicas(*id)
+                    .contains(&config.node_id)
+            };
+            let end = |id| (id, log.group(GroupId(id)).next_index().unwrap_or(0));
+            let ends = Vec::from_iter((1..=config.partitions_count).filter(is_here).map(end));
+            store.owned.prepare_comparison(&ends).await;
         }
-        (self.store, self.data, self.key_floor)
+        (self.store, self.data, self.continuity)
     }
 }

@@ -70,6 +70,7 @@ pub fn start(
         };
         let sink = skep_postgres::PostgresSink::new(postgres, partition);
         let driver = Driver {
+            timeline: None,
             replicator: Replicator::new(partition, Box::new(sink)),
             history: Timelines::new(config, &seen),
             archive: archived::open(config, &seen),

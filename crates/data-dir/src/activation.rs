@@ -25,6 +25,12 @@ pub struct Activation {
     pub next_timeline: u32,
     /// The timelines in which this broker's logs began, by key.
     pub timelines: BTreeMap<String, u32>,
+    /// What is still to be compared with the backup store, or to be recorded there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub evidence: Option<skep_backup::history::LogEvidence>,
+    /// The location of the backup store whose running owner this content is a copy of.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub isolated_from: Option<String>,
 }
 
 impl Activation {

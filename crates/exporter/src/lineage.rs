@@ -86,6 +86,12 @@ pub trait Lineage: Send + Sync {
         self.current().map(drop)
     }
 
+    /// Waits until the cluster may export, and returns the id of its timeline. A copy of a running
+    /// cluster may not write to a shared sink. It is cheap once that is decided.
+    fn admit(&self, _is_shared: bool) -> Result<u64, String> {
+        Ok(0)
+    }
+
     /// Compares a position on the timeline with this id. On the current timeline, it does not check
     /// that the partition has reached the position.
     fn relation(&self, timeline: u64, position: Position) -> Result<Relation, String>;

@@ -126,6 +126,7 @@ fn follow(worker: &mut Worker, feed: &Feed) -> Result<Next, ExportError> {
 
 /// Exports while this node leads the partition.
 fn lead(worker: &mut Worker, feed: &Feed) -> Result<Next, ExportError> {
+    let timeline = worker.admit()?;
     worker.open()?;
     // Flush now, to detect a problem with the output before the first record arrives.
     worker.flush(Phase::Exporting)?;
@@ -143,7 +144,7 @@ fn lead(worker: &mut Worker, feed: &Feed) -> Result<Next, ExportError> {
             is_signalled(told, phase, looks) || has_more(told, next)
         });
         (phase, looks) = (told.phase, told.looks);
-        if !told.exports() {
+        if !told.exports() || worker.admit()? != timeline {
             // The next leader's exporter exports what is not flushed here.
             return Ok(Next::Turn);
         }

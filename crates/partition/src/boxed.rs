@@ -12,7 +12,8 @@ use skep_protocol::{
 use skep_state::FlushTicket;
 
 use crate::{
-    Activity, Bookkeeping, Consensus, Effects, FrozenBackup, LocalPosition, Refusal, Replica, Role,
+    Activity, Bookkeeping, Consensus, Effects, EpochStart, FrozenBackup, LocalPosition, Refusal,
+    Replica, Role,
 };
 
 /// The replica that a [`crate::ReplicaThread`] runs.
@@ -40,6 +41,7 @@ impl Consensus for Box<dyn Consensus> {
 impl Effects for Box<dyn Effects> {
     forward! {
         elected();
+        epoch_started(start: &EpochStart);
         respond(response: Response);
         refuse(request: RequestId, refusal: Refusal);
         send(target: PartitionId, envelope: Envelope);
@@ -54,6 +56,10 @@ impl Effects for Box<dyn Effects> {
         fence_applied(fence: Fence);
         role_changed(role: Role, epoch: Epoch);
         feature_level_applied(level: FeatureLevel);
+    }
+
+    fn key_floor(&self) -> u64 {
+        (**self).key_floor()
     }
 
     fn admits_waiters(&self) -> bool {

@@ -93,7 +93,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             time,
             seed: self.next_draw(),
             first_position,
-            key_floor: self.config.key_floor,
+            key_floor: self.config.key_floor.max(self.effects.key_floor()),
             feature_level: self.leading().feature_level,
         };
         let begun = Instant::now();

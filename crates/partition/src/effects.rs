@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use skep_protocol::values::JobBatch;
 use skep_protocol::{
-    Envelope, Epoch, FeatureLevel, Fence, PartitionId, RequestId, Response, Tenant,
+    Envelope, Epoch, FeatureLevel, Fence, Index, PartitionId, Position, RequestId, Response, Tenant,
 };
 use skep_state::FlushTicket;
 
@@ -95,6 +95,31 @@ pub trait Effects: Send {
     /// The applied state has another fence.
     fn fence_applied(&mut self, _fence: Fence) {}
 
+    /// This replica begins an epoch as leader, and has not evaluated a command in it yet.
+    fn epoch_started(&mut self, _start: &EpochStart) {}
+
+    /// Raises [`crate::ReplicaConfig::key_floor`] while the replica runs. It must be cheap.
+    fn key_floor(&self) -> u64 {
+        0
+    }
+
     /// The role has changed.
     fn role_changed(&mut self, role: Role, epoch: Epoch);
+}
+
+/// The state of a new leader, which contains every committed entry.
+#[derive(Clone, Copy, Debug)]
+pub struct EpochStart {
+    /// The index of the entry that begins the epoch.
+    pub index: Index,
+    /// The epoch.
+    pub epoch: Epoch,
+    /// The position of the last record.
+    pub position: Position,
+    /// The partition's clock; `None` if clients can set it back.
+    pub time: Option<i64>,
+    /// The clock before the epoch.
+    pub previous_time: i64,
+    /// The counter of the last assigned key.
+    pub key_counter: u64,
 }

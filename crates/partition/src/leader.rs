@@ -14,9 +14,9 @@ use crate::dry_run::Held;
 use crate::limits::{ANNOUNCED_TYPES_MAX, DUE_POLL_MS};
 use crate::own_work::OwnWork;
 use crate::replica::Replica;
-use crate::{Activity, Consensus, Effects, Refusal, ReplicaError, Role};
+use crate::{Activity, Consensus, Effects, EpochStart, Refusal, ReplicaError, Role};
 use skep_engine::tables::clock::Setting;
-use skep_engine::tables::{continuations, jobs};
+use skep_engine::tables::{continuations, jobs, keys};
 use skep_engine::{Input, Send};
 
 /// A replica's way from follower to leader.
@@ -186,6 +186,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             self.lose_leadership(&Lost::Fenced);
         }
         self.undelivered.clear();
+        let previous_time = self.applied.time;
         self.applied.epoch += 1;
         self.applied.sequence = 0;
         self.applied.time = self.applied.time.max(entry.time);
@@ -201,6 +202,14 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             0,
             "a new leader starts with an empty overlay"
         );
+        self.effects.epoch_started(&EpochStart {
+            index: self.local.raft_index(),
+            epoch: self.applied.epoch(),
+            position: self.applied.position(),
+            time: (!self.config.controls_clock).then_some(self.applied.time),
+            previous_time,
+            key_counter: keys::given(&self.overlay)?,
+        });
         self.leadership = Leadership::Leading(Leading {
             term,
             epoch: self.applied.epoch(),

@@ -64,7 +64,7 @@ pub use clock::Reading;
 pub use consensus::{Consensus, ConsensusEvent, Unproposed};
 pub use crash_marker::{CrashMarker, CrashMarkerFile};
 pub use dry_run::{DryRun, DryRunAnswer};
-pub use effects::{Effects, Refusal, Role};
+pub use effects::{Effects, EpochStart, Refusal, Role};
 pub use error::ReplicaError;
 pub use inbox::{Event, FlowControl, Inbox, Receiver, inbox};
 pub use job_types::{JOB_TYPES, JobTypeNames};

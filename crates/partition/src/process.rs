@@ -384,7 +384,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             time: building.time,
             seed: self.draw(),
             first_position: building.next_position(),
-            key_floor: self.config.key_floor,
+            key_floor: self.config.key_floor.max(self.effects.key_floor()),
             feature_level: self.leading().feature_level,
         };
         let context = self.with_unused_keys(&input, context)?;

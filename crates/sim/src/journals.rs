@@ -326,18 +326,12 @@ impl World {
         let found = stores.wait(async { timeout(STORE_TIMEOUT, finding).await });
         let (mut writer, continued) = match found {
             Ok(Ok(found)) => found,
-            Ok(Err(error @ ContinueError::Entry(_))) => {
+            Ok(Err(error @ (ContinueError::Entry(_) | ContinueError::Diverged))) => {
                 return Err(violation(place, &error.to_string()));
             }
             Ok(Err(_)) | Err(_) => return Ok(None),
         };
         match continued {
-            Continued::Beside => {
-                return Err(violation(
-                    place,
-                    "the stored journal is taken for that of another log",
-                ));
-            }
             Continued::BehindGap(reason) if self.cluster.is_none() => {
                 return Err(violation(place, &reason));
             }

@@ -68,7 +68,7 @@ impl ReadBack {
     /// Returns the number of segments that were listed.
     async fn visit(&self, reached: &mut Option<(JournalName, Index)>) -> Result<usize, Fault> {
         let (store, retry) = (&*self.settings.store, RetryPolicy::never());
-        let Some(timeline) = self.settings.timeline().await? else {
+        let Some(timeline) = self.settings.key() else {
             return Ok(0);
         };
         let partition = skep_backup::PartitionId(self.partition.0);

@@ -64,6 +64,8 @@ pub struct Worker {
     pub inbox: Inbox,
     /// The beginning of the partition's log, if it was opened there.
     pub begin: Option<LogPlace>,
+    /// Where the replica was opened.
+    pub opened: Option<LogPlace>,
     pub control: Arc<Control>,
     pub shown: Arc<Shown>,
     /// Limits the segments of all partitions in memory.
@@ -92,7 +94,7 @@ impl From<BackupError> for Fault {
 }
 
 /// The place that a replica has reached.
-fn place_of(seen: &Inspection<'_>) -> Result<LogPlace, StateError> {
+pub fn place_of(seen: &Inspection<'_>) -> Result<LogPlace, StateError> {
     let cut = seen.state.get(&CUT_KEY)?;
     // One that cannot be read is none that a moment could lie behind.
     let cut = cut.and_then(|bytes| Cut::decode(&bytes).ok());
@@ -212,7 +214,7 @@ impl Worker {
         // Another leader may have continued the archive.
         session.take_if(|one| one.role_changes != told.role_changes);
         while self.control.told().role_changes == told.role_changes {
-            let key = (self.settings.key)();
+            let key = self.settings.key();
             if session
                 .take_if(|one| key.as_ref() != Some(&one.timeline))
                 .is_some()
@@ -269,14 +271,21 @@ impl Worker {
             skep_backup::PartitionId(self.partition.0),
         );
         let (store, retry) = (&*self.settings.store, RetryPolicy::never());
-        let finding = JournalWriter::find(store, of, self.begin, &self.log, &retry);
-        let (writer, continued) = self.wait(finding)?;
+        let continuity = self.settings.owned.as_ref().map(|owned| owned.continuity());
+        // A timeline that began after the start also gets the work in between.
+        let has_branched = continuity
+            .as_ref()
+            .is_some_and(|one| !one.former_logs().is_empty());
+        let begin = self.opened.filter(|_| has_branched).or(self.begin);
+        let found = self.wait(JournalWriter::find(store, of, begin, &self.log, &retry));
+        if let (Err(Fault::Journal(ContinueError::Diverged)), Some(continuity)) =
+            (&found, continuity)
+        {
+            continuity.branch_from(&timeline);
+        }
+        let (writer, continued) = found?;
         match continued {
             Continued::Whole => {}
-            Continued::Beside => warn!(
-                partition = self.partition.0,
-                "the journal in the backup store is that of another log, since the partition was restored a second time or begun anew; it stays, and a new one begins"
-            ),
             Continued::BehindGap(reason) => self.has_gap(&reason),
         }
         Ok(Session {

@@ -36,6 +36,8 @@ pub(super) fn blank(marker: Option<&RestoreMarker>, is_first_run: bool) -> Activ
         key_floor: 0,
         next_timeline: marker.map_or(0, |marker| marker.next_timeline).max(1),
         timelines: Default::default(),
+        evidence: None,
+        isolated_from: None,
     }
 }
 

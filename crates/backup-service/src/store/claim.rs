@@ -6,20 +6,24 @@
 //! quorum finds one of them.
 //!
 //! A cluster may succeed the owner if it was restored from the owner's backups, or if it has no data
-//! and runs in the owner's place. Otherwise only an operator can give it the store.
+//! and runs in the owner's place. It must acquire the writer session first, which a running owner
+//! prevents. Otherwise only an operator can give it the store.
 
 use std::fmt::Debug;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use skep_admin::WriterStatus;
 use skep_backup::history::{
     Cause, History, Origin, Planner, Recorded, Rollback, Search, Timeline, other_part,
 };
 use skep_backup::testkit::Bug;
 use skep_backup::{BackupError, BackupState, RetryPolicy, StoreOwner, read_backup};
-use skep_blob::BlobStore;
+use skep_blob::{BlobError, BlobStore};
 use tokio::time::sleep;
 use tracing::info;
+
+use crate::store::session::Sessions;
 
 /// Pause between two questions to the other brokers.
 const QUESTION_PAUSE: Duration = Duration::from_millis(200);
@@ -32,6 +36,16 @@ pub(super) const RESTORED: &str = "+restored";
 pub trait Peers: Debug + Send + Sync {
     /// For each one that answers, the key of its log, or its token if it has no key yet.
     fn store_keys(&self) -> BoxFuture<'_, Vec<String>>;
+
+    /// For each one that answers, its status; `None` if its release has no writer sessions.
+    fn writers(&self) -> BoxFuture<'_, Vec<Option<WriterStatus>>> {
+        Box::pin(async { Vec::new() })
+    }
+
+    /// The ids of those that are connected.
+    fn connected(&self) -> Vec<u32> {
+        Vec::new()
+    }
 }
 
 /// The restore that a broker's data comes from.
@@ -57,8 +71,18 @@ pub(super) enum ClaimError {
     SupersededInOtherPart,
     #[error("the cluster has not begun its timeline yet: that needs a quorum of its brokers")]
     Undecided,
+    #[error(
+        "this cluster is a copy of another cluster, which was running and owns the backup store. It does not use the store or the exporters' databases, and is not the active site. For a test, start it with 'skep broker --drill'. To replace the other cluster, stop that and send POST /actuator/backupStore/takeOver to this one"
+    )]
+    Isolated,
     #[error(transparent)]
     Store(#[from] BackupError),
+}
+
+impl From<BlobError> for ClaimError {
+    fn from(error: BlobError) -> ClaimError {
+        ClaimError::Store(error.into())
+    }
 }
 
 /// The owner that a broker belongs to, and the timeline in which its log began.
@@ -68,6 +92,11 @@ pub(super) type Settled = (StoreOwner, u32);
 pub(super) struct Claim<'a> {
     pub store: &'a dyn BlobStore,
     pub peers: Option<&'a dyn Peers>,
+    pub sessions: Option<&'a Sessions>,
+    /// Whether an operator has ordered it, so that a running owner is displaced.
+    pub is_forced: bool,
+    /// The key that the log has if a member of the broker's session has begun a timeline.
+    pub branch_key: Option<String>,
     pub cluster: &'a str,
     pub cluster_size: u32,
     pub place: &'a str,
@@ -93,8 +122,7 @@ impl Claim<'_> {
     pub async fn settle(&self, questions: u32) -> Result<Option<Settled>, ClaimError> {
         for _ in 0..ATTEMPTS {
             let recorded = Recorded::read(self.store, self.now_ms, &RetryPolicy::never()).await?;
-            self.check_successor(&recorded, &[])?;
-            self.check_other_part().await?;
+            self.check_unfenced(&recorded).await?;
             if let Some(cause) = self.right_to_begin(&recorded).await? {
                 match self.begin(&recorded, cause, Vec::new()).await? {
                     None => continue,
@@ -132,6 +160,11 @@ impl Claim<'_> {
             if defers || !self.is_quorum(&answers) {
                 break;
             }
+            if let Some(sessions) = self.sessions
+                && !sessions.acquire(self, owner).await?
+            {
+                continue;
+            }
             if let Some(begun) = self.begin(&recorded, Cause::EmptyStart, answers).await? {
                 return Ok(Some(begun));
             }
@@ -146,8 +179,7 @@ impl Claim<'_> {
             if let Some(peers) = self.peers.filter(|_| self.key.is_none()) {
                 self.key = known_log(&recorded, &peers.store_keys().await).cloned();
             }
-            self.check_successor(&recorded, &[])?;
-            self.check_other_part().await?;
+            self.check_unfenced(&recorded).await?;
             if let Some(owner) = recorded
                 .owner
                 .as_ref()
@@ -162,17 +194,44 @@ impl Claim<'_> {
         Err(ClaimError::Undecided)
     }
 
-    /// Whether older data may begin a timeline: it is the owner's, or has replaced the owner's in
-    /// the same place. A cluster that has lost the store to another must not get it back this way.
-    pub async fn may_branch(&self, recorded: &Recorded) -> bool {
-        let Some(owner) = &recorded.owner else {
-            return false;
+    /// Older data may begin a timeline if it is the owner's, or has replaced the owner's in the
+    /// same place. A cluster that has lost the store to another must not get it back this way.
+    pub async fn check_branch(
+        &self,
+        recorded: &Recorded,
+        peers: &[WriterStatus],
+    ) -> Result<(), ClaimError> {
+        self.check_unfenced(recorded).await?;
+        let is_own = |owner: &StoreOwner| {
+            owner.key == self.log()
+                || owner.place == self.place
+                || peers.iter().any(|peer| peer.writer.place == owner.place)
         };
-        owner.key == self.log()
-            || self.is_place_unique
-                && owner.place == self.place
-                && self.check_successor(recorded, &[]).is_ok()
-                && self.check_other_part().await.is_ok()
+        let has_key = |key: &str| peers.iter().any(|peer| peer.evidence.log == key);
+        match &recorded.owner {
+            // This broker has yet to join the cluster's timeline.
+            Some(owner) if owner.key != self.log() && has_key(&owner.key) => {
+                Err(ClaimError::Undecided)
+            }
+            Some(owner) if !self.is_forced && !is_own(owner) => {
+                Err(ClaimError::Foreign(owner.clone()))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if a standby has replaced the cluster.
+    pub async fn check_unfenced(&self, recorded: &Recorded) -> Result<(), ClaimError> {
+        self.check_successor(recorded, &[])?;
+        self.check_other_part().await
+    }
+
+    /// See [`Peers::writers`].
+    pub async fn writers(&self) -> Vec<Option<WriterStatus>> {
+        match self.peers {
+            Some(peers) => peers.writers().await,
+            None => Vec::new(),
+        }
     }
 
     /// Fails if a promotion or a switchover has ended the log of this broker's cluster.
@@ -217,7 +276,7 @@ impl Claim<'_> {
         self.is_unrecorded && from.is_some_and(is_known) && !is_known(self.log())
     }
 
-    fn owner(&self, log: &str) -> StoreOwner {
+    pub fn owner(&self, log: &str) -> StoreOwner {
         StoreOwner {
             cluster: self.cluster.to_owned(),
             key: log.to_owned(),
@@ -226,7 +285,7 @@ impl Claim<'_> {
         }
     }
 
-    fn log(&self) -> &str {
+    pub fn log(&self) -> &str {
         self.key.as_ref().unwrap_or(&self.token)
     }
 
@@ -258,7 +317,8 @@ impl Claim<'_> {
         // Release 6db3a4c5 used the incarnation as the key.
         let theirs = current.incarnation.as_ref().unwrap_or(&current.log);
         let is_new_restore = self.restored.is_some_and(|own| own.incarnation != *theirs);
-        if belongs(self.log()) || Bug::TimelineReused.is_planted() {
+        let has_branched = self.branch_key.as_ref() == Some(&current.log);
+        if belongs(self.log()) || has_branched || Bug::TimelineReused.is_planted() {
             return None;
         }
         let mut answers = Vec::new();

@@ -3,36 +3,36 @@
 //! `owner.json` in the store has the key of the current timeline's log, and each broker keeps a copy
 //! beside its data. If they differ, `claim` decides whether the broker may use the store.
 
+mod writing;
+
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock, PoisonError};
 use std::time::Duration;
 
-use futures::future::{BoxFuture, try_join_all};
-use skep_backup::history::{
-    Cause, History, Origin, Recorded, Rollback, key_ceiling, next_key_floor, publish_key_floor,
-    read_owner,
-};
-use skep_backup::journal::archive_reaches;
-use skep_backup::{BackupError, PartitionId, RetryPolicy, StoreOwner};
+use futures::future::BoxFuture;
+use skep_backup::history::{Cause, History, Origin, Recorded, publish_key_floor, read_owner};
+use skep_backup::{BackupError, RetryPolicy, StoreOwner};
 use skep_blob::{BlobError, BlobErrorKind, BlobRef, Guard};
 use skep_data_dir::{
-    Activation, DataDirState, IdentityFile, KeptIdentity, Owner, read_store_owner,
-    write_store_owner,
+    DataDirState, IdentityFile, KeptIdentity, Owner, read_store_owner, write_store_owner,
 };
-use skep_protocol::{Index, TimelineName};
-use skep_system::clock::{Clock, SystemClock, process_nonce};
+use skep_protocol::TimelineName;
+use skep_system::clock::{Clock, SystemClock};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
-use tracing::warn;
 
 use crate::error::SetupError;
-use crate::store::activation::{STORE_TIMEOUT, StartingData, activate, blank, save, timeline_name};
+use crate::store::activation::{STORE_TIMEOUT, StartingData, activate, blank, timeline_name};
 use crate::store::claim::{
     Claim, ClaimError, Peers, RESTORED, Restored, Settled, joined_log, line,
 };
+use crate::store::continuity::Continuity;
+use crate::store::session::{Sessions, Standing};
+
+pub use writing::SinkRefusal;
 
 const OWNER: &str = StoreOwner::PATH;
 
@@ -59,7 +59,11 @@ pub struct OwnedStore {
     place: String,
     directory: PathBuf,
     restored: Option<Restored>,
-    activation: std::sync::Mutex<Activation>,
+    continuity: Arc<Continuity>,
+    /// `None` for a command, which has no log to write.
+    sessions: Option<Sessions>,
+    /// Held while the standing is determined.
+    establishing: Mutex<()>,
     timeline: Arc<std::sync::Mutex<TimelineName>>,
     others: OnceLock<Arc<dyn Peers>>,
     last: Mutex<Option<Checked>>,
@@ -125,7 +129,9 @@ impl OwnedStore {
                     partition_count: marker.partition_count,
                 },
             }),
-            activation: blank(marker, true).into(),
+            continuity: Arc::new(Continuity::new(data, blank(marker, true))),
+            sessions: None,
+            establishing: Mutex::default(),
             timeline: Arc::default(),
             others: OnceLock::new(),
             last: Mutex::new(None),
@@ -141,6 +147,21 @@ impl OwnedStore {
         OwnedStore { clock, ..self }
     }
 
+    /// The same for a broker, which must run [`OwnedStore::keep_session`].
+    #[must_use]
+    pub fn of_broker(self, node: u32) -> OwnedStore {
+        let sessions = Sessions::new(self.unguarded(), node, &self.place, self.continuity());
+        OwnedStore {
+            sessions: Some(sessions),
+            ..self
+        }
+    }
+
+    /// The comparison of the broker's logs with this store.
+    pub fn continuity(&self) -> Arc<Continuity> {
+        Arc::clone(&self.continuity)
+    }
+
     /// Prepares the start of the broker, and returns its key floor.
     pub async fn activate(&self, data: StartingData<'_>) -> Result<u64, SetupError> {
         let activation = activate(data, Some(&*self.store), self.clock.now_ms()).await;
@@ -150,7 +171,11 @@ impl OwnedStore {
         let log = self.key().unwrap_or_else(|| activation.token.clone());
         self.name_timeline(known.unwrap_or(activation.next_timeline), &log);
         let floor = activation.key_floor;
-        *self.activation() = activation;
+        self.continuity
+            .activate(activation, self.key(), !data.is_first_run);
+        if let Some(sessions) = self.sessions.as_ref().filter(|one| one.is_isolated()) {
+            sessions.set_standing(Standing::Isolated);
+        }
         match timeout(STORE_TIMEOUT, self.repetition()).await {
             Ok(Some(timeline)) => Err(SetupError::Superseded {
                 directory: self.directory.clone(),
@@ -177,51 +202,6 @@ impl OwnedStore {
             current.log != key && current.members.len() > 1 && !current.members.contains(&key);
         (is_other && current.incarnation.as_ref() == Some(&restored.incarnation))
             .then_some(current.number)
-    }
-
-    /// Begins a timeline if the store is ahead of a single broker's logs, which end before these
-    /// indexes: its data directory is an older copy, such as a volume snapshot. Returns the new key
-    /// floor.
-    pub async fn branch_if_rolled_back(&self, ends: &[(PartitionId, Index)]) -> Option<u64> {
-        let (store, key, retry) = (&*self.store, self.key()?, RetryPolicy::never());
-        let probing = async {
-            let recorded = Recorded::read(store, self.clock.now_ms(), &retry).await?;
-            let probes = ends.iter().map(async |&(partition, end)| {
-                let log = (key.as_str(), partition);
-                let is_archived = archive_reaches(store, log, end, &retry).await?;
-                let is_backed_up = recorded.backup_reaches(store, log, end, &retry).await?;
-                Ok::<_, BackupError>(is_archived || is_backed_up)
-            });
-            let is_ahead = try_join_all(probes).await?.contains(&true);
-            Ok::<_, BackupError>(is_ahead.then_some(recorded))
-        };
-        let recorded = timeout(STORE_TIMEOUT, probing).await.ok()?.ok()??;
-        warn!(
-            "the data directory is older than the backups. The later work stays restorable: see 'skep backup timeline'"
-        );
-        let ceiling = key_ceiling(store, &recorded.backups, &retry).await.ok()?;
-        let floor = {
-            let mut activation = self.activation();
-            activation.key_floor =
-                next_key_floor(ceiling.max(activation.key_floor), process_nonce());
-            activation.token = blank(None, false).token;
-            save(&activation, &self.directory);
-            activation.key_floor
-        };
-        let mut claim = self.claim();
-        if claim.may_branch(&recorded).await {
-            (claim.key, claim.restored) = (Some(claim.token.clone()), None);
-            let ends = ends.iter().map(|(id, end)| (id.0, end.0)).collect();
-            claim.rollback = Some(Rollback { from: key, ends });
-            let begun = match claim.take_over(Cause::TakeOver).await {
-                Ok(settled) => self.keep(settled).await,
-                Err(error) => Err(self.failed(error)),
-            };
-            if let Err(error) = begun {
-                warn!(%error, "no timeline could be begun for the older data");
-            }
-        }
-        Some(floor)
     }
 
     /// The timeline in which the cluster's log began.
@@ -297,13 +277,21 @@ impl OwnedStore {
                 // users report a failure.
                 let _ = self.checked_within(FENCE_INTERVAL).await;
             }
+            if history
+                .current()
+                .is_some_and(|one| Some(&one.log) == self.branch_key().as_ref())
+            {
+                // The check joins the timeline that another broker has begun.
+                let _ = self.checked_within(Duration::ZERO).await;
+                return self.key();
+            }
             return Some(own.key);
         }
         let answers = match self.others.get() {
             Some(peers) => peers.store_keys().await,
             None => Vec::new(),
         };
-        joined_log(history, &self.activation().token, &answers)
+        joined_log(history, &self.continuity.activation().token, &answers)
     }
 
     /// The store without this guard, for the protocol that decides which site owns it.
@@ -315,26 +303,30 @@ impl OwnedStore {
     pub fn key_or_token(&self) -> String {
         let mark = self.restored.as_ref().map_or("", |_| RESTORED);
         self.key()
-            .unwrap_or_else(|| format!("{}{mark}", self.activation().token))
+            .unwrap_or_else(|| format!("{}{mark}", self.continuity.activation().token))
     }
 
     /// Transfers the ownership to this cluster, whoever the present owner is.
     pub async fn take_over(&self) -> Result<(), BlobError> {
-        self.take(Cause::TakeOver).await
+        Box::pin(self.take(Cause::TakeOver))
+            .await
+            .map_err(|error| self.failed(error))
     }
 
     /// The same after the undo of a restore, whose cluster owns the store.
     pub async fn take_over_from_undone(&self) -> Result<(), BackupError> {
         // Without a key there is no log to continue, and each broker would begin its own timeline.
         if self.key().is_some() {
-            self.take(Cause::Undo).await?;
+            Box::pin(self.take(Cause::Undo))
+                .await
+                .map_err(|error| self.failed(error))?;
         }
         Ok(())
     }
 
-    async fn take(&self, cause: Cause) -> Result<(), BlobError> {
+    async fn begin(&self, claim: Claim<'_>, cause: Cause) -> Result<(), BlobError> {
         let mut last = self.last.lock().await;
-        let settled = self.claim().take_over(cause).await;
+        let settled = claim.take_over(cause).await;
         self.keep(settled.map_err(|error| self.failed(error))?)
             .await?;
         *last = None;
@@ -343,13 +335,26 @@ impl OwnedStore {
 
     /// Checks whether this cluster may use the store.
     pub async fn checked(&self) -> Result<(), BlobError> {
+        if let Some(sessions) = &self.sessions {
+            if self.standing() == Standing::Isolated {
+                return Err(self.failed(ClaimError::Isolated));
+            }
+            if self.continuity.has_diverged() {
+                // Reads show the new timeline, but also work if it cannot be begun.
+                let _ = self.establish(sessions).await;
+            }
+        }
         self.checked_within(CHECK_INTERVAL).await
     }
 
     /// Checks whether it may read the store and archive its log, as a superseded cluster still may.
     pub async fn checked_for_archive(&self) -> Result<(), BlobError> {
         let checked = self.checked().await;
-        self.superseded.get().map_or(checked, |_| Ok(()))
+        let is_original = self.standing() != Standing::Isolated;
+        self.superseded
+            .get()
+            .filter(|_| is_original)
+            .map_or(checked, |_| Ok(()))
     }
 
     async fn checked_within(&self, valid_for: Duration) -> Result<(), BlobError> {
@@ -363,7 +368,7 @@ impl OwnedStore {
         if let Some((at, answer)) = &*last {
             let interval = match answer {
                 Ok(()) => valid_for,
-                Err(_) => REFUSAL_INTERVAL,
+                Err(_) => REFUSAL_INTERVAL.min(valid_for),
             };
             if at.elapsed() < interval {
                 return answer.clone();
@@ -403,7 +408,7 @@ impl OwnedStore {
                 self.keep(settled).await?;
             }
         }
-        let floor = self.activation().key_floor;
+        let floor = self.continuity.key_floor();
         match publish_key_floor(&*self.store, floor, &retry).await {
             Err(error) if error.is_transient() => Err(self.failed(error.into())),
             // A full store can still be read and emptied; the next check tries again.
@@ -414,11 +419,14 @@ impl OwnedStore {
     fn claim(&self) -> Claim<'_> {
         // A damaged file prevents the start of the broker.
         let kept = KeptIdentity::read(&self.directory).ok().flatten();
-        let activation = self.activation();
+        let activation = self.continuity.activation();
         Claim {
             kept_identity: kept.map(|kept| kept.restore_id),
             store: &*self.store,
             peers: self.others.get().map(|peers| &**peers),
+            sessions: self.sessions.as_ref(),
+            is_forced: false,
+            branch_key: self.branch_key(),
             cluster: &self.cluster,
             cluster_size: self.cluster_size,
             place: &self.place,
@@ -433,11 +441,10 @@ impl OwnedStore {
         }
     }
 
-    fn activation(&self) -> MutexGuard<'_, Activation> {
-        // Every change leaves the value consistent.
-        self.activation
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+    fn branch_key(&self) -> Option<String> {
+        let sessions = self.sessions.as_ref()?;
+        let session = Some(sessions.current()).filter(|one| one.has(&sessions.own))?;
+        Some(writing::branch_key(&self.key()?, &session))
     }
 
     async fn owner(&self) -> Result<Option<StoreOwner>, BlobError> {
@@ -465,14 +472,17 @@ impl OwnedStore {
     }
 
     fn keep_locally(&self, (owner, timeline): &Settled) -> Result<(), BlobError> {
-        let mut activation = self.activation();
-        let timeline = *activation
+        let known = self
+            .continuity
+            .activation()
             .timelines
-            .entry(owner.key.clone())
-            .or_insert(*timeline);
-        self.name_timeline(timeline, &owner.key);
-        save(&activation, &self.directory);
-        write_store_owner(&self.directory, owner).map_err(|error| self.error(error.to_string()))
+            .get(&owner.key)
+            .copied();
+        self.name_timeline(known.unwrap_or(*timeline), &owner.key);
+        write_store_owner(&self.directory, owner).map_err(|error| self.error(error.to_string()))?;
+        // Last, so that a crash cannot leave the former key without the evidence against it.
+        self.continuity.set_log(&owner.key, *timeline);
+        Ok(())
     }
 
     fn failed(&self, error: ClaimError) -> BlobError {
@@ -480,9 +490,9 @@ impl OwnedStore {
             ClaimError::Foreign(owner) => self.refusal(&owner),
             ClaimError::Store(BackupError::Store(error)) => error,
             ClaimError::Store(error) => self.error(error.to_string()),
-            ClaimError::Superseded(_) | ClaimError::SupersededInOtherPart => {
-                self.error(error.to_string())
-            }
+            ClaimError::Superseded(_)
+            | ClaimError::SupersededInOtherPart
+            | ClaimError::Isolated => self.error(error.to_string()),
             ClaimError::Undecided => BlobError::new(
                 BlobErrorKind::Unreachable,
                 &self.store.location(),
@@ -513,27 +523,36 @@ impl Guard for OwnedStore {
     }
 
     fn before_write<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<(), BlobError>> {
-        if let Some(refusal) = self.read_only_refusal() {
-            return Box::pin(async { Err(refusal) });
-        }
-        // Chunks and segments are frequent, and harm no other cluster.
-        let is_checked = match self.superseded.get() {
-            Some((archive, _)) => !path.starts_with(archive),
-            None => path.starts_with("backups/"),
-        };
-        match is_checked {
-            true => Box::pin(self.checked_within(FENCE_INTERVAL)),
-            false => Box::pin(async { Ok(()) }),
-        }
+        Box::pin(async move {
+            // Chunks are frequent, and harm no other cluster.
+            match path.starts_with(skep_blob::CHUNKS) {
+                true => self.writable_within(CHECK_INTERVAL).await?,
+                false => self.writable().await?,
+            }
+            let is_checked = match self.superseded.get() {
+                Some((archive, _)) => !path.starts_with(archive) || self.continuity.has_diverged(),
+                None => path.starts_with("backups/"),
+            };
+            if is_checked {
+                self.checked_within(FENCE_INTERVAL).await?;
+            }
+            self.check_segment(path)
+        })
     }
 
     fn before_delete(&self) -> BoxFuture<'_, Result<(), BlobError>> {
-        if let Some(refusal) = self.read_only_refusal() {
-            return Box::pin(async { Err(refusal) });
-        }
-        Box::pin(self.checked_within(FENCE_INTERVAL))
+        Box::pin(async {
+            self.read_only_refusal().map_or(Ok(()), Err)?;
+            match self.writable().await {
+                Err(error) if error.is_transient() || self.is_contested() => Err(error),
+                // A full store has no room for a session, but can still be emptied.
+                _ => self.checked_within(FENCE_INTERVAL).await,
+            }
+        })
     }
 }
 
+#[cfg(test)]
+mod copy_tests;
 #[cfg(test)]
 mod tests;

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use skep_blob::{BlobError, BlobErrorKind, BlobStore};
+use skep_blob::{BlobError, BlobErrorKind, BlobStore, PutOutcome};
 
 use crate::error::BackupError;
 use crate::limits::MANIFEST_BYTES_MAX;
@@ -150,6 +150,27 @@ pub async fn read<T: DeserializeOwned + Send>(
             Ok(Some((body, bytes)))
         }
     }
+}
+
+/// Creates an object; false if it exists with other content. In a store without conditional
+/// writes, two concurrent calls may both succeed.
+pub(crate) async fn create(
+    store: &dyn BlobStore,
+    path: &str,
+    bytes: Bytes,
+    retry: &RetryPolicy,
+) -> Result<bool, BlobError> {
+    let outcome = match retry.run(|| store.put_if_absent(path, bytes.clone())).await {
+        Err(error) if error.kind() == BlobErrorKind::NotSupported => {
+            if !exists(store, path, retry).await? {
+                retry.run(|| store.put(path, bytes.clone())).await?;
+            }
+            PutOutcome::AlreadyExists
+        }
+        outcome => outcome?,
+    };
+    // The object may be that of an earlier attempt whose response was lost.
+    Ok(outcome != PutOutcome::AlreadyExists || retry.run(|| store.get(path)).await? == bytes)
 }
 
 /// Whether an object exists.

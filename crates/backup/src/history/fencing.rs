@@ -30,7 +30,7 @@ impl History {
     fn supersedes(&self, timeline: &Timeline, log: &str) -> bool {
         let replaced = self.get(timeline.number.saturating_sub(1));
         let from = timeline.origin.as_ref().and_then(|one| one.from.as_deref());
-        let mut earlier = self.ancestry(timeline).chain(replaced);
+        let mut earlier = self.descent(timeline).chain(replaced);
         timeline.fences()
             && timeline.log != log
             && (from == Some(log) || earlier.any(|one| one.log == log))

@@ -33,13 +33,15 @@ impl Facts {
             let is_ancestor = history
                 .ancestry(current)
                 .any(|one| one.number == timeline.number);
+            let copied_ms = timeline.rollback.as_ref().map(|one| one.time_ms);
             overview.timelines.push(TimelineOverview {
                 timeline: timeline.number,
-                parent: timeline.parent,
+                parent: history.source(timeline).map(|source| source.number),
+                rolled_back: timeline.rollback.is_some(),
                 cause: timeline.cause,
                 relation: relation(timeline.number, is_ancestor),
                 began_ms: Some(timeline.began_ms).filter(|began| *began > 0),
-                branch_ms: self.branch_ms(timeline),
+                branch_ms: self.branch_ms(timeline).or(copied_ms.filter(|at| *at > 0)),
                 base_backup_id: timeline.origin.as_ref().map(|origin| origin.backup_id.0),
             });
             let last = history.last_of(&timeline.log).unwrap_or(timeline);

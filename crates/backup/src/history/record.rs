@@ -9,8 +9,7 @@ use std::collections::BTreeSet;
 use futures::FutureExt;
 use futures::future::{BoxFuture, try_join, try_join3};
 use serde::{Deserialize, Serialize};
-use skep_blob::{BlobErrorKind, BlobStore, PutOutcome, list_sorted};
-use skep_protocol::Index;
+use skep_blob::{BlobStore, list_sorted};
 
 use crate::error::BackupError;
 use crate::format::document::{self, Format};
@@ -238,21 +237,21 @@ impl Recorded {
             .collect())
     }
 
-    /// Whether the newest backup of a log has a partition's entry at or after the given index.
-    pub async fn backup_reaches(
+    /// A partition's manifest in the newest backup of a log, if it can be read.
+    pub async fn newest_manifest(
         &self,
         store: &dyn BlobStore,
-        (log, partition): (&str, PartitionId),
-        index: Index,
-        retry: &RetryPolicy,
-    ) -> Result<bool, BackupError> {
+        log: &str,
+        partition: PartitionId,
+    ) -> Result<Option<PartitionManifest>, BackupError> {
         let bases = self.bases.of(&self.history, log, None);
         let Some(newest) = bases.iter().find(|base| !base.damaged) else {
-            return Ok(false);
+            return Ok(None);
         };
-        let read = PartitionManifest::read(store, newest.id, partition, retry).await?;
-        let place = read.and_then(|(manifest, _)| manifest.log);
-        Ok(place.is_some_and(|place| place.timeline == log && place.index >= index.0))
+        match PartitionManifest::read(store, newest.id, partition, &RetryPolicy::never()).await {
+            Err(error) if error.is_of_one_document() => Ok(None),
+            read => Ok(read?.map(|(manifest, _)| manifest)),
+        }
     }
 
     /// Writes the second record of how the current timeline began, if its broker was interrupted.
@@ -383,19 +382,6 @@ impl Recorded {
             timelines,
         };
         let (path, bytes) = (path(number), document::encode(FORMAT, &revision));
-        let outcome = match retry
-            .run(|| store.put_if_absent(&path, bytes.clone()))
-            .await
-        {
-            Err(error) if error.kind() == BlobErrorKind::NotSupported => {
-                if !document::exists(store, &path, retry).await? {
-                    retry.run(|| store.put(&path, bytes.clone())).await?;
-                }
-                PutOutcome::AlreadyExists
-            }
-            outcome => outcome?,
-        };
-        // The object may be that of an earlier attempt whose response was lost.
-        Ok(outcome != PutOutcome::AlreadyExists || retry.run(|| store.get(&path)).await? == bytes)
+        Ok(document::create(store, &path, bytes, retry).await?)
     }
 }

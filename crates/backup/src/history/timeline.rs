@@ -31,7 +31,8 @@ pub struct Timeline {
     /// point.
     #[serde(default, skip_serializing_if = "is_default")]
     pub resumed_ms: Option<u64>,
-    /// The branch point of an older copy of a data directory. Only exporters follow it.
+    /// The branch point of an older copy of the volumes. It is no restore point, so such a timeline
+    /// has no parent, and needs a backup of its own.
     #[serde(default, skip_serializing_if = "is_default")]
     pub rollback: Option<Rollback>,
     /// The incarnation of a restored cluster, in hexadecimal.
@@ -68,8 +69,11 @@ pub struct Timeline {
 pub struct Rollback {
     /// The key of that log.
     pub from: String,
-    /// By partition: the index after the copy's last entry.
+    /// By partition: the index after the copy's last entry; 0 if the partition began empty.
     pub ends: BTreeMap<u32, u64>,
+    /// The approximate time of the copy, only for display; 0 if it is unknown.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub time_ms: u64,
 }
 
 /// A primary's attempt at a switchover. It is open until it is aborted or another timeline begins.
@@ -207,6 +211,22 @@ impl History {
     /// A timeline, its parent, and so on.
     pub fn ancestry<'a>(&'a self, of: &'a Timeline) -> impl Iterator<Item = &'a Timeline> {
         successors(Some(of), |timeline| self.get(timeline.parent?))
+    }
+
+    /// The timeline whose data another one began with: its parent, or the one that was rolled back,
+    /// unless a partition has lost everything.
+    pub fn source(&self, of: &Timeline) -> Option<&Timeline> {
+        let Some(rollback) = &of.rollback else {
+            return self.get(of.parent?);
+        };
+        let mut all = self.0.iter();
+        all.rfind(|one| one.log == rollback.from && one.number < of.number)
+            .filter(|_| rollback.ends.values().all(|end| *end > 0))
+    }
+
+    /// Like [`History::ancestry`], but also across rollbacks.
+    pub fn descent<'a>(&'a self, of: &'a Timeline) -> impl Iterator<Item = &'a Timeline> {
+        successors(Some(of), |timeline| self.source(timeline))
     }
 
     /// The timelines in which a time is looked up, the latest first: all but those that were undone.

@@ -2,11 +2,10 @@
 
 use bytes::Bytes;
 use skep_blob::BlobStore;
-use skep_protocol::{CutId, DecodeError, Index, LogEntry};
+use skep_protocol::{DecodeError, Index, LogEntry};
 
 use crate::error::BackupError;
-use crate::ids::PartitionId;
-use crate::journal::listing::{list_before, list_from};
+use crate::journal::listing::list_before;
 use crate::journal::names::JournalName;
 use crate::journal::place::LogPlace;
 use crate::journal::segment::{self, Segment, StoredForm};
@@ -92,7 +91,18 @@ pub async fn find_end(
     near: Index,
     retry: &RetryPolicy,
 ) -> Result<Option<JournalEnd>, BackupError> {
-    let (mut range, mut damaged) = ((near.0, u64::MAX), 0);
+    find_before(store, journal, near, Index(u64::MAX), retry).await
+}
+
+/// The same among the segments that begin before `end`.
+pub(crate) async fn find_before(
+    store: &dyn BlobStore,
+    journal: &JournalName,
+    near: Index,
+    end: Index,
+    retry: &RetryPolicy,
+) -> Result<Option<JournalEnd>, BackupError> {
+    let (mut range, mut damaged) = ((near.0, end.0), 0);
     while damaged < DAMAGED_MAX {
         let mut names = list_before(store, journal, range, retry).await?.names;
         let Some(earliest) = names.first() else { break };
@@ -110,21 +120,4 @@ pub async fn find_end(
         }
     }
     Ok(None)
-}
-
-/// Whether the archive of a partition's log has an entry at or after this index.
-pub async fn archive_reaches(
-    store: &dyn BlobStore,
-    (log, partition): (&str, PartitionId),
-    index: Index,
-    retry: &RetryPolicy,
-) -> Result<bool, BackupError> {
-    let journals = JournalName::all(store, log, partition, retry).await?;
-    let Some(latest) = journals.first() else {
-        return Ok(false);
-    };
-    Ok(!list_from(store, latest, (index.0, CutId::NONE), retry)
-        .await?
-        .names
-        .is_empty())
 }

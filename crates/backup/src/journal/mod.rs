@@ -37,7 +37,7 @@ pub mod testkit;
 mod writer;
 
 pub use cursor::{JournalCursor, NextBatches};
-pub use end::{Compared, JournalEnd, archive_reaches, find_end};
+pub use end::{Compared, JournalEnd, find_end};
 pub use frontier::Stride;
 pub use moment::{JournalGap, Moment, shown};
 pub use names::JournalName;

@@ -17,9 +17,8 @@ pub(crate) const SUSPECT: &str = ".damaged";
 
 /// The journal of one log: that of a partition in a timeline.
 ///
-/// The same partition may begin another log in its timeline: when the same backup is restored twice
-/// without a new nonce, or when the loss of its data was accepted. Its *life* then counts up, and the
-/// journal of the log before stays.
+/// Earlier releases let a partition begin another log in its timeline, after a repeated restore or
+/// a loss of data. Its *life* then counted up.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JournalName {
     pub(crate) timeline: String,

@@ -3,7 +3,7 @@
 //!
 //! # Invariants
 //! - Only committed entries are stored.
-//! - A journal is continued only with the log that it is a copy of. Another log begins another one.
+//! - A journal is continued only with the log that it is a copy of. Another log needs a timeline.
 //! - Where a gap begins, at least one entry is missing in the store, so that readers see it.
 
 use std::io;
@@ -15,7 +15,7 @@ use skep_protocol::{CheckpointId, CutId, DecodeError, Index, LogEntry, Position}
 
 use crate::error::BackupError;
 use crate::ids::PartitionId;
-use crate::journal::end::{Compared, JournalEnd, find_end};
+use crate::journal::end::{Compared, JournalEnd, find_before, find_end};
 use crate::journal::names::JournalName;
 use crate::journal::place::{Effect, LogHash, LogPlace};
 use crate::journal::segment::{AddError, FinishedSegment, SegmentDraft, StoredForm};
@@ -47,6 +47,12 @@ pub enum ContinueError {
     /// What is stored or in the log cannot be read.
     #[error("the log and its journal cannot be compared: {0}")]
     Entry(#[from] DecodeError),
+    /// The archive has other entries than the log.
+    #[error("the log archive has work that this log lacks, so a new timeline begins")]
+    Diverged,
+    /// The archive is longer, but does not contradict the log.
+    #[error("a later leader has continued the log archive")]
+    Behind,
 }
 
 /// How a new leader goes on.
@@ -54,8 +60,6 @@ pub enum ContinueError {
 pub enum Continued {
     /// Where the stored journal ends, or with the first one of the partition.
     Whole,
-    /// With another journal, since the stored one is that of another log.
-    Beside,
     /// Behind a gap, for this reason.
     BehindGap(String),
 }
@@ -111,11 +115,24 @@ impl JournalWriter {
             return Ok((writer, Continued::Whole));
         };
         let next = end.place().next;
-        let continued = match compare_end(&end, first, log)? {
-            Compared::Different => {
-                writer.journal = writer.journal.next();
-                Continued::Beside
+        let committed = log.end();
+        let compared = if Bug::ArchiveNotCompared.is_planted() {
+            Compared::Same
+        } else if next > committed {
+            // A leader's own entries are unique, so the archive of another log differs at the last.
+            let overlap = find_before(store, &writer.journal, committed, committed, retry).await?;
+            match overlap
+                .map(|one| compare_common(&one, first, log))
+                .transpose()?
+            {
+                Some(Compared::Different) => Compared::Different,
+                _ => return Err(ContinueError::Behind),
             }
+        } else {
+            compare_common(&end, first, log)?
+        };
+        let continued = match compared {
+            Compared::Different => return Err(ContinueError::Diverged),
             Compared::Unknown if first > next => {
                 (writer.place, writer.anew_from) = (None, Index(next.0 + 1));
                 Continued::BehindGap(lacks(next))
@@ -277,10 +294,19 @@ pub fn compare_end(
     first: Index,
     log: &dyn CommittedLog,
 ) -> Result<Compared, ContinueError> {
-    let next = end.place().next;
-    if next > log.end() {
-        return Ok(Compared::Different);
+    match end.place().next > log.end() {
+        true => Ok(Compared::Different),
+        false => compare_common(end, first, log),
     }
+}
+
+/// Compares the entries that both a segment and the log have.
+fn compare_common(
+    end: &JournalEnd,
+    first: Index,
+    log: &dyn CommittedLog,
+) -> Result<Compared, ContinueError> {
+    let next = end.place().next.min(log.end());
     let mut entries: Vec<(Index, Bytes)> = Vec::new();
     let mut from = first.max(end.first());
     while from < next {

@@ -78,7 +78,8 @@ pub async fn assess(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
         now_ms: now_ms(),
     };
     let assessing = async {
-        // This may begin the timeline.
+        // This may begin the timeline. A store that refuses only writes can still be assessed.
+        let _ = store.owned.writable().await;
         if let Err(error) = store.owned.checked().await {
             return recoverability::unknown(&present, &error.to_string());
         }

@@ -190,6 +190,11 @@ impl Service for AdminService {
             .map(|store| store.owned.key_or_token()))
     }
 
+    async fn get_writer(&self, _: admin::GetWriter) -> Reply<Option<admin::WriterStatus>> {
+        let store = self.node.store.as_ref();
+        Ok(store.and_then(|store| store.owned.writer_status()))
+    }
+
     async fn take_store_over(&self, _: admin::TakeStoreOver) -> Reply<()> {
         self.node.site.check_unfenced()?;
         let store = self.node.store_of_broker()?;

@@ -79,7 +79,7 @@ impl PrimarySite {
             protection: config.checks.enabled,
             lacks_archive: config.backup.continuous.is_none(),
         };
-        let store = member.owned.as_ref().map(|owned| owned.unguarded());
+        let store = member.owned.as_ref().map(|owned| owned.for_sites());
         let watch =
             store.map(|store| Watch::new(store, member.clone(), Arc::new(SystemClock), options));
         PrimarySite {
@@ -166,6 +166,7 @@ impl PrimarySite {
         let router = &self.member.router;
         !self.member.config.is_drill
             && router.local.fence.refusal().is_none()
+            && !self.member.is_contested()
             && router.view.topology().is_active()
             && self.linked().is_none_or(|watch| watch.status().active)
     }
@@ -188,6 +189,9 @@ impl PrimarySite {
             let brokers = self.member.config.cluster.distribution.replicas(id);
             status.problems.push(format!("Partition {id} has no leader yet. If that lasts, check that brokers {brokers:?} are running"));
         }
+        status
+            .problems
+            .extend(self.member.owned.as_deref().and_then(OwnedStore::problem));
         status.broker_id = router.own.0;
         status.active = self.is_active()
             && router.view.led().len() as u32 == self.member.config.partitions_count;
@@ -198,7 +202,7 @@ impl PrimarySite {
     pub async fn stay_primary(&self) -> Reply<ChangeReport> {
         self.look().await;
         self.check_unfenced()?;
-        if !self.watch()?.status().active {
+        if !self.watch()?.status().active || self.member.is_contested() {
             let text = "This cluster is neither a standby nor the owner of its backup store. Keep its data, which may have work that no backup has. If another site has taken over from it, run 'skep standby rejoin'. Otherwise, to make it a standby, give it new data directories and set zeebe.broker.standby.enabled";
             return Err(RequestError::Conflict(text.to_owned()));
         }
@@ -228,6 +232,10 @@ impl PrimarySite {
 }
 
 impl Member {
+    fn is_contested(&self) -> bool {
+        self.owned.as_deref().is_some_and(OwnedStore::is_contested)
+    }
+
     /// A restore needs every broker, and a fenced one promises none, so this one's part decides.
     async fn check_no_restore(&self) -> Result<(), String> {
         let report = self.in_place.obey(Order::Report).await;
@@ -259,7 +267,7 @@ impl Primary for Member {
     }
 
     fn coordinates(&self) -> bool {
-        self.router.view.leads(KEEPING)
+        self.router.view.leads(KEEPING) && !self.is_contested()
     }
 
     fn activity(&self) -> Option<u64> {

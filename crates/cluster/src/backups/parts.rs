@@ -214,20 +214,11 @@ impl BackupParts {
         backup: &FrozenBackup,
     ) -> Result<Option<LogOfCheckpoint>, skep_backup::BackupError> {
         let settings = &self.settings;
-        let timeline = match (settings.timeline().await, (settings.key)()) {
-            (Ok(timeline), _) => timeline,
-            // The upload retries, and reports a lasting error.
-            (Err(_), Some(key)) => Some(key),
-            (Err(_), None) => {
-                // Any successful request begins the timeline.
-                let (id, retry) = (
-                    BackupId(backup.checkpoint_id.0 as u64),
-                    self.options().retry,
-                );
-                skep_backup::read_status(&*settings.store, id, 0, 0, &retry).await?;
-                (settings.key)()
-            }
-        };
+        if let Some(owned) = &settings.owned {
+            // An unconfirmed key could put the backup into a timeline that the cluster has left.
+            self.options().retry.run(|| owned.confirm_log()).await?;
+        }
+        let timeline = settings.key();
         let index = backup.log_id.index;
         Ok(timeline.map(|timeline| LogOfCheckpoint { timeline, index }))
     }
@@ -483,7 +474,7 @@ mod tests {
             },
             upload_from: UploadFrom::Leader,
             listings: Listings::default(),
-            key: Arc::new(|| None),
+            owned: None,
             runtime: tokio::runtime::Handle::current(),
             metrics: BackupMetrics::default(),
         };
@@ -530,9 +521,8 @@ mod tests {
         let parts = parts_in(Arc::new(GuardedStore::new(store, calls.clone())));
         done(&parts, BackupTask::Store).await;
         parts.publish(CheckpointId(7)).await.unwrap();
-        // The first call looks for the journal's timeline.
         let calls = lock(&calls.0);
-        assert!(calls.len() > 5 && !calls[1..].contains(&false), "{calls:?}");
+        assert!(calls.len() > 5 && !calls.contains(&false), "{calls:?}");
     }
 
     /// Repeats the request until the task has ended.

@@ -85,6 +85,7 @@ impl ExporterControl {
         self.adopt_gaps(&running, &stored);
         let merged = self.with_own_gaps(&running, stored.clone());
         if merged != stored {
+            store.writable().await?;
             export_gaps::write(&*blobs, &merged, &retry).await?;
         }
         Ok(merged == stored)

@@ -11,7 +11,7 @@ use skep_backup::history::{
 use skep_backup::journal::{Compared, compare_end};
 use skep_backup::{BackupError, RestoreError, RetryPolicy};
 use skep_backup_service::archive::log::Log;
-use skep_backup_service::store::{OwnedStore, timeline_name};
+use skep_backup_service::store::{OwnedStore, SinkRefusal, timeline_name};
 use skep_exporter::limits::ARCHIVE_TIMEOUT;
 use skep_exporter::{
     ArchiveReader, ArchivedBatch, Descent, Election, Epochs, Lineage, Progress, Relation,
@@ -32,6 +32,8 @@ const INDEX_TIMEOUT: Duration = Duration::from_secs(30);
 const INDEX_INTERVAL: Duration = Duration::from_millis(20);
 /// How long it waits for a replica that has just started to commit its log.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long it waits for the ownership of the store to be decided before it reports that.
+const ADMISSION_TIMEOUT: Duration = Duration::from_secs(15);
 
 const OTHER_HISTORY: &str = "the log archive has entries that this broker's log lacks, as after a rollback of the data directory; waiting until the log is archived. See 'skep backup list'";
 
@@ -182,6 +184,26 @@ impl Lineage for StoreLineage {
             self.settled()?;
         }
         Ok(*self.timeline.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    fn admit(&self, is_shared: bool) -> Result<u64, String> {
+        if let Some(store) = &self.store {
+            if store.check_sinks() == Err(SinkRefusal::Undecided) {
+                let store = Arc::clone(store);
+                ask(&self.runtime, async move {
+                    let decided = tokio::time::timeout(ADMISSION_TIMEOUT, store.decided()).await;
+                    decided.map_err(|_| SinkRefusal::Undecided)
+                })?;
+            }
+            if is_shared {
+                store.check_sinks().map_err(|refusal| refusal.to_string())?;
+            }
+        }
+        Ok(self
+            .timeline
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .id)
     }
 
     fn await_agreement(&self) -> Result<(), String> {
@@ -354,11 +376,11 @@ impl Lineage for StoreLineage {
     }
 
     fn hold(&self, since: i64) -> Result<(), String> {
-        let (store, since) = (self.settled()?.0.unguarded(), since.max(0).cast_unsigned());
-        ask(
-            &self.runtime,
-            async move { hold_archive(&*store, since).await },
-        )
+        let store = self.store.clone().ok_or("no backup store is configured")?;
+        ask(&self.runtime, async move {
+            store.writable().await?;
+            hold_archive(&*store.unguarded(), since.max(0).cast_unsigned()).await
+        })
     }
 
     fn is_superseded(&self) -> Result<bool, String> {

@@ -143,7 +143,7 @@ impl StoredPositions for Positions {
             .ok_or("no backup store is configured")?;
         let (objects, timeline) = (self.objects.clone(), self.lineage.current()?.id);
         ask(&self.lineage.runtime, async move {
-            store.checked_for_archive().await?;
+            store.writable().await?;
             objects.write(&*store.unguarded(), timeline, position).await
         })
     }

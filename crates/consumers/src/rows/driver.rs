@@ -35,6 +35,8 @@ pub struct Driver {
     pub history: Timelines,
     pub archive: Option<Box<dyn Archive>>,
     pub interval: Duration,
+    /// The timeline of the last round.
+    pub timeline: Option<u64>,
 }
 
 fn exports(orders: Orders) -> bool {
@@ -69,9 +71,26 @@ impl Driver {
         }
     }
 
+    /// Waits until the cluster may export. In a new timeline, the checkpoint is read again.
+    fn admit(&mut self) -> Result<(), String> {
+        let timeline = self.seen.lineage.admit(true)?;
+        if self
+            .timeline
+            .replace(timeline)
+            .is_some_and(|former| former != timeline)
+        {
+            self.history.forget_ownership();
+            self.replicator.reopen();
+        }
+        Ok(())
+    }
+
     fn follow(&mut self, keeps_alive: bool) -> Duration {
         // The database may be down for the very maintenance that the pause is for.
-        if keeps_alive && let Err(error) = self.replicator.keep_alive(&self.history) {
+        if keeps_alive
+            && self.admit().is_ok()
+            && let Err(error) = self.replicator.keep_alive(&self.history)
+        {
             debug!(%error, "a paused exporter cannot renew its heartbeat");
         }
         self.replicator.reopen();
@@ -84,6 +103,7 @@ impl Driver {
 
     /// Sends what the index has now, and returns the time until the next round.
     fn lead(&mut self) -> Result<Duration, String> {
+        self.admit()?;
         let begun = Instant::now();
         let Some(index) = self.source.shown.index() else {
             let failure = self.source.shown.failure();

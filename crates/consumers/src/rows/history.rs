@@ -37,6 +37,11 @@ impl Timelines {
         }
     }
 
+    /// Notes that the sink is not on the present timeline, which has just begun.
+    pub fn forget_ownership(&self) {
+        self.has_owned.set(false);
+    }
+
     /// The id of the present timeline, unique to this cluster if possible.
     fn timeline(&self) -> Result<u64, String> {
         let id = self.lineage.current()?.id;

@@ -122,9 +122,20 @@ impl Worker {
         self.past.lineage.clone().filter(|one| one.has_archive())
     }
 
+    /// Waits until the cluster may export. The exporter must be opened again if the result changes.
+    pub(crate) fn admit(&self) -> Result<Option<u64>, ExportError> {
+        let is_shared = self.exporter.keeps_position();
+        let admitted = self.past.lineage.as_ref().map(|one| one.admit(is_shared));
+        Ok(admitted
+            .transpose()
+            .map_err(ExportError::Sink)?
+            .filter(|_| is_shared))
+    }
+
     /// Decides where an exporter that was just opened continues.
     pub(super) fn locate(&mut self) -> Result<(), ExportError> {
         let past = &mut self.past;
+        let former = past.sink.map(|sink| sink.timeline);
         (past.sink, past.ahead, past.detour, past.replay) = (None, None, None, None);
         past.is_dirty = false;
         let Some(lineage) = past.lineage.clone() else {
@@ -136,6 +147,7 @@ impl Worker {
             return self.inherit();
         }
         let timeline = lineage.current().map_err(ExportError::Archive)?;
+        self.past.has_owned &= former.is_none_or(|id| id == timeline.id);
         self.exporter.set_timeline(timeline);
         let reclaims = self
             .reclaims(&*lineage, timeline.id)

@@ -70,7 +70,7 @@ pub(super) fn hidden(detail: &str) -> String {
 /// Names a current timeline that has no data in common with the followed one.
 pub(super) fn unrelated(history: &History, followed: &Timeline) -> Option<String> {
     let current = history.current()?;
-    (history.ancestry(current).last() != history.ancestry(followed).last()).then(|| {
+    (history.descent(current).last() != history.descent(followed).last()).then(|| {
         format!(
             "timeline {} began with other data, or with none, so the standby keeps that of timeline {}. Promote the standby or restore the primary; to follow the new cluster instead, give the standby new data directories, and keep these, which may have the only copy",
             current.number, followed.number

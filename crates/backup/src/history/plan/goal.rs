@@ -54,7 +54,7 @@ impl Facts {
         let Some(own) = cursor.and_then(|cursor| history.first_of(&cursor.log)) else {
             return true;
         };
-        let root = |of| history.ancestry(of).last().map_or(0, |root| root.number);
+        let root = |of| history.descent(of).last().map_or(0, |root| root.number);
         let (theirs, ours) = (root(timeline), root(own));
         let is_way_back = |one: &Timeline| {
             (one.origin.is_some() || one.cause == Cause::Undo) && one.number > own.number

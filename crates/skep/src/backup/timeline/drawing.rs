@@ -214,6 +214,7 @@ fn origin(timeline: &TimelineOverview) -> String {
         Cause::Start => "first start",
         Cause::Restore => "restore",
         Cause::Undo => "undo",
+        Cause::TakeOver if timeline.rolled_back => "rollback or copy of the volumes",
         Cause::TakeOver => "take-over of the store",
         Cause::EmptyStart => "start without data",
         Cause::Promotion => "promotion of a standby",

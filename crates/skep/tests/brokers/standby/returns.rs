@@ -148,3 +148,52 @@ fn second_log_of_a_timeline_without_a_backup_gets_one() {
         std::thread::sleep(PAUSE);
     }
 }
+
+#[test]
+fn standby_follows_a_cluster_whose_volumes_were_rolled_back() {
+    let a = primary(3, 2);
+    let b = standby_of(&a, 1, 2);
+    let (place, brokers) = (&a.places[0], a.start());
+    deploy(place);
+    let _standby = start_standby(&b);
+    drop(brokers);
+    let snapshots = Vec::from_iter(a.places.iter().map(snapshot));
+    let brokers = a.start();
+    let lost = create(place, 5);
+    await_caught_up(&b);
+    drop(brokers);
+    snapshots.into_iter().for_each(|roll_back| roll_back());
+
+    let _brokers = a.start();
+    let later = create(place, 3);
+    assert!(later.keys.iter().all(|key| !lost.keys.contains(key)));
+    await_problem(place, "--timeline=1");
+    await_caught_up(&b);
+    let drawn = place.skep(&["backup", "timeline"]);
+    assert_eq!(
+        drawn.matches("volumes, from timeline 1").count(),
+        1,
+        "{drawn}"
+    );
+    switch_to(&b);
+    assert_eq!(each_once(&later, &b.places[0]), 3);
+}
+
+#[test]
+fn restored_copy_replaces_a_running_primary_only_by_command() {
+    let (a, mut b) = (primary(1, 1), primary(1, 1));
+    b.set(STORE, a.places[0].variable(STORE));
+    let (original, copy, _original) = (&a.places[0], &b.places[0], a.start());
+    deploy(original);
+    original.insist(&["backup", "take", "--wait"]);
+    copy.skep(&["restore"]);
+    let _copy = b.start();
+    await_problem(copy, "--drill");
+    assert!(is_active(original) && !is_active(copy));
+    assert_eq!(
+        copy.ask("POST", "/actuator/backupStore/takeOver", "").0,
+        204
+    );
+    await_active(&b);
+    await_standby(original, |status| status["active"] == false);
+}
