@@ -131,8 +131,7 @@ async fn start_replica(
 ) -> Result<ReplicaThread, PartitionError> {
     let id = partition.id;
     let (store, applied) = open_store(shared, ownership, id).await?;
-    let exporters = &shared.exporters;
-    let indexes = shared.router.local.indexes.get();
+    let (exporters, indexes) = (&shared.exporters, shared.router.local.indexes.get());
     let mut subscribers = Subscribers::new(Box::new(partition.inbox.clone()), next_after(applied));
     let subscribed = exporters.subscribe(id, &mut subscribers);
     if let Some(indexes) = indexes {

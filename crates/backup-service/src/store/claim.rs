@@ -23,8 +23,6 @@ use skep_blob::{BlobError, BlobStore};
 use tokio::time::sleep;
 use tracing::info;
 
-use crate::store::session::Sessions;
-
 /// Pause between two questions to the other brokers.
 const QUESTION_PAUSE: Duration = Duration::from_millis(200);
 /// How often the history is read again after another broker has changed it first.
@@ -46,6 +44,16 @@ pub trait Peers: Debug + Send + Sync {
     fn connected(&self) -> Vec<u32> {
         Vec::new()
     }
+}
+
+/// Keeps a successor from displacing a running owner.
+pub(super) trait Gate: Sync {
+    /// Waits for the decision. Returns false if the store has got another owner meanwhile.
+    fn admit<'a>(
+        &'a self,
+        claim: &'a Claim<'a>,
+        owner: &'a StoreOwner,
+    ) -> BoxFuture<'a, Result<bool, ClaimError>>;
 }
 
 /// The restore that a broker's data comes from.
@@ -92,7 +100,7 @@ pub(super) type Settled = (StoreOwner, u32);
 pub(super) struct Claim<'a> {
     pub store: &'a dyn BlobStore,
     pub peers: Option<&'a dyn Peers>,
-    pub sessions: Option<&'a Sessions>,
+    pub gate: Option<&'a dyn Gate>,
     /// Whether an operator has ordered it, so that a running owner is displaced.
     pub is_forced: bool,
     /// The key that the log has if a member of the broker's session has begun a timeline.
@@ -160,8 +168,8 @@ impl Claim<'_> {
             if defers || !self.is_quorum(&answers) {
                 break;
             }
-            if let Some(sessions) = self.sessions
-                && !sessions.acquire(self, owner).await?
+            if let Some(gate) = self.gate
+                && !gate.admit(self, owner).await?
             {
                 continue;
             }

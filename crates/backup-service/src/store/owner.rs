@@ -424,7 +424,7 @@ impl OwnedStore {
             kept_identity: kept.map(|kept| kept.restore_id),
             store: &*self.store,
             peers: self.others.get().map(|peers| &**peers),
-            sessions: self.sessions.as_ref(),
+            gate: self.sessions.as_ref().map(|sessions| sessions as _),
             is_forced: false,
             branch_key: self.branch_key(),
             cluster: &self.cluster,

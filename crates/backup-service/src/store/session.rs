@@ -9,6 +9,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use skep_admin::{Writer, WriterStatus};
 use skep_backup::history::{WriterSession, read_owner};
 use skep_backup::testkit::Bug;
@@ -19,7 +20,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
-use crate::store::claim::{Claim, ClaimError};
+use crate::store::claim::{Claim, ClaimError, Gate};
 use crate::store::continuity::Continuity;
 use crate::store::liveness::{
     ACTIVITY_WAIT, has_ended, last_activity, own_process, sessionless_activity,
@@ -97,6 +98,16 @@ pub(super) struct Sessions {
 
 fn random_name() -> String {
     format!("{:016x}{:016x}", process_nonce(), process_nonce())
+}
+
+impl Gate for Sessions {
+    fn admit<'a>(
+        &'a self,
+        claim: &'a Claim<'a>,
+        owner: &'a StoreOwner,
+    ) -> BoxFuture<'a, Result<bool, ClaimError>> {
+        Box::pin(self.acquire(claim, owner))
+    }
 }
 
 impl Sessions {

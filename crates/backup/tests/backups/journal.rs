@@ -620,15 +620,14 @@ async fn a_new_leader_keeps_the_gap_after_the_last_consistent_cut() {
 #[tokio::test]
 async fn another_log_diverges_but_a_former_leader_is_only_behind() {
     use skep_backup::journal::ContinueError;
-
     let log_of = |times: &[i64]| {
         let mut log = Log::new(1);
         times.iter().for_each(|time| log.lead(*time));
         log
     };
     let ((_, store), archived) = (store(), log_of(&[1, 2, 3, 4]));
-    let segments = [(0, 3), (3, archived.next())];
-    archived.store(&store, CLUSTER, &segments).await;
+    let end = archived.next();
+    archived.store(&store, CLUSTER, &[(0, 3), (3, end)]).await;
     let find = async |times: &[i64]| {
         let (log, retry) = (log_of(times), RetryPolicy::never());
         JournalWriter::find(&*store, (CLUSTER, log.partition), None, &log, &retry).await

@@ -69,8 +69,7 @@ fn member_with_a_rolled_back_disk_joins_its_peers() {
 }
 
 #[test]
-fn standby_keeps_the_work_that_its_primary_has_lost() {
-    // A single broker would detect the rollback, and begin a timeline.
+fn both_sites_return_to_the_work_that_a_rollback_has_lost() {
     let a = primary(2, 1);
     let b = standby_of(&a, 1, 1);
     let (place, mut old) = (&a.places[0], a.start());
@@ -86,12 +85,11 @@ fn standby_keeps_the_work_that_its_primary_has_lost() {
     let _old = a.start();
     create(place, 8);
     place.insist(&["backup", "take", "--wait"]);
-    await_problem(&b.places[0], "contradicts");
-    let status = b.places[0].try_get("/actuator/standby").unwrap().1;
-    let to = status
-        .split([' ', '\''])
-        .find(|word| word.starts_with("--to="));
-    b.places[0].skep(&["standby", "promote", "--yes", to.unwrap()]);
+    await_problem(place, "skep restore cluster --timeline=1");
+    place.skep(&["restore", "cluster", "--timeline=1", "--yes"]);
+    await_standby(&b.places[0], |status| status["timeline"] == 3);
+    await_active(&a);
+    switch_to(&b);
     assert_eq!(each_once(&created, &b.places[0]), 3);
 }
 
