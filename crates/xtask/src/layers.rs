@@ -24,6 +24,7 @@ const LEVELS: &[&[&str]] = &[
         "histogram",
         "governor",
         "ports",
+        "sim-os",
         "query",
         "console",
         "reference",
@@ -44,7 +45,7 @@ const LEVELS: &[&[&str]] = &[
     &["consumers", "recovery"],
     &["cluster"],
     &["broker"],
-    &["skep", "sim", "load", "feel-oracle"],
+    &["skep", "sim", "histories", "load", "feel-oracle"],
 ];
 
 /// Allowed dependencies within a level.
