@@ -1,0 +1,119 @@
+//! A second cluster with the settings of production, beside the running primary.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::volumes::copy;
+use crate::checks::restorer::{at, summary};
+use crate::settings::Settings;
+use crate::site::Site;
+use crate::violation::{Check, ensure, eventually};
+use crate::world::World;
+
+/// Longer than a cluster waits for a sign of the store's owner.
+const COEXISTENCE: Duration = Duration::from_secs(8);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    Clone,
+    Backup,
+    Empty,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    Accident,
+    Drill,
+    /// The operator gives it the store, and retires the original.
+    Successor,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct SecondCluster {
+    pub origin: Origin,
+    pub purpose: Purpose,
+}
+
+impl World {
+    pub fn run_second_cluster(
+        &mut self,
+        SecondCluster { origin, purpose }: SecondCluster,
+    ) -> Check {
+        let settings = Settings {
+            drill: purpose == Purpose::Drill,
+            standby: false,
+            lease: false,
+            ..self.primary.settings
+        };
+        let mut second = self.new_site(settings)?;
+        self.fill(&mut second, origin)?;
+        second.start(second.brokers())?;
+        // It serves its own clients, and its log grows longer than the original's.
+        std::mem::swap(&mut self.primary, &mut second);
+        self.check_present()?;
+        self.burst()?;
+        std::mem::swap(&mut self.primary, &mut second);
+        sleep(COEXISTENCE);
+        let newest = self.restore_current(&self.store())?;
+        let is_unharmed = newest
+            .as_ref()
+            .is_ok_and(|it| it.orders == self.primary.orders);
+        ensure!(
+            is_unharmed,
+            "one owner",
+            "a restore gives {}",
+            summary(&newest)
+        );
+        eventually(|| {
+            ensure!(
+                self.primary.is("active") && !second.is("active"),
+                "one owner",
+                "the copy is active, or the original is not"
+            );
+            ensure!(
+                !second.problems().is_empty(),
+                "reported",
+                "the copy does not say what it is"
+            );
+            Ok(())
+        })?;
+        if purpose == Purpose::Successor {
+            eventually(|| {
+                second
+                    .admin()
+                    .post("/actuator/backupStore/takeOver", &json!({}))
+            })?;
+            let mut original = std::mem::replace(&mut self.primary, second);
+            // Whether it is acknowledged or not, it must not reach the successor's timeline.
+            original.order(&mut self.ledger)?.ok();
+            self.await_protection()?;
+            (self.undo, self.incident.timelines) = (None, Some(1));
+        }
+        Ok(())
+    }
+
+    fn fill(&self, second: &mut Site, origin: Origin) -> Check {
+        match origin {
+            Origin::Empty => return Ok(()),
+            Origin::Clone => {
+                let clone = |broker| copy(&self.primary.volume(broker), &second.volume(broker));
+                self.platform
+                    .exclusively(|| second.brokers().try_for_each(clone))?;
+            }
+            Origin::Backup => {
+                let plan = self.restore_current(&self.store())??.plan;
+                for broker in second.brokers() {
+                    self.restore_offline(
+                        second.variables(broker),
+                        &self.store(),
+                        at(plan.moment.time_ms, plan.timeline),
+                    )??;
+                }
+            }
+        }
+        second.orders = self.primary.orders.clone();
+        Ok(())
+    }
+}

@@ -1,0 +1,50 @@
+//! The planted bugs that histories must find.
+
+use skep_backup::testkit::Bug;
+use skep_raft::testkit::Faults;
+
+#[derive(Clone, Copy)]
+pub struct Plant {
+    pub name: &'static str,
+    pub bug: Option<Bug>,
+    pub faults: Faults,
+}
+
+const fn plant(name: &'static str, bug: Bug) -> Plant {
+    Plant {
+        name,
+        bug: Some(bug),
+        faults: Faults::NONE,
+    }
+}
+
+pub static PLANTS: [Plant; 21] = [
+    Plant {
+        name: "restored-votes",
+        bug: None,
+        faults: Faults {
+            restored_votes: true,
+            ..Faults::NONE
+        },
+    },
+    plant("archive-not-compared", Bug::ArchiveNotCompared),
+    plant("owner-not-probed", Bug::OwnerNotProbed),
+    plant("timeline-reused", Bug::TimelineReused),
+    plant("clock-decides", Bug::ClockDecides),
+    plant("latest-by-id", Bug::LatestById),
+    plant("ancestry-ignored", Bug::AncestryIgnored),
+    plant("uploaded-counts", Bug::UploadedCounts),
+    plant("base-not-taken", Bug::BaseNotTaken),
+    plant("notes-omitted", Bug::NotesOmitted),
+    plant("hidden-ignored", Bug::HiddenIgnored),
+    plant("final-cut-lost", Bug::FinalCutLost),
+    plant("keys-reused", Bug::KeysReused),
+    plant("index-damage-blocks", Bug::IndexDamageBlocks),
+    plant("archive-listed", Bug::ArchiveListed),
+    plant("delay-overshot", Bug::DelayOvershot),
+    plant("empty-start-followed", Bug::EmptyStartFollowed),
+    plant("overshoot-kept", Bug::OvershootKept),
+    plant("drained-before-fence", Bug::DrainedBeforeFence),
+    plant("unanswered-commit-lifts", Bug::UnansweredCommitLifts),
+    plant("lost-promotion-repeated", Bug::LostPromotionRepeated),
+];

@@ -1,0 +1,146 @@
+//! Fixed sequences of operations. Unlike seeds, they stay the same when operations are added.
+
+use clap::ValueEnum;
+
+use crate::checks::promises::backup;
+use crate::operations::Operation::*;
+use crate::operations::Step;
+use crate::operations::copies::{self, Origin, Purpose};
+use crate::operations::damage::Object;
+use crate::operations::standby::RoleChange;
+use crate::operations::volumes::Volume;
+use crate::platform::bucket::{Fault, Injection, Requests};
+use crate::settings::{Retention, Settings};
+
+/// The id of the operator's first backup.
+const FIRST: u64 = 100;
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum Scenario {
+    RepeatedRestore,
+    Rollback,
+    Copies,
+    LastReplica,
+    AbandonedWork,
+    LostBase,
+    ArchiveGap,
+    WrongClock,
+    Encryption,
+    DamagedIndex,
+    DelayedStandby,
+    StandbyAfterLoss,
+    TwoPromotions,
+    /// Consecutive seeds place every fault at every write
+    Switchover,
+    /// Consecutive seeds place every fault at every write
+    Promotion,
+    /// Consecutive seeds place every fault at every change of the history
+    SwitchoverCommit,
+}
+
+pub fn settings(scenario: Scenario) -> Settings {
+    let is_replicated = matches!(
+        scenario,
+        Scenario::RepeatedRestore | Scenario::Rollback | Scenario::LastReplica
+    );
+    Settings {
+        brokers: if is_replicated { 3 } else { 1 },
+        partitions: 1,
+        continuous: true,
+        index_backup: true,
+        // A lease would hide a fence that a switchover lifts too early.
+        lease: matches!(scenario, Scenario::Promotion),
+        retention: Retention {
+            count: matches!(scenario, Scenario::AbandonedWork).into(),
+            hours: 0,
+        },
+        ..Settings::default()
+    }
+}
+
+pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
+    let (back, standby) = (
+        RestoreInPlace(backup(FIRST)),
+        AddStandby {
+            brokers: 1,
+            delay_ms: 0,
+        },
+    );
+    let restore = |brokers| Restore {
+        selection: backup(FIRST),
+        brokers,
+        partitions: 1,
+    };
+    let second = |origin, purpose| SecondCluster(copies::SecondCluster { origin, purpose });
+    let encrypt = |key| {
+        Configure(Settings {
+            key,
+            ..settings(scenario)
+        })
+    };
+    let sweep = |change, counted| {
+        let kinds = Fault::ALL.len() as u64;
+        let injection = Some(Injection {
+            fault: Fault::ALL[(seed % kinds) as usize],
+            after: seed / kinds,
+            counted,
+        });
+        vec![
+            standby.into(),
+            Step {
+                operation: ChangeRoles(change),
+                injection,
+            },
+        ]
+    };
+    let operations = match scenario {
+        Scenario::RepeatedRestore => vec![
+            Backup,
+            restore(3),
+            Replace([Volume::Late, Volume::Lagging, Volume::RestoredAgain]),
+        ],
+        Scenario::Rollback => vec![Replace([Volume::RolledBack; 3])],
+        Scenario::Copies => vec![
+            second(Origin::Backup, Purpose::Accident),
+            second(Origin::Clone, Purpose::Drill),
+            second(Origin::Clone, Purpose::Successor),
+        ],
+        Scenario::LastReplica => vec![
+            Replace([Volume::Untouched, Volume::Empty, Volume::Empty]),
+            Failover(0),
+        ],
+        Scenario::AbandonedWork => vec![Backup, back, Backup, Undo, Backup, Age { hours: 2 }],
+        Scenario::LostBase => vec![DeleteBackup(1), Outage],
+        Scenario::ArchiveGap => vec![
+            Configure(Settings {
+                continuous: false,
+                ..settings(scenario)
+            }),
+            Configure(settings(scenario)),
+        ],
+        Scenario::WrongClock => vec![Backup, Skew { ms: -60_000 }, restore(1), Backup],
+        Scenario::Encryption => vec![encrypt(Some(1)), encrypt(None)],
+        Scenario::DamagedIndex => vec![
+            Backup,
+            DeleteBackup(1),
+            Damage {
+                object: Object::IndexChunk,
+                deletes: false,
+            },
+        ],
+        Scenario::DelayedStandby => vec![
+            AddStandby {
+                brokers: 1,
+                delay_ms: 5_000,
+            },
+            Work,
+            Work,
+        ],
+        Scenario::StandbyAfterLoss => vec![Backup, standby, back, Replace([Volume::Empty; 3])],
+        Scenario::TwoPromotions => vec![standby, ChangeRoles(RoleChange::PromoteBoth)],
+        Scenario::Switchover => return sweep(RoleChange::Switchover, Requests::Writes),
+        Scenario::Promotion => return sweep(RoleChange::Promote, Requests::Writes),
+        Scenario::SwitchoverCommit => return sweep(RoleChange::Switchover, Requests::Revisions),
+    };
+    operations.into_iter().map(Step::from).collect()
+}

@@ -1,0 +1,98 @@
+//! The settings that histories vary.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use skep_config::{BrokerConfig, ConfigError, Source};
+
+use crate::platform::Variables;
+
+pub const ARCHIVE_INTERVAL: Duration = Duration::from_secs(1);
+pub const HOUR_MS: u64 = 3_600_000;
+
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Retention {
+    pub count: usize,
+    pub hours: u64,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Settings {
+    pub brokers: u8,
+    pub partitions: u8,
+    pub continuous: bool,
+    pub scheduled: bool,
+    pub index_backup: bool,
+    /// The number of the encryption key.
+    pub key: Option<u8>,
+    pub retention: Retention,
+    pub holds_level: bool,
+    pub standby: bool,
+    pub delay_ms: u64,
+    pub lease: bool,
+    pub drill: bool,
+}
+
+pub fn encryption_key(number: u8) -> String {
+    format!("{number:016x}").repeat(4)
+}
+
+/// Parses each configuration once, because that costs more than a small restore.
+pub fn parse(variables: Variables) -> Result<BrokerConfig, ConfigError> {
+    static PARSED: Mutex<BTreeMap<Variables, BrokerConfig>> = Mutex::new(BTreeMap::new());
+    if let Some(config) = PARSED.lock().get(&variables) {
+        return Ok(config.clone());
+    }
+    let config = BrokerConfig::from_source(&Source::new("", "", variables.clone())?)?;
+    PARSED.lock().insert(variables, config.clone());
+    Ok(config)
+}
+
+impl Settings {
+    pub fn variables(&self) -> Variables {
+        let when = |condition: bool, value: &str| condition.then(|| value.to_owned());
+        let Retention { count, hours } = self.retention;
+        let all = [
+            ("CLUSTER_CLUSTERSIZE", Some(self.brokers.to_string())),
+            ("CLUSTER_REPLICATIONFACTOR", Some(self.brokers.to_string())),
+            ("CLUSTER_PARTITIONSCOUNT", Some(self.partitions.to_string())),
+            ("CLUSTER_MAXFEATURELEVEL", when(self.holds_level, "3")),
+            ("DATA_LOGSEGMENTSIZE", when(true, "8MB")),
+            ("DATA_DISK_FREESPACE_PROCESSING", when(true, "1MB")),
+            ("DATA_BACKUP_STORE", when(true, "FILESYSTEM")),
+            ("DATA_BACKUP_CONTINUOUS", Some(self.continuous.to_string())),
+            (
+                "DATA_BACKUP_CONTINUOUSINTERVAL",
+                Some(format!("{ARCHIVE_INTERVAL:?}")),
+            ),
+            ("DATA_BACKUP_CHECKPOINTINTERVAL", when(true, "250ms")),
+            ("DATA_BACKUP_SCHEDULE", when(self.scheduled, "PT1H")),
+            ("DATA_BACKUP_ENCRYPTION_KEY", self.key.map(encryption_key)),
+            (
+                "DATA_BACKUP_ENCRYPTION_ALLOWUNENCRYPTED",
+                when(self.key.is_none(), "true"),
+            ),
+            ("DATA_BACKUP_RETENTION_COUNT", Some(count.to_string())),
+            (
+                "DATA_BACKUP_RETENTION_WINDOW",
+                when(hours > 0, &format!("PT{hours}H")),
+            ),
+            (
+                "DATA_BACKUP_RETENTION_MANUAL",
+                when(count > 0 || hours > 0, "true"),
+            ),
+            ("INDEX_BACKUP", Some(self.index_backup.to_string())),
+            ("STANDBY_ENABLED", when(self.standby, "true")),
+            (
+                "STANDBY_DELAY",
+                when(self.delay_ms > 0, &format!("{}ms", self.delay_ms)),
+            ),
+            ("STANDBY_LEASE", when(self.lease, "5s")),
+            ("DRILL", when(self.drill, "true")),
+        ];
+        all.into_iter()
+            .filter_map(|(name, value)| Some((format!("ZEEBE_BROKER_{name}"), value?)))
+            .collect()
+    }
+}

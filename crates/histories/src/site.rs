@@ -1,0 +1,249 @@
+//! One cluster: its brokers, their volumes, and what its clients see.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use serde_json::{Value, json};
+use skep_system::clock::now_ms;
+
+use crate::client::Client;
+use crate::ledger::{Ledger, Order, Orders, tag, tags};
+use crate::platform::{Host, Platform, Process, Variables};
+use crate::settings::Settings;
+use crate::violation::{Check, ensure, eventually};
+
+pub const BROKERS_MAX: u8 = 3;
+const MANAGEMENT: u16 = 1;
+const REST: u16 = 2;
+const INTERNAL: u16 = 3;
+
+pub struct Site {
+    pub id: u8,
+    pub settings: Settings,
+    /// The orders that it should have.
+    pub orders: Orders,
+    platform: Platform,
+    directory: PathBuf,
+    addresses: Vec<SocketAddr>,
+    processes: [Option<Box<dyn Process>>; BROKERS_MAX as usize],
+}
+
+impl Site {
+    /// A stopped site without data.
+    pub fn new(id: u8, settings: Settings, platform: &Platform, directory: &Path) -> Check<Site> {
+        let addresses = (0..BROKERS_MAX).map(|broker| platform.allocate(Host { site: id, broker }));
+        Ok(Site {
+            id,
+            settings,
+            orders: Orders::new(),
+            platform: platform.clone(),
+            directory: directory.to_owned(),
+            addresses: addresses.collect::<Check<_>>()?,
+            processes: Default::default(),
+        })
+    }
+
+    pub fn brokers(&self) -> Range<usize> {
+        0..self.settings.brokers.into()
+    }
+
+    pub fn running(&self) -> impl Iterator<Item = usize> {
+        self.brokers()
+            .filter(|broker| self.processes[*broker].is_some())
+    }
+
+    pub fn volume(&self, broker: usize) -> PathBuf {
+        self.directory.join(format!("volume-{}.{broker}", self.id))
+    }
+
+    fn address(&self, broker: usize, offset: u16) -> SocketAddr {
+        SocketAddr::new(
+            self.addresses[broker].ip(),
+            self.addresses[broker].port() + offset,
+        )
+    }
+
+    pub fn management(&self, broker: usize) -> Client {
+        Client {
+            network: self.platform.network(),
+            address: self.address(broker, MANAGEMENT),
+        }
+    }
+
+    /// The management API of the first running broker.
+    pub fn admin(&self) -> Client {
+        self.management(self.running().next().unwrap_or(0))
+    }
+
+    pub fn rest(&self) -> Client {
+        Client {
+            address: self.address(self.running().last().unwrap_or(0), REST),
+            ..self.admin()
+        }
+    }
+
+    pub fn variables(&self, broker: usize) -> Variables {
+        let host = || self.addresses[broker].ip().to_string();
+        let port = |offset| self.address(broker, offset).port().to_string();
+        let contacts: Vec<_> = self
+            .brokers()
+            .map(|other| self.address(other, INTERNAL).to_string())
+            .collect();
+        let own = [
+            ("ZEEBE_BROKER_CLUSTER_NODEID", broker.to_string()),
+            (
+                "ZEEBE_BROKER_CLUSTER_INITIALCONTACTPOINTS",
+                contacts.join(","),
+            ),
+            (
+                "ZEEBE_BROKER_DATA_DIRECTORY",
+                self.volume(broker).display().to_string(),
+            ),
+            (
+                "ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH",
+                self.directory.join("store").display().to_string(),
+            ),
+            ("ZEEBE_BROKER_NETWORK_HOST", host()),
+            ("ZEEBE_BROKER_NETWORK_INTERNALAPI_PORT", port(INTERNAL)),
+            ("ZEEBE_BROKER_GATEWAY_NETWORK_PORT", port(0)),
+            ("MANAGEMENT_SERVER_ADDRESS", host()),
+            ("MANAGEMENT_SERVER_PORT", port(MANAGEMENT)),
+            ("SERVER_ADDRESS", host()),
+            ("SERVER_PORT", port(REST)),
+        ];
+        own.map(|(name, value)| (name.to_owned(), value))
+            .into_iter()
+            .chain(self.settings.variables())
+            .collect()
+    }
+
+    /// Starts those of the brokers that do not run.
+    pub fn start(&mut self, brokers: impl IntoIterator<Item = usize>) -> Check {
+        for broker in brokers {
+            if self.processes[broker].is_none() {
+                let host = Host {
+                    site: self.id,
+                    broker: broker as u8,
+                };
+                self.processes[broker] = Some(self.platform.start(host, self.variables(broker))?);
+            }
+        }
+        Ok(())
+    }
+
+    pub fn kill(&mut self, brokers: impl IntoIterator<Item = usize>) {
+        brokers
+            .into_iter()
+            .for_each(|broker| self.processes[broker] = None);
+    }
+
+    pub fn stop(&mut self, brokers: Range<usize>) -> Check {
+        let mut stopping: Vec<_> = self.processes[brokers]
+            .iter_mut()
+            .filter_map(Option::take)
+            .collect();
+        stopping.iter().for_each(|process| process.terminate());
+        eventually(|| {
+            stopping.retain_mut(|process| process.exit_reason().is_none());
+            ensure!(stopping.is_empty(), "liveness", "a broker does not stop");
+            Ok(())
+        })
+    }
+
+    /// Restarts the brokers that have exited, and returns their reasons.
+    pub fn supervise(&mut self) -> Check<BTreeSet<String>> {
+        let mut reasons = BTreeSet::new();
+        for broker in self.brokers() {
+            if let Some(reason) = self.processes[broker]
+                .as_mut()
+                .and_then(|process| process.exit_reason())
+            {
+                println!("    broker {}.{broker} has exited: {reason}", self.id);
+                reasons.insert(reason);
+                self.kill([broker]);
+                self.start([broker])?;
+            }
+        }
+        Ok(reasons)
+    }
+
+    /// Whether a health probe succeeds on all running brokers.
+    pub fn is(&self, probe: &str) -> bool {
+        let path = format!("/actuator/health/{probe}");
+        self.running()
+            .all(|broker| self.management(broker).get::<Value>(&path).is_ok())
+    }
+
+    pub fn problems(&self) -> BTreeSet<String> {
+        let of = |broker| {
+            let health = self
+                .management(broker)
+                .request("GET", "/actuator/health", &Value::Null)
+                .ok()?;
+            serde_json::from_value::<Vec<String>>(health.body["details"]["problems"].clone()).ok()
+        };
+        self.running().filter_map(of).flatten().collect()
+    }
+
+    /// Tries to create an order. The inner error is a refusal or an unknown outcome.
+    pub fn order(&mut self, ledger: &mut Ledger) -> Check<Check<u32>> {
+        ledger.sent += 1;
+        let (number, skew_ms) = (
+            ledger.sent,
+            self.platform.simulation().map_or(0, |it| it.skew_ms()),
+        );
+        let sent_ms = now_ms().saturating_add_signed(skew_ms.min(0));
+        let variables = json!({"tag": tag(number), "number": number});
+        let request = json!({"processDefinitionId": "order", "variables": variables});
+        let key = match self.rest().post("/v2/process-instances", &request) {
+            Ok(created) => instance_key(&created)?,
+            Err(refusal) => return Ok(Err(refusal)),
+        };
+        ledger.acknowledge(
+            number,
+            Order {
+                key,
+                sent_ms,
+                acknowledged_ms: now_ms(),
+                acknowledged: Instant::now(),
+            },
+        )?;
+        self.orders.insert(number);
+        ledger.record(&self.orders);
+        Ok(Ok(number))
+    }
+
+    /// The acknowledged orders that a search finds.
+    pub fn search(&self, ledger: &Ledger) -> Check<Orders> {
+        let query = json!({"filter": {"name": "tag"}, "page": {"limit": 10_000}});
+        let (page, mut found) = (
+            self.rest().post("/v2/variables/search", &query)?,
+            Orders::new(),
+        );
+        for variable in page["items"].as_array().into_iter().flatten() {
+            let key = instance_key(variable)?;
+            for number in tags(variable["value"].to_string().as_bytes()) {
+                let is_same = ledger
+                    .orders
+                    .get(&number)
+                    .is_none_or(|order| order.key == key);
+                ensure!(
+                    is_same && found.insert(number),
+                    "keys",
+                    "order {number} also has the key {key}"
+                );
+            }
+        }
+        Ok(ledger.acknowledged(found))
+    }
+}
+
+fn instance_key(entity: &Value) -> Check<u64> {
+    Ok(entity["processInstanceKey"]
+        .as_str()
+        .unwrap_or_default()
+        .parse()?)
+}

@@ -1,0 +1,334 @@
+//! Everything that a history acts on, and the course of a step.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use rand::SeedableRng;
+use rand::rngs::SmallRng;
+use serde_json::{Value, json};
+use skep_admin::Selection;
+use skep_blob::{BlobRef, MemoryBlobStore};
+use skep_system::clock::now_ms;
+use tokio::runtime::Runtime;
+
+use crate::checks::promises::Promise;
+use crate::ledger::{Ledger, Orders, tags};
+use crate::operations::choice::random_settings;
+use crate::operations::{Operation, Step};
+use crate::platform::Platform;
+use crate::settings::Settings;
+use crate::site::Site;
+use crate::violation::{Check, ensure, eventually};
+
+/// How long the operator lets a cluster try by itself.
+const PATIENCE: Duration = Duration::from_secs(8);
+/// What health may advise, and the request that follows the advice.
+const REMEDIES: [(&str, &str); 3] = [
+    ("skep cluster recover", "/actuator/cluster/recover"),
+    (
+        "skep cluster accept-empty",
+        "/actuator/cluster/acceptEmptyStart",
+    ),
+    ("backupStore/takeOver", "/actuator/backupStore/takeOver"),
+];
+
+/// What has happened that entitles the product to a refusal.
+#[derive(Default)]
+pub struct Faults {
+    pub skew: bool,
+    /// Encryption was enabled or disabled.
+    pub mixed: bool,
+    pub damage: bool,
+    pub history_damage: bool,
+    pub index_damage: bool,
+}
+
+/// What the current step may cause, and what was reported during it.
+#[derive(Default)]
+pub struct Incident {
+    /// More has failed than replication covers.
+    pub may_lose: bool,
+    /// The operator has restored a quorum, and so asked for the loss.
+    pub is_deliberate: bool,
+    pub has_injection: bool,
+    /// The number of timelines that must begin, if it is certain.
+    pub timelines: Option<usize>,
+    pub reports: BTreeSet<String>,
+    pub earlier_reports: BTreeSet<String>,
+}
+
+pub struct World {
+    pub random: SmallRng,
+    pub platform: Platform,
+    /// For offline commands.
+    pub runtime: Runtime,
+    pub directory: PathBuf,
+    pub ledger: Ledger,
+    pub primary: Site,
+    pub standby: Option<Site>,
+    /// Only its volume is used, for the restores of checks.
+    pub scratch: Site,
+    pub off_site: BlobRef,
+    pub promises: Vec<Promise>,
+    pub last_backup_id: u64,
+    /// What an undo brings back.
+    pub undo: Option<Orders>,
+    /// What an init container would restore again.
+    pub restored_from: Option<Selection>,
+    /// The number of brokers and partitions in the volume snapshots.
+    pub snapshot: Option<[u8; 2]>,
+    /// Orders whose subscriptions may have been lost with another partition's data.
+    pub exposed: Orders,
+    pub faults: Faults,
+    pub incident: Incident,
+    sites: u8,
+}
+
+impl World {
+    /// Starts a new cluster.
+    pub fn new(
+        seed: u64,
+        platform: Platform,
+        directory: &Path,
+        settings: Option<Settings>,
+    ) -> Check<World> {
+        let mut random = SmallRng::seed_from_u64(seed);
+        let settings = settings.unwrap_or_else(|| random_settings(&mut random));
+        println!("seed {seed}: {settings:?}");
+        let mut world = World {
+            runtime: tokio::runtime::Builder::new_multi_thread()
+                .worker_threads(1)
+                .enable_time()
+                .build()?,
+            directory: directory.to_owned(),
+            ledger: Ledger::default(),
+            scratch: Site::new(
+                0,
+                Settings {
+                    brokers: 1,
+                    partitions: 1,
+                    ..Settings::default()
+                },
+                &platform,
+                directory,
+            )?,
+            primary: Site::new(1, settings, &platform, directory)?,
+            standby: None,
+            off_site: std::sync::Arc::new(MemoryBlobStore::new()),
+            promises: Vec::new(),
+            last_backup_id: 0,
+            undo: None,
+            restored_from: None,
+            snapshot: None,
+            exposed: Orders::new(),
+            faults: Faults::default(),
+            incident: Incident::default(),
+            sites: 1,
+            random,
+            platform,
+        };
+        world.step(Operation::Install.into())?;
+        Ok(world)
+    }
+
+    pub fn new_site(&mut self, settings: Settings) -> Check<Site> {
+        self.sites += 1;
+        Site::new(self.sites, settings, &self.platform, &self.directory)
+    }
+
+    pub fn step(
+        &mut self,
+        Step {
+            operation,
+            injection,
+        }: Step,
+    ) -> Check {
+        println!("{} {operation:?} {injection:?}", now_ms());
+        let before = self.recorded()?.history.all().len();
+        self.incident = Incident {
+            has_injection: injection.is_some(),
+            timelines: Some(0),
+            earlier_reports: self.primary.problems(),
+            ..Incident::default()
+        };
+        self.platform
+            .simulation()
+            .inspect(|simulation| simulation.bucket.inject(injection));
+        self.apply(operation)?;
+        self.primary.start(self.primary.brokers())?;
+        let lost = self.check_present()?;
+        self.platform
+            .simulation()
+            .inspect(|simulation| simulation.bucket.inject(None));
+        self.check_lag()?;
+        self.await_protection()?;
+        self.check_loss(&lost)?;
+        let begun = self.recorded()?.history.all().len().saturating_sub(before);
+        let expected = self.incident.timelines.unwrap_or(begun);
+        ensure!(
+            begun == expected,
+            "timeline",
+            "{begun} timelines have begun, not {expected}"
+        );
+        self.check_store()?;
+        self.check_standby()
+    }
+
+    /// Waits for a condition, restarting brokers that exit. After a disaster, it also follows the
+    /// advice in their health.
+    pub fn attend<T>(&mut self, mut condition: impl FnMut(&mut World) -> Check<T>) -> Check<T> {
+        let mut waiting_since = Instant::now();
+        let result = eventually(|| {
+            self.incident.reports.extend(self.primary.supervise()?);
+            if self.incident.may_lose && waiting_since.elapsed() > PATIENCE && self.follow_advice()
+            {
+                waiting_since = Instant::now();
+            }
+            condition(self)
+        });
+        result.inspect_err(|_| println!("    health: {:#?}", self.primary.problems()))
+    }
+
+    fn follow_advice(&mut self) -> bool {
+        let problems = self.primary.problems();
+        self.incident.reports.extend(problems.clone());
+        let mut advised = REMEDIES
+            .iter()
+            .filter(|(advice, _)| problems.iter().any(|it| it.contains(advice)));
+        advised.any(|(_, path)| {
+            let response = self.primary.admin().post(path, &json!({}));
+            println!("    {} POST {path}: {response:?}", now_ms());
+            response.is_ok()
+        })
+    }
+
+    /// Has the primary acknowledge an order on each partition.
+    pub fn work(&mut self) -> Check<Orders> {
+        let (mut created, mut partitions) = (Orders::new(), BTreeSet::new());
+        self.attend(
+            |World {
+                 primary, ledger, ..
+             }| {
+                for _ in 0..primary.settings.partitions {
+                    let number = match primary.order(ledger) {
+                        Err(violation) => return Ok(Err(violation)),
+                        Ok(Err(refusal)) if refusal.detail.contains(": 404 ") => {
+                            return primary.rest().deploy().and(Err(refusal));
+                        }
+                        Ok(number) => number?,
+                    };
+                    created.insert(number);
+                    partitions.insert(ledger.orders[&number].partition());
+                }
+                ensure!(
+                    partitions.len() == usize::from(primary.settings.partitions),
+                    "liveness",
+                    "only {partitions:?} serve"
+                );
+                Ok(Ok(()))
+            },
+        )??;
+        Ok(created)
+    }
+
+    pub fn await_ready(&mut self) -> Check {
+        self.attend(|world| {
+            ensure!(
+                world.primary.is("readiness"),
+                "liveness",
+                "not all brokers become ready"
+            );
+            Ok(())
+        })
+    }
+
+    /// Compares the primary's orders with the ledger, and returns those that it has lost.
+    pub fn check_present(&mut self) -> Check<Orders> {
+        self.await_ready()?;
+        let created = self.work()?;
+        let found = self.attend(
+            |World {
+                 primary,
+                 ledger,
+                 incident,
+                 ..
+             }| {
+                let found = primary.search(ledger)?;
+                let is_right = match incident.may_lose {
+                    true => created.is_subset(&found),
+                    false => found == primary.orders,
+                };
+                ensure!(
+                    is_right,
+                    "acknowledged",
+                    "the cluster has {found:?}, not {:?}",
+                    primary.orders
+                );
+                Ok(found)
+            },
+        )?;
+        self.ledger.record(&found);
+        let lost = &self.primary.orders - &found;
+        if !lost.is_empty() {
+            println!("    lost {lost:?}; left {found:?}");
+        }
+        if self.incident.may_lose && self.primary.settings.partitions > 1 {
+            self.exposed.extend(&found - &created);
+        }
+        self.primary.orders = found;
+        Ok(lost)
+    }
+
+    /// A loss must be reported if the store proves it.
+    fn check_loss(&mut self, lost: &Orders) -> Check {
+        let is_provable = self
+            .promised()
+            .any(|promise| !promise.orders.is_disjoint(lost));
+        if is_provable && !self.incident.is_deliberate {
+            let Incident {
+                reports,
+                earlier_reports,
+                ..
+            } = &mut self.incident;
+            eventually(|| {
+                reports.extend(self.primary.problems());
+                let mut new = reports.difference(earlier_reports);
+                ensure!(
+                    new.any(|report| report.contains("skep ")),
+                    "reported",
+                    "{lost:?} are lost; health: {reports:?}"
+                );
+                Ok(())
+            })?;
+        }
+        if self.incident.may_lose {
+            self.follow_advice();
+            self.check_promises()?;
+        }
+        Ok(())
+    }
+
+    /// In the end, all promises hold, and every instance continues exactly once.
+    pub fn finish(&mut self) -> Check {
+        self.check_promises()?;
+        let (rest, mut shipped) = (self.primary.rest(), Vec::new());
+        for number in &self.primary.orders {
+            let message = json!({"name": "paid", "correlationKey": number.to_string(), "timeToLive": 600_000});
+            eventually(|| rest.post("/v2/messages/publication", &message))?;
+        }
+        let request = json!({"type": "ship", "maxJobsToActivate": 10_000, "timeout": 60_000, "requestTimeout": -1});
+        eventually(|| {
+            let jobs: Value = rest.post("/v2/jobs/activation", &request)?;
+            shipped.extend(tags(jobs.to_string().as_bytes()));
+            let mut waiting = &self.primary.orders - &self.exposed;
+            waiting.retain(|number| shipped.iter().filter(|one| *one == number).count() != 1);
+            ensure!(
+                waiting.is_empty(),
+                "continues",
+                "{waiting:?} do not continue once"
+            );
+            Ok(())
+        })
+    }
+}

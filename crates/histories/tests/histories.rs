@@ -1,0 +1,151 @@
+//! Operator histories violate no invariant, and find every planted bug.
+
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
+
+use std::process::{Command, Output};
+
+fn run(arguments: &str) -> Output {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_histories"));
+    command
+        .args(arguments.split(' '))
+        .output()
+        .expect("the program is built")
+}
+
+#[track_caller]
+fn assert_passes(arguments: &str) -> String {
+    let output = run(arguments);
+    let trace = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        output.status.success(),
+        "{trace}{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+    trace.into_owned()
+}
+
+/// The scenario passes without a bug, and violates the given invariant with each.
+#[track_caller]
+fn assert_finds(scenario: &str, bugs: &[(&str, &str)]) {
+    assert_passes(&format!("--seed=1 --scenario={scenario}"));
+    for (bug, invariant) in bugs {
+        let mut traces = (1..=12).map(|seed| {
+            run(&format!(
+                "--seed={seed} --scenario={scenario} --plant={bug}"
+            ))
+            .stdout
+        });
+        let expected = format!("violation of '{invariant}'");
+        let is_found = traces.any(|trace| String::from_utf8_lossy(&trace).contains(&expected));
+        assert!(is_found, "'{invariant}' does not find {bug}");
+    }
+}
+
+#[test]
+fn histories_find_nothing() {
+    assert_passes("--seed=1 --seeds=24");
+}
+
+#[test]
+fn a_seed_repeats_its_history() {
+    // Messages may name the temporary directory.
+    let digest = || {
+        let trace = assert_passes("--seed=1 --scenario=last-replica --verbose");
+        let kept = trace
+            .lines()
+            .filter(|line| line.contains("newest") || line.contains("switches"));
+        kept.collect::<String>()
+    };
+    assert_eq!(digest(), digest());
+}
+
+#[test]
+fn a_disk_that_may_have_forgotten_does_not_vote() {
+    assert_finds("repeated-restore", &[("restored-votes", "acknowledged")]);
+}
+
+#[test]
+fn a_new_leader_compares_its_log_with_the_archive() {
+    assert_finds("rollback", &[("archive-not-compared", "reported")]);
+}
+
+#[test]
+fn a_copy_does_not_displace_a_live_owner() {
+    assert_finds("copies", &[("owner-not-probed", "one owner")]);
+}
+
+#[test]
+fn planted_bugs_of_timelines_are_found() {
+    assert_finds(
+        "wrong-clock",
+        &[
+            ("timeline-reused", "timeline"),
+            ("clock-decides", "status"),
+            ("notes-omitted", "newer work"),
+            ("keys-reused", "keys"),
+        ],
+    );
+    assert_finds(
+        "abandoned-work",
+        &[
+            ("latest-by-id", "latest"),
+            ("ancestry-ignored", "retention"),
+        ],
+    );
+}
+
+#[test]
+fn planted_bugs_of_backups_are_found() {
+    assert_finds(
+        "lost-base",
+        &[
+            ("base-not-taken", "protected"),
+            ("archive-listed", "requests"),
+        ],
+    );
+    assert_finds(
+        "archive-gap",
+        &[
+            ("uploaded-counts", "protected"),
+            ("final-cut-lost", "protected"),
+        ],
+    );
+    assert_finds("encryption", &[("hidden-ignored", "newer work")]);
+    assert_finds("damaged-index", &[("index-damage-blocks", "dry run")]);
+}
+
+#[test]
+fn planted_bugs_of_standbys_are_found() {
+    assert_finds("delayed-standby", &[("delay-overshot", "delay")]);
+    assert_finds(
+        "standby-after-loss",
+        &[
+            ("overshoot-kept", "follows"),
+            ("empty-start-followed", "kept data"),
+        ],
+    );
+    assert_finds(
+        "switchover-commit",
+        &[
+            ("drained-before-fence", "switchover"),
+            ("unanswered-commit-lifts", "one active"),
+        ],
+    );
+    assert_finds(
+        "two-promotions",
+        &[("lost-promotion-repeated", "one winner")],
+    );
+}
+
+#[test]
+fn role_changes_survive_a_fault_at_each_write() {
+    for (scenario, seeds) in [("switchover", 90), ("promotion", 48)] {
+        let trace = assert_passes(&format!(
+            "--scenario={scenario} --seed=0 --seeds={seeds} --verbose"
+        ));
+        assert!(
+            trace.contains("injected DelayWrite at history/"),
+            "the sweep ends too early"
+        );
+    }
+}
