@@ -23,7 +23,7 @@ use skep_cluster::membership::Departure;
 use skep_cluster::partition::Partitions;
 use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
-use skep_cluster::{batch_operations, global_listeners};
+use skep_cluster::{batch_operations, disk, global_listeners};
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_consumers::index::Indexes;
@@ -58,7 +58,7 @@ use crate::replicas::Shared;
 use crate::replicas::startup::start_replicas;
 use crate::servers::{exposure, serve_clients, serve_management};
 use crate::storage::Storage;
-use crate::{BrokerError, Environment, cluster, disk, time_zone};
+use crate::{BrokerError, Environment, cluster, membership, time_zone};
 
 /// How often unused chunks are collected.
 const COLLECT_INTERVAL: Duration = Duration::from_secs(60 * 60);
@@ -110,9 +110,7 @@ impl Broker {
         config: BrokerConfig,
         environment: &Environment,
     ) -> Result<Broker, BrokerError> {
-        let Environment {
-            network, loggers, ..
-        } = environment.clone();
+        let network = &environment.network;
         let keeper = keeper_settings(&config)?;
         let storage = Storage::open(&config).await?;
         let exporters = Arc::new(storage.open_exporters(&config)?);
@@ -129,13 +127,7 @@ impl Broker {
         let record = crate::record::open(&config, &data, &router, &exporters)?;
         let backups = |store| backup_settings(&config, &data, store, &metrics);
         let shared = Shared {
-            membership: crate::membership::open(
-                &config,
-                &router,
-                &data,
-                store.as_ref(),
-                &continuity,
-            ),
+            membership: membership::open(&config, &router, &data, store.as_ref(), &continuity),
             config: Arc::new(config.clone()),
             data: data.clone(),
             continuity,
@@ -152,33 +144,20 @@ impl Broker {
             record,
         };
         let node = managed(&shared, store, &keeper, &metrics, &identity);
-        let (management, monitor) = management_api(&config, &node, loggers);
+        let (management, monitor) = management_api(&config, &node, environment.loggers.clone());
         node.site.check_start().await?;
         let (replicas, waiting) = start_replicas(&shared, receivers).await;
         let disk_watch = start_disk_watch(&config, &data, &log, &router.local.partitions)?;
         let (stop, stopped) = watch::channel(false);
         let mut servers = lead_on(&shared, identity, &stopped);
-        if let Some(port) = internal {
-            let stopped = stopped.clone();
-            servers.push(cluster::join(
-                &config,
-                port,
-                data.incarnation(),
-                &monitor,
-                Some(&exporters),
-                (&management, &certificates),
-                stopped,
-            )?);
-        }
+        let (exporting, served) = (Some(&exporters), (&management, &*certificates));
+        let (own, until) = (data.incarnation(), stopped.clone());
+        let join = |port| cluster::join(&config, port, own, &monitor, exporting, served, until);
+        servers.extend(internal.map(join).transpose()?);
         servers.extend(waiting.map(|waiting| tokio::spawn(waiting.start(stopped.clone()))));
         let counted = (Arc::clone(&metrics.calls), &certificates);
-        let (listening, apis) = serve(
-            &config,
-            &network,
-            (Api::clone(&management), counted),
-            monitor,
-        )
-        .await?;
+        let api = (Api::clone(&management), counted);
+        let (listening, apis) = serve(&config, network, api, monitor).await?;
         node.is_listening.store(true, Ordering::Release);
         servers.extend(watch_site(&config, &node, &stopped));
         Ok(Broker {

@@ -16,7 +16,6 @@
 mod broker;
 mod certificates;
 mod cluster;
-mod disk;
 mod effects;
 mod environment;
 mod error;

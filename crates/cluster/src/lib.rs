@@ -5,6 +5,7 @@ pub mod access_checks;
 pub mod backups;
 pub mod batch_operations;
 pub mod catch_up;
+pub mod disk;
 pub mod drain;
 pub mod exporters;
 mod feature_level;

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use skep_cluster::partition::{Partition, Partitions};
+use crate::partition::{Partition, Partitions};
 use skep_data_dir::{BROKER_LOCK, is_at};
 use skep_protocol::PartitionId;
 use skep_system::disk::space;
