@@ -78,21 +78,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
             ..settings(scenario)
         })
     };
-    let sweep = |change, counted| {
-        let kinds = Fault::ALL.len() as u64;
-        let injection = Some(Injection {
-            fault: Fault::ALL[(seed % kinds) as usize],
-            after: seed / kinds,
-            counted,
-        });
-        vec![
-            standby.into(),
-            Step {
-                operation: ChangeRoles(change),
-                injection,
-            },
-        ]
-    };
+    let sweep = |change, counted| vec![standby.into(), faulty_change(change, counted, seed)];
     let operations = match scenario {
         Scenario::RepeatedRestore => vec![
             Backup,
@@ -143,4 +129,17 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::SwitchoverCommit => return sweep(RoleChange::Switchover, Requests::Revisions),
     };
     operations.into_iter().map(Step::from).collect()
+}
+
+fn faulty_change(change: RoleChange, counted: Requests, seed: u64) -> Step {
+    let kinds = Fault::ALL.len() as u64;
+    let injection = Some(Injection {
+        fault: Fault::ALL[(seed % kinds) as usize],
+        after: seed / kinds,
+        counted,
+    });
+    Step {
+        operation: ChangeRoles(change),
+        injection,
+    }
 }

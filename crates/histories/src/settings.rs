@@ -27,6 +27,8 @@ pub struct Settings {
     /// The number of the encryption key.
     pub key: Option<u8>,
     pub retention: Retention,
+    /// Whether retention runs within seconds instead of hourly.
+    pub cleans_up: bool,
     pub holds_level: bool,
     pub standby: bool,
     pub delay_ms: u64,
@@ -81,6 +83,10 @@ impl Settings {
             (
                 "DATA_BACKUP_RETENTION_MANUAL",
                 when(count > 0 || hours > 0, "true"),
+            ),
+            (
+                "DATA_BACKUP_RETENTION_CLEANUPSCHEDULE",
+                when(self.cleans_up, "PT20S"),
             ),
             ("INDEX_BACKUP", Some(self.index_backup.to_string())),
             ("STANDBY_ENABLED", when(self.standby, "true")),

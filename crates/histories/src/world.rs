@@ -171,6 +171,15 @@ impl World {
             "timeline",
             "{begun} timelines have begun, not {expected}"
         );
+        if matches!(operation, Operation::Restore { .. }) && begun > 0 {
+            let current = self.recorded()?.history.current().cloned();
+            let has_origin = current.as_ref().is_some_and(|it| it.origin.is_some());
+            ensure!(
+                has_origin,
+                "timeline",
+                "a restore is recorded as {current:?}"
+            );
+        }
         self.check_store()?;
         self.check_standby()
     }

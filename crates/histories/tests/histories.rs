@@ -66,7 +66,7 @@ fn a_disk_that_may_have_forgotten_does_not_vote() {
 
 #[test]
 fn a_new_leader_compares_its_log_with_the_archive() {
-    assert_finds("rollback", &[("archive-not-compared", "reported")]);
+    assert_finds("rollback", &[("archive-not-compared", "status")]);
 }
 
 #[test]

@@ -80,8 +80,11 @@ impl World {
     pub fn age(&mut self, hours: u64) -> Check {
         self.primary.stop(self.primary.brokers())?;
         skep_sim_os::hibernate(Duration::from_millis(hours * HOUR_MS));
+        self.primary.settings.cleans_up = true;
         self.primary.start(self.primary.brokers())?;
         sleep(CLEANUP);
+        self.primary.settings.cleans_up = false;
+        self.primary.stop(self.primary.brokers())?;
         self.promise_backups()?;
         self.check_promises()
     }
