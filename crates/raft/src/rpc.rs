@@ -498,7 +498,7 @@ mod tests {
         }
     }
 
-    fn requests() -> [Bytes; 7] {
+    fn requests() -> [Bytes; 8] {
         let mut ask = AskVote::new(vote(6, 1, false), Some(log_id(9, 5)));
         ask.leadership_transfer = true;
         [
@@ -517,6 +517,7 @@ mod tests {
             ),
             encode_offer(&offered()),
             encode_history_question(),
+            encode_survey(),
         ]
     }
 
@@ -528,6 +529,7 @@ mod tests {
             Request::Transfer(transfer) => encode_transfer(transfer),
             Request::Offer(offered) => encode_offer(offered),
             Request::History => encode_history_question(),
+            Request::Survey => encode_survey(),
         }
     }
 

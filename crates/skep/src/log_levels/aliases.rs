@@ -26,7 +26,7 @@ const MOVED: &[(&str, &str)] = &[
     ("skep_broker::cluster::router", "skep_cluster::router"),
     ("skep_broker::cluster::topology", "skep_cluster::topology"),
     ("skep_broker::data_dir", "skep_data_dir"),
-    ("skep_broker::data_dir::disk", "skep_broker::disk"),
+    ("skep_broker::data_dir::disk", "skep_cluster::disk"),
     ("skep_broker::journal", "skep_backup_service::archive"),
     ("skep_broker::keeper", "skep_backup_service::scheduler"),
     ("skep_broker::local", "skep_cluster::local_partitions"),

@@ -64,7 +64,10 @@ fn start_all(port: u16, name: &str) {
 }
 
 fn diverged(place: &Place) -> Divergence {
-    serde_json::from_str(&place.skep(&["standby", "diverged", "--json"])).unwrap()
+    // A slow listing reports its progress on standard error.
+    let output = place.run(&["standby", "diverged", "--json"]);
+    assert!(output.status.success(), "{output:?}");
+    serde_json::from_slice(&output.stdout).unwrap()
 }
 
 #[test]
