@@ -127,16 +127,22 @@ fn rolled_back_quorum_elects_the_intact_member() {
             cluster.open(node).await;
         }
         cluster.write_all(1..5).await;
+        // A leader that has stepped down no longer learns terms from the answers to its heartbeats.
+        while let leader @ 1.. = cluster.leader().await {
+            let _ = cluster
+                .handle(leader)
+                .transfer_leadership(0, Duration::from_secs(5))
+                .await;
+        }
+        let step_downs = cluster.handle(0).stats().step_downs();
         for node in [1, 2] {
             cluster.stop(node).await;
             fs::remove_dir_all(path(node)).unwrap();
             fs::rename(path(node + 10), path(node)).unwrap();
         }
         let intact = cluster.handle(0);
-        let missed = intact.stats().missed();
-        let has_led = intact.is_leader();
         until("the end of the lease", || {
-            has_led || intact.stats().missed() > missed
+            intact.stats().step_downs() > step_downs || intact.metrics().leader != Some(0)
         })
         .await;
         cluster.options.first_term = 2_000;
