@@ -149,9 +149,7 @@ fn look_up(
         RecordValue::CommandDistribution(_) => Ok(backlogs(txn)?),
         RecordValue::Message(message) if !message.message_id.is_empty() => {
             match messages::is_duplicate(txn, &command.tenant, message)? {
-                true => Err(Rejection::already_exists(
-                    "A message with this id is buffered",
-                )),
+                true => Err(crate::processors::message::duplicate(message)),
                 false => Ok(Preview::default()),
             }
         }

@@ -24,13 +24,17 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     }
 }
 
+/// The rejection of a message whose id is taken.
+pub(crate) fn duplicate(message: &values::Message) -> Rejection {
+    Rejection::already_exists(format!(
+        "Expected to publish a new message with id '{}', but a message with that id was already published",
+        message.message_id
+    ))
+}
+
 fn publish(p: &mut Processing, command: &Command, message: &values::Message) -> Result<()> {
     if messages::is_duplicate(p.txn, &p.tenant, message)? {
-        let reason = format!(
-            "Expected to publish a new message with id '{}', but a message with that id was already published",
-            message.message_id
-        );
-        p.reject(command, Rejection::already_exists(reason));
+        p.reject(command, duplicate(message));
         return Ok(());
     }
     if let Err(error) = Document::parse(&message.variables) {
