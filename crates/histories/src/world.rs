@@ -205,11 +205,19 @@ impl World {
         let mut advised = REMEDIES
             .iter()
             .filter(|(advice, _)| problems.iter().any(|it| it.contains(advice)));
-        advised.any(|(_, path)| {
-            let response = self.primary.admin().post(path, &json!({}));
+        let follow = |path: &str, broker| {
+            let admin = self.primary.management(broker);
+            let response = match admin.post(path, &json!({})) {
+                Err(refusal) if refusal.detail.contains("--force") => {
+                    admin.post(path, &json!({"force": true}))
+                }
+                response => response,
+            };
             println!("    {} POST {path}: {response:?}", now_ms());
             response.is_ok()
-        })
+        };
+        // A broker with the data of another restore does not see the survivor.
+        advised.any(|(_, path)| self.primary.running().any(|broker| follow(path, broker)))
     }
 
     /// Has the primary acknowledge an order on each partition.
