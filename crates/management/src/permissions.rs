@@ -182,6 +182,15 @@ mod tests {
         (refusal, head)
     }
 
+    fn is_always_checked(path: &str) -> bool {
+        path.starts_with("/actuator/standby/")
+            || [
+                "/actuator/cluster/recover",
+                "/actuator/cluster/acceptEmptyStart",
+            ]
+            .contains(&path)
+    }
+
     #[tokio::test]
     async fn new_cluster_admits_no_change_without_a_permission() {
         for path in ROUTES
@@ -191,7 +200,7 @@ mod tests {
         {
             for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
                 let (_, head) = guard(false, false, method, path);
-                let is_open = method == "GET" && !path.starts_with("/actuator/standby/");
+                let is_open = method == "GET" && !is_always_checked(path);
                 let checked = check(&LateCallers::default(), &head).await;
                 assert_eq!(checked.is_ok(), is_open, "{method} {path}");
             }
@@ -228,8 +237,8 @@ mod tests {
                     method == "GET" || !needed.contains("READ"),
                     "{method} {path}"
                 );
-                let is_restore = (method != "GET" && path.starts_with("/v2/"))
-                    || path.starts_with("/actuator/standby/");
+                let is_restore =
+                    (method != "GET" && path.starts_with("/v2/")) || is_always_checked(path);
                 let expected = if is_restore { "BACKUP `RESTORE`" } else { "" };
                 assert_eq!(
                     verdict(false, true, method, path),

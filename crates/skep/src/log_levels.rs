@@ -259,7 +259,7 @@ mod tests {
                 "skep_cluster.peers",
                 "skep_cluster.catch_up",
             ),
-            ("skep_broker.data_dir", "skep_broker.disk", "skep_broker"),
+            ("skep_broker.data_dir", "skep_cluster.disk", "skep_broker"),
         ] {
             let levels = levels();
             levels.set(name, Some(Level::Debug)).unwrap();
