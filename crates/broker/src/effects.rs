@@ -54,8 +54,8 @@ impl Effects for NodeEffects {
         self.elected = Some(Instant::now());
     }
 
-    fn epoch_started(&mut self, start: &EpochStart) {
-        self.continuity.begin_epoch(self.partition, start);
+    fn epoch_started(&mut self, start: &EpochStart) -> u64 {
+        self.continuity.begin_epoch(self.partition, start)
     }
 
     fn key_floor(&self) -> u64 {

@@ -444,6 +444,8 @@ async fn open_raft(
             true => elections.heartbeat,
             false => elections.timeout * 3,
         },
+        caution: elections.timeout * 8,
+        is_copy: shared.data.is_copy(),
         first_term: now_ms(),
         ..RaftOptions::new(u64::from(shared.config.node_id), members)
     };

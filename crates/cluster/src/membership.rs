@@ -174,6 +174,11 @@ impl Membership {
         all.filter(|one| *one != self.config.node_id).collect()
     }
 
+    /// The brokers that run with the data of another restore or role.
+    fn refused(&self) -> Vec<u32> {
+        self.state().strangers().map(|(broker, _)| broker).collect()
+    }
+
     fn report(&self) -> Report {
         let (local, is_standby) = (&self.router.local, self.is_standby());
         let is_leaving = local.leaves() || self.departure.borrow().is_some();
@@ -298,8 +303,8 @@ impl Membership {
     /// What needs an operator's attention.
     pub fn problems(&self) -> Vec<String> {
         let reports = self.reports();
-        let mut problems: Vec<String> =
-            self.losses(&reports).iter().map(quorum::describe).collect();
+        let describe = |loss| quorum::describe(&loss, &self.refused());
+        let mut problems = Vec::from_iter(self.losses(&reports).into_iter().map(describe));
         problems.extend(self.hold().or_else(|| self.empty_start_problem()));
         for (broker, _) in reports.iter().filter(|(_, it)| it.has_diverged) {
             problems.push(format!("Broker {broker} has acknowledged work that the other brokers have lost. It sets its data aside and rejoins once they have a quorum without it: start all of them"));

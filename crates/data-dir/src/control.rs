@@ -38,7 +38,7 @@ const FORMAT: Format = Format {
 pub(crate) struct Control {
     /// The number of the generation at the root. A standby's record names its own.
     pub generation: u64,
-    /// The [`fingerprint`] at the last start.
+    /// The [`fingerprint`] of the files that are known to be up to date.
     pub fingerprint: Option<String>,
     /// Whether the sections stay here after a replacement, because no rollback is expected.
     pub is_consolidated: bool,
@@ -231,11 +231,19 @@ pub fn fingerprint(directory: &Path) -> Option<String> {
     ))
 }
 
-/// Prepares a directory for a running broker: creates the lock, and records the fingerprint.
-pub(crate) fn record_start(directory: &Path) -> Result<(), RestoreError> {
+/// Prepares a directory for a running broker: creates the lock, and records its first fingerprint.
+pub(crate) fn record_start(directory: &Path, before: &Control) -> Result<(), RestoreError> {
     let path = directory.join(CONTROL_LOCK);
     let file = File::options().append(true).create(true).open(&path);
     fill_reserve(&file.map_err(disk("create", &path))?);
+    match before.fingerprint {
+        Some(_) => Ok(()),
+        None => record_fingerprint(directory),
+    }
+}
+
+/// Records that a directory, which may be a copy, has caught up with its cluster.
+pub fn record_fingerprint(directory: &Path) -> Result<(), RestoreError> {
     let _lock = lock(directory)?;
     let (mut control, fingerprint) = (Control::read(directory)?, fingerprint(directory));
     if control.fingerprint == fingerprint {

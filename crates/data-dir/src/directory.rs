@@ -111,7 +111,7 @@ impl DataDir {
         }
     }
 
-    /// Whether its [`fingerprint`] has changed since the previous start.
+    /// Whether its [`fingerprint`] differs from the recorded one.
     pub fn is_copy(&self) -> bool {
         self.is_copy
     }
@@ -220,7 +220,7 @@ fn settled_control(path: &Path) -> Result<Control, OpenError> {
 
 /// Returns whether the directory is a copy. A full disk does not prevent the start.
 fn record_start(path: &Path, before: &Control) -> bool {
-    if let Err(error) = control::record_start(path) {
+    if let Err(error) = control::record_start(path, before) {
         warn!(%error, "the start could not be recorded in the control file");
     }
     before.fingerprint.is_some() && before.fingerprint != fingerprint(path)

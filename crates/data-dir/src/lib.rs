@@ -22,7 +22,7 @@ mod target;
 pub use activation::Activation;
 pub use control::{
     consolidate, fingerprint, is_drill_data, is_rollback_expected, read_store_owner, read_switches,
-    set_drill_data, write_store_owner, write_switches,
+    record_fingerprint, set_drill_data, write_store_owner, write_switches,
 };
 pub use decisions::{AtStart, Census, Promise};
 pub use directory::{DataDir, given_index, lock_within, partition_directory};

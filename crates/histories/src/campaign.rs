@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use clap::Parser;
 use rustix::process::{Resource, Rlimit, setrlimit};
+use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 
 use crate::plants::PLANTS;
 use crate::platform::{Platform, simulated};
@@ -71,20 +72,39 @@ pub fn run() -> ExitCode {
         return u8::from(result.is_err()).into();
     }
     let (start, next, failures) = (Instant::now(), AtomicU64::new(first), AtomicU64::new(0));
-    let work = || {
+    let first_cpu = sched_getcpu();
+    let work = |job| {
+        if arguments.program.is_none() {
+            pin_to_cpu(first_cpu + job);
+        }
         let seeds = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
         for seed in seeds.take_while(|seed| seed - first < arguments.seeds) {
             let has_passed = arguments.spawn(seed).expect("a history can be started");
             failures.fetch_add(u64::from(!has_passed), Ordering::Relaxed);
         }
     };
-    std::thread::scope(|scope| (0..arguments.jobs.max(1)).for_each(|_| drop(scope.spawn(work))));
+    std::thread::scope(|scope| {
+        (0..arguments.jobs.max(1)).for_each(|job| drop(scope.spawn(move || work(job))))
+    });
     let (count, failures) = (arguments.seeds, failures.into_inner());
     eprintln!(
         "{count} histories from seed {first} in {:.1?}: {failures} failed",
         start.elapsed()
     );
     u8::from(failures > 0).into()
+}
+
+/// One simulated thread runs at a time, and waking the next on another CPU is expensive. This also
+/// gives nodes the same number of threads on every machine.
+fn pin_to_cpu(number: usize) {
+    let allowed = sched_getaffinity(None).unwrap_or_default();
+    let cpus = (0..CpuSet::MAX_CPU).filter(|cpu| allowed.is_set(*cpu));
+    if let Some(cpu) = cpus.cycle().nth(number) {
+        let mut only = CpuSet::new();
+        only.set(cpu);
+        // Without it, the campaign only takes longer.
+        let _ = sched_setaffinity(None, &only);
+    }
 }
 
 impl Arguments {

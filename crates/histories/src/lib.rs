@@ -14,8 +14,10 @@ mod checks;
 mod client;
 mod ledger;
 mod operations;
+mod operator;
 mod plants;
 mod platform;
+mod regressions;
 mod scenarios;
 mod settings;
 mod site;
@@ -23,3 +25,4 @@ mod violation;
 mod world;
 
 pub use campaign::run;
+pub use regressions::regression_count;

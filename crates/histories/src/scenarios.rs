@@ -13,7 +13,7 @@ use crate::platform::bucket::{Fault, Injection, Requests};
 use crate::settings::{Retention, Settings};
 
 /// The id of the operator's first backup.
-const FIRST: u64 = 100;
+pub const FIRST: u64 = 100;
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub enum Scenario {
@@ -30,18 +30,26 @@ pub enum Scenario {
     DelayedStandby,
     StandbyAfterLoss,
     TwoPromotions,
+    /// Each seed from 0 is a history that once went wrong
+    Regression,
     /// Consecutive seeds place every fault at every write
     Switchover,
     /// Consecutive seeds place every fault at every write
     Promotion,
     /// Consecutive seeds place every fault at every change of the history
     SwitchoverCommit,
+    /// Consecutive seeds place every fault at every request, with three brokers at each site
+    ReplicatedSwitchover,
 }
 
 pub fn settings(scenario: Scenario) -> Settings {
     let is_replicated = matches!(
         scenario,
-        Scenario::RepeatedRestore | Scenario::Rollback | Scenario::LastReplica
+        Scenario::RepeatedRestore
+            | Scenario::Rollback
+            | Scenario::LastReplica
+            | Scenario::Regression
+            | Scenario::ReplicatedSwitchover
     );
     Settings {
         brokers: if is_replicated { 3 } else { 1 },
@@ -51,7 +59,7 @@ pub fn settings(scenario: Scenario) -> Settings {
         // A lease would hide a fence that a switchover lifts too early.
         lease: matches!(scenario, Scenario::Promotion),
         retention: Retention {
-            count: matches!(scenario, Scenario::AbandonedWork).into(),
+            count: matches!(scenario, Scenario::AbandonedWork | Scenario::Regression).into(),
             hours: 0,
         },
         ..Settings::default()
@@ -62,7 +70,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
     let (back, standby) = (
         RestoreInPlace(backup(FIRST)),
         AddStandby {
-            brokers: 1,
+            brokers: settings(scenario).brokers,
             delay_ms: 0,
         },
     );
@@ -124,6 +132,8 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         ],
         Scenario::StandbyAfterLoss => vec![Backup, standby, back, Replace([Volume::Empty; 3])],
         Scenario::TwoPromotions => vec![standby, ChangeRoles(RoleChange::PromoteBoth)],
+        Scenario::Regression => return crate::regressions::steps(seed),
+        Scenario::ReplicatedSwitchover => return sweep(RoleChange::Switchover, Requests::All),
         Scenario::Switchover => return sweep(RoleChange::Switchover, Requests::Writes),
         Scenario::Promotion => return sweep(RoleChange::Promote, Requests::Writes),
         Scenario::SwitchoverCommit => return sweep(RoleChange::Switchover, Requests::Revisions),

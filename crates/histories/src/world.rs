@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
 use rand::SeedableRng;
 use rand::rngs::SmallRng;
@@ -20,18 +19,6 @@ use crate::platform::Platform;
 use crate::settings::Settings;
 use crate::site::Site;
 use crate::violation::{Check, ensure, eventually};
-
-/// How long the operator lets a cluster try by itself.
-const PATIENCE: Duration = Duration::from_secs(8);
-/// What health may advise, and the request that follows the advice.
-const REMEDIES: [(&str, &str); 3] = [
-    ("skep cluster recover", "/actuator/cluster/recover"),
-    (
-        "skep cluster accept-empty",
-        "/actuator/cluster/acceptEmptyStart",
-    ),
-    ("backupStore/takeOver", "/actuator/backupStore/takeOver"),
-];
 
 /// What has happened that entitles the product to a refusal.
 #[derive(Default)]
@@ -182,42 +169,6 @@ impl World {
         }
         self.check_store()?;
         self.check_standby()
-    }
-
-    /// Waits for a condition, restarting brokers that exit. After a disaster, it also follows the
-    /// advice in their health.
-    pub fn attend<T>(&mut self, mut condition: impl FnMut(&mut World) -> Check<T>) -> Check<T> {
-        let mut waiting_since = Instant::now();
-        let result = eventually(|| {
-            self.incident.reports.extend(self.primary.supervise()?);
-            if self.incident.may_lose && waiting_since.elapsed() > PATIENCE && self.follow_advice()
-            {
-                waiting_since = Instant::now();
-            }
-            condition(self)
-        });
-        result.inspect_err(|_| println!("    health: {:#?}", self.primary.problems()))
-    }
-
-    fn follow_advice(&mut self) -> bool {
-        let problems = self.primary.problems();
-        self.incident.reports.extend(problems.clone());
-        let mut advised = REMEDIES
-            .iter()
-            .filter(|(advice, _)| problems.iter().any(|it| it.contains(advice)));
-        let follow = |path: &str, broker| {
-            let admin = self.primary.management(broker);
-            let response = match admin.post(path, &json!({})) {
-                Err(refusal) if refusal.detail.contains("--force") => {
-                    admin.post(path, &json!({"force": true}))
-                }
-                response => response,
-            };
-            println!("    {} POST {path}: {response:?}", now_ms());
-            response.is_ok()
-        };
-        // A broker with the data of another restore does not see the survivor.
-        advised.any(|(_, path)| self.primary.running().any(|broker| follow(path, broker)))
     }
 
     /// Has the primary acknowledge an order on each partition.

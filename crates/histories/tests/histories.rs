@@ -47,6 +47,12 @@ fn histories_find_nothing() {
 }
 
 #[test]
+fn former_failures_stay_fixed() {
+    let count = skep_histories::regression_count();
+    assert_passes(&format!("--scenario=regression --seed=0 --seeds={count}"));
+}
+
+#[test]
 fn a_seed_repeats_its_history() {
     // Messages may name the temporary directory.
     let digest = || {

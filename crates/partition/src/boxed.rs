@@ -41,7 +41,6 @@ impl Consensus for Box<dyn Consensus> {
 impl Effects for Box<dyn Effects> {
     forward! {
         elected();
-        epoch_started(start: &EpochStart);
         respond(response: Response);
         refuse(request: RequestId, refusal: Refusal);
         send(target: PartitionId, envelope: Envelope);
@@ -56,6 +55,10 @@ impl Effects for Box<dyn Effects> {
         fence_applied(fence: Fence);
         role_changed(role: Role, epoch: Epoch);
         feature_level_applied(level: FeatureLevel);
+    }
+
+    fn epoch_started(&mut self, start: &EpochStart) -> u64 {
+        (**self).epoch_started(start)
     }
 
     fn key_floor(&self) -> u64 {

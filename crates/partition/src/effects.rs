@@ -96,7 +96,10 @@ pub trait Effects: Send {
     fn fence_applied(&mut self, _fence: Fence) {}
 
     /// This replica begins an epoch as leader, and has not evaluated a command in it yet.
-    fn epoch_started(&mut self, _start: &EpochStart) {}
+    /// Returns the key counter from which it continues.
+    fn epoch_started(&mut self, start: &EpochStart) -> u64 {
+        start.key_counter
+    }
 
     /// Raises [`crate::ReplicaConfig::key_floor`] while the replica runs. It must be cheap.
     fn key_floor(&self) -> u64 {

@@ -202,7 +202,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             0,
             "a new leader starts with an empty overlay"
         );
-        self.effects.epoch_started(&EpochStart {
+        let key_counter = self.effects.epoch_started(&EpochStart {
             index: self.local.raft_index(),
             epoch: self.applied.epoch(),
             position: self.applied.position(),
@@ -242,10 +242,22 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.own_work = OwnWork::of(continuations::positions(&self.overlay, usize::MAX)?);
         self.find_crash_loops()?;
         self.begin_epoch_of_cuts()?;
+        self.skip_keys(key_counter)?;
         if self.raise_feature_level() {
             return Ok(());
         }
         self.start_serving()
+    }
+
+    /// Raises the key counter in the log, so that it also holds for the next leader.
+    fn skip_keys(&mut self, counter: u64) -> Result<(), ReplicaError> {
+        if counter > keys::given(&self.overlay)?
+            && self.applied.feature_level() >= FeatureLevel::V4
+            && !self.fences.known.is_on()
+        {
+            self.propose_barrier(Some((keys::ROW, counter.to_le_bytes().to_vec().into())));
+        }
+        Ok(())
     }
 
     /// Reports the leadership, and resumes the work of the former leader.

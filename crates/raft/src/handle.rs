@@ -99,6 +99,8 @@ pub struct RaftHandle {
     /// A member counts as reachable if it has answered within this time.
     pub(crate) lease: Duration,
     pub(crate) first_term: u64,
+    /// Whether it has started as a voter on copied files.
+    pub(crate) is_copy: bool,
 }
 
 impl RaftHandle {
@@ -238,7 +240,7 @@ impl RaftHandle {
         self.check_may_vote(from, ask.last_log_id)?;
         let rights = &self.voting_rights;
         let is_informed = rights.is_surveyed() || rights.had().is_some();
-        let is_complete = is_informed && ask.last_log_id >= rights.required();
+        let is_complete = is_informed && ask.last_log_id >= rights.required().max(rights.longest());
         // Term 0 only asks for this member's term.
         if is_complete || ask.vote.leader_id.term == 0 || is_rollback_ignored() {
             return Ok(());

@@ -65,6 +65,10 @@ pub struct RaftOptions {
     pub election_timeout: Duration,
     /// How long a starting member waits for the remaining members once a quorum has answered.
     pub grace: Duration,
+    /// For how long a starting member supports only the longest log among those that answer.
+    pub caution: Duration,
+    /// Whether the member's files are a copy, and so may be older than its promises.
+    pub is_copy: bool,
     /// A group that starts without a leader continues after this term. It should exceed every term
     /// that any copy of the group has used, as the time in milliseconds does.
     pub first_term: u64,
@@ -82,6 +86,8 @@ impl RaftOptions {
             heartbeat: Duration::from_millis(150),
             election_timeout: Duration::from_secs(1),
             grace: Duration::from_millis(250),
+            caution: Duration::ZERO,
+            is_copy: false,
             first_term: 0,
         }
     }
@@ -280,6 +286,7 @@ impl RaftNode {
             stats,
             seen: seen_by_others,
             first_term: options.first_term,
+            is_copy: options.is_copy && options.members.len() > 1 && !store.is_non_voting(),
             lease,
         };
         Ok(Self {

@@ -34,6 +34,7 @@ impl RaftHandle {
     pub fn standing(&self) -> Standing {
         let rights = &self.voting_rights;
         let votes = !self.has_diverged() && (!self.is_non_voting() || rights.had().is_some());
+        let votes = votes && (!self.is_copy || rights.is_surveyed());
         Standing {
             last: EntryId::of(rights.store.last().ok().flatten()),
             requires: votes.then(|| EntryId::of(rights.required())),

@@ -1,10 +1,12 @@
 //! The way of a member from its start to its first election.
 //!
 //! A disk that was rolled back looks intact. So every member surveys the others first, and votes
-//! for no candidate that lacks an entry which one of them knows to be committed.
+//! for no candidate that lacks an entry which one of them knows to be committed. That knowledge
+//! lags, so for a while it also supports only the longest log.
 //!
-//! If the member with that entry is away, a second history begins unnoticed. That needs a quorum
-//! without a leader and a member that has just started, so the term jumps in this situation.
+//! If the member with that entry is away, a member on copied files waits for it. After a block-level
+//! rollback, a second history begins unnoticed. That needs a quorum without a leader and a member
+//! that has just started, so the term jumps in this situation.
 
 use std::time::Duration;
 
@@ -25,17 +27,42 @@ const NOBODY: u64 = u64::MAX;
 
 /// Lets a member of a group of several vote, and then stand for election.
 pub(crate) async fn run(member: RaftHandle, options: RaftOptions, place: usize) {
-    let (rights, mut since) = (&member.voting_rights, Instant::now());
+    let since = Instant::now();
     if !is_rollback_ignored() {
         await_answers(&member, options.grace).await;
     }
-    rights.end_survey();
+    member.voting_rights.end_survey();
+    tokio::join!(
+        biased;
+        support_longest_log(&member, options.caution),
+        stand_for_election(&member, &options, place, since)
+    );
+}
+
+/// Ends with the first leader, or after `caution`: the longest log may be unable to win.
+async fn support_longest_log(member: &RaftHandle, caution: Duration) {
+    let (rights, end) = (&member.voting_rights, Instant::now() + caution);
+    let is_open = || !(rights.has_followed() || member.is_leader() || is_rollback_ignored());
+    while is_open() && Instant::now() < end {
+        rights.set_longest(Survey::take(member).await.longest());
+        sleep(ASK_EVERY).await;
+    }
+    rights.set_longest(None);
+}
+
+async fn stand_for_election(
+    member: &RaftHandle,
+    options: &RaftOptions,
+    place: usize,
+    mut since: Instant,
+) {
+    let rights = &member.voting_rights;
     if rights.is_non_voting() {
         let is_restored = rights.store.is_newly_restored();
-        let promotion = rights.await_promotion(&member).await;
+        let promotion = rights.await_promotion(member).await;
         tracing::info!(group = member.group, ?promotion, "votes from now on");
         if promotion == Promotion::AsTheFirst && place == 0 {
-            await_voters(&member).await;
+            await_voters(member).await;
             // This fails if consensus has ended.
             let _ = member.raft.trigger().elect(true).await;
         }
@@ -47,6 +74,13 @@ pub(crate) async fn run(member: RaftHandle, options: RaftOptions, place: usize) 
     // preference go first.
     let place = u32::try_from(place).unwrap_or(u32::MAX);
     sleep_until(since + options.election_timeout.saturating_mul(place)).await;
+    while rights
+        .store
+        .last()
+        .is_ok_and(|last| last < rights.longest())
+    {
+        sleep(ASK_EVERY).await;
+    }
     member.raft.runtime_config().elect(!member.has_diverged());
 }
 
@@ -57,9 +91,12 @@ async fn await_answers(member: &RaftHandle, grace: Duration) {
     while !rights.is_surveyed() {
         let survey = Survey::take(member).await;
         rights.learn(&survey).await;
+        rights.set_longest(survey.longest());
         let is_overdue = survey.is_quorum(|_| true)
             && quorum_since.get_or_insert_with(Instant::now).elapsed() >= grace;
-        if is_overdue || survey.is_complete() || survey.any(|other| other.is_established) {
+        let is_enough =
+            is_overdue || survey.is_complete() || survey.any(|other| other.is_established);
+        if is_enough && (!member.is_copy || survey.covers_all_quorums()) {
             if !survey.any(|other| other.has_leader) {
                 // All choose the same term, so that none deposes the first leader.
                 let terms = survey.accounts.iter().map(|other| other.first_term);

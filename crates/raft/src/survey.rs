@@ -27,6 +27,17 @@ impl Survey {
         self.accounts.len() + 1 == self.members
     }
 
+    /// Whether another member of each quorum that included this one has answered.
+    pub fn covers_all_quorums(&self) -> bool {
+        self.accounts.len() >= self.members - self.members / 2
+    }
+
+    /// The end of the longest log that a leader has written.
+    pub fn longest(&self) -> Option<LogId> {
+        let ends = self.accounts.iter().filter_map(|one| one.last);
+        ends.filter(|id| term_of(id) > 0).max()
+    }
+
     pub fn any(&self, holds: impl Fn(&Account) -> bool) -> bool {
         self.accounts.iter().any(holds)
     }

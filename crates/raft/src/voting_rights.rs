@@ -139,6 +139,8 @@ struct Required {
     had: Option<LogId>,
     /// The last entry that others knew to be committed when the member started.
     committed: Option<LogId>,
+    /// The end of the longest other log, for a short time after the start.
+    longest: Option<LogId>,
 }
 
 /// Whether a member may vote. Shared by all tasks that need to know.
@@ -178,6 +180,7 @@ impl VotingRights {
             required: Mutex::new(Required {
                 had: store.had(),
                 committed: None,
+                longest: None,
             }),
             surveyed: AtomicBool::new(false),
             followed: AtomicBool::new(false),
@@ -209,6 +212,14 @@ impl VotingRights {
         required
             .committed
             .max(required.had.filter(|_| self.is_non_voting()))
+    }
+
+    pub fn longest(&self) -> Option<LogId> {
+        self.lock().longest
+    }
+
+    pub fn set_longest(&self, longest: Option<LogId>) {
+        self.lock().longest = longest;
     }
 
     fn require(&self, committed: Option<LogId>) {
@@ -262,6 +273,7 @@ impl VotingRights {
         *self.lock() = Required {
             had: Some(survivor),
             committed: Some(survivor),
+            longest: None,
         };
         self.end_survey();
         if self.is_non_voting() && self.store.last().is_ok_and(|last| last >= Some(survivor)) {

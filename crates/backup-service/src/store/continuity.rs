@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use skep_admin::{LogEvidence, LogMark};
-use skep_backup::history::{Tips, next_key_floor};
+use skep_backup::history::{KEY_COUNTER_STEP, Tips, next_key_counter, next_key_floor};
 use skep_backup::testkit::Bug;
 use skep_data_dir::Activation;
 use skep_partition::EpochStart;
@@ -28,6 +28,8 @@ use crate::store::activation::save;
 pub struct Continuity {
     directory: PathBuf,
     key_floor: AtomicU64,
+    /// The highest counter with which a leader has begun.
+    key_counter: AtomicU64,
     state: Mutex<State>,
     /// Signals that there is new evidence.
     pub(super) changed: Notify,
@@ -78,6 +80,7 @@ impl Continuity {
         Continuity {
             directory: directory.to_owned(),
             key_floor: AtomicU64::new(activation.key_floor),
+            key_counter: AtomicU64::new(0),
             changed: Notify::new(),
             state: Mutex::new(State {
                 activation,
@@ -120,7 +123,10 @@ impl Continuity {
 
     fn jump(&self, state: &mut State) {
         if !Bug::KeysReused.is_planted() {
-            let floor = next_key_floor(state.key_ceiling.max(self.key_floor()), process_nonce());
+            let floor = next_key_floor(
+                state.key_ceiling.max(self.published_floor()),
+                process_nonce(),
+            );
             (state.activation.key_floor, state.has_jumped) = (floor, true);
             self.key_floor.store(floor, Ordering::Release);
         }
@@ -154,8 +160,27 @@ impl Continuity {
         self.changed.notify_one();
     }
 
-    /// Compares the log of a new leader, which has not evaluated a command yet.
-    pub fn begin_epoch(&self, partition: PartitionId, start: &EpochStart) {
+    /// The floor that the store must know, which covers the keys that leaders have skipped.
+    pub(super) fn published_floor(&self) -> u64 {
+        let counter = self.key_counter.load(Ordering::Relaxed);
+        self.key_floor().max(counter - counter % KEY_COUNTER_STEP)
+    }
+
+    /// Compares the log of a new leader, which has not evaluated a command yet. Returns the key
+    /// counter from which it continues.
+    pub fn begin_epoch(&self, partition: PartitionId, start: &EpochStart) -> u64 {
+        self.compare_epoch(partition, start);
+        if start.position.0 == 0 || Bug::KeysReused.is_planted() {
+            return start.key_counter;
+        }
+        let time = start.time.filter(|_| start.previous_time > 0);
+        let age_ms = time.map_or(0, |time| time.abs_diff(start.previous_time));
+        let counter = next_key_counter(start.key_counter, self.key_floor(), age_ms);
+        self.key_counter.fetch_max(counter, Ordering::Relaxed);
+        counter
+    }
+
+    fn compare_epoch(&self, partition: PartitionId, start: &EpochStart) {
         let epoch = LogMark {
             partition: partition.0,
             index: start.index.0,

@@ -408,7 +408,7 @@ impl OwnedStore {
                 self.keep(settled).await?;
             }
         }
-        let floor = self.continuity.key_floor();
+        let floor = self.continuity.published_floor();
         match publish_key_floor(&*self.store, floor, &retry).await {
             Err(error) if error.is_transient() => Err(self.failed(error.into())),
             // A full store can still be read and emptied; the next check tries again.

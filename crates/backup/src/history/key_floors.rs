@@ -4,6 +4,9 @@
 //! above every counter that the store knows of, and publishes it as `key-floors/{floor}.json`. The
 //! distance covers work that never reached the store. A random part separates clusters that cannot
 //! know of each other, such as two that were restored from different copies.
+//!
+//! A block-level rollback may leave no trace. So every new leader also skips the keys that could
+//! have been assigned since the last entry of its log.
 
 use skep_blob::{BlobStore, list_sorted};
 
@@ -23,6 +26,12 @@ const COUNTER_END: u64 = 1 << 51;
 /// The distance is this fraction of the remaining counters, so they never run out: 2^37 at first,
 /// which a partition with 10,000 keys a second uses in five months.
 const DISTANCE_DIVISOR: u64 = 1 << 14;
+/// More keys than a partition can assign. The counters last for 70 years without a leader.
+const KEYS_PER_MS: u64 = 1_000;
+/// With a wrong clock, a leader skips at most this fraction of the remaining counters: a year.
+const SKIP_DIVISOR: u64 = 64;
+/// Counters are published in steps of this size, which the distance between floors covers.
+pub const KEY_COUNTER_STEP: u64 = 1 << 35;
 /// Every key is assigned to a record, or to the lease of a job that has several.
 const KEYS_PER_RECORD: u64 = 2;
 
@@ -60,6 +69,17 @@ pub fn next_key_floor(ceiling: u64, random: u64) -> u64 {
     ceiling + distance + random % distance
 }
 
+/// The counter from which a leader continues, if the last entry of its log has this age.
+pub fn next_key_counter(counter: u64, floor: u64, age_ms: u64) -> u64 {
+    let skipped = age_ms.saturating_mul(KEYS_PER_MS);
+    // Repeated restores of an old backup must not add up its age.
+    let (start, skipped) = match floor > counter {
+        true => (floor, skipped % KEY_COUNTER_STEP),
+        false => (counter, skipped),
+    };
+    start + skipped.min(COUNTER_END.saturating_sub(start) / SKIP_DIVISOR)
+}
+
 /// Publishes a floor, unless the store has it.
 pub async fn publish_key_floor(
     store: &dyn BlobStore,
@@ -78,6 +98,16 @@ pub async fn publish_key_floor(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_later_rollback_continues_above_an_earlier_one() {
+        for floor in [0, 1 << 40] {
+            let [first, second] = [5_000, 6_000].map(|age| next_key_counter(7, floor, age));
+            assert!(first > floor && second - first == 1_000 * KEYS_PER_MS);
+        }
+        let wrong_clocks = (0..500).fold(0, |counter, _| next_key_counter(counter, 0, u64::MAX));
+        assert!(COUNTER_END - wrong_clocks > 1 << 39);
+    }
 
     #[test]
     fn floors_stay_apart_and_within_a_key() {

@@ -32,7 +32,10 @@ pub use ancestry::{Ancestry, AncestryReader, LogBatches};
 pub use bases::refresh_caches;
 pub use fencing::HEARTBEAT_PATH;
 pub use holds::{hold_archive, hold_for_copy};
-pub use key_floors::{highest_key_floor, key_ceiling, next_key_floor, publish_key_floor};
+pub use key_floors::{
+    KEY_COUNTER_STEP, highest_key_floor, key_ceiling, next_key_counter, next_key_floor,
+    publish_key_floor,
+};
 pub use note::{Note, Omission};
 pub use plan::goal::Goal;
 pub use plan::{Target, Wanted};

@@ -82,8 +82,8 @@ impl Group<'_> {
     }
 }
 
-/// The diagnosis for health.
-pub(super) fn describe(loss: &LostQuorum) -> String {
+/// The diagnosis for health. The `refused` brokers run with other data.
+pub(super) fn describe(loss: &LostQuorum, refused: &[u32]) -> String {
     let LostQuorum {
         partition_id,
         survivor,
@@ -93,9 +93,14 @@ pub(super) fn describe(loss: &LostQuorum) -> String {
     } = loss;
     let advice = match absent.is_empty() {
         true => "Put their volumes back if they still exist. Otherwise".to_owned(),
+        false if absent.iter().all(|one| refused.contains(one)) => {
+            format!(
+                "Brokers {absent:?} run with the data of another restore. If that is not the data you want,"
+            )
+        }
         false => format!("Start brokers {absent:?}. If their data is lost too,"),
     };
     format!(
-        "Partition {partition_id} has no quorum: brokers {lost:?} have lost their data, or were restored again. {advice} run 'skep cluster recover' to continue from broker {survivor}, or restore all brokers"
+        "Partition {partition_id} has no quorum: brokers {lost:?} have lost their data, or have an older copy or a restore. {advice} run 'skep cluster recover' to continue from broker {survivor}, or restore all brokers"
     )
 }

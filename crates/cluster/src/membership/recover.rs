@@ -8,7 +8,7 @@ use skep_admin::{RecoverCluster, Reply, RequestError};
 use skep_protocol::PartitionId;
 use skep_raft::EntryId;
 use skep_system::clock::now_ms;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
 use super::quorum::groups;
@@ -30,7 +30,7 @@ impl Membership {
 
     /// Plans a recovery, and executes it unless this is a dry run.
     pub async fn recover(&self, request: RecoverCluster) -> Reply<QuorumRecovery> {
-        self.poll().await;
+        self.await_expired_leases().await;
         let reports = self.reports();
         let partitions = self.losses(&reports);
         if let Some(reason) = self.refusal(&partitions, &reports, request.force) {
@@ -63,6 +63,20 @@ impl Membership {
         })
     }
 
+    /// Polls the brokers. A leader that has just lost its quorum would hide its partition's loss.
+    async fn await_expired_leases(&self) {
+        let end = Instant::now() + self.config.cluster.elections.timeout * 3;
+        loop {
+            self.poll().await;
+            let reports = self.reports();
+            let lost = groups(&self.config).filter_map(|group| group.loss(&reports));
+            if lost.count() == self.losses(&reports).len() || Instant::now() >= end {
+                return;
+            }
+            sleep(UNSETTLED_INTERVAL).await;
+        }
+    }
+
     fn refusal(&self, losses: &[LostQuorum], reports: &Reports, force: bool) -> Option<String> {
         if self.router.view.led().len() as u32 == self.config.partitions_count {
             return Some("No recovery is needed: every partition has a leader".to_owned());
@@ -70,6 +84,12 @@ impl Membership {
         if let Some((broker, _)) = reports.iter().find(|(_, it)| it.is_partial) {
             return Some(format!(
                 "Broker {broker} runs an earlier release; upgrade it first"
+            ));
+        }
+        let refused = self.refused();
+        if losses.is_empty() && !refused.is_empty() {
+            return Some(format!(
+                "This broker has nothing to continue from, and brokers {refused:?} run with the data of another restore. Run the command at one of them, or restore all brokers"
             ));
         }
         if losses.is_empty() {
@@ -83,6 +103,9 @@ impl Membership {
                 _ if force => return None,
                 _ => ", or continue without them with --force",
             };
+            if absent.iter().all(|one| refused.contains(one)) {
+                return Some(format!("Brokers {absent:?} run with the data of another restore, which may be the more recent. To give it up, start them with empty data directories{hint}"));
+            }
             Some(format!("Partition {partition_id} does not run on brokers {absent:?}, which may have more of its data. Start them, with empty data directories if theirs are lost{hint}"))
         })
     }

@@ -97,7 +97,7 @@ impl Replica {
     pub fn of(raft: &RaftHandle) -> Replica {
         let (standing, pair) = (raft.standing(), |id: EntryId| (id.term, id.index));
         Replica {
-            votes: !raft.is_non_voting() && standing.requires <= Some(standing.last),
+            votes: !raft.is_non_voting() && standing.requires.is_some_and(|it| it <= standing.last),
             last: pair(standing.last),
             requires: standing.requires.map(pair),
         }

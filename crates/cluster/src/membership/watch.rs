@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use skep_backup::RestoreError;
 use skep_data_dir::ownership::Ownership;
-use skep_data_dir::{Census, Reset, RestoreMarker, Switch};
+use skep_data_dir::{Census, Reset, RestoreMarker, Switch, record_fingerprint};
 use skep_recovery::in_place::{ALL_TIMEOUT, places};
 use skep_recovery::standby::{Adoption, adopt};
 use tokio::time::{Instant, sleep, timeout};
@@ -38,7 +38,22 @@ impl Membership {
     /// Runs until it is dropped, or the broker has to stop.
     pub async fn run(self: Arc<Self>) {
         let watching = async { self.departure.send_replace(Some(self.watch().await)) };
-        tokio::join!(self.inspect_store(), watching);
+        tokio::join!(self.inspect_store(), self.confirm_files(), watching);
+    }
+
+    /// Until this has run, copied files count as a copy at every start.
+    async fn confirm_files(&self) {
+        if self.is_standby() {
+            return;
+        }
+        let partitions = &self.router.local.partitions;
+        let votes = |report: Report| partitions.iter().all(|one| report.votes_in(one.id.0));
+        while !votes(self.report()) {
+            sleep(UNSETTLED_INTERVAL).await;
+        }
+        if let Err(error) = record_fingerprint(&self.config.data.directory) {
+            warn!(%error, "the fingerprint of the data directory could not be recorded");
+        }
     }
 
     async fn watch(&self) -> Departure {

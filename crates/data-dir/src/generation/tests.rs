@@ -420,8 +420,10 @@ fn copy_is_told_from_a_moved_directory() {
     fs::rename(data, &moved).unwrap();
     assert_eq!(
         [is_copy(&moved), is_copy(&copy), is_copy(&copy)],
-        [false, true, false]
+        [false, true, true]
     );
+    crate::record_fingerprint(&copy).unwrap();
+    assert!(!is_copy(&copy));
 }
 
 #[test]

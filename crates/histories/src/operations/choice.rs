@@ -96,6 +96,7 @@ impl World {
                 Object::Manifest,
                 Object::IndexChunk,
                 Object::History,
+                Object::Owner,
             ],
         );
         let two_days = 50 * HOUR_MS as i64;
@@ -185,7 +186,7 @@ impl World {
         }
         let (kept, replaced) = (
             [Untouched, Intact, Lagging, Late],
-            [Empty, RolledBack, RestoredAgain],
+            [Empty, RolledBack, Reverted, RestoredAgain],
         );
         let (any, broker) = (
             [&kept[..], &replaced, &replaced].concat(),

@@ -68,9 +68,16 @@ impl World {
         );
         eventually(|| {
             ensure!(
-                self.primary.is("active") && !second.is("active"),
+                self.primary.is("active"),
                 "one owner",
-                "the copy is active, or the original is not"
+                "the original is not active"
+            );
+            // Without an archive there are no sites, and an unrelated cluster is just another one.
+            let is_unrelated = origin == Origin::Empty && !settings.continuous;
+            ensure!(
+                is_unrelated || !second.is("active"),
+                "one owner",
+                "the copy is active"
             );
             ensure!(
                 !second.problems().is_empty(),

@@ -19,8 +19,9 @@ pub enum Object {
     Chunk,
     Manifest,
     IndexChunk,
-    /// The newest revision of the history, or the owner.
+    /// The newest revision of the history.
     History,
+    Owner,
 }
 
 async fn paths(store: &BlobRef, prefix: &str) -> Check<Vec<String>> {
@@ -36,12 +37,8 @@ async fn objects(store: &BlobRef, kind: Object, backups: &[BackupId]) -> Check<V
         Object::Segment => paths(store, "journal").await?,
         Object::Manifest => paths(store, "backups").await?,
         Object::Chunk | Object::IndexChunk => paths(store, skep_blob::CHUNKS).await?,
-        Object::History => paths(store, "history")
-            .await?
-            .pop()
-            .into_iter()
-            .chain([StoreOwner::PATH.to_owned()])
-            .collect(),
+        Object::History => paths(store, "history").await?.pop().into_iter().collect(),
+        Object::Owner => vec![StoreOwner::PATH.to_owned()],
     };
     let mut hashes = Vec::new();
     for id in backups {
@@ -66,7 +63,7 @@ async fn objects(store: &BlobRef, kind: Object, backups: &[BackupId]) -> Check<V
                 && (path.contains("manifest") || path.contains("partition"))
         }
         Object::Chunk | Object::IndexChunk => hashes.iter().any(|hash| path.contains(hash)),
-        Object::History => true,
+        Object::History | Object::Owner => true,
     });
     Ok(found)
 }
@@ -118,7 +115,7 @@ impl World {
         })?;
         match kind {
             Object::IndexChunk => self.faults.index_damage = true,
-            Object::History => self.faults.history_damage = true,
+            Object::History | Object::Owner => self.faults.history_damage = true,
             Object::Segment | Object::Chunk | Object::Manifest => {
                 self.faults.damage = true;
                 self.withdraw_broken()?;

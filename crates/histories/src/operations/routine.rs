@@ -103,6 +103,9 @@ impl World {
             .inspect(|simulation| simulation.bucket.disconnect(self.primary.id));
         self.work()?;
         sleep(3 * ARCHIVE_INTERVAL);
+        if let Some(standby) = &self.standby {
+            self.check_standby_lag(standby)?;
+        }
         self.check_lag()
     }
 

@@ -12,9 +12,9 @@ use super::volumes::erase;
 use crate::checks::restorer::{NEWEST, summary};
 use crate::client::Response;
 use crate::ledger::Orders;
-use crate::settings::Settings;
+use crate::settings::{ARCHIVE_INTERVAL, Settings};
 use crate::site::Site;
-use crate::violation::{Check, TIMEOUT, ensure, eventually};
+use crate::violation::{Check, TIMEOUT, ensure, eventually, within};
 use crate::world::World;
 
 const SWITCHOVER_TIMEOUT: Duration = Duration::from_secs(8);
@@ -111,6 +111,7 @@ impl World {
         while standby.orders != self.primary.orders {
             sleep(Duration::from_millis(250));
             standby.supervise()?;
+            self.check_standby_lag(&standby)?;
             let found = standby.search(&self.ledger);
             ensure!(
                 start.elapsed() < TIMEOUT,
@@ -142,6 +143,29 @@ impl World {
         );
         self.standby = Some(standby);
         Ok(())
+    }
+
+    /// A standby has all work up to the time that it reports.
+    pub fn check_standby_lag(&self, standby: &Site) -> Check {
+        let following = status(standby, 0).ok().and_then(|it| it.following);
+        let until_ms = following.and_then(|it| it.data_until_ms).unwrap_or(0);
+        let mut claimed = &self.primary.orders - &standby.orders;
+        claimed.retain(|number| self.ledger.orders[number].acknowledged_ms < until_ms);
+        if claimed.is_empty() || self.incident.timelines != Some(0) || standby.orders.is_empty() {
+            return Ok(());
+        }
+        // Its index follows its state.
+        within(ARCHIVE_INTERVAL, || {
+            let Ok(found) = standby.search(&self.ledger) else {
+                return Ok(());
+            };
+            ensure!(
+                claimed.is_subset(&found),
+                "standby lag",
+                "it claims all work until {until_ms}, but has {found:?}"
+            );
+            Ok(())
+        })
     }
 
     /// A standby does not follow a primary that began again without data. It is retired then.

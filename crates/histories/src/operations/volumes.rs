@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
+use skep_data_dir::BROKER_LOCK;
+
 use crate::checks::restorer::NEWEST;
 use crate::site::BROKERS_MAX;
 use crate::violation::{Check, ensure, eventually, within};
@@ -23,7 +25,10 @@ pub enum Volume {
     /// Its broker returns after the others.
     Late,
     Empty,
+    /// Replaced by an earlier copy of its files.
     RolledBack,
+    /// The same with a block-level snapshot, which keeps inode numbers.
+    Reverted,
     RestoredAgain,
 }
 
@@ -31,7 +36,7 @@ impl Volume {
     const fn is_replaced(self) -> bool {
         matches!(
             self,
-            Volume::Empty | Volume::RolledBack | Volume::RestoredAgain
+            Volume::Empty | Volume::RolledBack | Volume::Reverted | Volume::RestoredAgain
         )
     }
 }
@@ -59,6 +64,13 @@ pub fn copy(from: &Path, to: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// A copy that a broker cannot tell from the original. Only one of the two may be in use.
+fn copy_blocks(from: &Path, to: &Path) -> io::Result<()> {
+    copy(from, to)?;
+    fs::remove_file(to.join(BROKER_LOCK))?;
+    fs::hard_link(from.join(BROKER_LOCK), to.join(BROKER_LOCK))
+}
+
 impl World {
     fn snapshot_of(&self, broker: usize) -> PathBuf {
         self.directory.join(format!("snapshot-{broker}"))
@@ -74,8 +86,9 @@ impl World {
     pub fn snapshot(&mut self, is_staggered: bool) -> Check {
         let brokers = Vec::from_iter(self.primary.brokers());
         for group in brokers.chunks(if is_staggered { 1 } else { brokers.len() }) {
-            let take =
-                |broker: &usize| copy(&self.primary.volume(*broker), &self.snapshot_of(*broker));
+            let take = |broker: &usize| {
+                copy_blocks(&self.primary.volume(*broker), &self.snapshot_of(*broker))
+            };
             self.platform
                 .exclusively(|| group.iter().try_for_each(take))?;
             self.work()?;
@@ -90,7 +103,7 @@ impl World {
             brokers.clone().filter(|at| test(volumes[*at])).collect()
         };
         let (rolled_back, lagging) = (
-            those(|it| it == Volume::RolledBack),
+            those(|it| matches!(it, Volume::RolledBack | Volume::Reverted)),
             those(|it| it == Volume::Lagging),
         );
         if !rolled_back.is_empty() && self.snapshot != Some(self.shape()) {
@@ -109,8 +122,9 @@ impl World {
                 .try_for_each(|at| self.replace(at, volumes[at]))
         })?;
         self.undo = None;
-        // A volume snapshot can look exactly like a broker that was down.
-        let forgets_unnoticed = !rolled_back.is_empty() && !lagging.is_empty();
+        // A block-level snapshot looks exactly like a broker that was down.
+        let forgets_unnoticed =
+            volumes.contains(&Volume::Reverted) && volumes.contains(&Volume::Late);
         if those(Volume::is_replaced).len() * 2 > brokers.len() || forgets_unnoticed {
             (self.incident.may_lose, self.incident.timelines) = (true, None);
             self.incident.is_deliberate = those(|it| !it.is_replaced()).is_empty()
@@ -129,6 +143,9 @@ impl World {
         match volume {
             Volume::Empty => erase(&self.primary.volume(broker))?,
             Volume::RolledBack => copy(&self.snapshot_of(broker), &self.primary.volume(broker))?,
+            Volume::Reverted => {
+                copy_blocks(&self.snapshot_of(broker), &self.primary.volume(broker))?
+            }
             Volume::RestoredAgain => {
                 let selection = self.restored_from.unwrap_or(NEWEST);
                 let restored =

@@ -61,6 +61,8 @@ struct State {
     is_superseded_elsewhere: bool,
     /// The number of timelines whose superseded logs are marked.
     marked: usize,
+    /// The last revision that was checked for a lost successor.
+    repaired: Option<u32>,
     is_demoted: bool,
     read_failure: Option<String>,
     duty_failure: Option<String>,
@@ -310,12 +312,16 @@ impl Watch {
             return aborted
                 .map_err(|error| format!("An unfinished switchover cannot be aborted: {error}"));
         }
+        if !owns(history, &log) {
+            let repaired = self.repair(&log, head.revision).await;
+            return repaired.map_err(|error| format!("The history cannot be checked: {error}"));
+        }
         // A lease from the time of the continuous backup binds it until it is withdrawn.
         let has_duties = !self.options.lacks_archive || self.state().lease.is_some();
         let has_other_checks = history
             .current()
             .is_some_and(|it| it.protection != self.options.protection);
-        if !owns(history, &log) || !(has_duties || has_other_checks) {
+        if !(has_duties || has_other_checks) {
             return Ok(());
         }
         let announced = self.announce(&log, history.current()).await;
@@ -337,6 +343,24 @@ impl Watch {
             })?;
             self.state().marked = history.all().len();
         }
+        Ok(())
+    }
+
+    /// Writes the revision again that made this cluster the owner, if it was deleted or damaged.
+    async fn repair(&self, log: &str, revision: u32) -> Result<(), String> {
+        if self.state().repaired == Some(revision) || !self.primary.coordinates() {
+            return Ok(());
+        }
+        let mut recorded = self.revisions.read().await?;
+        let is_owner = recorded.owner.as_ref().is_some_and(|it| it.key == log);
+        if is_owner && recorded.head().revision == revision && owns(&recorded.history, log) {
+            warn!(
+                revision,
+                "the history lacks this cluster's timeline, and is repaired"
+            );
+            bounded(recorded.amend(&*self.revisions.store, &RetryPolicy::never())).await?;
+        }
+        self.state().repaired = Some(revision);
         Ok(())
     }
 

@@ -247,9 +247,12 @@ impl OwnedStore {
                 return Err(ClaimError::Undecided);
             }
             let recorded = self.recorded().await?;
-            let history = &recorded.history;
-            let rollback = history.current().and_then(|one| one.rollback.as_ref());
-            let left = rollback.and_then(|one| Some(history.last_of(&one.from)?.number));
+            // After a second rollback, the latest work is not in the log that the volumes had.
+            let branch = recorded
+                .history
+                .current()
+                .filter(|one| one.rollback.is_some());
+            let left = branch.map(|one| one.number - 1).filter(|left| *left > 0);
             let former = sessions.current().log;
             let naming = sessions.amend(|session| {
                 if session.log == former && former != log {
@@ -285,7 +288,7 @@ impl OwnedStore {
         claim.token = branch_key(&own.log, &sessions.current());
         (claim.key, claim.restored) = (Some(claim.token.clone()), None);
         claim.rollback = Some(branch_point(&own, &peers));
-        let floor = self.continuity.key_floor();
+        let floor = self.continuity.published_floor();
         publish_key_floor(&*self.store, floor, &RetryPolicy::never()).await?;
         Ok(self.begin(claim, Cause::TakeOver).await?)
     }

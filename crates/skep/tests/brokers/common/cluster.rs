@@ -135,7 +135,11 @@ pub fn await_ready(place: &Place) {
     let end = Instant::now() + TIMEOUT;
     let readiness = || place.try_get("/actuator/health/readiness");
     while !readiness().is_ok_and(|(status, _)| status == 200) {
-        assert!(Instant::now() < end, "it is not ready");
+        assert!(
+            Instant::now() < end,
+            "it is not ready: {:?}",
+            place.try_get("/actuator/health")
+        );
         std::thread::sleep(PAUSE);
     }
 }

@@ -1,0 +1,97 @@
+//! What the operator does when a cluster does not recover by itself: only what the product advises.
+
+use std::time::{Duration, Instant};
+
+use serde_json::{Value, json};
+use skep_system::clock::now_ms;
+
+use crate::checks::restorer::NEWEST;
+use crate::operations::volumes::erase;
+use crate::violation::{Check, eventually};
+use crate::world::World;
+
+/// How long the operator lets a cluster try by itself.
+const PATIENCE: Duration = Duration::from_secs(8);
+/// What health may advise, and the request that follows the advice.
+const REMEDIES: [(&str, &str); 3] = [
+    ("skep cluster recover", "/actuator/cluster/recover"),
+    (
+        "skep cluster accept-empty",
+        "/actuator/cluster/acceptEmptyStart",
+    ),
+    ("backupStore/takeOver", "/actuator/backupStore/takeOver"),
+];
+
+impl World {
+    /// Waits for a condition, restarting brokers that exit. After a disaster, it also follows the
+    /// advice in their health.
+    pub fn attend<T>(&mut self, mut condition: impl FnMut(&mut World) -> Check<T>) -> Check<T> {
+        let mut waiting_since = Instant::now();
+        let result = eventually(|| {
+            self.incident.reports.extend(self.primary.supervise()?);
+            if self.incident.may_lose
+                && waiting_since.elapsed() > PATIENCE
+                && (self.follow_advice() || self.repair_volumes()?)
+            {
+                waiting_since = Instant::now();
+            }
+            condition(self)
+        });
+        result.inspect_err(|_| println!("    health: {:#?}", self.primary.problems()))
+    }
+
+    pub fn follow_advice(&mut self) -> bool {
+        let problems = self.primary.problems();
+        self.incident.reports.extend(problems.clone());
+        let mut advised = REMEDIES
+            .iter()
+            .filter(|(advice, _)| problems.iter().any(|it| it.contains(advice)));
+        let follow = |path: &str, broker| {
+            let admin = self.primary.management(broker);
+            let response = match admin.post(path, &json!({})) {
+                Err(refusal) if refusal.detail.contains("--force") => {
+                    admin.post(path, &json!({"force": true}))
+                }
+                response => response,
+            };
+            println!("    {} POST {path}: {response:?}", now_ms());
+            response.is_ok()
+        };
+        // A broker with the data of another restore does not see the survivor.
+        advised.any(|(_, path)| self.primary.running().any(|broker| follow(path, broker)))
+    }
+
+    /// Follows advice that needs a restart. Returns whether there was any.
+    fn repair_volumes(&mut self) -> Check<bool> {
+        let is_ready = |broker: &usize| {
+            let admin = self.primary.management(*broker);
+            admin.get::<Value>("/actuator/health/readiness").is_ok()
+        };
+        let (ready, waiting): (Vec<_>, Vec<_>) = self.primary.running().partition(is_ready);
+        let is_advised = |text| self.incident.reports.iter().any(|it| it.contains(text));
+        let empties = ready.len() > waiting.len() && is_advised("move the data directories aside");
+        let restores = ready.is_empty()
+            && ["restore all brokers", "has no data and was not restored"]
+                .into_iter()
+                .any(is_advised);
+        if waiting.is_empty() || !(empties || restores) {
+            return Ok(false);
+        }
+        println!(
+            "    {} brokers {waiting:?} get new volumes; restored: {restores}",
+            now_ms()
+        );
+        self.primary.kill(waiting.clone());
+        for &broker in &waiting {
+            erase(&self.primary.volume(broker))?;
+            if restores {
+                let timeline = self.recorded()?.history.current().map(|it| it.number);
+                let newest = skep_admin::Selection { timeline, ..NEWEST };
+                self.restore_offline(self.primary.variables(broker), &self.store(), newest)??;
+            }
+        }
+        self.incident.is_deliberate |= restores;
+        self.primary.start(waiting)?;
+        Ok(true)
+    }
+}

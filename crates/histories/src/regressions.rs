@@ -1,0 +1,68 @@
+//! Histories that once went wrong. Each begins with three brokers and backup 1, and retention keeps
+//! one backup.
+
+use crate::checks::promises::backup;
+use crate::operations::Operation::{self, *};
+use crate::operations::Step;
+use crate::operations::damage::Object;
+use crate::operations::volumes::Volume::*;
+use crate::platform::bucket::{Fault, Injection, Requests};
+use crate::scenarios::FIRST;
+
+const BACK: Operation = RestoreInPlace(backup(FIRST));
+
+const PLAIN: &[&[Operation]] = &[
+    // An empty start reuses no key.
+    &[DeleteBackup(1), Replace([Empty; 3])],
+    // Retention keeps an older base of abandoned work.
+    &[Backup, BACK, Backup, DeleteBackup(FIRST), Age { hours: 2 }],
+    // Restore points can be named after a clock goes back.
+    &[Backup, Skew { ms: -60_000 }, BACK, Backup, RestoreRanges],
+    // An empty broker joins the restored ones.
+    &[Replace([Empty, RestoredAgain, RestoredAgain])],
+    // Copied files form no quorum with a replica that is behind.
+    &[Replace([Late, RolledBack, Lagging])],
+    // The longest log wins, although its last commit was not recorded.
+    &[Replace([Reverted, Lagging, Intact])],
+    // A loss that nothing proves reuses no key.
+    &[Replace([Late, Reverted, Lagging])],
+    // A second rollback names the timeline that it has left.
+    &[Replace([Reverted; 3]), Replace([Reverted; 3])],
+    // The owner stays active without the last revision of the history.
+    &[
+        Backup,
+        BACK,
+        Damage {
+            object: Object::History,
+            deletes: true,
+        },
+        Kill,
+    ],
+];
+
+/// The store fails when one of these operations changes its history.
+const WITH_OUTAGES: &[&[Operation]] = &[
+    &[Replace([Empty; 3])],
+    &[Backup, BACK, Undo, Undo, RestoreRanges],
+];
+
+/// The number of seeds of the scenario `regression`.
+pub const fn regression_count() -> usize {
+    PLAIN.len() + WITH_OUTAGES.len()
+}
+
+pub fn steps(seed: u64) -> Vec<Step> {
+    let number = seed as usize % regression_count();
+    let injection = (number >= PLAIN.len()).then_some(Injection {
+        fault: Fault::Disconnect,
+        after: 0,
+        counted: Requests::Revisions,
+    });
+    let operations = [PLAIN, WITH_OUTAGES].concat()[number].iter();
+    operations
+        .map(|&operation| Step {
+            operation,
+            injection,
+        })
+        .collect()
+}
