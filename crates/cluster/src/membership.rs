@@ -85,6 +85,8 @@ struct State {
     /// The in-place restore whose outcome was unknown at the start, and still is.
     promise: Option<Switch>,
     diverged: Vec<PathBuf>,
+    /// Until when a recovery waits for refused brokers to rejoin.
+    recovering_until: Option<Instant>,
 }
 
 impl State {
@@ -174,11 +176,6 @@ impl Membership {
         all.filter(|one| *one != self.config.node_id).collect()
     }
 
-    /// The brokers that run with the data of another restore or role.
-    fn refused(&self) -> Vec<u32> {
-        self.state().strangers().map(|(broker, _)| broker).collect()
-    }
-
     fn report(&self) -> Report {
         let (local, is_standby) = (&self.router.local, self.is_standby());
         let is_leaving = local.leaves() || self.departure.borrow().is_some();
@@ -199,6 +196,7 @@ impl Membership {
             report.content = Content::Used;
             return report;
         }
+        report.is_recovering = self.state().recovering_until > Some(Instant::now());
         let is_undecided = self.state().promise.is_some();
         for partition in local.partitions.iter() {
             let raft = partition.raft.get();
@@ -303,8 +301,7 @@ impl Membership {
     /// What needs an operator's attention.
     pub fn problems(&self) -> Vec<String> {
         let reports = self.reports();
-        let describe = |loss| quorum::describe(&loss, &self.refused());
-        let mut problems = Vec::from_iter(self.losses(&reports).into_iter().map(describe));
+        let mut problems = Vec::from_iter(self.losses().iter().map(quorum::describe));
         problems.extend(self.hold().or_else(|| self.empty_start_problem()));
         for (broker, _) in reports.iter().filter(|(_, it)| it.has_diverged) {
             problems.push(format!("Broker {broker} has acknowledged work that the other brokers have lost. It sets its data aside and rejoins once they have a quorum without it: start all of them"));

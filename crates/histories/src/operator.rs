@@ -46,19 +46,16 @@ impl World {
         let mut advised = REMEDIES
             .iter()
             .filter(|(advice, _)| problems.iter().any(|it| it.contains(advice)));
-        let follow = |path: &str, broker| {
-            let admin = self.primary.management(broker);
-            let response = match admin.post(path, &json!({})) {
-                Err(refusal) if refusal.detail.contains("--force") => {
-                    admin.post(path, &json!({"force": true}))
-                }
-                response => response,
-            };
-            println!("    {} POST {path}: {response:?}", now_ms());
-            response.is_ok()
+        let follow = |path: &str, body: &Value| {
+            // A broker with the data of another restore refers to the survivor.
+            self.primary.running().any(|broker| {
+                let response = self.primary.management(broker).post(path, body);
+                println!("    {} POST {path} {body}: {response:?}", now_ms());
+                response.is_ok()
+            })
         };
-        // A broker with the data of another restore does not see the survivor.
-        advised.any(|(_, path)| self.primary.running().any(|broker| follow(path, broker)))
+        let force = |path: &str| path.ends_with("recover") && follow(path, &json!({"force": true}));
+        advised.any(|(_, path)| follow(path, &json!({})) || force(path))
     }
 
     /// Follows advice that needs a restart. Returns whether there was any.
@@ -70,10 +67,7 @@ impl World {
         let (ready, waiting): (Vec<_>, Vec<_>) = self.primary.running().partition(is_ready);
         let is_advised = |text| self.incident.reports.iter().any(|it| it.contains(text));
         let empties = ready.len() > waiting.len() && is_advised("move the data directories aside");
-        let restores = ready.is_empty()
-            && ["restore all brokers", "has no data and was not restored"]
-                .into_iter()
-                .any(is_advised);
+        let restores = ready.is_empty() && is_advised("has no data and was not restored");
         if waiting.is_empty() || !(empties || restores) {
             return Ok(false);
         }
@@ -85,8 +79,7 @@ impl World {
         for &broker in &waiting {
             erase(&self.primary.volume(broker))?;
             if restores {
-                let timeline = self.recorded()?.history.current().map(|it| it.number);
-                let newest = skep_admin::Selection { timeline, ..NEWEST };
+                let newest = self.promised().last().map_or(NEWEST, |it| it.selection);
                 self.restore_offline(self.primary.variables(broker), &self.store(), newest)??;
             }
         }

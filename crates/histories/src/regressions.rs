@@ -28,6 +28,15 @@ const PLAIN: &[&[Operation]] = &[
     &[Replace([Late, Reverted, Lagging])],
     // A second rollback names the timeline that it has left.
     &[Replace([Reverted; 3]), Replace([Reverted; 3])],
+    // One command continues although all three volumes are of different restores.
+    &[
+        Backup,
+        Snapshot {
+            is_staggered: false,
+        },
+        BACK,
+        Replace([Untouched, Reverted, RestoredAgain]),
+    ],
     // The owner stays active without the last revision of the history.
     &[
         Backup,

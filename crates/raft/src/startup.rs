@@ -44,7 +44,7 @@ async fn support_longest_log(member: &RaftHandle, caution: Duration) {
     let (rights, end) = (&member.voting_rights, Instant::now() + caution);
     let is_open = || !(rights.has_followed() || member.is_leader() || is_rollback_ignored());
     while is_open() && Instant::now() < end {
-        rights.set_longest(Survey::take(member).await.longest());
+        rights.set_longest(Survey::take(member).await.longest().max(rights.longest()));
         sleep(ASK_EVERY).await;
     }
     rights.set_longest(None);

@@ -82,8 +82,8 @@ impl Group<'_> {
     }
 }
 
-/// The diagnosis for health. The `refused` brokers run with other data.
-pub(super) fn describe(loss: &LostQuorum, refused: &[u32]) -> String {
+/// The diagnosis for health.
+pub(super) fn describe(loss: &LostQuorum) -> String {
     let LostQuorum {
         partition_id,
         survivor,
@@ -93,11 +93,6 @@ pub(super) fn describe(loss: &LostQuorum, refused: &[u32]) -> String {
     } = loss;
     let advice = match absent.is_empty() {
         true => "Put their volumes back if they still exist. Otherwise".to_owned(),
-        false if absent.iter().all(|one| refused.contains(one)) => {
-            format!(
-                "Brokers {absent:?} run with the data of another restore. If that is not the data you want,"
-            )
-        }
         false => format!("Start brokers {absent:?}. If their data is lost too,"),
     };
     format!(

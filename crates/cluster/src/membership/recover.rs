@@ -12,33 +12,72 @@ use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
 use super::quorum::groups;
-use super::report::{Reports, Request};
+use super::report::{Content, Replica, Report, Reports, Request};
 use super::{Membership, UNSETTLED_INTERVAL};
 
 /// How long the answer waits for the elections.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// How long it waits for brokers that restart without their data.
+const REJOIN_TIMEOUT: Duration = Duration::from_secs(15);
+
 const BEHIND: &str = "Warning: a survivor may have been behind. Acknowledged work that only the other replicas had is then missing; what the backup store has of it stays restorable. A new timeline begins, and keys jump forward.";
 
 impl Membership {
+    /// The refused brokers that a recovery would empty: their data forms no cluster either.
+    fn stranded(&self) -> Reports {
+        let (connected, state) = (self.connected(), self.state());
+        let all = state
+            .strangers()
+            .filter_map(|(broker, it)| Some((broker, it.report.clone()?)));
+        let mut all: Reports = all.collect();
+        let is_settled = |it: &Report| !(it.has_leader || it.is_standby || it.is_changing);
+        all.retain(|_, it| {
+            is_settled(it)
+                && !connected
+                    .iter()
+                    .chain([&self.config.node_id])
+                    .any(|one| it.connected.contains(one))
+        });
+        all
+    }
+
+    /// The partitions whose voters are no quorum, even if they still have a leader.
+    fn lost_quorums(&self) -> Vec<LostQuorum> {
+        let mut reports = self.stranded();
+        for report in reports.values_mut() {
+            report
+                .replicas
+                .values_mut()
+                .for_each(|one| *one = Replica::default());
+        }
+        reports.extend(self.reports());
+        groups(&self.config)
+            .filter_map(|group| group.loss(&reports))
+            .collect()
+    }
+
     /// The partitions that need a recovery.
-    pub(super) fn losses(&self, reports: &Reports) -> Vec<LostQuorum> {
-        let led = self.router.view.led();
-        let unled = groups(&self.config).filter(|group| !led.contains(&group.id));
-        unled.filter_map(|group| group.loss(reports)).collect()
+    pub(super) fn losses(&self) -> Vec<LostQuorum> {
+        let (led, mut losses) = (self.router.view.led(), self.lost_quorums());
+        losses.retain(|loss| !led.contains(&loss.partition_id));
+        losses
     }
 
     /// Plans a recovery, and executes it unless this is a dry run.
     pub async fn recover(&self, request: RecoverCluster) -> Reply<QuorumRecovery> {
-        self.await_expired_leases().await;
-        let reports = self.reports();
-        let partitions = self.losses(&reports);
-        if let Some(reason) = self.refusal(&partitions, &reports, request.force) {
+        // A leader that has just lost its quorum would hide its partition's loss.
+        let lease = self.config.cluster.elections.timeout * 3;
+        self.poll_until(lease, || self.lost_quorums() == self.losses())
+            .await;
+        let partitions = self.losses();
+        if let Some(reason) = self.refusal(&partitions, &self.reports(), request.force) {
             return Err(RequestError::Conflict(format!(
                 "{reason}. Nothing was changed"
             )));
         }
         if !request.dry_run {
+            self.gather().await?;
             self.order(Request::Branch).await?;
             self.order(Request::Recover {
                 partitions: partitions.clone(),
@@ -63,18 +102,29 @@ impl Membership {
         })
     }
 
-    /// Polls the brokers. A leader that has just lost its quorum would hide its partition's loss.
-    async fn await_expired_leases(&self) {
-        let end = Instant::now() + self.config.cluster.elections.timeout * 3;
-        loop {
-            self.poll().await;
-            let reports = self.reports();
-            let lost = groups(&self.config).filter_map(|group| group.loss(&reports));
-            if lost.count() == self.losses(&reports).len() || Instant::now() >= end {
-                return;
-            }
+    /// Polls the brokers until a condition holds, and returns whether it does.
+    async fn poll_until(&self, limit: Duration, holds: impl Fn() -> bool) -> bool {
+        let end = Instant::now() + limit;
+        self.poll().await;
+        while !holds() && Instant::now() < end {
             sleep(UNSETTLED_INTERVAL).await;
+            self.poll().await;
         }
+        holds()
+    }
+
+    /// Makes the stranded brokers set their data aside, and rejoin as empty replicas.
+    async fn gather(&self) -> Reply<()> {
+        let brokers = Vec::from_iter(self.stranded().into_keys());
+        self.state().recovering_until = Some(Instant::now() + REJOIN_TIMEOUT);
+        let have_joined = || brokers.iter().all(|one| self.peers().contains_key(one));
+        let have_joined = self.poll_until(REJOIN_TIMEOUT, have_joined).await;
+        self.state().recovering_until = None;
+        have_joined.then_some(()).ok_or_else(|| {
+            RequestError::Timeout(format!(
+                "Brokers {brokers:?} have not rejoined yet. See their logs, and repeat the command"
+            ))
+        })
     }
 
     fn refusal(&self, losses: &[LostQuorum], reports: &Reports, force: bool) -> Option<String> {
@@ -86,10 +136,20 @@ impl Membership {
                 "Broker {broker} runs an earlier release; upgrade it first"
             ));
         }
-        let refused = self.refused();
-        if losses.is_empty() && !refused.is_empty() {
+        let mut stranded = self.stranded();
+        stranded.retain(|_, it| it.content == Content::Used);
+        if let Some(broker) = stranded
+            .keys()
+            .next()
+            .filter(|_| !force || losses.is_empty())
+        {
+            let hint = if losses.is_empty() {
+                ""
+            } else {
+                ". To set its data aside instead, add --force"
+            };
             return Some(format!(
-                "This broker has nothing to continue from, and brokers {refused:?} run with the data of another restore. Run the command at one of them, or restore all brokers"
+                "Broker {broker} has other data, which may be the more recent: see 'skep backup timeline'. To continue from that, run the command there{hint}"
             ));
         }
         if losses.is_empty() {
@@ -103,9 +163,6 @@ impl Membership {
                 _ if force => return None,
                 _ => ", or continue without them with --force",
             };
-            if absent.iter().all(|one| refused.contains(one)) {
-                return Some(format!("Brokers {absent:?} run with the data of another restore, which may be the more recent. To give it up, start them with empty data directories{hint}"));
-            }
             Some(format!("Partition {partition_id} does not run on brokers {absent:?}, which may have more of its data. Start them, with empty data directories if theirs are lost{hint}"))
         })
     }

@@ -1,7 +1,8 @@
 //! Decides whether a broker gives up its data to join the other brokers. Pure functions.
 //!
 //! **Invariants**
-//! - Data is given up only if every partition of the broker has a quorum of voters without it.
+//! - Data is given up only if every partition of the broker has a quorum of voters without it,
+//!   or if an operator recovers the cluster from other data.
 //! - A broker never joins others that already have a member with its node id: that is another
 //!   site or a copy, reached through wrong contact points.
 
@@ -50,8 +51,16 @@ impl Situation<'_> {
         self.strangers.retain(|_, group| {
             group.retain(|other, it| !it.is_changing && !own.connected.contains(other));
             group.values().all(|it| !it.connected.contains(&id))
-                && group.values().any(|it| it.content == Content::Used)
+                && group
+                    .values()
+                    .any(|it| it.content == Content::Used || it.is_recovering)
         });
+        let mut all = self.strangers.values().flat_map(Reports::values);
+        if let Some(chosen) = all.find(|it| it.is_recovering)
+            && !(own.has_leader || own.is_recovering || own.is_standby)
+        {
+            return Some(chosen.clone());
+        }
         // A standby can load its data again.
         let has_nothing_to_lose = own.is_standby || self.is_empty();
         let is_only_choice = has_nothing_to_lose && self.strangers.len() == 1;

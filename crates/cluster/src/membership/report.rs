@@ -62,6 +62,8 @@ pub(super) struct Report {
     pub is_changing: bool,
     pub has_diverged: bool,
     pub has_leader: bool,
+    /// Whether an operator has chosen its data, so that refused brokers give up theirs.
+    pub is_recovering: bool,
     pub content: Content,
     /// The brokers in its topology, itself included.
     pub connected: BTreeSet<u32>,

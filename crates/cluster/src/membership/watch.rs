@@ -201,7 +201,8 @@ impl Membership {
     async fn rejoin(&self, model: Report) -> Result<bool, RestoreError> {
         let own = self.report();
         let has_work = own.content == Content::Used && !own.is_standby;
-        if let Some(store) = self.host.store().filter(|_| has_work && !own.has_diverged) {
+        let is_decided = own.has_diverged || model.is_recovering;
+        if let Some(store) = self.host.store().filter(|_| has_work && !is_decided) {
             // A majority of old snapshots does not own the store.
             let owner = timeout(ASK_TIMEOUT, store.unproven_owner()).await;
             if !matches!(owner, Ok(Ok(Some(_)))) {

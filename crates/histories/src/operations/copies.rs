@@ -72,8 +72,9 @@ impl World {
                 "one owner",
                 "the original is not active"
             );
-            // Without an archive there are no sites, and an unrelated cluster is just another one.
-            let is_unrelated = origin == Origin::Empty && !settings.continuous;
+            // Without an archive or a history there are no sites, only unrelated clusters.
+            let is_unrelated =
+                origin == Origin::Empty && (!settings.continuous || self.faults.history_damage);
             ensure!(
                 is_unrelated || !second.is("active"),
                 "one owner",

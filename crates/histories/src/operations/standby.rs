@@ -151,7 +151,12 @@ impl World {
         let until_ms = following.and_then(|it| it.data_until_ms).unwrap_or(0);
         let mut claimed = &self.primary.orders - &standby.orders;
         claimed.retain(|number| self.ledger.orders[number].acknowledged_ms < until_ms);
-        if claimed.is_empty() || self.incident.timelines != Some(0) || standby.orders.is_empty() {
+        // With a delay, the time is a recovery target: it has the last restore point before that.
+        if claimed.is_empty()
+            || standby.settings.delay_ms > 0
+            || self.incident.timelines != Some(0)
+            || standby.orders.is_empty()
+        {
             return Ok(());
         }
         // Its index follows its state.

@@ -312,16 +312,16 @@ impl Watch {
             return aborted
                 .map_err(|error| format!("An unfinished switchover cannot be aborted: {error}"));
         }
-        if !owns(history, &log) {
+        if active(history, &log).is_none() {
             let repaired = self.repair(&log, head.revision).await;
-            return repaired.map_err(|error| format!("The history cannot be checked: {error}"));
+            repaired.map_err(|error| format!("The history cannot be checked: {error}"))?;
         }
         // A lease from the time of the continuous backup binds it until it is withdrawn.
         let has_duties = !self.options.lacks_archive || self.state().lease.is_some();
         let has_other_checks = history
             .current()
             .is_some_and(|it| it.protection != self.options.protection);
-        if !(has_duties || has_other_checks) {
+        if !owns(history, &log) || !(has_duties || has_other_checks) {
             return Ok(());
         }
         let announced = self.announce(&log, history.current()).await;
@@ -348,12 +348,18 @@ impl Watch {
 
     /// Writes the revision again that made this cluster the owner, if it was deleted or damaged.
     async fn repair(&self, log: &str, revision: u32) -> Result<(), String> {
-        if self.state().repaired == Some(revision) || !self.primary.coordinates() {
+        if self.state().repaired == Some(revision) {
             return Ok(());
         }
         let mut recorded = self.revisions.read().await?;
-        let is_owner = recorded.owner.as_ref().is_some_and(|it| it.key == log);
-        if is_owner && recorded.head().revision == revision && owns(&recorded.history, log) {
+        let is_owner = recorded
+            .owner
+            .as_ref()
+            .is_some_and(|it| it.key == log && it.revision.is_some());
+        if is_owner
+            && recorded.head().revision == revision
+            && active(&recorded.history, log).is_some()
+        {
             warn!(
                 revision,
                 "the history lacks this cluster's timeline, and is repaired"
