@@ -10,6 +10,7 @@ use clap::Parser;
 use rustix::process::{Resource, Rlimit, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 
+use crate::checks::costs::REMOTE_LATENCY;
 use crate::plants::PLANTS;
 use crate::platform::{Platform, simulated};
 use crate::scenarios::{self, Scenario};
@@ -163,6 +164,11 @@ impl Arguments {
                 Platform::simulated(seed)
             }
         };
+        if self.scenario.is_none() && seed.is_multiple_of(7) {
+            platform
+                .simulation()
+                .inspect(|it| it.bucket.set_latency(REMOTE_LATENCY));
+        }
         let mut world = World::new(
             seed,
             platform,
@@ -179,7 +185,10 @@ impl Arguments {
                 world.step(step)
             })?,
         }
-        world.finish()?;
+        match self.scenario {
+            Some(Scenario::Costs) => world.check_costs()?,
+            _ => world.finish()?,
+        }
         if self.program.is_none() {
             println!("{} context switches", skep_sim_os::context_switches());
         }

@@ -30,6 +30,8 @@ pub enum Scenario {
     DelayedStandby,
     StandbyAfterLoss,
     TwoPromotions,
+    /// Measures the requests of idle sites, and the pause of a switchover
+    Costs,
     /// Each seed from 0 is a history that once went wrong
     Regression,
     /// Consecutive seeds place every fault at every write
@@ -47,13 +49,19 @@ pub fn settings(scenario: Scenario) -> Settings {
         scenario,
         Scenario::RepeatedRestore
             | Scenario::Rollback
+            | Scenario::Costs
             | Scenario::LastReplica
             | Scenario::Regression
             | Scenario::ReplicatedSwitchover
     );
     Settings {
         brokers: if is_replicated { 3 } else { 1 },
-        partitions: 1,
+        partitions: if matches!(scenario, Scenario::Costs) {
+            3
+        } else {
+            1
+        },
+        has_default_intervals: matches!(scenario, Scenario::Costs),
         continuous: true,
         index_backup: true,
         // A lease would hide a fence that a switchover lifts too early.
@@ -132,6 +140,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         ],
         Scenario::StandbyAfterLoss => vec![Backup, standby, back, Replace([Volume::Empty; 3])],
         Scenario::TwoPromotions => vec![standby, ChangeRoles(RoleChange::PromoteBoth)],
+        Scenario::Costs => vec![standby],
         Scenario::Regression => return crate::regressions::steps(seed),
         Scenario::ReplicatedSwitchover => return sweep(RoleChange::Switchover, Requests::All),
         Scenario::Switchover => return sweep(RoleChange::Switchover, Requests::Writes),

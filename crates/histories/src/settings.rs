@@ -22,6 +22,8 @@ pub struct Settings {
     pub brokers: u8,
     pub partitions: u8,
     pub continuous: bool,
+    /// Whether cuts and archiving are as rare as by default.
+    pub has_default_intervals: bool,
     pub scheduled: bool,
     pub index_backup: bool,
     /// The number of the encryption key.
@@ -66,9 +68,15 @@ impl Settings {
             ("DATA_BACKUP_CONTINUOUS", Some(self.continuous.to_string())),
             (
                 "DATA_BACKUP_CONTINUOUSINTERVAL",
-                Some(format!("{ARCHIVE_INTERVAL:?}")),
+                when(
+                    !self.has_default_intervals,
+                    &format!("{ARCHIVE_INTERVAL:?}"),
+                ),
             ),
-            ("DATA_BACKUP_CHECKPOINTINTERVAL", when(true, "250ms")),
+            (
+                "DATA_BACKUP_CHECKPOINTINTERVAL",
+                when(!self.has_default_intervals, "250ms"),
+            ),
             ("DATA_BACKUP_SCHEDULE", when(self.scheduled, "PT1H")),
             ("DATA_BACKUP_ENCRYPTION_KEY", self.key.map(encryption_key)),
             (

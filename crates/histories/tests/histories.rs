@@ -42,14 +42,24 @@ fn assert_finds(scenario: &str, bugs: &[(&str, &str)]) {
 }
 
 #[test]
-fn histories_find_nothing() {
-    assert_passes("--seed=1 --seeds=24");
+fn whole_nodes_lose_nothing() {
+    let setting = |name, default: &str| std::env::var(name).unwrap_or_else(|_| default.to_owned());
+    let (seed, seeds) = (
+        setting("SKEP_HISTORY_SEED", "1"),
+        setting("SKEP_NODE_HISTORIES", "24"),
+    );
+    assert_passes(&format!("--seed={seed} --seeds={seeds} --jobs=2"));
 }
 
 #[test]
 fn former_failures_stay_fixed() {
     let count = skep_histories::regression_count();
     assert_passes(&format!("--scenario=regression --seed=0 --seeds={count}"));
+}
+
+#[test]
+fn idle_sites_are_cheap_and_a_switchover_is_short() {
+    assert_passes("--scenario=costs --seed=1");
 }
 
 #[test]

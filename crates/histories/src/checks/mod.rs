@@ -1,5 +1,6 @@
 //! What must hold for the backup store after every step.
 
+pub mod costs;
 pub mod promises;
 pub mod restorer;
 

@@ -46,7 +46,7 @@ fn is_standby(site: &Site) -> bool {
         .all(|broker| status(site, broker).is_ok_and(|it| it.role == SiteRole::Standby))
 }
 
-fn request(site: &Site, change: RoleChange) -> Request {
+pub fn request(site: &Site, change: RoleChange) -> Request {
     let (path, body) = match change {
         RoleChange::Switchover => (
             "switchover",

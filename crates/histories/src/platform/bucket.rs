@@ -24,6 +24,9 @@ use super::simulated::Simulation;
 /// Longer than the lease, and than the time limit of a switchover.
 const DISCONNECTION: Duration = Duration::from_secs(10);
 const LATENCY_MS: Range<u64> = 1..9;
+/// Cents for a million requests, as in S3 Standard. A listing costs as much as a write.
+const READ_PRICE: u64 = 40;
+const WRITE_PRICE: u64 = 500;
 const REPLICATION_MS: [u64; 5] = [0, 0, 200, 900, 3_000];
 
 /// What happens after the store has executed a request.
@@ -71,6 +74,9 @@ pub struct Injection {
 struct State {
     random: SmallRng,
     time: Duration,
+    latency_min: Duration,
+    /// Millionths of a cent, by site.
+    bills: BTreeMap<u8, u64>,
     injection: Option<Injection>,
     disconnected: BTreeMap<u8, Instant>,
     /// The site that sees new objects late, as in a replicated bucket.
@@ -90,6 +96,8 @@ impl Bucket {
         let state = State {
             random: SmallRng::seed_from_u64(seed),
             time: Duration::ZERO,
+            latency_min: Duration::ZERO,
+            bills: BTreeMap::new(),
             injection: None,
             disconnected: BTreeMap::new(),
             replica: None,
@@ -115,6 +123,16 @@ impl Bucket {
             bucket: Arc::clone(self),
             host,
         })
+    }
+
+    pub fn set_latency(&self, latency: Duration) {
+        self.state.lock().latency_min = latency;
+    }
+
+    /// The dollars that each site's requests have cost since the last call.
+    pub fn take_bills(&self) -> Vec<f64> {
+        let bills = std::mem::take(&mut self.state.lock().bills);
+        bills.into_values().map(|bill| bill as f64 / 1e8).collect()
     }
 
     pub fn inject(&self, injection: Option<Injection>) {
@@ -152,9 +170,25 @@ impl Link {
         BlobError::new(kind, &self.location(), path, "simulated")
     }
 
+    fn charge(&self, price: u64) {
+        *self
+            .bucket
+            .state
+            .lock()
+            .bills
+            .entry(self.host.site)
+            .or_default() += price;
+    }
+
     async fn send(&self, class: Requests, path: &str) -> Result<Option<Fault>> {
         let latency = self.bucket.state.lock().random.random_range(LATENCY_MS);
-        tokio::time::sleep(Duration::from_millis(latency)).await;
+        let latency = Duration::from_millis(latency).max(self.bucket.state.lock().latency_min);
+        self.charge(if class == Requests::All {
+            READ_PRICE
+        } else {
+            WRITE_PRICE
+        });
+        tokio::time::sleep(latency).await;
         self.bucket.direct();
         let mut state = self.bucket.state.lock();
         if state.disconnected.get(&self.host.site) > Some(&Instant::now()) {
@@ -288,6 +322,7 @@ impl BlobStore for Link {
     fn list_after(&self, prefix: &str, after: &str) -> BoxStream<'static, Result<BlobMeta>> {
         let (link, prefix, after) = (self.clone(), prefix.to_owned(), after.to_owned());
         let listing = async move {
+            link.charge(WRITE_PRICE - READ_PRICE);
             let request = async {
                 link.bucket
                     .objects

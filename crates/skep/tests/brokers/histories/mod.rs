@@ -1,4 +1,4 @@
-//! Random operator histories with real processes: `docs/internals/simulator.md`.
+//! Random operator histories with real processes: `docs/internals/histories.md`.
 
 mod drill;
 mod operator;
