@@ -13,7 +13,7 @@ mod report;
 mod tests;
 mod watch;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -22,7 +22,7 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use skep_admin::members::MemberStatus;
 use skep_admin::{Reply, RequestError};
-use skep_backup_service::store::OwnedStore;
+use skep_backup_service::store::{OwnedStore, Standing};
 use skep_config::BrokerConfig;
 use skep_data_dir::{EmptyStart, RestoreMarker, Stage, Switch};
 use skep_protocol::{NodeId, PartitionId};
@@ -42,6 +42,8 @@ const UNSETTLED_INTERVAL: Duration = Duration::from_millis(200);
 const ASK_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a refused broker counts as running; it is dialled every second.
 const STRANGER_LIFETIME: Duration = Duration::from_secs(3);
+/// Bounds the memory for the incarnations of other clusters.
+const TWINS_MAX: usize = 1_000;
 
 /// What depends on the broker's role.
 pub trait Host: Send + Sync {
@@ -81,6 +83,8 @@ struct Stranger {
 struct State {
     peers: Reports,
     strangers: BTreeMap<u32, Stranger>,
+    /// The incarnations in which another broker has run with this node id: they are other clusters.
+    twins: BTreeSet<[u8; 16]>,
     finding: Finding,
     /// The in-place restore whose outcome was unknown at the start, and still is.
     promise: Option<Switch>,
@@ -92,7 +96,9 @@ struct State {
 impl State {
     fn strangers(&self) -> impl Iterator<Item = (u32, &Stranger)> {
         let all = self.strangers.iter().map(|(broker, it)| (*broker, it));
-        all.filter(|(_, it)| it.seen.elapsed() < STRANGER_LIFETIME)
+        all.filter(|(_, it)| {
+            it.seen.elapsed() < STRANGER_LIFETIME && !self.twins.contains(&it.incarnation)
+        })
     }
 }
 
@@ -183,6 +189,10 @@ impl Membership {
             is_standby,
             is_changing: is_leaving || self.has_promised() || local.fence.get().is_on(),
             has_leader: !is_standby && !self.router.view.led().is_empty(),
+            is_isolated: self
+                .host
+                .store()
+                .is_some_and(|it| it.standing() == Standing::Isolated),
             connected: self
                 .connected()
                 .into_iter()
@@ -307,7 +317,7 @@ impl Membership {
             problems.push(format!("Broker {broker} has acknowledged work that the other brokers have lost. It sets its data aside and rejoins once they have a quorum without it: start all of them"));
         }
         problems.extend(self.state().diverged.iter().map(|folder| format!(
-            "This broker's former data was set aside in {}, because the other brokers were rolled back or restored without it. It may have acknowledged work that the cluster has lost: see 'skep backup timeline'. Move or delete the folder to clear this report",
+            "This broker's former data was set aside in {}, because the other brokers were rolled back or restored without it. It may have acknowledged work that the cluster has lost. To return to it, restore a backup; or stop all brokers, make that folder this broker's data directory, start the others with empty ones, and run 'skep cluster recover'. Otherwise move or delete the folder to clear this report",
             folder.display()
         )));
         problems
@@ -344,6 +354,13 @@ impl Reporter for Membership {
     }
 
     fn meet(&self, peer: &Identity, reason: &str, introduction: &[u8]) {
+        if peer.node.0 == self.config.node_id {
+            let twins = &mut self.state().twins;
+            if twins.len() < TWINS_MAX {
+                twins.insert(peer.incarnation);
+            }
+            return;
+        }
         let stranger = Stranger {
             incarnation: peer.incarnation,
             reason: reason.to_owned(),

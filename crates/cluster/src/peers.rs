@@ -538,8 +538,11 @@ impl Handler for NodeHandler {
             && let Some(nodes) = self.nodes.upgrade()
         {
             nodes.refused().insert(peer.node, peer.incarnation);
-            // Only the side that dials gets an introduction.
-            nodes.learn(std::slice::from_ref(&peer.address));
+            match peer.node == own.node {
+                true => self.introduced(peer, reason, Bytes::new()),
+                // Only the side that dials gets an introduction.
+                false => nodes.learn(std::slice::from_ref(&peer.address)),
+            }
         }
     }
 

@@ -40,22 +40,30 @@ impl World {
         result.inspect_err(|_| println!("    health: {:#?}", self.primary.problems()))
     }
 
+    /// Sends the first remedy that succeeds to a broker that advises it.
     pub fn follow_advice(&mut self) -> bool {
-        let problems = self.primary.problems();
-        self.incident.reports.extend(problems.clone());
-        let mut advised = REMEDIES
-            .iter()
-            .filter(|(advice, _)| problems.iter().any(|it| it.contains(advice)));
-        let follow = |path: &str, body: &Value| {
-            // A broker with the data of another restore refers to the survivor.
-            self.primary.running().any(|broker| {
-                let response = self.primary.management(broker).post(path, body);
-                println!("    {} POST {path} {body}: {response:?}", now_ms());
+        let site = &self.primary;
+        let problems = Vec::from_iter(site.running().map(|at| (at, site.problems_of(at))));
+        self.incident
+            .reports
+            .extend(problems.iter().flat_map(|(_, all)| all.clone()));
+        let follow = |advice: &str, path: &str, body: Value| {
+            // Data that was set aside is only reported.
+            let advises = |text: &String| text.contains(advice) && !text.contains("was set aside");
+            let mut advisers = problems.iter().filter(|(_, all)| all.iter().any(advises));
+            advisers.any(|(broker, _)| {
+                let response = site.management(*broker).post(path, &body);
+                println!(
+                    "    {} POST {path} {body} at {broker}: {response:?}",
+                    now_ms()
+                );
                 response.is_ok()
             })
         };
-        let force = |path: &str| path.ends_with("recover") && follow(path, &json!({"force": true}));
-        advised.any(|(_, path)| follow(path, &json!({})) || force(path))
+        REMEDIES.iter().any(|(advice, path)| {
+            follow(advice, path, json!({}))
+                || path.ends_with("recover") && follow(advice, path, json!({"force": true}))
+        })
     }
 
     /// Follows advice that needs a restart. Returns whether there was any.

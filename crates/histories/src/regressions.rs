@@ -4,6 +4,7 @@
 use crate::checks::promises::backup;
 use crate::operations::Operation::{self, *};
 use crate::operations::Step;
+use crate::operations::copies::Origin;
 use crate::operations::damage::Object;
 use crate::operations::volumes::Volume::*;
 use crate::platform::bucket::{Fault, Injection, Requests};
@@ -37,6 +38,15 @@ const PLAIN: &[&[Operation]] = &[
         BACK,
         Replace([Untouched, Reverted, RestoredAgain]),
     ],
+    // The same if two restored brokers form an isolated cluster.
+    &[Replace([Untouched, RestoredAgain, RestoredAgain])],
+    // Copies with the contact points of production do not join it.
+    &[
+        Twins(Origin::Clone),
+        Twins(Origin::Backup),
+        Twins(Origin::Empty),
+    ],
+    &[Backup, BACK, Twins(Origin::Empty)],
     // The owner stays active without the last revision of the history.
     &[
         Backup,

@@ -28,6 +28,8 @@ pub struct Site {
     platform: Platform,
     directory: PathBuf,
     addresses: Vec<SocketAddr>,
+    /// Those of another site, in place of its own.
+    pub foreign_contacts: Option<String>,
     processes: [Option<Box<dyn Process>>; BROKERS_MAX as usize],
 }
 
@@ -42,6 +44,7 @@ impl Site {
             platform: platform.clone(),
             directory: directory.to_owned(),
             addresses: addresses.collect::<Check<_>>()?,
+            foreign_contacts: None,
             processes: Default::default(),
         })
     }
@@ -85,18 +88,23 @@ impl Site {
         }
     }
 
+    pub fn contacts(&self) -> String {
+        let all = self
+            .brokers()
+            .map(|at| self.address(at, INTERNAL).to_string());
+        Vec::from_iter(all).join(",")
+    }
+
     pub fn variables(&self, broker: usize) -> Variables {
         let host = || self.addresses[broker].ip().to_string();
         let port = |offset| self.address(broker, offset).port().to_string();
-        let contacts: Vec<_> = self
-            .brokers()
-            .map(|other| self.address(other, INTERNAL).to_string())
-            .collect();
         let own = [
             ("ZEEBE_BROKER_CLUSTER_NODEID", broker.to_string()),
             (
                 "ZEEBE_BROKER_CLUSTER_INITIALCONTACTPOINTS",
-                contacts.join(","),
+                self.foreign_contacts
+                    .clone()
+                    .unwrap_or_else(|| self.contacts()),
             ),
             (
                 "ZEEBE_BROKER_DATA_DIRECTORY",
@@ -107,6 +115,7 @@ impl Site {
                 self.directory.join("store").display().to_string(),
             ),
             ("ZEEBE_BROKER_NETWORK_HOST", host()),
+            ("ZEEBE_BROKER_NETWORK_ADVERTISEDHOST", host()),
             ("ZEEBE_BROKER_NETWORK_INTERNALAPI_PORT", port(INTERNAL)),
             ("ZEEBE_BROKER_GATEWAY_NETWORK_PORT", port(0)),
             ("MANAGEMENT_SERVER_ADDRESS", host()),
@@ -178,14 +187,17 @@ impl Site {
     }
 
     pub fn problems(&self) -> BTreeSet<String> {
-        let of = |broker| {
-            let health = self
-                .management(broker)
-                .request("GET", "/actuator/health", &Value::Null)
-                .ok()?;
-            serde_json::from_value::<Vec<String>>(health.body["details"]["problems"].clone()).ok()
-        };
-        self.running().filter_map(of).flatten().collect()
+        self.running()
+            .flat_map(|broker| self.problems_of(broker))
+            .collect()
+    }
+
+    pub fn problems_of(&self, broker: usize) -> Vec<String> {
+        let health = self
+            .management(broker)
+            .request("GET", "/actuator/health", &Value::Null);
+        let listed = health.map_or(Value::Null, |it| it.body["details"]["problems"].clone());
+        serde_json::from_value(listed).unwrap_or_default()
     }
 
     /// Tries to create an order. The inner error is a refusal or an unknown outcome.

@@ -252,7 +252,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Raises the key counter in the log, so that it also holds for the next leader.
     fn skip_keys(&mut self, counter: u64) -> Result<(), ReplicaError> {
         if counter > keys::given(&self.overlay)?
-            && self.applied.feature_level() >= FeatureLevel::V4
+            && self.applied.feature_level() >= FeatureLevel::V3
             && !self.fences.known.is_on()
         {
             self.propose_barrier(Some((keys::ROW, counter.to_le_bytes().to_vec().into())));

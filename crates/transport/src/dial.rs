@@ -29,8 +29,9 @@ impl Addresses {
     }
 }
 
-/// Keeps a connection to one address open, as long as the transport lives.
-pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String) {
+/// Keeps a connection to one address open, as long as the transport lives. `is_contact` says that
+/// the address is configured, and that the node is starting.
+pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_contact: bool) {
     let mut pause = REDIAL_MIN;
     let mut complaint = None;
     // The node behind the address, once it is known.
@@ -41,7 +42,15 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String) {
         if let Some(node) = node.or_else(|| shared.peers.at(&address)) {
             shared.peers.disconnected(node).await;
         }
+        if shared.peers.has_withdrawn() {
+            return;
+        }
         match dial(&shared, &address).await {
+            Err(Refusal::Mismatch(_, peer)) if is_contact && shared.own.is_twin_of(&peer) => {
+                return withdraw(&shared, &address, peer).await;
+            }
+            // It was dialled only because a cloned machine advertises the original's address.
+            Err(_) if address == shared.own.address => return,
             Ok((stream, connection)) => {
                 (pause, complaint) = (REDIAL_MIN, None);
                 node = Some(connection.peer.node);
@@ -58,7 +67,20 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String) {
                 pause = (pause * 2).min(REDIAL_MAX);
             }
         }
+        is_contact = false;
         sleep(pause).await;
+    }
+}
+
+/// Leaves the cluster to the twin. An exit would not do: a restart could find the twin stopped for
+/// a moment, and take its place.
+async fn withdraw(shared: &Shared, address: &str, twin: Identity) {
+    shared.peers.withdraw();
+    let refusal = Refusal::Mismatch(Mismatch::Duplicate(twin.node), twin);
+    complain(address, &refusal, &mut None);
+    loop {
+        shared.tell_refused(&refusal);
+        sleep(REDIAL_MAX).await;
     }
 }
 

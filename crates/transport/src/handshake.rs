@@ -105,6 +105,11 @@ pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
         put(stream, &verdict(REFUSED, &reason)).await?;
         return Err(Refusal::Expelled(reason));
     }
+    if peers.is_taken(&peer) {
+        let mismatch = Mismatch::SameNode(peer.node);
+        put(stream, &verdict(REFUSED, &mismatch.to_string())).await?;
+        return Err(Refusal::Mismatch(mismatch, peer));
+    }
     if peers.is_full_for(peer.node) {
         put(stream, &verdict(REFUSED, TOO_MANY)).await?;
         return Err(Refusal::TooMany);

@@ -57,6 +57,10 @@ pub(crate) enum Mismatch {
     Itself,
     #[error("two nodes are configured as node {0}; give each its own nodeId")]
     SameNode(NodeId),
+    #[error(
+        "two nodes are configured as node {0}, and the other one was running at a contact point, so this one joins nobody. Give a copy its own initialContactPoints, and a new broker its own nodeId; or stop the other one. Then restart this one"
+    )]
+    Duplicate(NodeId),
     #[error("only one of the two nodes belongs to a drill, so they ignore each other")]
     Drill,
     #[error(
@@ -125,6 +129,14 @@ fn incarnation_name(incarnation: [u8; 16]) -> String {
 impl Identity {
     fn is_drill(&self) -> bool {
         self.cluster.ends_with(DRILL_SUFFIX)
+    }
+
+    /// Whether the other brokers would take `peer` for this one.
+    pub(crate) fn is_twin_of(&self, peer: &Identity) -> bool {
+        self.life != peer.life
+            && (self.node, self.incarnation, self.shape)
+                == (peer.node, peer.incarnation, peer.shape)
+            && self.cluster == peer.cluster
     }
 
     /// Checks whether this node may connect to `peer`.

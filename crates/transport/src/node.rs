@@ -146,7 +146,10 @@ impl Transport {
                 slots,
             ));
         }
-        contacts.iter().for_each(|contact| transport.learn(contact));
+        let shared = &transport.shared;
+        for contact in contacts.iter().filter(|one| shared.addresses.learn(one)) {
+            transport.spawn(keep_connected(Arc::clone(shared), contact.clone(), true));
+        }
         Ok(transport)
     }
 
@@ -158,7 +161,11 @@ impl Transport {
     /// Adds an address to dial, if it is new.
     pub fn learn(&self, address: &str) {
         if address != self.shared.own.address && self.shared.addresses.learn(address) {
-            self.spawn(keep_connected(Arc::clone(&self.shared), address.to_owned()));
+            self.spawn(keep_connected(
+                Arc::clone(&self.shared),
+                address.to_owned(),
+                false,
+            ));
         }
     }
 
@@ -222,7 +229,7 @@ async fn listen(
     let refusals = Arc::new(Said::default());
     loop {
         let (stream, from) = match listener.accept().await {
-            Ok((_, from)) if !allows(from.ip()) => continue,
+            Ok((_, from)) if !allows(from.ip()) || shared.peers.has_withdrawn() => continue,
             Ok(accepted) => accepted,
             Err(error) => {
                 // Most likely there are no more file descriptors.
@@ -245,7 +252,7 @@ async fn listen(
             }
             match accepted {
                 Ok((stream, connection)) => converse(&shared, stream, connection.into()).await,
-                Err(Refusal::Connected(_)) => {}
+                Err(Refusal::Connected(_) | Refusal::Mismatch(Mismatch::Itself, _)) => {}
                 Err(Refusal::Mismatch(_, peer)) if peer.incarnation == INQUIRY_INCARNATION => {}
                 Err(Refusal::Io(error)) => debug!(%error, "a connection failed during its handshake"),
                 // Refused peers keep trying, so each reason is logged once.

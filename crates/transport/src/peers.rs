@@ -1,6 +1,7 @@
 //! The connected nodes, with at most one connection each.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use skep_protocol::NodeId;
@@ -17,6 +18,7 @@ pub(crate) struct Peers {
     connected: Mutex<BTreeMap<NodeId, Arc<Connection>>>,
     /// The last expelled process of each broker, with the reason.
     expelled: Mutex<BTreeMap<NodeId, (u64, String)>>,
+    has_withdrawn: AtomicBool,
     ended: Notify,
 }
 
@@ -27,6 +29,7 @@ impl Peers {
             handler,
             connected: Mutex::default(),
             expelled: Mutex::default(),
+            has_withdrawn: AtomicBool::new(false),
             ended: Notify::new(),
         }
     }
@@ -55,6 +58,22 @@ impl Peers {
         let expelled = self.expelled.lock().unwrap_or_else(PoisonError::into_inner);
         let (life, reason) = expelled.get(&peer.node)?;
         (*life == peer.life).then(|| reason.clone())
+    }
+
+    /// Closes all connections, and accepts no others.
+    pub fn withdraw(&self) {
+        let connected = self.connected();
+        self.has_withdrawn.store(true, Ordering::Relaxed);
+        connected.values().for_each(|connection| connection.close());
+    }
+
+    pub fn has_withdrawn(&self) -> bool {
+        self.has_withdrawn.load(Ordering::Relaxed)
+    }
+
+    /// Whether a broker at another address is connected under the id of `peer`.
+    pub fn is_taken(&self, peer: &Identity) -> bool {
+        self.get(peer.node).is_some_and(|old| excludes(&old, peer))
     }
 
     pub fn nodes(&self) -> Vec<NodeId> {
@@ -112,8 +131,11 @@ impl Peers {
     pub fn begin(&self, new: &Arc<Connection>) -> bool {
         let node = new.peer.node;
         let mut connected = self.connected();
+        if self.has_withdrawn() {
+            return false;
+        }
         if let Some(old) = connected.get(&node) {
-            if !self.is_preferred(new, old) {
+            if excludes(old, &new.peer) || !self.is_preferred(new, old) {
                 return false;
             }
             old.close();
@@ -137,6 +159,12 @@ impl Peers {
             self.ended.notify_waiters();
         }
     }
+}
+
+/// A copy must not replace a running broker. One that has moved waits until its former connection
+/// has timed out.
+fn excludes(old: &Connection, new: &Identity) -> bool {
+    !old.is_closed() && old.peer.life != new.life && old.peer.address != new.address
 }
 
 #[cfg(test)]

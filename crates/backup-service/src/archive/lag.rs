@@ -95,11 +95,15 @@ impl Lag {
     /// The lag in milliseconds. Reads the log only up to the first work, and only once.
     pub fn measure(&mut self, log: &dyn CommittedLog, now_ms: u64) -> u64 {
         let end = log.end();
+        // A restarted replica learns only later which of its entries are committed.
+        let is_blind = self.archived.is_none() && log.first().is_ok_and(|first| first >= end);
         loop {
             match self.oldest {
                 Oldest::At(time) => return now_ms.saturating_sub(time).max(1),
                 Oldest::Estimated(time) => return now_ms.saturating_sub(time).max(ESTIMATE_MS_MIN),
-                Oldest::NotBefore(next) if next < end => self.oldest = self.scan(log, next, now_ms),
+                Oldest::NotBefore(next) if next < end && !is_blind => {
+                    self.oldest = self.scan(log, next, now_ms)
+                }
                 Oldest::NotBefore(_) => return self.archived.map_or(ESTIMATE_MS_MIN, |_| 0),
             }
         }

@@ -34,6 +34,9 @@ pub(super) const POLLS: [Duration; 3] = [
 ];
 /// How long members have for their answer, in addition to the time of their requests.
 const ANSWER_WAIT: Duration = Duration::from_secs(5);
+/// The same if a broker asks from another place. It is then probably no restart, and the owner may
+/// have a slower connection to the store.
+const ANSWER_WAIT_ELSEWHERE: Duration = Duration::from_secs(15);
 /// The requests of an answer, including a poll that has just missed the question.
 const ANSWER_REQUESTS: u32 = 4;
 /// How long after it has read the register a member may begin a write.
@@ -395,7 +398,12 @@ impl Sessions {
             ..session.clone()
         };
         if session.asked_by.is_some() || self.append(question).await? {
-            self.await_owner(session, ANSWER_WAIT, None);
+            let is_elsewhere = |one: &Writer| one.place != self.own.place;
+            let wait = match session.members.iter().all(is_elsewhere) {
+                true => ANSWER_WAIT_ELSEWHERE,
+                false => ANSWER_WAIT,
+            };
+            self.await_owner(session, wait, None);
         }
         Ok(())
     }

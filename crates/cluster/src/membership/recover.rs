@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
 use super::quorum::groups;
-use super::report::{Content, Replica, Report, Reports, Request};
+use super::report::{Content, Replica, Reports, Request};
 use super::{Membership, UNSETTLED_INTERVAL};
 
 /// How long the answer waits for the elections.
@@ -24,16 +24,15 @@ const REJOIN_TIMEOUT: Duration = Duration::from_secs(15);
 const BEHIND: &str = "Warning: a survivor may have been behind. Acknowledged work that only the other replicas had is then missing; what the backup store has of it stays restorable. A new timeline begins, and keys jump forward.";
 
 impl Membership {
-    /// The refused brokers that a recovery would empty: their data forms no cluster either.
+    /// The refused brokers that a recovery would empty.
     fn stranded(&self) -> Reports {
         let (connected, state) = (self.connected(), self.state());
         let all = state
             .strangers()
             .filter_map(|(broker, it)| Some((broker, it.report.clone()?)));
         let mut all: Reports = all.collect();
-        let is_settled = |it: &Report| !(it.has_leader || it.is_standby || it.is_changing);
         all.retain(|_, it| {
-            is_settled(it)
+            it.yields_to_recovery()
                 && !connected
                     .iter()
                     .chain([&self.config.node_id])
@@ -76,6 +75,8 @@ impl Membership {
                 "{reason}. Nothing was changed"
             )));
         }
+        let mut warnings = vec![BEHIND.to_owned()];
+        warnings.extend(self.without_survivor());
         if !request.dry_run {
             self.gather().await?;
             self.order(Request::Branch).await?;
@@ -98,7 +99,7 @@ impl Membership {
         Ok(QuorumRecovery {
             dry_run: request.dry_run,
             partitions,
-            warnings: vec![BEHIND.to_owned()],
+            warnings,
         })
     }
 
@@ -125,6 +126,20 @@ impl Membership {
                 "Brokers {brokers:?} have not rejoined yet. See their logs, and repeat the command"
             ))
         })
+    }
+
+    /// Names the partitions that a recovery would leave without a leader.
+    fn without_survivor(&self) -> Option<String> {
+        let reports = self.reports();
+        let has_data = |id| {
+            let mut replicas = reports.values().filter_map(|it| it.replicas.get(&id));
+            replicas.any(|one| one.content() != Content::Empty)
+        };
+        let all = 1..=self.config.partitions_count;
+        let lost = Vec::from_iter(all.filter(|id| !has_data(*id)));
+        (!lost.is_empty()).then(|| format!(
+            "No running broker has data of partitions {lost:?}, so they stay unavailable. Put their volumes back, or restore a backup on all brokers"
+        ))
     }
 
     fn refusal(&self, losses: &[LostQuorum], reports: &Reports, force: bool) -> Option<String> {
@@ -154,6 +169,9 @@ impl Membership {
         }
         if losses.is_empty() {
             return Some("No partition has both a lost quorum and a surviving replica. Start all brokers, with empty data directories where the data is lost. If no replica is left, restore a backup".to_owned());
+        }
+        if let Some(text) = self.without_survivor().filter(|_| !force) {
+            return Some(format!("{text}. To recover only the others, add --force"));
         }
         losses.iter().find_map(|LostQuorum { partition_id, absent, .. }| {
             let replicas = self.config.cluster.distribution.replicas(*partition_id).len();

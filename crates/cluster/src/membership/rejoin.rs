@@ -57,7 +57,8 @@ impl Situation<'_> {
         });
         let mut all = self.strangers.values().flat_map(Reports::values);
         if let Some(chosen) = all.find(|it| it.is_recovering)
-            && !(own.has_leader || own.is_recovering || own.is_standby)
+            && own.yields_to_recovery()
+            && !own.is_recovering
         {
             return Some(chosen.clone());
         }

@@ -62,6 +62,8 @@ pub(super) struct Report {
     pub is_changing: bool,
     pub has_diverged: bool,
     pub has_leader: bool,
+    /// Whether a running broker with other data owns the backup store.
+    pub is_isolated: bool,
     /// Whether an operator has chosen its data, so that refused brokers give up theirs.
     pub is_recovering: bool,
     pub content: Content,
@@ -81,6 +83,12 @@ pub(super) struct Report {
 pub(super) type Reports = BTreeMap<u32, Report>;
 
 impl Report {
+    /// Whether a recovery at a broker with other data may empty it.
+    pub fn yields_to_recovery(&self) -> bool {
+        let is_accident = self.is_isolated || self.empty_start == EmptyStart::Reported;
+        (!self.has_leader || is_accident) && !self.is_standby && !self.is_changing
+    }
+
     pub fn votes_in(&self, partition: u32) -> bool {
         self.replicas.get(&partition).is_some_and(|one| one.votes)
     }

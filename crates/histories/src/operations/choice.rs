@@ -69,7 +69,9 @@ impl World {
         let probability = match operation {
             _ if self.platform.simulation().is_none() => 0.0,
             // An owner that is down or cut off is not a live owner.
-            Operation::SecondCluster(_) | Operation::ChangeRoles(RoleChange::PromoteBoth) => 0.0,
+            Operation::SecondCluster(_)
+            | Operation::Twins(_)
+            | Operation::ChangeRoles(RoleChange::PromoteBoth) => 0.0,
             Operation::ChangeRoles(_) => 0.6,
             _ => 0.2,
         };
@@ -224,6 +226,7 @@ impl World {
                 Operation::Replace([(); 3].map(|()| pick(random, &any))),
             ),
             (when(settings.brokers > 1, 3), Operation::Swap(broker)),
+            (when(settings.brokers > 1, 4), Operation::Twins(origin)),
             (
                 10,
                 Operation::SecondCluster(SecondCluster { origin, purpose }),

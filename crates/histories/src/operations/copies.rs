@@ -102,6 +102,24 @@ impl World {
         Ok(())
     }
 
+    /// A copy that has also kept the contact points of production never mixes with it.
+    pub fn run_twins(&mut self, origin: Origin) -> Check {
+        let mut second = self.new_site(Settings {
+            standby: false,
+            lease: false,
+            ..self.primary.settings
+        })?;
+        second.foreign_contacts = Some(self.primary.contacts());
+        self.fill(&mut second, origin)?;
+        second.start(second.brokers())?;
+        self.burst()?;
+        self.fail_over(2)?;
+        sleep(COEXISTENCE);
+        second.order(&mut self.ledger)?.ok();
+        self.primary.start([2])?;
+        self.check_present().map(drop)
+    }
+
     fn fill(&self, second: &mut Site, origin: Origin) -> Check {
         match origin {
             Origin::Empty => return Ok(()),

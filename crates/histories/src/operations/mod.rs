@@ -62,6 +62,8 @@ pub enum Operation {
     /// A broker gets the volume of the next one, and vice versa, until the operator notices.
     Swap(usize),
     SecondCluster(copies::SecondCluster),
+    /// A second cluster with the contact points of the first.
+    Twins(copies::Origin),
     AddStandby {
         brokers: u8,
         delay_ms: u64,
@@ -132,6 +134,7 @@ impl World {
             Operation::Replace(replacement) => self.replace_volumes(replacement)?,
             Operation::Swap(broker) => self.swap_volumes(broker)?,
             Operation::SecondCluster(second) => self.run_second_cluster(second)?,
+            Operation::Twins(origin) => self.run_twins(origin)?,
             Operation::AddStandby { brokers, delay_ms } => self.add_standby(brokers, delay_ms)?,
             Operation::KillStandby { loses_volume } => self.kill_standby(loses_volume)?,
             Operation::LateObjects => self.follow_late_objects()?,

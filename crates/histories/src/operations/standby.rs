@@ -111,6 +111,7 @@ impl World {
         while standby.orders != self.primary.orders {
             sleep(Duration::from_millis(250));
             standby.supervise()?;
+            self.primary.supervise()?;
             self.check_standby_lag(&standby)?;
             let found = standby.search(&self.ledger);
             ensure!(
@@ -147,7 +148,9 @@ impl World {
 
     /// A standby has all work up to the time that it reports.
     pub fn check_standby_lag(&self, standby: &Site) -> Check {
-        let following = status(standby, 0).ok().and_then(|it| it.following);
+        let following = status(standby, standby.brokers().end - 1)
+            .ok()
+            .and_then(|it| it.following);
         let until_ms = following.and_then(|it| it.data_until_ms).unwrap_or(0);
         let mut claimed = &self.primary.orders - &standby.orders;
         claimed.retain(|number| self.ledger.orders[number].acknowledged_ms < until_ms);

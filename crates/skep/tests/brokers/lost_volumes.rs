@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
+use std::fs;
 use std::time::Instant;
 
 use crate::common::cluster::{Cluster, await_ready, begin};
@@ -63,7 +64,7 @@ fn broker_left_out_of_a_repeated_restore_keeps_its_work() {
     };
     places.iter().for_each(restore);
     let mut brokers = cluster.start();
-    create(&places[0], 3);
+    let later = create(&places[0], 3);
     brokers.remove(0).stop();
     brokers.clear();
     places[1..].iter().for_each(restore);
@@ -72,9 +73,23 @@ fn broker_left_out_of_a_repeated_restore_keeps_its_work() {
     brokers.push(begin(&places[0]));
     await_health(&places[0], "former data was set aside");
     await_ready(&places[0]);
-    assert!(!files_below(&places[0].data().join("set-aside")).is_empty());
     brokers.remove(0).stop();
     each_once(&created, &places[0]);
+
+    // The way back that health describes.
+    brokers.clear();
+    let (data, moved) = (places[0].data(), places[0].data().with_extension("moved"));
+    fs::rename(&data, &moved).unwrap();
+    let kept = fs::read_dir(moved.join("set-aside"))
+        .unwrap()
+        .next()
+        .unwrap();
+    fs::rename(kept.unwrap().path(), data).unwrap();
+    places[1..].iter().for_each(Place::lose_data);
+    brokers.extend(places.iter().map(begin));
+    places[0].insist(&["cluster", "recover", "--yes"]);
+    places.iter().for_each(await_ready);
+    each_once(&created.and(later), &places[1]);
 }
 
 #[test]

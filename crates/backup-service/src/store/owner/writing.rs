@@ -133,7 +133,7 @@ impl OwnedStore {
         let session = sessions.current();
         let left = session.abandoned.filter(|_| session.has(&sessions.own))?;
         Some(format!(
-            "This cluster has continued from older data, as after a rollback of its volumes, and has begun a new timeline. The later work stays in timeline {left}: see 'skep backup timeline'. To return to it, run 'skep restore cluster --timeline={left}'. To accept the present state: POST /actuator/backupStore/takeOver"
+            "This cluster has continued from older data, or from its last replica, and has begun a new timeline. Any archived work that it lacks stays in timeline {left}: see 'skep backup timeline'. To give up the work since and return there, run 'skep restore cluster --timeline={left}'. To accept the present state: POST /actuator/backupStore/takeOver"
         ))
     }
 
