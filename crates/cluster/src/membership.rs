@@ -45,6 +45,8 @@ const STRANGER_LIFETIME: Duration = Duration::from_secs(3);
 /// Bounds the memory for the incarnations of other clusters.
 const TWINS_MAX: usize = 1_000;
 
+const DIVERGED: &str = "To give up that work, run 'skep cluster recover --force' at a broker that lacks it. To keep it, stop all brokers, and start those that lack it with empty data directories";
+
 /// What depends on the broker's role.
 pub trait Host: Send + Sync {
     /// The backup store of a primary.
@@ -314,7 +316,7 @@ impl Membership {
         let mut problems = Vec::from_iter(self.losses().iter().map(quorum::describe));
         problems.extend(self.hold().or_else(|| self.empty_start_problem()));
         for (broker, _) in reports.iter().filter(|(_, it)| it.has_diverged) {
-            problems.push(format!("Broker {broker} has acknowledged work that the other brokers have lost. It sets its data aside and rejoins once they have a quorum without it: start all of them"));
+            problems.push(format!("Broker {broker} has acknowledged work that the other brokers have lost. It sets its data aside and rejoins once they have a quorum without it. If all of them run and have none, choose. {DIVERGED}"));
         }
         problems.extend(self.state().diverged.iter().map(|folder| format!(
             "This broker's former data was set aside in {}, because the other brokers were rolled back or restored without it. It may have acknowledged work that the cluster has lost. To return to it, restore a backup; or stop all brokers, make that folder this broker's data directory, start the others with empty ones, and run 'skep cluster recover'. Otherwise move or delete the folder to clear this report",

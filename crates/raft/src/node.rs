@@ -236,7 +236,7 @@ impl RaftNode {
         peers: Arc<dyn RaftPeers>,
     ) -> Result<Self, RaftError> {
         let group = log.id().0;
-        let config = options.config(group, place)?;
+        let (id, config) = (options.node_id, Arc::new(options.config(group, place)?));
         let lease = Duration::from_millis(config.election_timeout_max);
         let applied = options.applied.map(|(index, term)| log_id(index.0, term));
         let progress = Arc::new(Progress::new(applied.as_ref()));
@@ -253,7 +253,6 @@ impl RaftNode {
         });
         let stats = Arc::new(RaftStats::new(options.node_id, &options.members));
         let network = options.network(group, (&peers, &kept, &stats));
-        let (id, config) = (options.node_id, Arc::new(config));
         let catch_up = CatchUp::new(group, Arc::clone(&kept), Arc::clone(&peers));
         let hurried = Arc::clone(&catch_up.hurried);
         let raft = Raft::new(id, config, network, store.paced(catch_up), machine).await;

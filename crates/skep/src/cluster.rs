@@ -78,7 +78,7 @@ impl Cluster {
             return Ok(());
         }
         let result: QuorumRecovery = self.call("recover", body(false)).await?;
-        self.print(&result, "The partitions have leaders again. Stop no broker before 'skep cluster status' shows that it is safe.\n")
+        self.print(&result, "The listed partitions have leaders again. Stop no broker before 'skep cluster status' shows that it is safe.\n")
     }
 
     async fn accept_empty(&self, confirmation: &Confirmation) -> Result<(), Failure> {

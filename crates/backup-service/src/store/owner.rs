@@ -13,7 +13,7 @@ use std::sync::{Arc, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use skep_backup::history::{Cause, History, Origin, Recorded, publish_key_floor, read_owner};
+use skep_backup::history::{Cause, Head, History, Origin, Recorded, publish_key_floor, read_owner};
 use skep_backup::{BackupError, RetryPolicy, StoreOwner};
 use skep_blob::{BlobError, BlobErrorKind, BlobRef, Guard};
 use skep_data_dir::{
@@ -68,6 +68,8 @@ pub struct OwnedStore {
     others: OnceLock<Arc<dyn Peers>>,
     last: Mutex<Option<Checked>>,
     is_read_only: AtomicBool,
+    /// Whether the store has this cluster's log in its history, but another owner.
+    is_displaced: AtomicBool,
     /// Whether the others can have a quorum without this broker, which then rejoins them.
     pub(super) can_rejoin: bool,
     /// Once a standby has replaced the cluster: the directory of its log archive, which it may
@@ -136,6 +138,7 @@ impl OwnedStore {
             others: OnceLock::new(),
             last: Mutex::new(None),
             is_read_only: AtomicBool::new(false),
+            is_displaced: AtomicBool::new(false),
             can_rejoin: false,
             superseded: OnceLock::new(),
         }
@@ -330,6 +333,7 @@ impl OwnedStore {
         self.keep(settled.map_err(|error| self.failed(error))?)
             .await?;
         *last = None;
+        self.is_displaced.store(false, Ordering::Release);
         Ok(())
     }
 
@@ -404,10 +408,17 @@ impl OwnedStore {
                 let refusal = self.error(error.to_string());
                 self.superseded.get_or_init(|| (archive, refusal));
             }
+            if let (Err(ClaimError::Foreign(_)), Some(key)) = (&settled, self.key()) {
+                let head = Head::read(&*self.store, &retry).await;
+                let history = head.map_err(|error| self.failed(error.into()))?.history;
+                self.is_displaced
+                    .store(history.first_of(&key).is_some(), Ordering::Release);
+            }
             if let Some(settled) = settled.map_err(|error| self.failed(error))? {
                 self.keep(settled).await?;
             }
         }
+        self.is_displaced.store(false, Ordering::Release);
         let floor = self.continuity.published_floor();
         match publish_key_floor(&*self.store, floor, &retry).await {
             Err(error) if error.is_transient() => Err(self.failed(error.into())),

@@ -13,7 +13,7 @@ use tracing::warn;
 
 use super::quorum::groups;
 use super::report::{Content, Replica, Reports, Request};
-use super::{Membership, UNSETTLED_INTERVAL};
+use super::{DIVERGED, Membership, UNSETTLED_INTERVAL};
 
 /// How long the answer waits for the elections.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
@@ -24,8 +24,9 @@ const REJOIN_TIMEOUT: Duration = Duration::from_secs(15);
 const BEHIND: &str = "Warning: a survivor may have been behind. Acknowledged work that only the other replicas had is then missing; what the backup store has of it stays restorable. A new timeline begins, and keys jump forward.";
 
 impl Membership {
-    /// The refused brokers that a recovery would empty.
+    /// The refused or diverged brokers that a recovery would empty.
     fn stranded(&self) -> Reports {
+        let diverged = self.peers().into_iter().filter(|(_, it)| it.has_diverged);
         let (connected, state) = (self.connected(), self.state());
         let all = state
             .strangers()
@@ -38,6 +39,7 @@ impl Membership {
                     .chain([&self.config.node_id])
                     .any(|one| it.connected.contains(one))
         });
+        all.extend(diverged);
         all
     }
 
@@ -50,7 +52,7 @@ impl Membership {
                 .values_mut()
                 .for_each(|one| *one = Replica::default());
         }
-        reports.extend(self.reports());
+        let reports: Reports = self.reports().into_iter().chain(reports).collect();
         groups(&self.config)
             .filter_map(|group| group.loss(&reports))
             .collect()
@@ -118,7 +120,11 @@ impl Membership {
     async fn gather(&self) -> Reply<()> {
         let brokers = Vec::from_iter(self.stranded().into_keys());
         self.state().recovering_until = Some(Instant::now() + REJOIN_TIMEOUT);
-        let have_joined = || brokers.iter().all(|one| self.peers().contains_key(one));
+        let have_joined = || {
+            brokers
+                .iter()
+                .all(|one| self.peers().get(one).is_some_and(|it| !it.has_diverged))
+        };
         let have_joined = self.poll_until(REJOIN_TIMEOUT, have_joined).await;
         self.state().recovering_until = None;
         have_joined.then_some(()).ok_or_else(|| {
@@ -149,6 +155,11 @@ impl Membership {
         if let Some((broker, _)) = reports.iter().find(|(_, it)| it.is_partial) {
             return Some(format!(
                 "Broker {broker} runs an earlier release; upgrade it first"
+            ));
+        }
+        if self.report().has_diverged {
+            return Some(format!(
+                "This broker has work that the others lack. {DIVERGED}"
             ));
         }
         let mut stranded = self.stranded();

@@ -39,6 +39,9 @@ impl Situation<'_> {
             return None;
         }
         if own.has_diverged {
+            if let Some(chosen) = self.peers.values().find(|it| it.is_recovering) {
+                return Some(chosen.clone());
+            }
             // Of several such brokers, the one with the lowest id goes first.
             self.peers
                 .retain(|other, it| !it.is_changing && (!it.has_diverged || *other > id));

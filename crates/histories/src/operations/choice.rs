@@ -90,17 +90,7 @@ impl World {
             self.standby.is_none() && !settings.standby,
             &mut self.random,
         );
-        let object = pick(
-            random,
-            &[
-                Object::Segment,
-                Object::Chunk,
-                Object::Manifest,
-                Object::IndexChunk,
-                Object::History,
-                Object::Owner,
-            ],
-        );
+        let object = pick(random, &Object::ALL);
         let two_days = 50 * HOUR_MS as i64;
         vec![
             (2, Work),

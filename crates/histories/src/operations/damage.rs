@@ -24,6 +24,17 @@ pub enum Object {
     Owner,
 }
 
+impl Object {
+    pub const ALL: [Object; 6] = [
+        Object::Segment,
+        Object::Chunk,
+        Object::Manifest,
+        Object::IndexChunk,
+        Object::History,
+        Object::Owner,
+    ];
+}
+
 async fn paths(store: &BlobRef, prefix: &str) -> Check<Vec<String>> {
     Ok(list_sorted(&**store, prefix, usize::MAX)
         .await?

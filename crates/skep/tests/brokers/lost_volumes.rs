@@ -93,6 +93,39 @@ fn broker_left_out_of_a_repeated_restore_keeps_its_work() {
 }
 
 #[test]
+fn volumes_that_return_after_a_recovery_are_set_aside() {
+    let mut cluster = Cluster::new(3, 1, 3);
+    cluster.set("ZEEBE_BROKER_DATA_BACKUP_STORE", "NONE");
+    let (places, mut brokers) = (&cluster.places, cluster.start());
+    deploy(&places[0]);
+    await_health(&places[0], r#""safeToStop":true"#);
+    brokers.pop().unwrap().stop();
+    create(&places[0], 8);
+    for broker in brokers.drain(..) {
+        broker.stop();
+    }
+    let away = |place: &Place| place.data().with_extension("away");
+    for place in &places[..2] {
+        fs::rename(place.data(), away(place)).unwrap();
+    }
+    brokers.extend(places.iter().rev().map(begin));
+    places[2].insist(&["cluster", "recover", "--yes"]);
+    deploy(&places[2]);
+    let created = create(&places[2], 2);
+    brokers.truncate(1);
+    for place in &places[..2] {
+        place.lose_data();
+        fs::rename(away(place), place.data()).unwrap();
+    }
+    brokers.extend(places[..2].iter().map(begin));
+    await_health(&places[2], "has acknowledged work");
+    await_health(&places[2], "has no quorum");
+    places[2].insist(&["cluster", "recover", "--yes", "--force"]);
+    await_health(&places[0], "former data was set aside");
+    each_once(&created, &places[2]);
+}
+
+#[test]
 fn empty_start_is_reported_until_it_is_accepted() {
     let place = Place::new(1);
     let broker = place.start();

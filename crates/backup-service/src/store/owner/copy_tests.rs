@@ -204,6 +204,7 @@ async fn clone_stays_isolated_until_its_take_over_branches() {
             (2, None)
         );
         assert!(owner.archive(&key).await.is_err());
+        assert!(owner.brokers.iter().all(|one| one.check_sinks().is_err()));
     }
 }
 

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -34,6 +35,11 @@ pub enum SinkRefusal {
     /// It is a copy.
     #[error("{}", ClaimError::Isolated)]
     Isolated,
+    /// A related cluster has taken its store over.
+    #[error(
+        "another cluster has taken over the backup store, and the exporters' databases with it. To take both back, stop that cluster and send POST /actuator/backupStore/takeOver to this one"
+    )]
+    Displaced,
 }
 
 /// The key of a log that branches from another during a session. All members derive the same one.
@@ -113,6 +119,9 @@ impl OwnedStore {
     /// Whether exporters may write. An outage of the store does not stop them.
     pub fn check_sinks(&self) -> Result<(), SinkRefusal> {
         match self.standing() {
+            Standing::Unavailable if self.is_displaced.load(Ordering::Acquire) => {
+                Err(SinkRefusal::Displaced)
+            }
             Standing::Owner | Standing::Unavailable => Ok(()),
             Standing::Pending | Standing::Asking => Err(SinkRefusal::Undecided),
             Standing::Isolated => Err(SinkRefusal::Isolated),
@@ -122,6 +131,7 @@ impl OwnedStore {
     /// Whether clients may belong to another cluster with the same data.
     pub fn is_contested(&self) -> bool {
         matches!(self.standing(), Standing::Asking | Standing::Isolated)
+            || self.check_sinks() == Err(SinkRefusal::Displaced)
     }
 
     /// What the operator has to decide: an isolation, or work that the cluster has lost.
