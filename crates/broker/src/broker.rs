@@ -213,6 +213,7 @@ impl Broker {
             () = self.node.site.demoted() => {}
             Departure::Rejoin = self.node.membership.departure() => {}
         }
+        self.node.router.nodes.may_restart().await;
     }
 
     /// Stops in order: the clients are disconnected, the log archive is drained, leaderships are

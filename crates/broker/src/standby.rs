@@ -33,6 +33,7 @@ const STOP_GRACE: Duration = Duration::from_millis(300);
 pub struct StandbyBroker {
     listening: Listening,
     standby: Arc<Standby>,
+    router: Arc<Router>,
     apis: Apis,
     /// Dropping it ends the status messages to other nodes.
     _stop: watch::Sender<bool>,
@@ -97,6 +98,7 @@ impl StandbyBroker {
         )
         .await?;
         Ok(StandbyBroker {
+            router,
             listening,
             standby,
             apis,
@@ -112,7 +114,9 @@ impl StandbyBroker {
 
     /// Follows the archive until the broker has to stop, and start again as a primary.
     pub async fn follow(&self) -> Result<(), BrokerError> {
-        Ok(self.standby.run().await.map_err(StandbyError::from)?)
+        self.standby.run().await.map_err(StandbyError::from)?;
+        self.router.nodes.may_restart().await;
+        Ok(())
     }
 
     /// Disconnects the clients, and makes the state durable.

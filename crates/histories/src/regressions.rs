@@ -47,6 +47,14 @@ const PLAIN: &[&[Operation]] = &[
         Twins(Origin::Empty),
     ],
     &[Backup, BACK, Twins(Origin::Empty)],
+    &[
+        AddStandby {
+            brokers: 3,
+            delay_ms: 0,
+        },
+        SwitchoverBesideCopies,
+    ],
+    &[Substitutes],
     // The owner stays active without the last revision of the history.
     &[
         Backup,

@@ -15,6 +15,7 @@ use crate::handshake::{self, Refusal};
 use crate::hello::{INQUIRY_INCARNATION, Identity, Mismatch};
 use crate::limits::{ADDRESSES_MAX, HANDSHAKE_TIMEOUT, REDIAL_MAX, REDIAL_MIN};
 use crate::node::{Shared, Stream, converse};
+use crate::peers::Presence;
 use crate::security;
 
 /// Addresses to dial.
@@ -34,6 +35,8 @@ impl Addresses {
 pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_contact: bool) {
     let mut pause = REDIAL_MIN;
     let mut complaint = None;
+    // Whether this address has made the node wait.
+    let mut is_awaited = false;
     // The node behind the address, once it is known.
     let mut node: Option<NodeId> = None;
     loop {
@@ -42,10 +45,22 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
         if let Some(node) = node.or_else(|| shared.peers.at(&address)) {
             shared.peers.disconnected(node).await;
         }
-        if shared.peers.has_withdrawn() {
-            return;
+        match shared.peers.presence() {
+            Presence::Withdrawn => return,
+            Presence::Waiting if !is_awaited && !is_contact => {
+                sleep(REDIAL_MIN).await;
+                continue;
+            }
+            Presence::Member | Presence::Waiting => {}
         }
-        match dial(&shared, &address).await {
+        let dialled = dial(&shared, &address).await;
+        if is_contact && matches!(dialled, Err(Refusal::Mismatch(Mismatch::Taken(_), _))) {
+            is_awaited = true;
+            shared.peers.set_presence(Presence::Waiting);
+        } else if dialled.is_ok() && std::mem::take(&mut is_awaited) {
+            shared.peers.set_presence(Presence::Member);
+        }
+        match dialled {
             Err(Refusal::Mismatch(_, peer)) if is_contact && shared.own.is_twin_of(&peer) => {
                 return withdraw(&shared, &address, peer).await;
             }
@@ -75,7 +90,7 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
 /// Leaves the cluster to the twin. An exit would not do: a restart could find the twin stopped for
 /// a moment, and take its place.
 async fn withdraw(shared: &Shared, address: &str, twin: Identity) {
-    shared.peers.withdraw();
+    shared.peers.set_presence(Presence::Withdrawn);
     let refusal = Refusal::Mismatch(Mismatch::Duplicate(twin.node), twin);
     complain(address, &refusal, &mut None);
     loop {

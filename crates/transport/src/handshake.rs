@@ -58,6 +58,8 @@ impl Refusal {
 }
 
 const TOO_MANY: &str = "too many nodes are connected already";
+/// Part of the protocol. Earlier releases would take a verdict of its own for damage.
+const TAKEN: &str = "another node with this nodeId is connected";
 const WELCOME: u8 = 0;
 const CONNECTED: u8 = 1;
 const REFUSED: u8 = 2;
@@ -77,6 +79,9 @@ pub(crate) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
     match verdict.first() {
         Some(&WELCOME) => Ok((peer, verdict.slice(1..))),
         Some(&CONNECTED) => Err(Refusal::Connected(peer)),
+        Some(&REFUSED) if verdict[1..] == *TAKEN.as_bytes() => {
+            Err(Refusal::Mismatch(Mismatch::Taken(own.node), peer))
+        }
         Some(&REFUSED) => Err(Refusal::Refused(
             String::from_utf8_lossy(&verdict[1..]).into_owned(),
         )),
@@ -106,9 +111,8 @@ pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
         return Err(Refusal::Expelled(reason));
     }
     if peers.is_taken(&peer) {
-        let mismatch = Mismatch::SameNode(peer.node);
-        put(stream, &verdict(REFUSED, &mismatch.to_string())).await?;
-        return Err(Refusal::Mismatch(mismatch, peer));
+        put(stream, &verdict(REFUSED, TAKEN)).await?;
+        return Err(Refusal::Mismatch(Mismatch::SameNode(peer.node), peer));
     }
     if peers.is_full_for(peer.node) {
         put(stream, &verdict(REFUSED, TOO_MANY)).await?;

@@ -61,6 +61,10 @@ pub(crate) enum Mismatch {
         "two nodes are configured as node {0}, and the other one was running at a contact point, so this one joins nobody. Give a copy its own initialContactPoints, and a new broker its own nodeId; or stop the other one. Then restart this one"
     )]
     Duplicate(NodeId),
+    #[error(
+        "two nodes are configured as node {0}, and the other one is connected to the cluster. This one joins when that has stopped; 'skep status' at another broker shows its address. If the cluster has stopped too, restart this one"
+    )]
+    Taken(NodeId),
     #[error("only one of the two nodes belongs to a drill, so they ignore each other")]
     Drill,
     #[error(

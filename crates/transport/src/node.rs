@@ -20,7 +20,7 @@ use crate::hello::{HelloError, INQUIRY_INCARNATION, Identity, Mismatch};
 use crate::limits::{
     HANDSHAKE_TIMEOUT, HANDSHAKES_MAX, NEW_CONNECTIONS, REDIAL_MIN, REFUSALS_SAID_MAX,
 };
-use crate::peers::Peers;
+use crate::peers::{Peers, Presence};
 use crate::security::{self, Security};
 use crate::{RequestError, SendError};
 
@@ -169,6 +169,11 @@ impl Transport {
         }
     }
 
+    /// Whether this broker has met its twin, and joins nobody.
+    pub fn has_withdrawn(&self) -> bool {
+        self.shared.peers.presence() == Presence::Withdrawn
+    }
+
     /// The connected nodes.
     pub fn connected(&self) -> Vec<NodeId> {
         self.shared.peers.nodes()
@@ -229,7 +234,9 @@ async fn listen(
     let refusals = Arc::new(Said::default());
     loop {
         let (stream, from) = match listener.accept().await {
-            Ok((_, from)) if !allows(from.ip()) || shared.peers.has_withdrawn() => continue,
+            Ok((_, from)) if !allows(from.ip()) || shared.peers.presence() != Presence::Member => {
+                continue;
+            }
             Ok(accepted) => accepted,
             Err(error) => {
                 // Most likely there are no more file descriptors.

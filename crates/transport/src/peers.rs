@@ -1,7 +1,6 @@
 //! The connected nodes, with at most one connection each.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use skep_protocol::NodeId;
@@ -12,13 +11,23 @@ use crate::hello::Identity;
 use crate::limits::PEERS_MAX;
 use crate::node::Handler;
 
+/// Whether this node takes part. Two processes with one node id must not both be in a quorum.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Presence {
+    Member,
+    /// A contact point is connected to another process with its id, which may be its former self.
+    Waiting,
+    /// It has met such a process. This is final.
+    Withdrawn,
+}
+
 pub(crate) struct Peers {
     own: NodeId,
     handler: Arc<dyn Handler>,
     connected: Mutex<BTreeMap<NodeId, Arc<Connection>>>,
     /// The last expelled process of each broker, with the reason.
     expelled: Mutex<BTreeMap<NodeId, (u64, String)>>,
-    has_withdrawn: AtomicBool,
+    presence: Mutex<Presence>,
     ended: Notify,
 }
 
@@ -29,7 +38,7 @@ impl Peers {
             handler,
             connected: Mutex::default(),
             expelled: Mutex::default(),
-            has_withdrawn: AtomicBool::new(false),
+            presence: Mutex::new(Presence::Member),
             ended: Notify::new(),
         }
     }
@@ -60,15 +69,20 @@ impl Peers {
         (*life == peer.life).then(|| reason.clone())
     }
 
-    /// Closes all connections, and accepts no others.
-    pub fn withdraw(&self) {
+    /// Only a member has connections.
+    pub fn set_presence(&self, new: Presence) {
         let connected = self.connected();
-        self.has_withdrawn.store(true, Ordering::Relaxed);
-        connected.values().for_each(|connection| connection.close());
+        let mut presence = self.presence.lock().unwrap_or_else(PoisonError::into_inner);
+        if *presence != Presence::Withdrawn {
+            *presence = new;
+        }
+        if *presence != Presence::Member {
+            connected.values().for_each(|connection| connection.close());
+        }
     }
 
-    pub fn has_withdrawn(&self) -> bool {
-        self.has_withdrawn.load(Ordering::Relaxed)
+    pub fn presence(&self) -> Presence {
+        *self.presence.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether a broker at another address is connected under the id of `peer`.
@@ -131,7 +145,7 @@ impl Peers {
     pub fn begin(&self, new: &Arc<Connection>) -> bool {
         let node = new.peer.node;
         let mut connected = self.connected();
-        if self.has_withdrawn() {
+        if self.presence() != Presence::Member {
             return false;
         }
         if let Some(old) = connected.get(&node) {

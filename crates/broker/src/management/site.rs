@@ -9,7 +9,7 @@ use skep_admin::orders::Order;
 use skep_admin::standby::{ChangeOutcome, ChangeReport, SiteRole, StandbyStatus};
 use skep_admin::{GetPartitions, PartitionReport, Rejoin, Reply, RequestError};
 use skep_backup::history::{History, Timeline};
-use skep_backup_service::store::OwnedStore;
+use skep_backup_service::store::{OwnedStore, Standing};
 use skep_cluster::drain::coordinator::{flush, idle_cut};
 use skep_cluster::fence::{self, FenceFile};
 use skep_cluster::router::Router;
@@ -344,6 +344,10 @@ impl Primary for Member {
             }
             Ok(())
         })
+    }
+
+    fn is_isolated(&self) -> bool {
+        self.owned.as_deref().map(OwnedStore::standing) == Some(Standing::Isolated)
     }
 
     fn demote(&self, successor: &Timeline, handover: Option<u64>, keeps_previous: bool) {

@@ -39,6 +39,14 @@ impl Peers {
             transport.disconnect(node);
         }
     }
+
+    /// Never returns on a broker that has met its twin. If both restarted for a change of role, the
+    /// copy could take the place of its original.
+    pub async fn may_restart(&self) {
+        if self.transport.get().is_some_and(|it| it.has_withdrawn()) {
+            std::future::pending().await
+        }
+    }
 }
 
 impl NodeHandler {

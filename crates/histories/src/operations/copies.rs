@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
+use super::standby::RoleChange;
 use super::volumes::copy;
 use crate::checks::restorer::{at, summary};
 use crate::settings::Settings;
@@ -118,6 +119,42 @@ impl World {
         second.order(&mut self.ledger)?.ok();
         self.primary.start([2])?;
         self.check_present().map(drop)
+    }
+
+    /// A switchover neither takes an isolated clone's work nor lets a twin in.
+    pub fn switch_over_beside_copies(&mut self) -> Check {
+        let mut clone = self.new_site(self.primary.settings)?;
+        let mut twin = self.new_site(self.primary.settings)?;
+        twin.foreign_contacts = self.standby.as_ref().map(Site::contacts);
+        self.fill(&mut clone, Origin::Clone)?;
+        clone.start(clone.brokers())?;
+        twin.start(twin.brokers())?;
+        sleep(COEXISTENCE);
+        let number = clone.order(&mut self.ledger)??;
+        self.change_roles(RoleChange::Switchover)?;
+        sleep(COEXISTENCE * 4);
+        let found = clone.search(&self.ledger)?;
+        ensure!(
+            found.contains(&number),
+            "kept data",
+            "the clone has only {found:?}"
+        );
+        self.check_present().map(drop)
+    }
+
+    /// Clones stand in for two brokers that are down. The originals form no second quorum.
+    pub fn run_substitutes(&mut self) -> Check {
+        let mut second = self.new_site(self.primary.settings)?;
+        second.foreign_contacts = Some(self.primary.contacts());
+        self.primary.kill([1, 2]);
+        self.fill(&mut second, Origin::Clone)?;
+        second.start([1, 2])?;
+        self.check_present()?;
+        self.primary.start([1, 2])?;
+        sleep(COEXISTENCE);
+        let order = self.primary.order(&mut self.ledger)?;
+        ensure!(order.is_err(), "one owner", "there are two quorums");
+        Ok(())
     }
 
     fn fill(&self, second: &mut Site, origin: Origin) -> Check {

@@ -64,6 +64,8 @@ pub enum Operation {
     SecondCluster(copies::SecondCluster),
     /// A second cluster with the contact points of the first.
     Twins(copies::Origin),
+    Substitutes,
+    SwitchoverBesideCopies,
     AddStandby {
         brokers: u8,
         delay_ms: u64,
@@ -135,6 +137,8 @@ impl World {
             Operation::Swap(broker) => self.swap_volumes(broker)?,
             Operation::SecondCluster(second) => self.run_second_cluster(second)?,
             Operation::Twins(origin) => self.run_twins(origin)?,
+            Operation::SwitchoverBesideCopies => self.switch_over_beside_copies()?,
+            Operation::Substitutes => self.run_substitutes()?,
             Operation::AddStandby { brokers, delay_ms } => self.add_standby(brokers, delay_ms)?,
             Operation::KillStandby { loses_volume } => self.kill_standby(loses_volume)?,
             Operation::LateObjects => self.follow_late_objects()?,

@@ -32,6 +32,11 @@ pub trait Primary: Send + Sync + 'static {
         true
     }
 
+    /// Whether the cluster is a copy, whose work is in no archive.
+    fn is_isolated(&self) -> bool {
+        false
+    }
+
     /// The highest fence that this broker knows, from its partitions or from [`Primary::raise`].
     fn fence(&self) -> Fence;
 

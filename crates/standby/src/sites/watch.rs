@@ -28,6 +28,8 @@ use crate::sites::limits::{
 use crate::sites::messages::{Refusal, Request, peek};
 use crate::sites::revisions::{Revisions, active, bounded};
 
+const ISOLATED: &str = "This copy is fenced, because a standby has replaced its original. Its own work is in no archive, so it keeps its data. To set that aside and become a standby, run 'skep standby rejoin --force'";
+
 /// The settings of a primary broker.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct WatchOptions {
@@ -202,6 +204,7 @@ impl Watch {
         }
         match successor {
             None => self.renew(own, started),
+            Some(_) if self.primary.is_isolated() => {}
             Some(successor)
                 if !self.options.lacks_archive && own.is_some_and(|own| own.retired) =>
             {
@@ -302,6 +305,9 @@ impl Watch {
         if history.successor_of(&log).is_some() {
             if self.options.lacks_archive {
                 return Ok(());
+            }
+            if self.primary.is_isolated() {
+                return Err(ISOLATED.to_owned());
             }
             return self.retire(&log, history.last_of(&log)).await.map_err(|reason| {
                 format!("This cluster cannot become a standby yet: {reason}. To continue regardless, run 'skep standby rejoin --force'")

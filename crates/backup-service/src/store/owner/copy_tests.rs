@@ -198,6 +198,13 @@ async fn clone_stays_isolated_until_its_take_over_branches() {
         assert_eq!(owner.settle(Standing::Owner).await.unwrap(), key);
 
         clone.brokers[1].take_over().await.unwrap();
+        // Otherwise a restart would undo it.
+        assert!(
+            clone
+                .brokers
+                .iter()
+                .all(|one| !one.writer_status().unwrap().is_isolated)
+        );
         assert_ne!(clone.settle(Standing::Owner).await.unwrap(), key);
         assert_eq!(
             (timelines(&store).await, clone.brokers[2].problem()),
@@ -255,7 +262,7 @@ async fn each_rollback_begins_one_timeline_on_all_brokers() {
             cluster.brokers[2]
                 .problem()
                 .unwrap()
-                .contains("--timeline=1")
+                .contains(&format!("--timeline={}", expected - 1))
         );
         cluster.brokers[2].take_over().await.unwrap();
         assert_eq!(

@@ -143,7 +143,7 @@ impl OwnedStore {
         let session = sessions.current();
         let left = session.abandoned.filter(|_| session.has(&sessions.own))?;
         Some(format!(
-            "This cluster has continued from older data, or from its last replica, and has begun a new timeline. Any archived work that it lacks stays in timeline {left}: see 'skep backup timeline'. To give up the work since and return there, run 'skep restore cluster --timeline={left}'. To accept the present state: POST /actuator/backupStore/takeOver"
+            "This cluster has continued from older data, or from its last replica, and has begun a new timeline. Any archived work that it lacks stays in timeline {left}: see 'skep backup timeline'. To give up the work since and return there, run 'skep restore cluster --timeline={left}', with --restore-identity for its users and rights too. To accept the present state: POST /actuator/backupStore/takeOver"
         ))
     }
 
@@ -329,6 +329,11 @@ impl OwnedStore {
         sessions.amend(|session| session.abandoned = None).await?;
         sessions.conclude(Standing::Owner);
         self.continuity.changed.notify_one();
+        // A broker that restarts before it has learnt of this would isolate the cluster again.
+        let end = Instant::now() + REGISTER_TIMEOUT * 2;
+        while self.hear_peers().await.iter().any(|peer| peer.is_isolated) && Instant::now() < end {
+            sleep(QUORUM_PAUSE).await;
+        }
         Ok(())
     }
 
