@@ -67,6 +67,7 @@ const fn level_of_intent(intent: Intent) -> FeatureLevel {
 fn level_of_fields(value: &RecordValue) -> FeatureLevel {
     match value {
         RecordValue::JobBatch(batch) if !batch.held.is_empty() => FeatureLevel::V4,
+        RecordValue::Message(message) if message.is_consumed => FeatureLevel::V4,
         RecordValue::Checkpoint(checkpoint) if checkpoint.generation > 0 => FeatureLevel::V3,
         RecordValue::BatchOperationCreation(creation)
             if !creation.tenant_ids.is_empty() || !creation.permitted_ids.is_empty() =>

@@ -418,6 +418,7 @@ impl World {
             variables: "{\"from\":\"message\"}".to_owned(),
             business_id: String::new(),
             is_queued: false,
+            is_consumed: false,
         };
         let command = Command::new(Key::NONE, MessageIntent::Publish, message);
         self.submit_in(tenant, target, command);

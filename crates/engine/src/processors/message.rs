@@ -37,6 +37,9 @@ fn publish(p: &mut Processing, command: &Command, message: &values::Message) -> 
         p.reject(command, duplicate(message));
         return Ok(());
     }
+    if message.is_consumed {
+        return reserve_id(p, message);
+    }
     if let Err(error) = Document::parse(&message.variables) {
         p.reject(
             command,
@@ -78,6 +81,20 @@ fn publish(p: &mut Processing, command: &Command, message: &values::Message) -> 
     if !is_buffered {
         correlations::expired(p, key, &message);
     }
+    Ok(())
+}
+
+fn reserve_id(p: &mut Processing, message: &values::Message) -> Result<()> {
+    let key = p.next_key()?;
+    let message = values::Message {
+        deadline: p.now().saturating_add(message.time_to_live.max(0)),
+        business_id: String::new(),
+        variables: "{}".to_owned(),
+        ..message.clone()
+    };
+    messages::insert(p.txn, &p.tenant, key, &message);
+    p.event(key, MessageIntent::Published, message.clone());
+    p.respond(key, MessageIntent::Published, message);
     Ok(())
 }
 

@@ -24,6 +24,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         variables: value.variables.clone(),
         business_id: value.business_id.clone(),
         is_queued: false,
+        is_consumed: false,
     };
     let invalid = Document::from_client(&message.variables).err();
     if let Some(rejection) = invalid.or_else(|| correlations::wrong_business_id(&message)) {

@@ -7,7 +7,7 @@
 //!   deleted with the message.
 //! - A message that would start an instance on another partition is marked as waiting while its
 //!   business id is taken there. Until then, only instances get it.
-//! - A message past its deadline may still be here, but is never correlated.
+//! - A message past its deadline may still be here, but is never correlated. Nor is a consumed one.
 
 use skep_protocol::{Key, Tenant, values::Message};
 use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
@@ -95,7 +95,11 @@ pub(crate) fn is_duplicate(
 pub(crate) fn insert(txn: &mut dyn Txn, tenant: &Tenant, key: Key, message: &Message) {
     insert_value(txn, &by_key(key), message);
     let head = Head {
-        deadline: message.deadline,
+        deadline: if message.is_consumed {
+            i64::MIN
+        } else {
+            message.deadline
+        },
         business_id: message.business_id.clone(),
     };
     insert_value(

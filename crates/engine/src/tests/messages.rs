@@ -36,6 +36,7 @@ fn message(name: &str, id: &str, time_to_live: i64) -> values::Message {
         variables: format!("{{\"of\":\"{name}\"}}"),
         business_id: String::new(),
         is_queued: false,
+        is_consumed: false,
     }
 }
 
@@ -318,6 +319,22 @@ fn expired_message_is_not_correlated_while_still_buffered() {
     side.world.time += 100;
     assert_eq!(side.buffered(), 1);
     assert_eq!(side.open(1, "p", true), NOBODY);
+}
+
+#[test]
+fn consumed_message_only_occupies_its_id() {
+    let mut side = Side::new();
+    side.open(1, "p", true);
+    let retry = message("m", "id", 1000);
+    side.publish(values::Message {
+        is_consumed: true,
+        ..retry.clone()
+    });
+    assert_eq!(side.open(2, "q", true), NOBODY);
+    let retry = Command::new(Key::NONE, MessageIntent::Publish, retry);
+    let rejection = side.world.client(1, retry).unwrap_err();
+    assert_eq!(rejection.rejection_type, RejectionType::AlreadyExists);
+    assert_eq!(side.publish_m(0).1, [1, 2]);
 }
 
 #[test]

@@ -102,6 +102,7 @@ fn messages() -> Vec<(Intent, RecordValue)> {
         variables: text("{\"amount\":3}"),
         business_id: String::new(),
         is_queued: false,
+        is_consumed: false,
     };
     let subscription = MessageSubscription {
         process_instance_key: 1,

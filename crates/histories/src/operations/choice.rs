@@ -229,7 +229,10 @@ impl World {
         let random = &mut self.random;
         let Some(standby) = &self.standby else {
             let can_follow = self.primary.settings.continuous
-                && !(self.faults.damage || self.faults.mixed || self.faults.skew);
+                && !(self.faults.damage
+                    || self.faults.index_damage
+                    || self.faults.mixed
+                    || self.faults.skew);
             let add = Operation::AddStandby {
                 brokers: pick(random, &[1, 1, 3]),
                 delay_ms: pick(random, &[0, 0, 0, 3_000]),

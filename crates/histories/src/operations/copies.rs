@@ -114,6 +114,15 @@ impl World {
         self.fill(&mut second, origin)?;
         second.start(second.brokers())?;
         self.burst()?;
+        eventually(|| {
+            let problems = second.problems_of(2).concat();
+            ensure!(
+                problems.contains("two nodes"),
+                "reported",
+                "the copy says: {problems}"
+            );
+            Ok(())
+        })?;
         self.fail_over(2)?;
         sleep(COEXISTENCE);
         second.order(&mut self.ledger)?.ok();

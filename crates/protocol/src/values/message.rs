@@ -27,6 +27,9 @@ pub struct Message {
     /// Only in an answer: the message is queued, and the gateway should wait for its turn.
     #[prost(bool, tag = "8")]
     pub is_queued: bool,
+    /// A restored instance has received it on another timeline, so it only occupies its id.
+    #[prost(bool, tag = "9")]
+    pub is_consumed: bool,
 }
 
 /// A message that is correlated at once or not at all, while its sender waits for the answer.

@@ -3,7 +3,10 @@
 //! **Invariants**
 //! - A message keeps its deadline and has an id, so it is restored at most once: until the deadline
 //!   its partition refuses the id, and afterwards it is not sent.
-//! - A message is not published if a restorable instance already contains its effect.
+//! - A message is not published if a restorable instance already contains its effect. Only its id
+//!   returns with that instance, so that a client's retry is refused as it would have been.
+
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use skep_admin::instances::{Input, InputKind, Outcome};
@@ -15,7 +18,7 @@ use skep_system::clock::{now_ms, process_nonce};
 use super::cluster::{BAD_REQUEST, CONFLICT, Cluster, Refusal, Submission, Submitted};
 use super::comparison::INCOMPLETE;
 use super::limits::INPUT_NAME_BYTES_MAX;
-use super::run::Run;
+use super::run::{Candidate, Run};
 use super::side_work::{SideWork, restored_id};
 use crate::past::PastError;
 
@@ -162,6 +165,62 @@ pub(super) async fn restore(
     Ok(())
 }
 
+/// Messages with an id, without their variables, by the root instance that has consumed them.
+#[derive(Default)]
+pub(super) struct ConsumedMessages(BTreeMap<Key, Vec<(Tenant, Message)>>);
+
+impl ConsumedMessages {
+    pub fn of(side: &SideWork) -> ConsumedMessages {
+        let mut all: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for one in side.messages.values() {
+            let is_awaited = one.receivers.iter().any(|key| side.has_counterpart(*key));
+            if one.message.message_id.is_empty() || one.has_expired || one.is_repeated || is_awaited
+            {
+                continue;
+            }
+            let message = Message {
+                is_consumed: true,
+                variables: String::new(),
+                ..one.message.clone()
+            };
+            let consumers = one.started.iter().chain(&one.receivers);
+            for root in consumers.filter_map(|key| side.root_of(*key)) {
+                all.entry(root)
+                    .or_default()
+                    .push((one.tenant.clone(), message.clone()));
+            }
+        }
+        ConsumedMessages(all)
+    }
+
+    /// Occupies the ids of those that a restored instance has consumed.
+    pub async fn restore_ids(
+        &mut self,
+        candidate: &mut Candidate,
+        cluster: &dyn Cluster,
+    ) -> Result<(), PastError> {
+        if !matches!(
+            candidate.report.outcome,
+            Outcome::Restored | Outcome::AlreadyRestored
+        ) {
+            return Ok(());
+        }
+        let key = Key(candidate.report.former_process_instance_key.0);
+        for (tenant, message) in self.0.remove(&key).unwrap_or_default() {
+            let input = PastInput::new(InputKind::Message, &message.name, &tenant);
+            if message.deadline > now_ms().cast_signed()
+                && let Err(refusal) = input.publish(cluster, message).await?
+            {
+                candidate.warn(format!(
+                    "the id of its message '{}' is not restored, so a repetition would be accepted: {}",
+                    input.report.name, refusal.detail
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
 /// Limits a list to the size of a run. A last entry stands for the rest.
 pub(super) fn truncate(run: &Run, inputs: &mut Vec<PastInput>) {
     inputs.sort_by_key(|one| one.content.is_none());
@@ -181,7 +240,7 @@ pub(super) fn missing_messages(run: &Run, mut side: SideWork) -> Result<Vec<Past
     for (key, one) in std::mem::take(&mut side.messages) {
         let waiting = one.receivers.iter().find(|key| side.has_counterpart(**key));
         let is_consumed =
-            one.has_started_instance || one.receivers.iter().any(|key| !side.has_counterpart(*key));
+            !one.started.is_empty() || one.receivers.iter().any(|key| !side.has_counterpart(*key));
         let is_needed = waiting.is_some() || !(is_consumed || one.has_expired);
         if one.is_repeated || !is_needed || !run.sees_tenant(&one.tenant) {
             continue;

@@ -21,7 +21,7 @@ use super::cluster::{
     BAD_REQUEST, Cluster, FORBIDDEN, NOT_FOUND, Refusal, Submission, Submitted, current_in, key_in,
     millis, rows_with, text_in,
 };
-use super::inputs::{self, PastInput};
+use super::inputs::{self, ConsumedMessages, PastInput};
 use super::run::Candidate;
 use crate::past::PastError;
 
@@ -30,6 +30,7 @@ pub struct Plan {
     pub(super) candidates: Vec<Candidate>,
     pub(super) definitions: BTreeMap<i64, values::Process>,
     pub(super) inputs: Vec<PastInput>,
+    pub(super) consumed: ConsumedMessages,
     pub(super) not_found: Vec<InstanceKey>,
     /// The point at which the search began.
     pub(super) point: RestorePoint,
@@ -77,6 +78,11 @@ impl Plan {
             // A worker may need a document at once. A start message must find its key occupied.
             inputs::restore(&mut self.inputs, InputKind::Document, &*restorer.cluster).await?;
             self.send_all(restorer, false).await?;
+            for candidate in &mut self.candidates {
+                self.consumed
+                    .restore_ids(candidate, &*restorer.cluster)
+                    .await?;
+            }
             inputs::restore(&mut self.inputs, InputKind::Message, &*restorer.cluster).await
         };
         restored.await.map_err(|error| {

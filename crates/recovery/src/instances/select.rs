@@ -125,6 +125,10 @@ fn finish(
             .collect(),
         definitions: std::mem::take(&mut run.definitions),
         inputs: Vec::new(),
+        consumed: side
+            .as_ref()
+            .map(inputs::ConsumedMessages::of)
+            .unwrap_or_default(),
         not_found: run.missing.iter().map(|key| InstanceKey(key.0)).collect(),
         point: at_point::describe(point, run.end_ms),
         message_partitions: point.message_partitions(),

@@ -35,7 +35,8 @@ pub(super) struct Published {
     pub tenant: Tenant,
     pub message: Message,
     pub has_expired: bool,
-    pub has_started_instance: bool,
+    /// The instances that it has started.
+    pub started: Vec<Key>,
     /// The waiting instances that have received it.
     pub receivers: Vec<Key>,
     /// Whether the current timeline has had it too.
@@ -141,7 +142,7 @@ impl SideWork {
                     tenant: record.tenant.clone(),
                     message: message.clone(),
                     has_expired: false,
-                    has_started_instance: false,
+                    started: Vec::new(),
                     receivers: Vec::new(),
                     is_repeated: false,
                 };
@@ -199,7 +200,7 @@ impl SideWork {
                     }
                     Trigger::Message(message, variables) => {
                         if let Some(published) = self.messages.get_mut(message) {
-                            published.has_started_instance = true;
+                            published.started.push(*key);
                             if !published.message.message_id.is_empty() {
                                 cause = cause.with_message_id(&published.message.message_id);
                             } else if published.message.correlation_key.is_empty() {

@@ -122,6 +122,11 @@ fn failback_returns_inputs_and_starts_nothing_twice() {
     let command = all.restore_command().unwrap();
     let command = Vec::from_iter(command.split(' ').skip(1).chain(["--yes"]));
     assert!(second.skep(&command).contains("4 instances are back"));
+    let retry = json!({"name": "ordered", "correlationKey": "", "messageId": "lost"}).to_string();
+    assert_eq!(
+        request(new, "POST", "/v2/messages/publication", &retry).0,
+        409
+    );
     let again = second.skep(&command);
     assert!(
         again.contains("taken") && !again.contains("paid"),
