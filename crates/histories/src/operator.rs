@@ -29,7 +29,9 @@ impl World {
         let mut waiting_since = Instant::now();
         let result = eventually(|| {
             self.incident.reports.extend(self.primary.supervise()?);
-            if self.incident.may_lose
+            // Each part of a store, encrypted or not, has its own owner.
+            let has_changed_part = self.faults.mixed && self.incident.timelines.is_none();
+            if (self.incident.may_lose || has_changed_part)
                 && waiting_since.elapsed() > PATIENCE
                 && (self.follow_advice() || self.repair_volumes()?)
             {

@@ -230,7 +230,7 @@ impl History {
     }
 
     /// The timelines in which a time is looked up, the latest first: all but those that were undone.
-    /// Ancestors of the current timeline are always among them.
+    /// Ancestors of the current timeline are always among them, also across rollbacks.
     pub(crate) fn succession(&self) -> Vec<&Timeline> {
         let Some(current) = self.current() else {
             return Vec::new();
@@ -240,9 +240,40 @@ impl History {
             let resumed = parent.filter(|parent| parent.log == timeline.log);
             resumed.or_else(|| self.get(timeline.number - 1))
         });
-        let all = predecessors.chain(self.ancestry(current));
+        let all = predecessors.chain(self.descent(current));
         let numbers: BTreeSet<u32> = all.map(|timeline| timeline.number).collect();
         let latest_first = numbers.into_iter().rev();
         latest_first.filter_map(|number| self.get(number)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_is_looked_up_in_the_source_of_a_rollback() {
+        let mut history = History::default();
+        for (cause, log) in [
+            (Cause::Start, "a"),
+            (Cause::Restore, "b"),
+            (Cause::Undo, "a"),
+            (Cause::Undo, "b"),
+        ] {
+            history.push(Timeline::new(cause, log, 0));
+        }
+        let numbers =
+            |history: &History| Vec::from_iter(history.succession().iter().map(|one| one.number));
+        assert_eq!(numbers(&history), [4, 2, 1]);
+        let rollback = Rollback {
+            from: "a".to_owned(),
+            ends: [(1, 9)].into(),
+            time_ms: 0,
+        };
+        history.push(Timeline {
+            rollback: Some(rollback),
+            ..Timeline::new(Cause::TakeOver, "c", 0)
+        });
+        assert_eq!(numbers(&history), [5, 4, 3, 2, 1]);
     }
 }

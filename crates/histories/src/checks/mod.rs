@@ -14,6 +14,7 @@ use skep_backup::RestoreError;
 use skep_backup::history::{Omission, Planner};
 use skep_blob::BlobRef;
 use skep_blob::testkit::{Op, RecordingBlobStore};
+use skep_system::clock::now_ms;
 
 use crate::settings::ARCHIVE_INTERVAL;
 use crate::violation::{Check, ensure};
@@ -38,10 +39,18 @@ impl World {
             return Ok(());
         };
         let attempt = self.restore_current(&self.store())?;
+        // Work that is dated in the future has no age.
+        let is_undated = self.faults.skew
+            && status.restore_point_ms
+                > Some(now_ms().saturating_add_signed(
+                    self.platform.simulation().map_or(0, |it| it.skew_ms()),
+                ));
         let is_true = attempt.as_ref().is_ok_and(|restored| {
             let is_admitted = |number| {
                 let age = asked.duration_since(self.ledger.orders[number].acknowledged);
-                lag_ms > 0 && age.saturating_sub(ARCHIVE_INTERVAL).as_millis() <= lag_ms.into()
+                lag_ms > 0
+                    && (is_undated
+                        || age.saturating_sub(ARCHIVE_INTERVAL).as_millis() <= lag_ms.into())
             };
             let present = &self.primary.orders;
             restored.orders.is_subset(present)

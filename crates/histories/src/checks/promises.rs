@@ -107,7 +107,13 @@ impl World {
         if !promise.is_kept_by(&self.try_restore(&self.store(), promise.selection)?) {
             return self.check_promises();
         }
+        // After a promotion, a time means the new primary, even if the old one kept working.
+        let history = self.recorded()?.history;
+        let successor = history
+            .get(promise.timeline)
+            .and_then(|it| history.successor_of(&it.log));
         if promise.orders.is_subset(&self.primary.orders)
+            && successor.is_none_or(|it| promise.time_ms < it.began_ms)
             && !promise.is_backup()
             && !self.faults.skew
         {
