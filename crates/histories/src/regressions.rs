@@ -55,6 +55,16 @@ const PLAIN: &[&[Operation]] = &[
         SwitchoverBesideCopies,
     ],
     &[Substitutes],
+    // A new disk joins with `standby.enabled` after the base of the last restore was deleted.
+    &[
+        RestoreInPlace(backup(1)),
+        AddStandby {
+            brokers: 1,
+            delay_ms: 3_000,
+        },
+        DeleteBackup(1),
+        Replace([Late, Intact, Empty]),
+    ],
     // The owner stays active without the last revision of the history.
     &[
         Backup,

@@ -5,7 +5,7 @@
 //! store: the role change is committed by then, and the origin's backup may have been deleted.
 
 use serde::Deserialize as _;
-use skep_backup::history::{Cause, Origin, Timeline};
+use skep_backup::history::{Cause, Origin, Planner, Search, Timeline};
 use skep_backup::journal::Cursor;
 use skep_backup::{PartitionId, RestoreError, RestorePoint, RetryPolicy, StoreOwner, read_backup};
 use skep_data_dir::{
@@ -91,7 +91,14 @@ impl StandbyData {
             (Ok((base, _)), _) => (base.cluster_id.clone(), message_partitions(&base)),
             // Retention may have deleted that backup. All related timelines spread messages alike.
             (Err(_), Some(head)) => (head.cluster_id, head.message_partitions),
-            (Err(error), None) => return Err(error.into()),
+            (Err(error), None) => {
+                let search = Search::any(now_ms(), RetryPolicy::default());
+                let latest = Planner::open(&*self.store, search).await?.latest_backup();
+                let (base, _) =
+                    read_backup(&*self.store, latest.ok_or(error)?, &RetryPolicy::default())
+                        .await?;
+                (base.cluster_id.clone(), message_partitions(&base))
+            }
         };
         let (marker, timeline) = (self.marker(timeline, cluster_id, spread)?, timeline.clone());
         self.blocking(move |data| {
