@@ -104,7 +104,12 @@ impl World {
         let Some(mut standby) = self.standby.take() else {
             return Ok(());
         };
-        if self.incident.may_lose {
+        // A restore can also lead to the data of an empty start, or away from it.
+        let history = self.recorded()?.history;
+        let root = |timeline| history.descent(timeline).last().map(|root| root.number);
+        let is_unrelated = self.incident.timelines == Some(1)
+            && matches!(history.all(), [.., before, current] if root(before) != root(current));
+        if self.incident.may_lose || is_unrelated {
             return self.check_kept_data(&mut standby);
         }
         let start = Instant::now();
