@@ -158,14 +158,17 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
 
 /// The lag that remains even if every leader reports none.
 fn least_lag_ms(coverage: &Coverage, archives: &[Option<ArchiveProgress>], now_ms: u64) -> u64 {
-    // A cut counts only when all partitions have archived it.
-    let is_partial = coverage.newest_ms > coverage.time_ms;
+    // A cut counts only when all partitions have archived it. One that had no leader lacks the cuts
+    // of that time, and knows nothing of them.
+    let partial_ms = coverage
+        .partial_since_ms
+        .map_or(0, |since| now_ms.saturating_sub(since).max(1));
     // A new leader cannot tell what is missing before it has found the end of its archive.
     let is_starting = archives.iter().flatten().any(|one| one.next_index == 0);
     match is_starting && coverage.is_base {
         // The work since the backup may be from before archiving was enabled.
         true => now_ms.saturating_sub(coverage.time_ms).max(1),
-        false => u64::from(is_partial || is_starting),
+        false => partial_ms.max(is_starting.into()),
     }
 }
 

@@ -71,8 +71,8 @@ pub struct Coverage {
     pub time_ms: u64,
     /// Whether the restore point is the base backup itself.
     pub is_base: bool,
-    /// The latest cut that any partition has archived.
-    pub newest_ms: u64,
+    /// The first cut that some partitions have archived, but not all.
+    pub partial_since_ms: Option<u64>,
     /// Why nothing later can be restored.
     pub gap: Option<JournalGap>,
     /// For each partition, the first log index that cannot be reached from the base. Empty if the
@@ -265,18 +265,24 @@ impl<'a> Planner<'a> {
 
     /// How far a log can be restored; `None` if it has no restore point.
     pub async fn coverage(&mut self, log: &str) -> Result<Option<Coverage>, RestoreError> {
-        let tip = self.solve(&|facts| facts.tip(log)).await?;
-        Ok(tip.map(|tip| {
-            let leg = tip.examined.filter(|leg| leg.log == log);
-            Coverage {
-                base: tip.base,
-                base_ms: self.backups[&tip.base].cluster.created_at_ms,
-                time_ms: tip.time_ms,
-                is_base: tip.cut.is_none(),
-                newest_ms: tip.newest_ms,
-                gap: tip.gap,
-                reached: leg.map_or_else(Vec::new, |leg| self.facts.surveys[&leg].reached()),
-            }
+        let Some(tip) = self.solve(&|facts| facts.tip(log)).await? else {
+            return Ok(None);
+        };
+        let leg = tip.examined.filter(|leg| leg.log == log);
+        let survey = leg.map(|leg| &self.facts.surveys[&leg]);
+        let mut partial_since_ms = Some(tip.newest_ms).filter(|newest| *newest > tip.time_ms);
+        if let (Some(survey), Some(since)) = (survey, &mut partial_since_ms) {
+            let first = self.surveyor().first_cut_after(survey, tip.time_ms).await?;
+            *since = first.unwrap_or(*since);
+        }
+        Ok(Some(Coverage {
+            base: tip.base,
+            base_ms: self.backups[&tip.base].cluster.created_at_ms,
+            time_ms: tip.time_ms,
+            is_base: tip.cut.is_none(),
+            partial_since_ms,
+            gap: tip.gap,
+            reached: survey.map_or_else(Vec::new, |survey| survey.reached()),
         }))
     }
 

@@ -163,6 +163,32 @@ impl Surveyor<'_> {
         })
     }
 
+    /// The first cut after `time_ms` that any partition has archived.
+    pub(crate) async fn first_cut_after(
+        &self,
+        survey: &Survey,
+        time_ms: u64,
+    ) -> Result<Option<u64>, RestoreError> {
+        let is_later = |cut: &CutId| !Until::time(time_ms).admits(cut.0.max(0).unsigned_abs());
+        let mut reads = Vec::new();
+        for part in survey.partitions.iter().flat_map(|(_, ahead)| &ahead.part) {
+            let Some(name) = part.names.iter().find(|name| is_later(&name.cut)) else {
+                continue;
+            };
+            reads.push(async move {
+                // A name has only the last cut of its segment.
+                let read = segment::read(self.store, &part.journal, *name, self.retry).await?;
+                let cuts = read.iter().flat_map(|segment| &segment.cuts);
+                Ok::<_, RestoreError>(cuts.map(|cut| cut.id).find(is_later).unwrap_or(name.cut))
+            });
+        }
+        let cuts: Vec<CutId> = stream::iter(reads)
+            .buffered(MANIFEST_READS)
+            .try_collect()
+            .await?;
+        Ok(cuts.iter().min().map(|cut| cut.0.unsigned_abs()))
+    }
+
     /// The number of archived records after the cut of a survey.
     pub(crate) async fn records_left(&self, survey: &Survey) -> Result<u64, RestoreError> {
         let mut records = 0;
