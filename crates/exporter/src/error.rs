@@ -9,6 +9,9 @@ use thiserror::Error;
 /// After each of these errors the exporter tries again, from the last durable record on.
 #[derive(Debug, Error)]
 pub enum ExportError {
+    /// The stored position belongs to another history of the log.
+    #[error("log entry {0} does not continue the stored position: the partition was rolled back")]
+    Diverged(u64),
     /// A file or directory of the exporter cannot be used.
     #[error("{action} {}: {source}. Fix this; no record is lost meanwhile, unless zeebe.broker.exporting.whenBehind is 'gap'", path.display())]
     File {

@@ -240,6 +240,9 @@ impl Worker {
                 records.load(entry).map_err(unreadable)?;
                 self.export_batch(index, &header, records)
             }
+            Some(header) if header.epoch > self.current.epoch => {
+                Err(ExportError::Diverged(index.0))
+            }
             // A batch of an earlier leader is fenced: it has no effect.
             Some(_) => Ok(()),
             None => match LogEntry::decode(entry).map_err(unreadable)? {
@@ -265,11 +268,9 @@ impl Worker {
         header: &BatchHeader,
         records: &mut BatchRecords,
     ) -> Result<(), ExportError> {
-        assert_eq!(
-            header.first_position,
-            self.current.position.next(),
-            "positions follow one another; log entry {index}"
-        );
+        if header.first_position != self.current.position.next() {
+            return Err(ExportError::Diverged(index.0));
+        }
         self.current.position =
             self.export_records(index, header, records, self.current.position)?;
         if header.checkpoint != CheckpointId::NONE {

@@ -205,7 +205,7 @@ impl Feeding {
         self.shown.set_failure(None);
         let fed = export_until_failure(&mut worker, &self.backlog.feed);
         fed.map_err(|error| Fault {
-            begins_anew: index.statistics().is_damaged,
+            begins_anew: index.statistics().is_damaged || matches!(error, ExportError::Diverged(_)),
             ..Fault::from(error)
         })
     }
