@@ -27,6 +27,11 @@ const PLAIN: &[&[Operation]] = &[
     &[Replace([Reverted, Lagging, Intact])],
     // A loss that nothing proves reuses no key.
     &[Replace([Late, Reverted, Lagging])],
+    // The same with a clock that is behind the log.
+    &[
+        Skew { ms: -180_000_000 },
+        Replace([Reverted, Reverted, Lagging]),
+    ],
     // A second rollback names the timeline that it has left.
     &[Replace([Reverted; 3]), Replace([Reverted; 3])],
     // One command continues although all three volumes are of different restores.

@@ -169,12 +169,17 @@ impl Continuity {
     /// Compares the log of a new leader, which has not evaluated a command yet. Returns the key
     /// counter from which it continues.
     pub fn begin_epoch(&self, partition: PartitionId, start: &EpochStart) -> u64 {
+        const HOUR_MS: u64 = 3_600_000;
         self.compare_epoch(partition, start);
         if start.position.0 == 0 || Bug::KeysReused.is_planted() {
             return start.key_counter;
         }
         let time = start.time.filter(|_| start.previous_time > 0);
-        let age_ms = time.map_or(0, |time| time.abs_diff(start.previous_time));
+        let age_ms = time.map_or(0, |time| match time.abs_diff(start.previous_time) {
+            // The clock is behind the log, so the age is unknown.
+            0 => HOUR_MS + skep_system::clock::process_nonce() % HOUR_MS,
+            age_ms => age_ms,
+        });
         let counter = next_key_counter(start.key_counter, self.key_floor(), age_ms);
         self.key_counter.fetch_max(counter, Ordering::Relaxed);
         counter
