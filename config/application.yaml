@@ -13,6 +13,8 @@ zeebe:
       replicationFactor: 1
       # Interval between heartbeats of a partition's leader, 10ms to 10s (Zeebe's default is 250ms). The same on all brokers.
       heartbeatInterval: 150ms
+      # Whether leaderships return to their preferred brokers, and are spread evenly while one is away.
+      autoRebalance: true
       # How long a leader may be silent before another broker starts an election; others wait up to twice as long. At least 5 heartbeats, at most 5m (Zeebe's default is 2500ms). Choose several times the time in which brokers answer each other. The same on all brokers.
       electionTimeout: 1s
       # Highest feature level that the cluster may rise to, at least 2. Set it to the current level before an upgrade to keep a rollback possible. By default the level rises when all brokers are upgraded. docs/guides/upgrade.md explains it.
@@ -44,20 +46,6 @@ zeebe:
         privateKeyPath:
         # PEM file with the certificates of authorities. Every node must show a certificate that one of them has signed. If not given, the authorities of the chain file are trusted, and nodes that open a connection need no certificate.
         clientAuthoritiesPath:
-    flowControl:
-      request:
-        # Whether the number of waiting commands is limited as follows; otherwise 65536 may wait.
-        enabled: true
-        # How the limit is found. Only fixed is supported.
-        algorithm: fixed
-        fixed:
-          # Commands of clients that may wait at each partition, 1 to 65536. More are refused, except those that make room.
-          limit: 1024
-      write:
-        # Whether the records that a partition writes are limited as follows.
-        enabled: false
-        # Records that a partition may write in a second, 1 to 10000000. While it writes more, commands of clients are refused, except those that make room.
-        limit: 0
     gateway:
       # Whether the broker serves clients itself.
       enable: true
@@ -120,7 +108,7 @@ zeebe:
       logSegmentSize: 16MB
       disk:
         freeSpace:
-          # Free space below which commands are refused.
+          # Free space below which only commands that finish or delete work are accepted.
           processing: 512MB
       backup:
         # Where backups go: NONE, S3, GCS, AZURE or FILESYSTEM.
@@ -243,6 +231,23 @@ zeebe:
       lease: 0
       # With the continuous backup: how often an idle primary writes a heartbeat to the store, so that a standby can tell it from a failed one. From 100ms to 1h; 0 for none.
       heartbeatInterval: 10s
+    flowControl:
+      request:
+        # Whether commands are refused under overload; otherwise 65536 may wait at each partition, within the memory budget.
+        enabled: true
+        # adaptive refuses new work by its queueing delay, and fixed by the following limit. Zeebe's aimd, vegas, gradient, gradient2 and legacy_vegas mean adaptive, which needs none of their parameters.
+        algorithm: adaptive
+        fixed:
+          # Commands of clients that may wait at each partition, 1 to 65536. More are refused, except those that make room. Setting it selects fixed, unless another algorithm is chosen.
+          limit: 1024
+      write:
+        # Whether the records that a partition writes are limited as follows.
+        enabled: false
+        # Records that a partition may write in a second, 1 to 10000000. While it writes more, commands of clients are refused, except those that make room.
+        limit: 0
+    processing:
+      # Elements that a process instance may activate without waiting before a loop in it gets an incident; at least 100.
+      maxStepsWithoutWait: 1000000
     exporting:
       # What happens when an exporter falls far behind and the log archive lacks its log: backpressure keeps its records, and refuses commands once the disk is full; gap releases them and reports the gap.
       whenBehind: backpressure
@@ -310,6 +315,9 @@ zeebe:
     #       # Record types and value types that are exported, separated by commas, such as EVENT and JOB,INCIDENT; all if not given.
     #       recordTypes:
     #       valueTypes:
+  memory:
+    # Memory of a broker or gateway, at least 256MB. If empty, the limit of its container, or else half of the machine's memory. docs/guides/capacity.md explains it.
+    budget:
   clock:
     # For test systems only: whether clients may stop, move and reset the clock of all partitions, and whether the management API may purge all data. Time may then go back. The same on all brokers.
     controlled: false

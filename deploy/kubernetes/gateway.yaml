@@ -52,6 +52,7 @@ spec:
             periodSeconds: 5
           livenessProbe:
             httpGet: {path: /actuator/health/liveness, port: management}
+            timeoutSeconds: 10
             periodSeconds: 10
             failureThreshold: 6
           resources:

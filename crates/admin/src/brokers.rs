@@ -25,6 +25,9 @@ pub struct BrokerReport {
     /// Its exporters, with the partitions that it leads.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exporters: Vec<crate::exporters::ExporterReport>,
+    /// What is wrong with it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub conditions: Vec<crate::conditions::Condition>,
     /// Its replicas.
     pub replicas: Vec<ReplicaReport>,
     /// Its last assessment of what can be restored.
@@ -67,6 +70,8 @@ pub enum ClockChange {
     Add(i64),
     /// It shows the real time again.
     Reset,
+    /// Partitions that are ahead return to the brokers' time. This one is not only for tests.
+    Synchronize,
 }
 
 /// A broker of the cluster, as in Zeebe's `/actuator/cluster`.

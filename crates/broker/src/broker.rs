@@ -23,7 +23,7 @@ use skep_cluster::membership::Departure;
 use skep_cluster::partition::Partitions;
 use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
-use skep_cluster::{batch_operations, disk, global_listeners};
+use skep_cluster::{batch_operations, disk, global_listeners, monitor};
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_consumers::index::Indexes;
@@ -122,6 +122,7 @@ impl Broker {
         let metrics = Metrics::new(&certificates);
         let internal = cluster::listen_to_nodes(&config, network.clone()).await?;
         let (router, receivers) = cluster::make_router(&config, data.message_partitions());
+        router.local.node.clock.set_pending(config.cluster.size > 1);
         open_indexes(&config, &router.local)?;
         let identity = in_place::identity::open(&config, &router)?;
         let record = crate::record::open(&config, &data, &router, &exporters)?;
@@ -147,9 +148,9 @@ impl Broker {
         let (management, monitor) = management_api(&config, &node, environment.loggers.clone());
         node.site.check_start().await?;
         let (replicas, waiting) = start_replicas(&shared, receivers).await;
-        let disk_watch = start_disk_watch(&config, &data, &log, &router.local.partitions)?;
+        let disk_watch = start_disk_watch(&config, &data, &log, &router.local)?;
         let (stop, stopped) = watch::channel(false);
-        let mut servers = lead_on(&shared, identity, &stopped);
+        let mut servers = lead_on(&shared, &node, identity, &stopped);
         let (exporting, served) = (Some(&exporters), (&management, &*certificates));
         let (own, until) = (data.incarnation(), stopped.clone());
         let join = |port| cluster::join(&config, port, own, &monitor, exporting, served, until);
@@ -274,6 +275,7 @@ pub async fn stop_servers(stop: &watch::Sender<bool>, servers: Vec<JoinHandle<()
 /// and the recovery of identity.
 fn lead_on(
     shared: &Shared,
+    node: &Arc<ManagedNode>,
     identity: Arc<Keeper>,
     stopped: &watch::Receiver<bool>,
 ) -> Vec<JoinHandle<()>> {
@@ -289,6 +291,18 @@ fn lead_on(
     work.push(tokio::spawn(unless(
         shutdown::requested(stopped.clone()),
         watching,
+    )));
+    let parts = monitor::BrokerParts {
+        config: Arc::clone(config),
+        log: shared.log.clone(),
+        write_back: Arc::clone(&shared.write_back),
+        exporters: Arc::clone(&shared.exporters),
+        node: Arc::downgrade(node) as _,
+    };
+    let observing = monitor::run(Arc::clone(router), Some(parts));
+    work.push(tokio::spawn(unless(
+        shutdown::requested(stopped.clone()),
+        observing,
     )));
     let listeners = &config.global_listeners;
     work.push(global_listeners::start(listeners, router, stopped));
@@ -323,7 +337,8 @@ pub fn keeper_settings(config: &BrokerConfig) -> Result<Arc<KeeperSettings>, Bro
 }
 
 pub fn open_indexes(config: &BrokerConfig, local: &LocalPartitions) -> Result<(), BrokerError> {
-    let indexes = Indexes::open(config).map_err(BrokerError::system("open the index"))?;
+    let indexes = Indexes::open(config, Arc::clone(&local.node.clock))
+        .map_err(BrokerError::system("open the index"))?;
     if let Some(indexes) = indexes
         && local.indexes.set(indexes).is_err()
     {
@@ -464,6 +479,9 @@ fn open_log(config: &BrokerConfig, data: &DataDir) -> Result<LogStore, BrokerErr
     let options = LogOptions {
         segment_bytes: config.data.log_segment_bytes,
         marks: Some(data.log_marks()),
+        cache_bytes: LogOptions::default()
+            .cache_bytes
+            .min(config.memory.replay() / config.local_partitions()),
         ..LogOptions::default()
     };
     let (log, report) = LogStore::open(Arc::new(RealFiles), &data.log(), options)?;
@@ -542,12 +560,11 @@ fn start_disk_watch(
     config: &BrokerConfig,
     data: &DataDir,
     log: &LogStore,
-    partitions: &Arc<Partitions>,
+    local: &Arc<LocalPartitions>,
 ) -> Result<(mpsc::Sender<()>, std::thread::JoinHandle<()>), BrokerError> {
     let (stop, stopped) = mpsc::channel();
     let (directory, limit) = (data.path().to_owned(), config.data.free_space_bytes);
-    let (log, partitions) = (log.clone(), Arc::clone(partitions));
-    let runtime = Handle::current();
+    let (log, local) = (log.clone(), Arc::clone(local));
     let thread = std::thread::Builder::new()
         .name("disk-watch".to_owned())
         .spawn(move || {
@@ -555,8 +572,7 @@ fn start_disk_watch(
                 directory,
                 limit,
                 || matches!(log.status(), LogStatus::Full(_)),
-                partitions,
-                &runtime,
+                &local,
                 &stopped,
             )
         })
@@ -598,8 +614,8 @@ fn maintain_store(
 ) -> [JoinHandle<()>; 5] {
     let kept = (&store.blobs, &node.keeper, &node.metrics.kept);
     let [keeping, reading, monitoring] = scheduler::start(node, kept, stopped);
-    let chunks = node.unused_chunks.clone();
-    let collecting = collect_now_and_then(chunks, store.blobs.clone(), stopped.clone());
+
+    let collecting = collect_now_and_then(Arc::clone(node), store.blobs.clone(), stopped.clone());
     let (router, allow_unencrypted) = (node.router.clone(), config.backup.allow_unencrypted);
     let membership = Arc::clone(&node.membership);
     let looking = unless(shutdown::requested(stopped.clone()), async move {
@@ -614,10 +630,14 @@ fn maintain_store(
 /// Collects unused chunks until the broker stops. A running collection is then abandoned, as in a
 /// crash; the next one continues it.
 async fn collect_now_and_then(
-    chunks: UnusedChunks,
+    node: Arc<ManagedNode>,
     store: BlobRef,
     stopped: watch::Receiver<bool>,
 ) {
-    let collect = || chunks.collect(store.clone());
+    let collect = || async {
+        if node.router.local.node.clock.allows_deletion() {
+            node.unused_chunks.collect(store.clone()).await;
+        }
+    };
     every(COLLECT_INTERVAL, collect, shutdown::requested(stopped)).await;
 }

@@ -5,15 +5,15 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use skep_cluster::local_partitions::LocalPartitions;
-use skep_cluster::metrics::request_stats::RequestStats;
 use skep_cluster::partition::{Partition, Partitions};
-use skep_cluster::peers::{NodeHandler, Peers, tell_status};
+use skep_cluster::peers::{NodeHandler, tell_status};
 use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
 use skep_cluster::topology::ClusterView;
 use skep_config::{BrokerConfig, ClusterConfig, InternalConfig};
 use skep_consumers::exporters::Exporters;
 use skep_management::Api;
+use skep_partition::admission::NodeResources;
 use skep_partition::{FlowControl, Receiver, inbox};
 use skep_protocol::{NodeId, PartitionId};
 use skep_system::clock::process_nonce;
@@ -63,23 +63,19 @@ pub fn make_router(
     let view = ClusterView::of_broker(own, host, shape(config), kept, message_partitions);
     let view = Arc::new(view);
     let limits = FlowControl {
+        is_adaptive: config.flow_control.is_adaptive,
+        node: NodeResources::new(config.memory),
         waiting_max: config.flow_control.waiting_max,
         records_per_second: config.flow_control.records_per_second,
     };
-    let (inboxes, receivers): (Vec<_>, Vec<_>) = ids.iter().map(|_| inbox(limits)).unzip();
+    let (inboxes, receivers): (Vec<_>, Vec<_>) = ids.iter().map(|_| inbox(limits.clone())).unzip();
     let all = ids
         .into_iter()
         .zip(inboxes)
         .map(|(id, inbox)| Partition::new(id, inbox))
         .collect();
     let partitions = Partitions::new(Arc::clone(&view), config.partitions_count, all);
-    let router = Router {
-        own,
-        view,
-        local: Arc::new(LocalPartitions::new(partitions)),
-        nodes: Arc::new(Peers::default()),
-        stats: RequestStats::new(),
-    };
+    let router = Router::new(own, LocalPartitions::new(partitions, limits.node));
     (Arc::new(router), receivers)
 }
 

@@ -7,14 +7,14 @@ use std::sync::{Arc, Weak};
 
 use skep_cluster::access_checks::AccessChecks;
 use skep_cluster::local_partitions::LocalPartitions;
-use skep_cluster::metrics::request_stats::RequestStats;
 use skep_cluster::partition::Partitions;
-use skep_cluster::peers::{NodeHandler, Peers};
+use skep_cluster::peers::NodeHandler;
 use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
 use skep_cluster::topology::ClusterView;
 use skep_config::GatewayConfig;
 use skep_management::{Api, Loggers};
+use skep_partition::admission::NodeResources;
 use skep_protocol::NodeId;
 use skep_system::clock::process_nonce;
 use skep_system::shutdown::{requested, unless};
@@ -44,7 +44,7 @@ impl Gateway {
         config: GatewayConfig,
         loggers: Arc<dyn Loggers>,
     ) -> Result<Gateway, BrokerError> {
-        let router = Arc::new(make_router());
+        let router = Arc::new(make_router(&config));
         let (stop, stopped) = watch::channel(false);
         let mut servers = Vec::new();
         let time_limit = config.clients.request_timeout;
@@ -61,6 +61,8 @@ impl Gateway {
         });
         let watching = Arc::clone(&admin).watch_site();
         servers.push(tokio::spawn(unless(requested(stopped.clone()), watching)));
+        let observing = skep_cluster::monitor::run(Arc::clone(&router), None);
+        servers.push(tokio::spawn(unless(requested(stopped.clone()), observing)));
         let link = crate::operations::link(&router, None, time_limit);
         let exposure = exposure(&config.management);
         let api = Api::of_gateway(
@@ -129,17 +131,14 @@ impl Gateway {
 }
 
 /// The router to the brokers, without any local partitions.
-fn make_router() -> Router {
+fn make_router(config: &GatewayConfig) -> Router {
     let own = NodeId(GATEWAY_MIN.0 | process_nonce() as u32);
     let view = Arc::new(ClusterView::of_gateway(own));
     let partitions = Partitions::new(Arc::clone(&view), 0, Vec::new());
-    Router {
+    Router::new(
         own,
-        view,
-        local: Arc::new(LocalPartitions::new(partitions)),
-        nodes: Arc::new(Peers::default()),
-        stats: RequestStats::new(),
-    }
+        LocalPartitions::new(partitions, NodeResources::new(config.memory)),
+    )
 }
 
 fn join(

@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::future::{BoxFuture, join_all};
 use skep_admin::RequestError;
+use skep_admin::conditions::{Condition, Kind};
 use skep_backup::{
     BackupError, BackupId, BackupStatus, RetryPolicy, delete_backup, first_unreserved,
     forget_scheduled, list_scheduled, read_status,
@@ -402,32 +403,31 @@ impl Node for ManagedNode {
             && !self.membership.awaits_decision()
     }
 
-    fn problems(&self) -> Vec<String> {
+    fn conditions(&self) -> Vec<Condition> {
         let refusal = self.router.local.fence.refusal();
         let store = self.store.as_ref();
         let ownership = store.and_then(|store| store.owned.problem());
         let store = store.and_then(|store| store.health.problem());
         let store = store.or_else(|| self.metrics.kept.obstacle());
         let store = store.or_else(|| self.metrics.kept.recovery()?.problem);
-        self.membership
-            .problems()
-            .into_iter()
-            .chain(ownership)
-            .chain(store)
-            .chain(
+        let loss = self
+            .partitions
+            .iter()
+            .find_map(|one| one.counters.metrics.get()?.loss_problem(one.id, now_ms()));
+        [
+            Kind::Membership.each(self.membership.problems()),
+            Kind::Backup.each(ownership.into_iter().chain(store)),
+            Kind::Site.each(
                 refusal
                     .into_iter()
                     .flat_map(|_| self.site.status().problems),
-            )
-            .chain(self.is_drill.then(|| drill::NOTICE.to_owned()))
-            .chain(self.router.view.problems())
-            .chain(self.record.problem())
-            .chain(
-                self.partitions
-                    .iter()
-                    .find_map(|one| one.counters.metrics.get()?.loss_problem(one.id, now_ms())),
-            )
-            .collect()
+            ),
+            Kind::Site.each(self.is_drill.then(|| drill::NOTICE.to_owned())),
+            Kind::Membership.each(self.router.view.problems()),
+            Kind::Membership.each(self.record.problem().into_iter().chain(loss)),
+            self.router.local.observations.conditions(),
+        ]
+        .concat()
     }
 
     fn stop_obstacles(&self) -> Vec<String> {

@@ -159,7 +159,7 @@ impl Metrics {
                 .set(partition.leads().into());
             self.waiting
                 .get_or_create(&label)
-                .set(partition.inbox.waiting() as i64);
+                .set(partition.inbox.admission.waiting() as i64);
         }
         exposition::text(&registry)
     }

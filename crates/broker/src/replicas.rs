@@ -32,6 +32,7 @@ use skep_exporter::OtherReplica;
 use skep_index::given::OtherIndexes;
 use skep_log::{GroupId, GroupLog, LogError, LogStore};
 use skep_partition::consensus::ConsensusEvents;
+use skep_partition::limits::ReplicaLimits;
 use skep_partition::thread::ReplicaThread;
 use skep_partition::{
     BoxedReplica, CrashMarkerFile, LocalPosition, Receiver, ReplicaConfig, ReplicaError, next_after,
@@ -148,6 +149,7 @@ async fn start_replica(
     if partition.raft.set(raft.handle()).is_err() {
         unreachable!("a replica is started once");
     }
+    partition.store.get_or_init(|| Arc::downgrade(&store));
     let stored = StoredReplica {
         inbox: partition.inbox.clone(),
         store: Arc::downgrade(&store),
@@ -175,14 +177,7 @@ async fn start_replica(
         Box::new(raft),
         Box::new(effects),
     )?;
-    // A replica starts only once.
-    let _ = partition.counters.job_types.set(replica.job_types());
-    let _ = partition.counters.metrics.set(replica.metrics());
-    let note = shared.data.note(id.0);
-    let note = CrashMarkerFile::open(&note)
-        .map_err(PartitionError::system(format!("open {}", note.display())))?;
-    replica.set_crash_marker(Box::new(note));
-    replica.set_job_waiters(Arc::clone(&shared.router.local.job_waiters));
+    connect_to_node(shared, partition, &mut replica)?;
     let others = other_logs(shared, id);
     exporters.start(id, &shared.data, subscribed, &others, &replica.inspect())?;
     if let Some(settings) = journal {
@@ -199,8 +194,29 @@ async fn start_replica(
     )
 }
 
+fn connect_to_node(
+    shared: &Shared,
+    partition: &Partition,
+    replica: &mut BoxedReplica,
+) -> Result<(), PartitionError> {
+    let (id, local) = (partition.id, &shared.router.local);
+    let path = shared.data.note(id.0);
+    let marker = CrashMarkerFile::open(&path)
+        .map_err(PartitionError::system(format!("open {}", path.display())))?;
+    if !shared.config.controls_clock {
+        local.node.clock.resume_after(replica.inspect().time);
+    }
+    // A replica starts only once.
+    let _ = partition.counters.job_types.set(replica.job_types());
+    let _ = partition.counters.metrics.set(replica.metrics());
+    replica.set_crash_marker(Box::new(marker));
+    replica.set_job_waiters(Arc::clone(&local.job_waiters));
+    Ok(())
+}
+
 fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
     let all = shared.config.partitions_count;
+    let (memory, here) = (shared.config.memory, shared.config.local_partitions());
     let continuous = journal_of(shared).map(|(continuous, _)| continuous);
     ReplicaConfig {
         partition: id,
@@ -211,6 +227,11 @@ fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
         time_zone: shared.time_zone.clone(),
         cuts: continuous.map(|continuous| continuous.cut_interval),
         key_floor: floor_after_loss(shared, id),
+        limits: ReplicaLimits {
+            write_buffer_bytes: memory.write_buffers() / here,
+            model_bytes: memory.models() / here,
+            steps_without_wait: shared.config.steps_without_wait_max,
+        },
         controls_clock: shared.config.controls_clock,
         rules: Rules {
             boundary_keys_in_activity_scope: shared.config.boundary_keys_in_activity_scope,
@@ -447,6 +468,8 @@ async fn open_raft(
         caution: elections.timeout * 8,
         is_copy: shared.data.is_copy(),
         first_term: now_ms(),
+        backlog_bytes_max: (shared.config.memory.replay() / shared.config.local_partitions())
+            as u64,
         ..RaftOptions::new(u64::from(shared.config.node_id), members)
     };
     let group = shared.log.group(GroupId(id.0));

@@ -35,10 +35,6 @@ use crate::operations::Operators;
 /// Protocol and maximum number of connections of the gateway; each connection takes about ten KiB
 /// and a file descriptor.
 const GATEWAY: (Protocol, usize) = (Protocol::Http2, 10_000);
-/// The same for the REST API.
-const REST: (Protocol, usize) = (Protocol::Http1, 1_000);
-/// The same for the management API.
-const MANAGEMENT: (Protocol, usize) = (Protocol::Http1, 1_000);
 
 /// Binds a port.
 pub async fn listen(
@@ -109,8 +105,13 @@ async fn listen_to_operators(
 ) -> Result<(Listener, SocketAddr), BrokerError> {
     let (what, variable) = ("management API", "MANAGEMENT_SERVER_PORT");
     let (listener, bound) = listen(network, address, what, variable).await?;
+    // It may also serve the REST API.
+    let connections = (
+        Protocol::Http1,
+        monitor.router.local.capacity.rest_connections,
+    );
     let listener =
-        secured(listener, what, (tls, certificates), MANAGEMENT)?.behind(&config.trusted_proxies);
+        secured(listener, what, (tls, certificates), connections)?.behind(&config.trusted_proxies);
     let guard = Api::guard(
         allowed_hosts(
             &config.allowed_hosts,
@@ -247,6 +248,7 @@ pub async fn serve_clients(
         operations: Some(Arc::new(operations)),
         directory: Some(directory),
         protection: Some(monitor.clone()),
+        capacity: Arc::clone(&brokers.local.capacity),
         ..gateway_config(gateway, authenticator, calls)
     };
     callers::admit(management, &served_as);
@@ -335,8 +337,7 @@ fn gateway_config(
         },
         authenticator,
         checks: config.security.checks,
-        directory: None,
-        protection: None,
+
         tenants_api: config.security.tenants_api,
         tenant_limits: NonZeroU32::new(config.security.tenant_rate_limit)
             .map(|limit| Arc::new(TenantLimits::new(limit))),
@@ -350,7 +351,7 @@ fn gateway_config(
             SecretStoreConfig::Variables(prefix) => SecretStore::Variables(prefix.clone()),
         },
         calls,
-        operations: None,
+        ..GatewayConfig::default()
     }
 }
 
@@ -381,7 +382,7 @@ async fn serve_rest(
         listener,
         "REST API",
         (rest.tls.as_ref(), certificates),
-        REST,
+        (Protocol::Http1, gateway.capacity.rest_connections),
     )?
     .behind(&config.security.trusted_proxies);
     let (tls, clients) = (rest.tls.as_ref(), config.authentication.as_ref());

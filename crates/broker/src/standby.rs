@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use skep_admin::conditions::{Condition, Kind};
 use skep_admin::standby_steps::{Report, Step};
 use skep_admin::{Admin, Reply, Request, RequestError, Response, StandbyStep};
 use skep_cluster::protection::ProtectionMonitor;
@@ -184,8 +185,8 @@ impl Node for StandbyNode {
         false
     }
 
-    fn problems(&self) -> Vec<String> {
-        self.standby.problems()
+    fn conditions(&self) -> Vec<Condition> {
+        Kind::Site.each(self.standby.problems())
     }
 
     fn metrics(&self) -> String {

@@ -1,32 +1,26 @@
 //! Monitors the data directory.
 //!
-//! - Its free space: below the limit, commands are refused until there is space again. Partitions
-//!   led by this broker are handed over to brokers that may have space.
+//! - Its free space, which decides what admission control accepts.
 //! - Its existence: data written to deleted files is lost, so the partitions stop if the directory
 //!   was emptied, moved or replaced, or if its volume is missing.
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use crate::partition::{Partition, Partitions};
+use crate::local_partitions::LocalPartitions;
+use crate::partition::Partitions;
 use skep_data_dir::{BROKER_LOCK, is_at};
-use skep_protocol::PartitionId;
+use skep_partition::admission::DiskSpace;
 use skep_system::disk::space;
-use tokio::runtime::Handle;
-use tracing::{info, warn};
+use tracing::warn;
 
 /// Interval between two checks.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// Time until a partition that has come back is handed over again: if all disks are full, its
-/// leadership need not move all the time.
-const HAND_OVER_AGAIN: Duration = Duration::from_secs(10);
-/// How long the election of the next leader may take.
-const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
+/// With this part of the required space left, the partitions slow their own work.
+const CRITICAL_PART: u64 = 4;
 
 /// The broker's own file in its data directory: removing the directory's content also removes this
 /// file.
@@ -65,74 +59,38 @@ pub fn watch(
     directory: PathBuf,
     free_bytes_min: u64,
     log_full: impl Fn() -> bool,
-    partitions: Arc<Partitions>,
-    runtime: &Handle,
+    local: &LocalPartitions,
     stop: &Receiver<()>,
 ) {
-    let mut was_full = false;
-    let mut handed_over = BTreeMap::new();
     let mut anchor = Anchor::of(&directory)
         .inspect_err(|error| warn!(%error, "the data directory cannot be inspected"))
         .ok();
-    while stop.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
+    let mut pause = Duration::ZERO;
+    while stop.recv_timeout(std::mem::replace(&mut pause, INTERVAL))
+        == Err(RecvTimeoutError::Timeout)
+    {
         if anchor.take_if(|anchor| anchor.is_lost()).is_some() {
-            return lose(&directory, &partitions);
+            return lose(&directory, &local.partitions);
         }
-        let free = match space(&directory) {
-            Ok(space) => space.free,
+        let space = match space(&directory) {
+            Ok(space) => space,
             Err(error) => {
                 warn!(%error, directory = %directory.display(), "the free disk space cannot be determined");
                 continue;
             }
         };
-        let full = free < free_bytes_min || log_full();
-        if full != was_full {
-            was_full = full;
-            if full {
-                warn!(
-                    free,
-                    free_bytes_min, "out of disk space: commands are refused until space is freed"
-                );
-            } else {
-                info!(
-                    free,
-                    "there is enough disk space again: commands are accepted"
-                );
-            }
-        }
-        for partition in partitions.iter() {
-            partition.inbox.set_disk_full(full);
-            if full {
-                hand_over(partition, &mut handed_over, runtime);
-            }
-        }
+        let level = match space.free {
+            _ if log_full() => DiskSpace::Full,
+            free if free < free_bytes_min / CRITICAL_PART => DiskSpace::Critical,
+            free if free < free_bytes_min => DiskSpace::Low,
+            _ => DiskSpace::Enough,
+        };
+        local.observations.lock().space = Some(space);
+        local
+            .partitions
+            .iter()
+            .for_each(|one| one.inbox.admission.set_disk(level));
     }
-}
-
-/// Transfers the leadership of a partition to another broker, if this broker leads it and has not
-/// tried this recently.
-fn hand_over(partition: &Partition, tried: &mut BTreeMap<PartitionId, Instant>, runtime: &Handle) {
-    let (id, raft) = (partition.id, partition.raft.get());
-    let lately = |at: &Instant| at.elapsed() < HAND_OVER_AGAIN;
-    let Some(raft) = raft.filter(|raft| raft.is_leader() && raft.has_others()) else {
-        return;
-    };
-    if tried.get(&id).is_some_and(lately) {
-        return;
-    }
-    tried.insert(id, Instant::now());
-    let raft = raft.clone();
-    runtime.spawn(async move {
-        match raft.pass_on(HAND_OVER_TIMEOUT).await {
-            Ok(()) => info!(
-                partition = id.0,
-                "transferred the leadership to another broker, whose disk may have space"
-            ),
-            Err(error) => {
-                warn!(partition = id.0, %error, "no other broker could take over the leadership")
-            }
-        }
-    });
 }
 
 #[cfg(test)]

@@ -71,7 +71,7 @@ impl LocalPartitions {
     /// Whether a partition may activate jobs for waiters now.
     pub fn admits_waiters(&self, partition: PartitionId) -> bool {
         let target = self.partitions.get(partition);
-        target.is_some_and(|target| target.inbox.may_write())
+        target.is_some_and(|target| target.inbox.admission.may_activate())
             && self.gate.accepts(partition)
             && self.fence.refusal().is_none()
     }

@@ -8,14 +8,18 @@ use futures::future::join_all;
 use skep_backup_service::archive::Journals;
 use skep_consumers::index::Indexes;
 use skep_engine::tables::{backups, checkpoint};
-use skep_gateway::{BrokerError, QueryError};
-use skep_partition::{DryRun, JobWaiters, Refusal};
+use skep_gateway::{BrokerError, Capacity, QueryError};
+use skep_partition::admission::{Admission, DiskSpace, NodeResources, Ticket, Work, expires};
+use skep_partition::{DryRun, Event, JobWaiters, Refusal};
 use skep_protocol::node_message::{NodeAnswer, NodeRefusal, NodeRequest, UnfinishedBackup};
 use skep_protocol::preview::Preview;
-use skep_protocol::{CheckpointId, Command, FeatureLevel, PartitionId, Rejection, ResponseResult};
+use skep_protocol::{
+    CheckpointId, Command, FeatureLevel, NodeId, PartitionId, Rejection, ResponseResult,
+};
 use skep_query::{Answer, Question};
 use skep_raft::Rebalanced;
 use skep_state::StateError;
+use skep_system::cluster_clock::TOLERANCE_MS;
 use tokio::sync::{Semaphore, oneshot};
 use tracing::info;
 
@@ -28,9 +32,12 @@ use crate::remote_waits::RemoteWaits;
 use crate::requests::Requests;
 use crate::rights_cache::RightsCache;
 use crate::standby_reads::Reads;
+use crate::vitals::Observations;
 
 /// Timeout for another replica to take over the leadership.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(3);
+
+const CLOCKS_DISAGREE: &str = "The brokers' clocks disagree without a majority, so a reset could make timers fire early. Correct the clocks or start the missing brokers, then try again";
 
 /// Activations that a node lets wait at other nodes. They count as open requests of a connection,
 /// so most of that limit must remain for commands.
@@ -54,7 +61,15 @@ pub struct LocalPartitions {
     pub fence: SiteFence,
     /// Set on a standby broker, whose replicas do not run.
     pub(crate) standby: OnceLock<Arc<Reads>>,
+    /// What the partitions share.
+    pub node: Arc<NodeResources>,
+    /// What the clients share.
+    pub capacity: Arc<Capacity>,
+    /// What the monitor has observed.
+    pub observations: Observations,
     pub(crate) remote_waits: RemoteWaits,
+    /// The commands that other nodes can withdraw.
+    pub(crate) remote_commands: RemoteWaits,
     pub(crate) rights: RightsCache,
     pub(crate) waits_sent: Semaphore,
     pub(crate) gate: Gate,
@@ -63,7 +78,7 @@ pub struct LocalPartitions {
 
 impl LocalPartitions {
     /// Creates the interface to these partitions.
-    pub fn new(partitions: Partitions) -> LocalPartitions {
+    pub fn new(partitions: Partitions, node: Arc<NodeResources>) -> LocalPartitions {
         LocalPartitions {
             partitions: Arc::new(partitions),
             requests: Arc::new(Requests::new()),
@@ -72,6 +87,10 @@ impl LocalPartitions {
             job_waiters: Arc::default(),
             standby: OnceLock::new(),
             remote_waits: RemoteWaits::default(),
+            remote_commands: RemoteWaits::default(),
+            capacity: Capacity::new(node.budget),
+            node,
+            observations: Observations::default(),
             rights: RightsCache::default(),
             waits_sent: Semaphore::new(WAITS_SENT_MAX),
             identity_gate: OnceLock::new(),
@@ -114,16 +133,43 @@ impl LocalPartitions {
             Box::pin(gate.admit_change(target)).await?;
         }
         let mut waiting = self.requests.begin(partition);
-        let submitted = target.inbox.submit(command, Some(waiting.id));
-        target.counters.submitted(submitted.as_ref().copied());
-        submitted.map_err(|refusal| refused(partition, &refusal))?;
+        let expires = expires(command.intent);
+        let submitted = target
+            .inbox
+            .submit(Work::Command(command, Some(waiting.id)));
+        target.counters.submitted(submitted.as_ref().map(drop));
+        let ticket = submitted.map_err(|refusal| refused(partition, &refusal))?;
+        let mut abandoned = Abandoned(&target.inbox.admission, expires.then_some(ticket));
         let answer = (&mut waiting.answer)
             .await
             .map_err(|_| unanswered(partition))?;
+        abandoned.1 = None;
+        if answer == Err(Refusal::Busy) {
+            target.counters.dropped.fetch_add(1, Ordering::Relaxed);
+        }
         if identity_gate.is_some_and(|gate| (gate.has_promised)()) {
             return Err(unanswered(partition));
         }
         self.acknowledge(partition, answer)
+    }
+
+    /// Answers another node's request until that node withdraws it.
+    pub(crate) fn answer_until_withdrawn(
+        self: Arc<Self>,
+        from: NodeId,
+        id: u64,
+        request: NodeRequest,
+    ) -> impl Future<Output = NodeAnswer> {
+        let withdrawal = self.remote_commands.register(from, id);
+        async move {
+            let answer = tokio::select! {
+                biased;
+                answer = self.answer(request) => answer,
+                _ = withdrawal => NodeAnswer::Refusal(NodeRefusal::Lost, "it was withdrawn".to_owned()),
+            };
+            self.remote_commands.withdraw(from, id);
+            answer
+        }
     }
 
     /// Passes a partition's answer on, unless a drain or the lease has stopped its acknowledgements.
@@ -155,12 +201,13 @@ impl LocalPartitions {
         };
         let identity_gate = command.identity_query().and(self.identity_gate.get());
         let (sender, answer) = oneshot::channel();
-        let submitted = target.inbox.submit_dry_run(DryRun {
+        let submitted = target.inbox.submit(Work::DryRun(DryRun {
             command,
             // The client may have gone.
             answer: Box::new(|answer| drop(sender.send(answer))),
-        });
-        submitted.map_err(|refusal| refused(partition, &refusal))?;
+        }));
+        let ticket = submitted.map_err(|refusal| refused(partition, &refusal))?;
+        let _abandoned = Abandoned(&target.inbox.admission, Some(ticket));
         let answer = answer.await.map_err(|_| unanswered(partition))?;
         let answer = answer.map_err(|refusal| refused(partition, &refusal))?;
         if let Some(gate) = identity_gate {
@@ -230,9 +277,10 @@ impl LocalPartitions {
     /// Answers a request from another node or this one.
     pub async fn answer(&self, request: NodeRequest) -> NodeAnswer {
         match request {
-            NodeRequest::Execute { partition, command } => {
-                of_execution(self.execute(partition, command).await)
-            }
+            NodeRequest::Execute { partition, command }
+            | NodeRequest::Submit {
+                partition, command, ..
+            } => of_execution(self.execute(partition, command).await),
             NodeRequest::DryRun { partition, command } => {
                 match self.dry_run(partition, command).await {
                     Ok(Ok(preview)) => NodeAnswer::Previewed(preview),
@@ -244,13 +292,20 @@ impl LocalPartitions {
                 Some(target) if target.leads() => latest_checkpoint(target).await,
                 Some(target) if target.failure().is_some() => stopped(partition),
                 // A log that accepts nothing cannot start a new epoch either.
-                Some(target) if target.inbox.is_disk_full() => {
+                Some(target) if target.inbox.admission.disk() == DiskSpace::Full => {
                     of_execution(Err(refused(partition, &Refusal::DiskFull)))
                 }
                 _ => not_leader(partition),
             },
             NodeRequest::Rebalance(partition) => match self.partitions.get(partition) {
                 Some(target) if target.leads() => rebalance(target).await,
+                _ => not_leader(partition),
+            },
+            NodeRequest::SynchronizeClock(_) if self.observations.lock().is_time_disputed => {
+                NodeAnswer::Refusal(NodeRefusal::Failed, CLOCKS_DISAGREE.to_owned())
+            }
+            NodeRequest::SynchronizeClock(partition) => match self.partitions.get(partition) {
+                Some(target) if target.leads() => synchronize_clock(target, &self.node).await,
                 _ => not_leader(partition),
             },
             // Any replica knows the backups, even if there is no leader.
@@ -276,6 +331,35 @@ impl LocalPartitions {
             }
         }
     }
+}
+
+/// Withdraws a command if its caller leaves.
+struct Abandoned<'a>(&'a Admission, Option<Ticket>);
+
+impl Drop for Abandoned<'_> {
+    fn drop(&mut self) {
+        self.1.inspect(|ticket| self.0.withdraw(*ticket));
+    }
+}
+
+/// Sets a leader's time back, and waits until that is committed.
+async fn synchronize_clock(target: &Partition, node: &NodeResources) -> NodeAnswer {
+    target.inbox.push(Event::SynchronizeClock);
+    let committed = async {
+        while target.inspect(|it| it.bookkeeping.time).await? > node.clock.now_ms() + TOLERANCE_MS {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        Some(NodeAnswer::Done)
+    };
+    let answer = tokio::time::timeout(HAND_OVER_TIMEOUT, committed)
+        .await
+        .ok()
+        .flatten();
+    let reason = format!(
+        "Partition {} has not committed its new time. Try again; a clock that tests control is reset with DELETE /actuator/clock",
+        target.id
+    );
+    answer.unwrap_or(NodeAnswer::Refusal(NodeRefusal::Failed, reason))
 }
 
 async fn latest_checkpoint(target: &Partition) -> NodeAnswer {
@@ -386,7 +470,10 @@ fn refused(partition: PartitionId, refusal: &Refusal) -> BrokerError {
             message: FENCED.to_owned(),
         },
         Refusal::Busy => BrokerError::ResourceExhausted {
-            message: "Reached maximum capacity of requests handled".to_owned(),
+            message: BrokerError::OVERLOAD.to_owned(),
+        },
+        Refusal::Memory => BrokerError::ResourceExhausted {
+            message: skep_system::memory::Exhausted.to_string(),
         },
         Refusal::WriteRate => BrokerError::ResourceExhausted {
             message: format!(

@@ -307,7 +307,24 @@ impl Membership {
 
     /// Why partitions would have no quorum without this broker.
     pub fn stop_obstacles(&self) -> Vec<String> {
-        quorum::stop_obstacles(&self.config, &self.peers(), self.config.node_id)
+        quorum::stop_obstacles(
+            &self.config,
+            &self.writing(self.peers()),
+            self.config.node_id,
+        )
+    }
+
+    /// Leaves out the brokers that vote but cannot help to commit.
+    fn writing(&self, mut reports: Reports) -> Reports {
+        let observed = self.router.local.observations.lock();
+        let all = observed
+            .fresh()
+            .map(|(node, heard)| (node, &heard.vitals))
+            .chain([(self.router.own, &observed.own)]);
+        for (node, _) in all.filter(|(_, vitals)| vitals.is_stalled()) {
+            reports.remove(&node.0);
+        }
+        reports
     }
 
     /// What needs an operator's attention.
@@ -334,13 +351,14 @@ impl Membership {
                 .filter(|id| holds(*id))
                 .collect()
         };
+        let writing = self.writing(self.reports());
         let all = (0..self.config.cluster.size).map(|broker| MemberStatus {
             broker_id: broker,
             connected: reports.contains_key(&broker),
             replicas: select(&|id| self.config.cluster.distribution.keeps(broker, id)),
             votes: select(&|id| reports.get(&broker).is_some_and(|it| it.votes_in(id))),
             leads: select(&|id| view.leader(PartitionId(id)) == Some(NodeId(broker))),
-            safe_to_stop: quorum::stop_obstacles(&self.config, &reports, broker).is_empty(),
+            safe_to_stop: quorum::stop_obstacles(&self.config, &writing, broker).is_empty(),
         });
         all.collect()
     }

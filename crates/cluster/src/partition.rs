@@ -1,12 +1,13 @@
 //! The partitions of this node, as other modules see them.
 
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 
 use skep_partition::{Event, Inbox, Inspection, Role};
 use skep_protocol::node_message::{ReplicaRole, ReplicaStatus};
 use skep_protocol::{Epoch, PartitionId};
 use skep_raft::RaftHandle;
+use skep_store::PartitionStore;
 use tokio::sync::{Notify, oneshot};
 use tracing::error;
 
@@ -24,6 +25,8 @@ pub struct Partition {
     pub raft: OnceLock<RaftHandle>,
     /// The replica's backup tasks; set once it has started, if backups are possible.
     pub backups: OnceLock<Arc<BackupParts>>,
+    /// The replica's store, once it has started.
+    pub store: OnceLock<Weak<PartitionStore>>,
     leads: AtomicBool,
     /// Whether the replica waits to start, so that nothing reads its inbox.
     pub is_waiting: AtomicBool,
@@ -49,6 +52,7 @@ impl Partition {
             inbox,
             raft: OnceLock::new(),
             backups: OnceLock::new(),
+            store: OnceLock::new(),
             leads: AtomicBool::new(false),
             is_waiting: AtomicBool::new(false),
             failure: Mutex::new(None),
@@ -66,6 +70,10 @@ impl Partition {
             id: self.id,
             position: &self.counters.position,
         }
+    }
+
+    pub(crate) fn store(&self) -> Option<Arc<PartitionStore>> {
+        self.store.get()?.upgrade()
     }
 
     /// Whether the replica processes commands.

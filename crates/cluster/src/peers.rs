@@ -54,7 +54,7 @@ const CONTENT: Channel = Channel::new(4);
 /// How often a node sends its status if nothing has changed.
 const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long jobs are held for a silent node: more than a round trip between regions.
+/// How long jobs are held for a silent node, beyond two of its round trips.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The other nodes. They can only be reached after joining the cluster.
@@ -195,7 +195,7 @@ impl Peers {
         self.tell(node, ENVELOPES, message.encode().into());
     }
 
-    /// Withdraws a wait for jobs, on the channel of its request so that it cannot overtake it.
+    /// Withdraws a wait or a command, on the channel of its request so that it cannot overtake it.
     pub(crate) fn withdraw_wait(&self, node: NodeId, id: u64) {
         self.tell(
             node,
@@ -243,11 +243,12 @@ impl Peers {
 }
 
 /// Whether a node answers an empty request in time.
-async fn probe(nodes: Weak<Peers>, node: NodeId) -> bool {
+async fn probe(nodes: Weak<Peers>, local: Arc<LocalPartitions>, node: NodeId) -> bool {
     let Some(nodes) = nodes.upgrade() else {
         return false;
     };
-    nodes.ask(node, Bytes::new(), PROBE_TIMEOUT).await.is_ok()
+    let time_limit = PROBE_TIMEOUT + 2 * local.observations.round_trip(node);
+    nodes.ask(node, Bytes::new(), time_limit).await.is_ok()
 }
 
 /// A leader on another broker that offers a snapshot.
@@ -385,7 +386,10 @@ impl NodeHandler {
                     partition.inbox.push(Event::Envelope(envelope));
                 }
             }
-            NodeMessage::WithdrawWait(id) => self.local.remote_waits.withdraw(from, id),
+            NodeMessage::WithdrawWait(id) => {
+                self.local.remote_waits.withdraw(from, id);
+                self.local.remote_commands.withdraw(from, id);
+            }
             NodeMessage::Status(status) | NodeMessage::TaggedStatus(status) => {
                 if let Some(nodes) = self.nodes.upgrade() {
                     nodes.learn(&status.addresses);
@@ -429,6 +433,42 @@ impl NodeHandler {
 
     fn membership(&self) -> Option<Arc<dyn Reporter>> {
         self.nodes.upgrade()?.membership.get()?.upgrade()
+    }
+
+    /// Answers what a gateway asks for its clients.
+    fn answer_client(
+        &self,
+        from: NodeId,
+        payload: &[u8],
+    ) -> BoxFuture<'static, Result<Bytes, String>> {
+        self.local.remote_waits.hear(from);
+        if payload.is_empty() {
+            // A probe.
+            return async { Ok(Bytes::new()) }.boxed();
+        }
+        let request = match self.local.rights.decode(payload) {
+            Ok(Some(request)) => request,
+            Ok(None) => return async { Ok(UNKNOWN_RIGHTS.clone()) }.boxed(),
+            Err(error) => return async move { Err(error.to_string()) }.boxed(),
+        };
+        if let NodeRequest::Manage(request) = request {
+            return self.manage(request);
+        }
+        let local = Arc::clone(&self.local);
+        if let NodeRequest::AwaitJobs(id, wait) = request {
+            let answer = local.serve_wait(
+                from,
+                id,
+                wait,
+                probe(self.nodes.clone(), Arc::clone(&self.local), from),
+            );
+            return answer.map(|answer| Ok(answer.encode().into())).boxed();
+        }
+        if let NodeRequest::Submit { id, .. } = request {
+            let answer = local.answer_until_withdrawn(from, id, request);
+            return answer.map(|answer| Ok(answer.encode().into())).boxed();
+        }
+        async move { Ok(local.answer(request).await.encode().into()) }.boxed()
     }
 
     /// Answers a management request that a gateway has forwarded.
@@ -527,6 +567,8 @@ impl Handler for NodeHandler {
         }
         self.checks.forget(peer);
         self.local.remote_waits.forget(peer);
+        self.local.remote_commands.withdraw_all(peer);
+        self.local.observations.forget(peer);
     }
 
     fn refused(&self, peer: &Identity, reason: &str) {
@@ -597,6 +639,9 @@ impl Handler for NodeHandler {
             .boxed();
         }
         if channel == NEWS {
+            if let Some(answer) = self.local.observations.answer(from, &payload) {
+                return std::future::ready(Ok(answer)).boxed();
+            }
             if let Some(answer) = self.membership().and_then(|it| it.serve(&payload)) {
                 return answer;
             }
@@ -617,24 +662,6 @@ impl Handler for NodeHandler {
             };
             return async { answer }.boxed();
         }
-        self.local.remote_waits.hear(from);
-        if payload.is_empty() {
-            // A probe.
-            return async { Ok(Bytes::new()) }.boxed();
-        }
-        let request = match self.local.rights.decode(&payload) {
-            Ok(Some(request)) => request,
-            Ok(None) => return async { Ok(UNKNOWN_RIGHTS.clone()) }.boxed(),
-            Err(error) => return async move { Err(error.to_string()) }.boxed(),
-        };
-        if let NodeRequest::Manage(request) = request {
-            return self.manage(request);
-        }
-        let local = Arc::clone(&self.local);
-        if let NodeRequest::AwaitJobs(id, wait) = request {
-            let answer = local.serve_wait(from, id, wait, probe(self.nodes.clone(), from));
-            return answer.map(|answer| Ok(answer.encode().into())).boxed();
-        }
-        async move { Ok(local.answer(request).await.encode().into()) }.boxed()
+        self.answer_client(from, &payload)
     }
 }

@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use skep_admin::conditions::{Condition, Kind};
 use skep_config::{ChecksConfig, ManagementMode};
 use skep_gateway::ProtectionGate;
 use skep_management::{Health, Node, Policy};
@@ -314,10 +315,12 @@ impl Node for MonitoredNode {
         self.node.is_active() && self.monitor.may_serve()
     }
 
-    fn problems(&self) -> Vec<String> {
-        let mut problems = self.node.problems();
-        problems.extend(self.monitor.problem());
-        problems
+    fn conditions(&self) -> Vec<Condition> {
+        [
+            self.node.conditions(),
+            Kind::AccessControl.each(self.monitor.problem()),
+        ]
+        .concat()
     }
 
     fn stop_obstacles(&self) -> Vec<String> {
@@ -325,6 +328,6 @@ impl Node for MonitoredNode {
     }
 
     fn metrics(&self) -> String {
-        self.node.metrics()
+        crate::monitor::metrics::render(&self.monitor.router.local) + &self.node.metrics()
     }
 }

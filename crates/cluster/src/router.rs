@@ -1,8 +1,8 @@
 //! Sends requests and messages to the leader of a partition, on this node or another.
 
-use std::collections::HashSet;
-use std::sync::Arc;
-use std::time::Duration;
+use std::collections::{HashMap, HashSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -11,6 +11,7 @@ use skep_gateway::{
     Withdrawal, feature_gate,
 };
 use skep_partition::Event;
+use skep_partition::admission::{Class, expires};
 use skep_protocol::access::Rights;
 use skep_protocol::node_message::{
     self, JobWait, JobsFound, NodeAnswer, NodeRefusal, NodeRequest, SiteRole,
@@ -44,6 +45,26 @@ const WITHDRAWAL_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for the answer to a search: longer than an index may work on it.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(15);
 
+/// How long a remote queue that has refused new work is not asked again: a small part of its delay.
+const REFUSAL_REMEMBERED: Duration = Duration::from_millis(20);
+
+/// How long a start waits for a leader if no other partition could take it: longer than a transfer.
+const TRANSFER_WAIT: Duration = Duration::from_millis(500);
+
+/// A command at another node, which is withdrawn if its caller leaves.
+struct Sent<'a> {
+    nodes: &'a Peers,
+    node: NodeId,
+    id: Option<u64>,
+}
+
+impl Drop for Sent<'_> {
+    fn drop(&mut self) {
+        self.id
+            .inspect(|id| self.nodes.withdraw_wait(self.node, *id));
+    }
+}
+
 /// Finds the leader of a partition, and sends requests to it.
 pub struct Router {
     /// This node.
@@ -56,9 +77,23 @@ pub struct Router {
     pub nodes: Arc<Peers>,
     /// Statistics of the commands that this node's gateway has sent.
     pub stats: RequestStats,
+    /// The last refusal of each partition and class at another node.
+    refusals: Mutex<HashMap<(PartitionId, usize), Instant>>,
 }
 
 impl Router {
+    /// The router of a node that has not joined its cluster yet.
+    pub fn new(own: NodeId, local: LocalPartitions) -> Router {
+        Router {
+            own,
+            view: Arc::clone(&local.partitions.view),
+            local: Arc::new(local),
+            nodes: Arc::default(),
+            stats: RequestStats::new(),
+            refusals: Mutex::default(),
+        }
+    }
+
     /// The other node that leads a partition; `None` if this node leads it, or may lead it as far
     /// as is known.
     fn elsewhere(&self, partition: PartitionId) -> Result<Option<NodeId>, BrokerError> {
@@ -111,10 +146,28 @@ impl Router {
         if topology.site() == SiteRole::Standby && !topology.is_standby_read(command) {
             topology.require_primary()?;
         }
-        self.route(topology.site(), partition, |node| {
-            self.execute_on(node, partition, command)
-        })
-        .await
+        let mut may_wait = topology.partition_count() == 1
+            && topology.replication_factor() > 1
+            && Class::of(command.intent).is_new_work();
+        loop {
+            let result = self
+                .route(topology.site(), partition, |node| {
+                    self.execute_on(node, partition, command)
+                })
+                .await;
+            let has_no_leader = matches!(
+                result,
+                Err(BrokerError::PartitionLeaderMismatch { .. } | BrokerError::Unavailable { .. })
+            );
+            if !has_no_leader || !std::mem::take(&mut may_wait) {
+                return result;
+            }
+            let elected = self.view.until(|| {
+                let now = self.view.topology();
+                now.has_leader(partition) && now.leader(partition) != topology.leader(partition)
+            });
+            let _ = Box::pin(tokio::time::timeout(TRANSFER_WAIT, elected)).await;
+        }
     }
 
     /// Asks the leader of a partition. A standby has none and changes nothing, so there it asks one
@@ -154,15 +207,68 @@ impl Router {
         let Some(node) = node else {
             return self.local.execute(partition, command.clone()).await;
         };
-        let request = node_message::encode_execute(partition, command);
+        let class = Class::of(command.intent);
+        let (is_new_work, queue) = (class.is_new_work(), (partition, class as usize));
+        if is_new_work
+            && self
+                .refusals()
+                .get(&queue)
+                .is_some_and(|at| at.elapsed() < REFUSAL_REMEMBERED)
+        {
+            return Err(BrokerError::ResourceExhausted {
+                message: BrokerError::OVERLOAD.to_owned(),
+            });
+        }
+        let can_withdraw = expires(command.intent)
+            && self
+                .view
+                .feature_level()
+                .supports(Feature::CommandWithdrawal);
+        let mut sent = Sent {
+            nodes: &self.nodes,
+            node,
+            id: can_withdraw.then(|| self.local.requests.unique_id()),
+        };
+        let request = match sent.id {
+            Some(id) => node_message::encode_submit(id, partition, command),
+            None => node_message::encode_execute(partition, command),
+        };
         let answer = self
             .ask_with(node, request, command.rights.as_ref(), TIMEOUT)
             .await;
-        match read(node, &answer.map_err(unanswered)?)? {
-            NodeAnswer::Event(event) => Ok(Ok(event)),
-            NodeAnswer::Rejection(rejection) => Ok(Err(rejection)),
-            other => Err(unanswered_question(partition, other)),
+        sent.id = None;
+        let error = match read(node, &answer.map_err(unanswered)?)? {
+            NodeAnswer::Event(event) => return Ok(Ok(event)),
+            NodeAnswer::Rejection(rejection) => return Ok(Err(rejection)),
+            other => unanswered_question(partition, other),
+        };
+        if is_new_work && error.is_overload() {
+            self.refusals().insert(queue, Instant::now());
         }
+        Err(error)
+    }
+
+    fn refusals(&self) -> MutexGuard<'_, HashMap<(PartitionId, usize), Instant>> {
+        self.refusals.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Sets the time of every partition to that of its leader's broker.
+    pub async fn synchronize_clocks(&self) -> Result<(), BrokerError> {
+        let (feature, current) = (Feature::ClockSynchronization, self.view.feature_level());
+        if !current.supports(feature) {
+            return Err(BrokerError::FeatureLevel {
+                feature: "Resetting the time".to_owned(),
+                required: feature.level(),
+                current,
+            });
+        }
+        for id in (1..=self.local.partitions.count()).map(PartitionId) {
+            match self.ask(id, NodeRequest::SynchronizeClock(id)).await? {
+                NodeAnswer::Done => {}
+                other => return Err(unanswered_question(id, other)),
+            }
+        }
+        Ok(())
     }
 
     async fn dry_run(
@@ -383,6 +489,10 @@ impl Brokers for Router {
 
     fn topology(&self) -> Arc<Topology> {
         self.view.topology()
+    }
+
+    fn conditions(&self) -> Vec<(NodeId, skep_admin::conditions::Condition)> {
+        self.local.observations.of_cluster(self.own)
     }
 
     fn jobs_available(&self) -> broadcast::Receiver<JobsAvailable> {

@@ -3,7 +3,7 @@
 //! **Invariant**: if several replicas of a partition claim to be the leader, only the one with the
 //! highest epoch counts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, Instant};
@@ -56,6 +56,8 @@ struct Known {
     own: Option<NodeStatus>,
     peers: BTreeMap<NodeId, Peer>,
     features: Reports,
+    /// The brokers with a critical condition.
+    degraded: BTreeSet<NodeId>,
     /// The level in the cluster record. Without a record, leaders raise the level themselves.
     recorded_level: Option<FeatureLevel>,
     /// A gateway keeps the last one while it has no broker.
@@ -118,6 +120,7 @@ impl ClusterView {
                 own: status,
                 peers: BTreeMap::new(),
                 features: Reports::default(),
+                degraded: BTreeSet::new(),
                 recorded_level: None,
                 site: SiteRole::Primary,
             }),
@@ -272,6 +275,12 @@ impl ClusterView {
                 .filter(|replica| replica.partition == status.partition)
                 .for_each(|replica| *replica = status);
         });
+    }
+
+    pub(crate) fn set_degraded(&self, brokers: BTreeSet<NodeId>) {
+        if self.known().degraded != brokers {
+            self.change(|known| known.degraded = brokers);
+        }
     }
 
     /// Sets the role of this broker's site.
@@ -477,7 +486,7 @@ impl Known {
         let told = nodes.iter().map(|(_, status)| status.message_partitions);
         let brokers = nodes
             .iter()
-            .map(|(node, status)| broker(*node, status, &leaders));
+            .map(|(node, status)| broker(*node, status, &leaders, self.degraded.contains(node)));
         Topology::new(
             brokers.collect(),
             self.shape.cluster_size,
@@ -532,6 +541,7 @@ fn broker(
     node: NodeId,
     status: &NodeStatus,
     leaders: &BTreeMap<PartitionId, NodeId>,
+    is_degraded: bool,
 ) -> BrokerInfo {
     let partitions = status.replicas.iter().map(|replica| {
         let leader = leaders.get(&replica.partition);
@@ -546,7 +556,11 @@ fn broker(
         PartitionInfo {
             partition: replica.partition,
             role,
-            health,
+            health: if is_degraded && health == Health::Healthy {
+                Health::Unhealthy
+            } else {
+                health
+            },
         }
     });
     BrokerInfo {
@@ -562,106 +576,4 @@ fn broker(
 mod feature_level_tests;
 
 #[cfg(test)]
-mod tests {
-    use std::sync::Barrier;
-
-    use super::*;
-
-    fn shape(partitions: u32) -> Shape {
-        Shape {
-            cluster_size: 3,
-            partitions,
-            replication_factor: 3,
-        }
-    }
-
-    fn view(partitions: u32) -> ClusterView {
-        let ids = (1..=partitions).map(PartitionId);
-        ClusterView::of_broker(NodeId(0), "here".to_owned(), shape(partitions), ids, None)
-    }
-
-    fn replica(partition: u32, role: ReplicaRole, epoch: u64) -> ReplicaStatus {
-        ReplicaStatus {
-            partition: PartitionId(partition),
-            role,
-            epoch: Epoch(epoch),
-        }
-    }
-
-    fn says(view: &ClusterView, node: u32, replicas: Vec<ReplicaStatus>) {
-        let status = NodeStatus {
-            replicas,
-            ..NodeStatus::default()
-        };
-        view.heard(NodeId(node), status);
-    }
-
-    #[test]
-    fn concurrent_leader_changes_are_all_visible_in_the_topology() {
-        const PARTITIONS: u32 = 64;
-        for _ in 0..300 {
-            let view = view(PARTITIONS);
-            let together = Barrier::new(PARTITIONS as usize);
-            std::thread::scope(|scope| {
-                for partition in 1..=PARTITIONS {
-                    let (view, together) = (&view, &together);
-                    scope.spawn(move || {
-                        together.wait();
-                        view.set_replica(replica(partition, ReplicaRole::Leader, 1));
-                    });
-                }
-            });
-            let topology = view.topology();
-            for id in (1..=PARTITIONS).map(PartitionId) {
-                assert!(topology.has_leader(id), "{topology:?}");
-            }
-        }
-    }
-
-    #[test]
-    fn later_epoch_decides_between_two_reported_leaders() {
-        let view = view(1);
-        view.set_replica(replica(1, ReplicaRole::Leader, 3));
-        assert_eq!(view.leader(PartitionId(1)), Some(NodeId(0)));
-        view.connected(NodeId(1), "one:1".to_owned(), shape(1));
-        let mut news = view.announcements();
-        says(&view, 1, vec![replica(1, ReplicaRole::Leader, 4)]);
-        assert_eq!(view.leader(PartitionId(1)), Some(NodeId(1)));
-        let roles: Vec<Role> = view
-            .topology()
-            .brokers()
-            .iter()
-            .map(|broker| broker.partitions[0].role)
-            .collect();
-        assert_eq!(roles, [Role::Follower, Role::Leader]);
-        let heard = news.try_recv().map(|jobs| jobs.job_type);
-        assert_eq!(heard, Ok(None), "a new leader may have jobs of any type");
-    }
-
-    #[test]
-    fn replica_reports_count_only_while_their_node_is_connected() {
-        let view = view(2);
-        says(&view, 1, vec![replica(1, ReplicaRole::Leader, 1)]);
-        assert_eq!(view.leader(PartitionId(1)), None, "it is not connected");
-        view.connected(NodeId(1), "one:1".to_owned(), shape(2));
-        says(&view, 1, vec![replica(1, ReplicaRole::Leader, 1)]);
-        assert_eq!(view.leader(PartitionId(1)), Some(NodeId(1)));
-        assert_eq!(view.own_status().map(|own| own.addresses.len()), Some(1));
-        view.disconnected(NodeId(1));
-        assert_eq!(view.leader(PartitionId(1)), None);
-        assert_eq!(view.topology().brokers().len(), 1);
-    }
-
-    #[test]
-    fn number_of_remembered_refused_nodes_is_limited() {
-        let view = view(1);
-        for number in 0..10_000 {
-            view.refused(NodeId(number), "it is of another cluster");
-        }
-        assert_eq!(view.problems().len(), REFUSED_PEERS_MAX);
-        view.refused(NodeId(0), "it was not restored");
-        assert_eq!(view.problems()[0], "it was not restored");
-        view.connected(NodeId(0), "zero:1".to_owned(), shape(1));
-        assert_eq!(view.problems().len(), REFUSED_PEERS_MAX - 1);
-    }
-}
+mod tests;

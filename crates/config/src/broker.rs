@@ -4,6 +4,8 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use skep_system::memory::Budget;
+
 use crate::http::{self, ManagementConfig, RestConfig, address};
 use crate::tls::{TlsConfig, TlsKeys};
 use crate::{
@@ -41,6 +43,12 @@ pub struct BrokerConfig {
     pub has_unique_business_ids: bool,
     /// Limits for the load on each partition.
     pub flow_control: FlowControlConfig,
+    /// The memory of the node.
+    pub memory: Budget,
+    /// Whether leaderships are balanced without a request.
+    pub auto_rebalance: bool,
+    /// Elements that an instance may activate without waiting.
+    pub steps_without_wait_max: u64,
     /// Backups.
     pub backup: BackupConfig,
     /// The standby cluster.
@@ -163,6 +171,13 @@ impl BrokerConfig {
             has_unique_business_ids: source
                 .boolean("camunda.processInstanceCreation.businessIdUniquenessEnabled")?,
             flow_control: FlowControlConfig::from_source(source)?,
+            memory: crate::flow_control::memory_budget(source)?,
+            auto_rebalance: source.boolean("zeebe.broker.cluster.autoRebalance")?,
+            steps_without_wait_max: source.number(
+                "zeebe.broker.processing.maxStepsWithoutWait",
+                100,
+                u64::MAX >> 1,
+            )?,
             standby: StandbyConfig::from_source(source, &backup)?,
             backup,
             exporters,
@@ -179,6 +194,12 @@ impl BrokerConfig {
             true => config.into_drill(),
             false => config,
         })
+    }
+
+    /// The number of partitions with a replica on this broker, but at least one.
+    pub fn local_partitions(&self) -> usize {
+        let is_here = |id: &u32| self.cluster.distribution.keeps(self.node_id, *id);
+        (1..=self.partitions_count).filter(is_here).count().max(1)
     }
 
     /// Removes everything by which a broker writes outside of its data directory. The settings of

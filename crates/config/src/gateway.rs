@@ -19,6 +19,8 @@ pub struct GatewayConfig {
     pub clients: GatewayListenConfig,
     /// Its access checks.
     pub checks: ChecksConfig,
+    /// The memory of the node.
+    pub memory: skep_system::memory::Budget,
     /// The management API.
     pub management: ManagementConfig,
 }
@@ -36,6 +38,7 @@ impl GatewayConfig {
         clients.documents = documents.map(Into::into);
         let management = management(source, Some(&mut clients))?;
         Ok(GatewayConfig {
+            memory: crate::flow_control::memory_budget(source)?,
             cluster_name: source.text("zeebe.gateway.cluster.clusterName")?,
             contacts: contacts(source, "zeebe.gateway.cluster.initialContactPoints")?,
             tls: TlsConfig::from_source(source, &TlsKeys::of_zeebe("zeebe.gateway.cluster"))?,

@@ -4,6 +4,7 @@
 mod backup_stores;
 mod backups;
 mod http;
+mod load;
 mod processes;
 mod security;
 mod yaml;
@@ -70,6 +71,7 @@ const PARTS: &[&[Property]] = &[
     BEFORE_BACKUPS,
     backup_stores::PROPERTIES,
     backups::PROPERTIES,
+    load::PROPERTIES,
     AFTER_BACKUPS,
     http::PROPERTIES,
     security::PROPERTIES,
@@ -125,6 +127,11 @@ const BEFORE_BACKUPS: &[Property] = &[
         "zeebe.broker.cluster.heartbeatInterval",
         "150ms",
         "Interval between heartbeats of a partition's leader, 10ms to 10s (Zeebe's default is 250ms). The same on all brokers.",
+    ),
+    key(
+        "zeebe.broker.cluster.autoRebalance",
+        "true",
+        "Whether leaderships return to their preferred brokers, and are spread evenly while one is away.",
     ),
     key(
         "zeebe.broker.cluster.electionTimeout",
@@ -195,40 +202,6 @@ const BEFORE_BACKUPS: &[Property] = &[
         "zeebe.broker.network.security.clientAuthoritiesPath",
         "",
         "PEM file with the certificates of authorities. Every node must show a certificate that one of them has signed. If not given, the authorities of the chain file are trusted, and nodes that open a connection need no certificate.",
-    ),
-    also(
-        key(
-            "zeebe.broker.flowControl.request.enabled",
-            "true",
-            "Whether the number of waiting commands is limited as follows; otherwise 65536 may wait.",
-        ),
-        &["ZEEBE_BROKER_BACKPRESSURE_ENABLED"],
-    ),
-    also(
-        key(
-            "zeebe.broker.flowControl.request.algorithm",
-            "fixed",
-            "How the limit is found. Only fixed is supported.",
-        ),
-        &["ZEEBE_BROKER_BACKPRESSURE_ALGORITHM"],
-    ),
-    also(
-        key(
-            "zeebe.broker.flowControl.request.fixed.limit",
-            "1024",
-            "Commands of clients that may wait at each partition, 1 to 65536. More are refused, except those that make room.",
-        ),
-        &["ZEEBE_BROKER_BACKPRESSURE_FIXED_LIMIT"],
-    ),
-    key(
-        "zeebe.broker.flowControl.write.enabled",
-        "false",
-        "Whether the records that a partition writes are limited as follows.",
-    ),
-    key(
-        "zeebe.broker.flowControl.write.limit",
-        "0",
-        "Records that a partition may write in a second, 1 to 10000000. While it writes more, commands of clients are refused, except those that make room.",
     ),
     key(
         "zeebe.broker.gateway.enable",
@@ -356,7 +329,7 @@ const BEFORE_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.data.disk.freeSpace.processing",
         "512MB",
-        "Free space below which commands are refused.",
+        "Free space below which only commands that finish or delete work are accepted.",
     ),
 ];
 
@@ -460,6 +433,11 @@ const AFTER_BACKUPS: &[Property] = &[
         "zeebe.broker.experimental.raft.preferSnapshotReplicationThreshold",
         "0",
         "Log entries that are kept for a replica that lacks them. One that lacks more gets the leader's state instead. 0 for no limit besides 512 MB of log (Zeebe's default is 100).",
+    ),
+    key(
+        "zeebe.memory.budget",
+        "",
+        "Memory of a broker or gateway, at least 256MB. If empty, the limit of its container, or else half of the machine's memory. docs/guides/capacity.md explains it.",
     ),
     also(
         key(

@@ -473,48 +473,6 @@ fn users_and_identity_provider_are_read_and_passwords_hidden() {
 }
 
 #[test]
-fn flow_control_has_zeebes_names_old_and_new() {
-    let read = |environment: &[(&str, &str)]| config("", environment).unwrap().flow_control;
-    let default = read(&[]);
-    assert_eq!(default.waiting_max, 1024);
-    assert_eq!(default.records_per_second, None);
-    for limit in [
-        "ZEEBE_BROKER_FLOWCONTROL_REQUEST_FIXED_LIMIT",
-        "ZEEBE_BROKER_BACKPRESSURE_FIXED_LIMIT",
-    ] {
-        assert_eq!(read(&[(limit, "20")]).waiting_max, 20, "{limit}");
-    }
-    for enabled in [
-        "ZEEBE_BROKER_FLOWCONTROL_REQUEST_ENABLED",
-        "ZEEBE_BROKER_BACKPRESSURE_ENABLED",
-    ] {
-        assert_eq!(read(&[(enabled, "false")]).waiting_max, 65_536, "{enabled}");
-    }
-    let write_limit = ("ZEEBE_BROKER_FLOWCONTROL_WRITE_LIMIT", "500");
-    assert_eq!(read(&[write_limit]).records_per_second, None);
-    let enabled = ("ZEEBE_BROKER_FLOWCONTROL_WRITE_ENABLED", "true");
-    let limited = read(&[enabled, write_limit]);
-    assert_eq!(limited.records_per_second, Some(500));
-    let error = config("", &[enabled]).unwrap_err().to_string();
-    assert!(error.contains("write.limit"), "{error}");
-}
-
-#[test]
-fn unknown_flow_control_algorithm_is_refused_with_alternatives() {
-    for variable in [
-        "ZEEBE_BROKER_FLOWCONTROL_REQUEST_ALGORITHM",
-        "ZEEBE_BROKER_BACKPRESSURE_ALGORITHM",
-    ] {
-        assert!(config("", &[(variable, "FIXED")]).is_ok());
-        let error = config("", &[(variable, "vegas")]).unwrap_err().to_string();
-        assert!(
-            error.contains("'vegas'") && error.contains("fixed"),
-            "{error}"
-        );
-    }
-}
-
-#[test]
 fn feature_level_can_be_held_from_level_2_on() {
     let read = |level| config("", &[("ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL", level)]);
     assert_eq!(read("2").unwrap().cluster.max_feature_level, Some(2));

@@ -4,8 +4,8 @@
 //! runs on every replica, so that a new leader has nothing to catch up.
 //!
 //! **Invariants**
-//! - Processing never waits for an index: it has a low priority, and holds at most
-//!   its share of the log. One that is further behind begins anew.
+//! - An index has a low priority, and holds at most its share of the log. Its lag slows the admission
+//!   of new work; one that has stopped and is further behind is rebuilt.
 //! - A fault stops one index and nothing else. It begins anew with the partition's state.
 //! - Questions run on a few threads of their own; when too many wait, further ones are refused.
 
@@ -31,6 +31,7 @@ use skep_partition::Inbox;
 use skep_protocol::{PartitionId, Position};
 use skep_query::{Answer, Changes, Question, Reached};
 use skep_raft::{Subscribers, Subscription};
+use skep_system::cluster_clock::ClusterClock;
 use tracing::warn;
 
 use crate::index::backlog::Backlog;
@@ -105,23 +106,28 @@ pub struct Lag {
     pub position: Position,
     /// How long ago the first record was committed that it lacks; zero if there is none.
     pub delay: Duration,
+    /// The percentage of its retention that it has yet to read. Above 100 it would lose its history.
+    pub percent_held: u64,
 }
 
 impl Indexes {
     /// Prepares the indexes; `None` if they are switched off.
-    pub fn open(config: &BrokerConfig) -> std::io::Result<Option<Arc<Indexes>>> {
+    pub fn open(
+        config: &BrokerConfig,
+        clock: Arc<ClusterClock>,
+    ) -> std::io::Result<Option<Arc<Indexes>>> {
         let Some(index) = &config.index else {
             return Ok(None);
         };
         remove_temporary(&index.directory.join(TEMPORARY));
-        let distribution = &config.cluster.distribution;
-        let here = (1..=config.partitions_count)
-            .filter(|partition| distribution.replicas(*partition).contains(&config.node_id));
-        let here = here.count().max(1);
+        let here = config.local_partitions();
         let log_disk = disk_bytes(&config.data.directory)? / here as u64;
         Ok(Some(Arc::new(Indexes {
             directory: index.directory.clone(),
-            settings: Settings::configured(config, index),
+            settings: Settings {
+                clock,
+                ..Settings::configured(config, index)
+            },
             holds: (0..config.partitions_count)
                 .map(|_| initial_hold(config))
                 .collect(),
@@ -329,6 +335,7 @@ impl Indexes {
         Some(Lag {
             position: index.indexed(),
             delay: one.backlog.delay(next),
+            percent_held: one.log.percent_held(next),
         })
     }
 
@@ -337,6 +344,13 @@ impl Indexes {
         let running = self.running();
         let one = running.iter().find(|one| one.partition == partition)?;
         Some((Arc::clone(&one.shown), Arc::clone(&one.backlog)))
+    }
+
+    /// Has all indexes write their rows, so that they release the log.
+    pub fn flush(&self) {
+        self.running()
+            .iter()
+            .for_each(|one| one.backlog.request_flush());
     }
 
     /// All indexes of the node.

@@ -39,6 +39,11 @@ impl<T> Compiled<T> {
         }
     }
 
+    /// Removes all entries.
+    pub fn clear(&mut self) {
+        *self = Compiled::new(self.entries_max, self.resource_bytes_max);
+    }
+
     /// The entry with this key.
     pub fn get(&mut self, key: Key) -> Option<Arc<T>> {
         let entry = self.entries.get_mut(&key)?;

@@ -2,7 +2,7 @@
 
 use skep_bpmn::timer::TimeZone;
 use skep_feel::Environment;
-use skep_protocol::{FeatureLevel, PartitionId, Position};
+use skep_protocol::{FeatureLevel, Key, PartitionId, Position};
 
 /// Configuration of an engine, fixed for its lifetime.
 #[derive(Debug, Clone)]
@@ -70,4 +70,8 @@ pub struct Context {
     pub key_floor: u64,
     /// The partition's feature level. An evaluation writes nothing that needs a higher one.
     pub feature_level: FeatureLevel,
+    /// A process instance that has exceeded its steps without a wait.
+    pub runaway: Option<Key>,
+    /// Whether all instances together have taken that many since the last wait.
+    pub is_long_chain: bool,
 }

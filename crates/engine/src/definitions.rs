@@ -81,6 +81,12 @@ impl Definitions {
         }
     }
 
+    /// Forgets all definitions.
+    pub fn clear(&mut self) {
+        self.processes.clear();
+        self.decisions.clear();
+    }
+
     /// The process with this key.
     pub fn process(&mut self, state: &dyn Read, key: Key) -> Result<Option<Arc<Definition>>> {
         if let Some(definition) = self.processes.get(key) {

@@ -144,6 +144,14 @@ impl Engine {
         }
     }
 
+    /// Limits the cache of compiled definitions to this much source text.
+    #[must_use]
+    pub fn with_model_cache(mut self, bytes: usize) -> Engine {
+        let bytes = bytes.min(crate::limits::COMPILED_RESOURCE_BYTES_MAX);
+        self.definitions = Definitions::new(crate::limits::COMPILED_PROCESSES_MAX, bytes);
+        self
+    }
+
     /// Evaluates an input in a transaction, with all follow-up commands.
     ///
     /// # Errors
@@ -331,7 +339,7 @@ impl Engine {
 
     /// Data in memory may be inconsistent after an evaluation that did not finish.
     fn clear_caches(&mut self) {
-        self.definitions = Definitions::default();
+        self.definitions.clear();
         self.banned = Banned::default();
         self.remembered = Remembered::default();
     }

@@ -16,6 +16,7 @@
 //! **Absent on purpose**: async, threads, files, network, clocks, Raft, the store, gRPC.
 
 mod access;
+pub mod backlog;
 mod banned;
 mod behaviours;
 mod census;
@@ -40,7 +41,7 @@ mod result;
 mod subject;
 pub mod tables;
 
-pub use behaviours::channel::{targets_with_undelivered, undelivered};
+pub use behaviours::channel::{outbox, outbox_command, targets_with_undelivered, undelivered};
 pub use behaviours::channel_resync::{channel_disagrees, channel_state};
 pub use census::running_instances;
 pub use context::{Context, EngineConfig, Rules};

@@ -28,7 +28,7 @@ pub trait Brokers: Send + Sync + 'static {
     /// or the rejection.
     ///
     /// Makes a single attempt. The gateway limits the wait by dropping the future; a command that
-    /// was already sent is still executed, and its answer is dropped.
+    /// was already sent may still be executed, and its answer is dropped.
     fn execute<'a>(
         &'a self,
         partition: PartitionId,
@@ -49,6 +49,11 @@ pub trait Brokers: Send + Sync + 'static {
     /// Notifications of available jobs. A receiver that lags behind has to assume jobs of every
     /// type.
     fn jobs_available(&self) -> broadcast::Receiver<JobsAvailable>;
+
+    /// What is wrong in the cluster, the worst first, each with the node that reports it.
+    fn conditions(&self) -> Vec<(NodeId, skep_admin::conditions::Condition)> {
+        Vec::new()
+    }
 
     /// The way to wait for jobs at the brokers, if all of them support it.
     fn job_waits(&self) -> Option<&dyn JobWaits> {
@@ -159,6 +164,16 @@ pub enum BrokerError {
         /// What went wrong.
         message: String,
     },
+}
+
+impl BrokerError {
+    /// Zeebe's text for backpressure.
+    pub const OVERLOAD: &str = "Reached maximum capacity of requests handled";
+
+    /// Whether too many commands wait.
+    pub fn is_overload(&self) -> bool {
+        matches!(self, BrokerError::ResourceExhausted { message } if message == Self::OVERLOAD)
+    }
 }
 
 /// The currently known state of the cluster.

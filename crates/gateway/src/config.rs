@@ -46,6 +46,8 @@ pub struct GatewayConfig {
     pub unowned_documents_need_hash: bool,
     /// Where the secrets of jobs are.
     pub secrets: SecretStore,
+    /// Memory and connections.
+    pub capacity: Arc<crate::Capacity>,
     /// Metrics of calls.
     pub calls: Arc<CallStats>,
     /// Where requests of operators go; without it there are none.
@@ -59,11 +61,9 @@ pub struct LongPollingConfig {
     pub enabled: bool,
     /// How long a request waits if it does not say so itself.
     pub timeout: Duration,
-    /// If no jobs of a type are announced for this long, one waiting request of the type tries
-    /// again.
+    /// After this time, a waiting request asks all partitions.
     pub probe_timeout: Duration,
-    /// How many attempts of a type may find no jobs before its waiting requests stop trying until
-    /// jobs are announced.
+    /// How many waiting requests are called when one leaves a backlog.
     pub min_empty_responses: u32,
 }
 
@@ -86,6 +86,7 @@ impl Default for GatewayConfig {
             unowned_documents_need_hash: false,
             secrets: SecretStore::None,
             calls: Arc::default(),
+            capacity: crate::Capacity::new(Default::default()),
             operations: None,
         }
     }

@@ -81,7 +81,7 @@ pub enum Failure {
     )]
     NoTopology,
     /// No partition accepted the command, for these reasons.
-    #[error("{PARTITIONS_EXHAUSTED}")]
+    #[error("{PARTITIONS_EXHAUSTED}{}", .0.first().map_or_else(String::new, |cause| format!(". Cause: {cause}")))]
     PartitionsExhausted(Vec<BrokerError>),
     /// No partition had jobs of this type, and one refused to look.
     #[error(
@@ -89,6 +89,14 @@ pub enum Failure {
          'RESOURCE_EXHAUSTED'. Please try again later."
     )]
     ActivationExhausted(String),
+    /// The request does not fit into the memory budget.
+    #[error("{0}")]
+    Memory(skep_system::memory::Exhausted),
+    /// All connections for long polls are in use.
+    #[error(
+        "There are no jobs, and too many long polls are open to wait for some. Try again later, use gRPC, or raise the gateway's limit of open files"
+    )]
+    TooManyPolls,
     /// The gateway stops.
     #[error("The gateway is shutting down")]
     Stopping,
@@ -159,9 +167,10 @@ impl Failure {
             | Failure::StaleDirectory
             | Failure::UnconfirmedRevocation { .. }
             | Failure::Stopping => Code::Unavailable,
-            Failure::PartitionsExhausted(_) | Failure::ActivationExhausted(_) => {
-                Code::ResourceExhausted
-            }
+            Failure::PartitionsExhausted(_)
+            | Failure::Memory(_)
+            | Failure::TooManyPolls
+            | Failure::ActivationExhausted(_) => Code::ResourceExhausted,
             Failure::Unexpected(_) => Code::Internal,
         }
     }
@@ -194,11 +203,11 @@ impl From<&Failure> for Status {
         };
         let details = RpcStatus {
             code: failure.code() as i32,
-            message: PARTITIONS_EXHAUSTED.to_owned(),
+            message: failure.text(),
             details: causes.iter().take(STATUS_CAUSES_MAX).map(cause).collect(),
         };
-        let details = details.encode_to_vec().into();
-        Status::with_details(failure.code(), PARTITIONS_EXHAUSTED, details)
+        let encoded = details.encode_to_vec().into();
+        Status::with_details(failure.code(), details.message, encoded)
     }
 }
 

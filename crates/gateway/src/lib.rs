@@ -19,6 +19,7 @@
 mod access;
 mod brokers;
 mod call_stats;
+mod capacity;
 mod commands;
 mod config;
 mod console;
@@ -33,7 +34,6 @@ mod incoming;
 mod job_scopes;
 mod job_streams;
 mod limits;
-mod long_polling;
 mod operations;
 pub mod proto;
 mod purge;
@@ -54,6 +54,7 @@ pub use brokers::{
     Topology, Withdrawal,
 };
 pub use call_stats::{CallStats, CallsSeen, RequestsSeen};
+pub use capacity::Capacity;
 pub use commands::batch_items::{item_field, items_of};
 pub use commands::clock::ClockChange;
 pub use commands::feature_gate;

@@ -1,7 +1,7 @@
 //! Retries a command until it is answered or the time is over.
 //!
 //! A command is sent again only after an error or a rejection that says that it had no effect.
-//! Dropping any future of this module drops the answer, never the command.
+//! Dropping any future of this module drops the answer; the command may still be executed.
 
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Command, PartitionId, Rejection, ResponseResult};
@@ -164,6 +164,12 @@ async fn in_turn(
             // The command may have been executed: no other partition must execute it again.
             Err(_) => return Err(timed_out(command, partition, None)),
         }
+    }
+    // Overload is the one failure that must be cheap, and its short text says everything.
+    if causes.iter().all(BrokerError::is_overload)
+        && let Some(cause) = causes.pop()
+    {
+        return Err(cause.into());
     }
     Err(Failure::PartitionsExhausted(causes))
 }

@@ -101,6 +101,17 @@ impl Services {
         match call.route().0 {
             rpc::SERVICE => {
                 call.count_in(&self.gateway.config.calls);
+                let method = call.route().1;
+                let is_new_work = ["Create", "Publish", "Broadcast", "Evaluate"]
+                    .iter()
+                    .any(|verb| method.starts_with(verb));
+                call.memory = Some(
+                    self.gateway
+                        .config
+                        .capacity
+                        .memory
+                        .reservation(!is_new_work),
+                );
                 if let Err(error) = self.gateway.brokers.topology().require_primary()
                     && call.route().1 != "Topology"
                 {

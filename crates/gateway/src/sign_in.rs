@@ -126,7 +126,7 @@ impl SignIn {
         origin::check(request.headers())?;
         let (head, body) = request.into_parts();
         let until = Instant::now() + self.time_limit;
-        let body = read_body(body, BODY_BYTES_MAX, until).await?;
+        let body = read_body(body, BODY_BYTES_MAX, until, None).await?;
         let is_form = has_form(&head.headers);
         let credentials = match is_form {
             true => of_form(&body),

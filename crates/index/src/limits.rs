@@ -43,7 +43,7 @@ pub const DISTINCT: usize = if cfg!(test) { 200 } else { 1 << 20 };
 pub const COMPLETED_AT_ONCE: usize = 1_000;
 
 /// Searches of a partition that run at once; others wait. It bounds the memory for joined rows.
-pub const SEARCHES: usize = 4;
+pub const SEARCHES: usize = 5;
 
 /// Related rows that are looked for at once: above, they are looked for only among the rows that
 /// pass all other tests.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skep_config::{BrokerConfig, IndexConfig};
+use skep_system::cluster_clock::ClusterClock;
 use skep_system::disk;
 use tracing::warn;
 
@@ -17,7 +18,7 @@ const PART_OF_DISK: u64 = 10;
 /// Memory of all indexes for new rows, and as much again for blocks of files.
 const MEMORY_BYTES: usize = 128 << 20;
 /// The least that one index works well with.
-const MEMORY_BYTES_MIN: usize = 2 << 20;
+const MEMORY_BYTES_MIN: usize = 1 << 20;
 
 /// Settings of the index of one partition.
 #[derive(Debug, Clone)]
@@ -32,6 +33,8 @@ pub struct Settings {
     pub hidden_variables: Vec<String>,
     /// What exporters keep from expiring.
     pub hold: Arc<Hold>,
+    /// Says whether the time can be trusted for retention.
+    pub clock: Arc<ClusterClock>,
 }
 
 impl Settings {
@@ -44,14 +47,9 @@ impl Settings {
             u64::MAX
         });
         let bytes = config.bytes.unwrap_or(BYTES.min(disk / PART_OF_DISK));
-        let is_here = |partition: &u32| {
-            broker
-                .cluster
-                .distribution
-                .keeps(broker.node_id, *partition)
-        };
-        let indexes = (1..=broker.partitions_count).filter(is_here).count().max(1);
-        let share = |most: usize| (MEMORY_BYTES / indexes).clamp(MEMORY_BYTES_MIN, most);
+        let indexes = broker.local_partitions();
+        let memory = MEMORY_BYTES.min(broker.memory.index());
+        let share = |most: usize| (memory / indexes).clamp(MEMORY_BYTES_MIN, most);
         let rule = |rule: &skep_config::RetentionRule| RetentionRule {
             process_id: rule.process_id.clone(),
             only_without_incident: rule.only_without_incident,
@@ -65,6 +63,7 @@ impl Settings {
             },
             hidden_variables: config.hidden_variables.clone(),
             hold: Arc::default(),
+            clock: Arc::default(),
             memory_bytes: share(limits::MEMORY_BYTES),
             cache_bytes: share(limits::CACHE_BYTES),
         }
@@ -79,6 +78,7 @@ impl Default for Settings {
             retention: Retention::default(),
             hidden_variables: Vec::new(),
             hold: Arc::default(),
+            clock: Arc::default(),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use skep_governor::Kind;
 use tracing::warn;
@@ -17,6 +17,9 @@ use crate::storage::Shared;
 
 /// The thread gets processor time that nobody else wants.
 const NICENESS: i32 = 19;
+
+/// Pause while the clock has not been compared with other brokers'.
+const CLOCK_PAUSE: Duration = Duration::from_millis(250);
 
 /// Wakes the thread before its time.
 #[derive(Debug, Default)]
@@ -58,6 +61,10 @@ impl Upkeep {
             skep_governor::lower_thread_priority(NICENESS);
             let mut expired_at = None;
             while its_own.check_open().is_ok() {
+                if its_own.settings.clock.is_pending() {
+                    its_own.bell.wait(CLOCK_PAUSE);
+                    continue;
+                }
                 let working = skep_governor::work(Kind::Index);
                 if let Err(error) = work(&its_own, &mut expired_at) {
                     failed(&its_own, &error);
@@ -87,8 +94,13 @@ impl Drop for Upkeep {
 /// Merges as often as the thread is woken, but looks less often at what may go.
 fn work(shared: &Shared, expired_at: &mut Option<Instant>) -> Result<(), IndexError> {
     let expire_all = || {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH);
-        let now = now.map_or(0, |now| now.as_millis() as i64);
+        let clock = &shared.settings.clock;
+        // At time 0 nothing is old, but the size limit still holds.
+        let now = if clock.allows_deletion() {
+            clock.now_ms()
+        } else {
+            0
+        };
         while expire(shared, now)? {}
         Ok(())
     };

@@ -390,6 +390,19 @@ impl LogStore {
         }
     }
 
+    /// Writes the purges that wait for another write, so that an idle log frees their space.
+    pub fn flush_purges(&self) {
+        let mut state = self.inner.shared.lock();
+        if state.urgent == 0
+            && let Some(last) = state.queue.back_mut()
+        {
+            last.done = Some(Box::new(|_| {}));
+            state.urgent += 1;
+            drop(state);
+            self.inner.shared.wake_writer();
+        }
+    }
+
     /// With [`Drive::Caller`]: does one piece of work, with at most one sync of entries, and
     /// returns whether there was any. Otherwise does nothing.
     pub fn drive(&self) -> bool {

@@ -28,7 +28,7 @@ pub async fn reset(State(admin): State<Arc<dyn Admin>>) -> Response {
 }
 
 /// `POST /actuator/clock/pin` stops the clock at `epochMilli`, `POST /actuator/clock/add` moves it by
-/// `offsetMilli`.
+/// `offsetMilli`. `POST /actuator/clock/synchronize` sets it to the brokers' time.
 pub async fn change(
     State(admin): State<Arc<dyn Admin>>,
     Path(change): Path<String>,
@@ -42,8 +42,9 @@ pub async fn change(
     let change = match change.as_str() {
         "pin" => number("epochMilli").map(ClockChange::Pin),
         "add" => number("offsetMilli").map(ClockChange::Add),
+        "synchronize" => Ok(ClockChange::Synchronize),
         other => {
-            let text = format!("the clock has no change '{other}'; use pin or add");
+            let text = format!("the clock has no change '{other}'; use pin, add or synchronize");
             Err(RequestError::NotFound(text))
         }
     };

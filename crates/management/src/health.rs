@@ -9,6 +9,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
 use serde_json::{Value, json};
+use skep_admin::conditions::{Condition, Kind, Severity, problems};
 use skep_admin::{Admin, GetPartitions};
 
 use crate::responses::{json_response, ok};
@@ -48,8 +49,8 @@ fn describe(up: bool, problems: &[String], hidden: Hidden) -> (StatusCode, Value
     (status, body)
 }
 
-/// Returns the node's current health, and problems that need attention.
-pub type HealthNow = Arc<dyn Fn() -> (Health, Vec<String>) + Send + Sync>;
+/// Returns the node's current health, and its conditions.
+pub type HealthNow = Arc<dyn Fn() -> (Health, Vec<Condition>) + Send + Sync>;
 
 /// `GET /actuator/health` and `/actuator/health/{probe}`. Also `GET /health`, `/ready` and
 /// `/startup`, as in 8.1: they answer 204 or 503 without a body.
@@ -63,18 +64,31 @@ pub fn routes(now: &HealthNow, node: Arc<dyn Node>) -> Router {
     };
     router = router.route("/actuator/health/safeToStop", get(safe_to_stop));
     let status = move |hidden: Hidden| async move {
-        let (health, problems) = health();
-        let (status, mut body) =
-            describe(up(&health, "health").unwrap_or(false), &problems, hidden);
+        let (health, conditions) = health();
+        let (status, mut body) = describe(
+            up(&health, "health").unwrap_or(false),
+            &problems(&conditions),
+            hidden,
+        );
+        if status.is_success()
+            && conditions
+                .iter()
+                .any(|it| it.severity == Severity::Critical)
+        {
+            body["status"] = "DEGRADED".into();
+        }
+        if !conditions.is_empty() && hidden.is_none() {
+            body["details"]["conditions"] = json!(conditions);
+        }
         body["safeToStop"] = node.stop_obstacles().is_empty().into();
         json_response(status, &body)
     };
     router = router.route("/actuator/health", get(status));
     let health = Arc::clone(now);
     let probe = move |Path(probe): Path<String>, hidden: Hidden| async move {
-        let (health, problems) = health();
+        let (health, conditions) = health();
         match up(&health, &probe) {
-            Some(up) => report(up, &problems, hidden),
+            Some(up) => report(up, &problems(&conditions), hidden),
             None => StatusCode::NOT_FOUND.into_response(),
         }
     };
@@ -98,8 +112,9 @@ pub fn routes(now: &HealthNow, node: Arc<dyn Node>) -> Router {
 
 /// `GET /actuator/health/active`: tells a load balancer which site accepts commands.
 pub fn active(node: Arc<dyn Node>) -> Router {
-    let probe =
-        move |hidden: Hidden| async move { report(node.is_active(), &node.problems(), hidden) };
+    let probe = move |hidden: Hidden| async move {
+        report(node.is_active(), &problems(&node.conditions()), hidden)
+    };
     Router::new().route("/actuator/health/active", get(probe))
 }
 
@@ -111,6 +126,17 @@ pub async fn partitions(State(admin): State<Arc<dyn Admin>>) -> Response {
 
 /// Returns the current metrics in Prometheus' text format.
 pub type MetricsNow = Arc<dyn Fn() -> String + Send + Sync>;
+
+/// The number of conditions of each kind, in Prometheus' text format.
+pub fn condition_metric(conditions: &[Condition]) -> String {
+    let name = "skep_condition";
+    let head = format!("# HELP {name} Conditions that the node reports.\n# TYPE {name} gauge\n");
+    Kind::ALL.iter().fold(head, |text, kind| {
+        let (code, severity) = (kind.code(), kind.severity().name());
+        let count = conditions.iter().filter(|it| it.code == code).count();
+        text + &format!("{name}{{condition=\"{code}\",severity=\"{severity}\"}} {count}\n")
+    })
+}
 
 /// `GET /actuator/prometheus` and `GET /metrics`.
 pub fn metrics(now: &MetricsNow) -> Router {

@@ -9,9 +9,8 @@ pub trait Node: Send + Sync + 'static {
     /// store is not known to be another cluster's.
     fn is_active(&self) -> bool;
 
-    /// Problems that need attention, such as nodes refused because they or this one belong to
-    /// another cluster.
-    fn problems(&self) -> Vec<String>;
+    /// What is wrong at present.
+    fn conditions(&self) -> Vec<skep_admin::conditions::Condition>;
 
     /// Why stopping this node would leave a partition without a quorum.
     fn stop_obstacles(&self) -> Vec<String> {

@@ -152,8 +152,9 @@ fn of_process(exposure: &Exposure, node: Arc<dyn Node>, loggers: Arc<dyn Loggers
     let about = Arc::clone(&node);
     let active = health::active(Arc::clone(&node));
     let probed = Arc::clone(&node);
-    let health: HealthNow = Arc::new(move || (probed.health(), probed.problems()));
-    let metrics: MetricsNow = Arc::new(move || about.metrics());
+    let health: HealthNow = Arc::new(move || (probed.health(), probed.conditions()));
+    let metrics: MetricsNow =
+        Arc::new(move || health::condition_metric(&about.conditions()) + &about.metrics());
     let mut router = Router::new();
     if exposure.has(Endpoint::Health) {
         router = router.merge(health::routes(&health, node)).merge(active);

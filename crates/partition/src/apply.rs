@@ -1,5 +1,7 @@
 //! Applies committed entries: the epoch fence, and the effects of this replica's own proposals.
 
+use std::collections::BTreeMap;
+
 use skep_engine::tables::checkpoint::{self, Checkpoint};
 use skep_engine::tables::prefix;
 use skep_protocol::{BatchHeader, CheckpointId, EnvelopeBody, LogEntry, Response, WriteOp};
@@ -141,22 +143,20 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
     /// Releases the answers and messages of a batch that has been applied.
     pub(crate) fn take_effect(&mut self, batch: InFlight) -> Result<(), ReplicaError> {
-        self.metrics.committed(batch.proposed.elapsed());
+        let took = batch.proposed.elapsed();
+        self.metrics.committed(took);
+        self.admission.committed(took);
+        drop(batch.reservations);
         self.effects.applied(&batch.activity);
         self.answer(batch.responses, batch.dry_runs);
         // A resynchronisation is always acknowledged.
         self.channels.is_published &= batch.acknowledgements.is_empty();
-        if !batch.sends.is_empty() || !batch.acknowledgements.is_empty() {
+        if !batch.sends.is_empty() || !batch.heard.is_empty() || !batch.acknowledgements.is_empty()
+        {
             let latest = self.applied_checkpoint()?;
-            for send in batch.sends {
-                self.resend.sent(send.target, self.now);
-                let body = EnvelopeBody::Command {
-                    number: send.number,
-                    command: send.command,
-                };
-                self.send(send.target, latest, body)?;
-            }
-            for (target, number) in batch.acknowledgements {
+            self.slide_windows(batch.sends, &batch.heard, latest)?;
+            // They are cumulative, so the last one for each partition is enough.
+            for (target, number) in BTreeMap::from_iter(batch.acknowledgements) {
                 let latest = self.acknowledgement_tag(latest);
                 let body = EnvelopeBody::Acknowledgement { number };
                 self.send(target, latest, body)?;

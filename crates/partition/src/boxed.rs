@@ -33,6 +33,7 @@ impl Consensus for Box<dyn Consensus> {
     forward! {
         propose(entry: Bytes);
         state_durable(index: Index);
+        release_log(index: Index);
         taken(bytes: usize);
     }
 }

@@ -83,7 +83,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 ..own
             });
             self.effects.send(target, envelope);
-            self.resend.sent(target, self.now);
+            self.windows.expect_answer(target, self.now);
         }
         Ok(())
     }
@@ -99,6 +99,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         };
         if other.is_probe {
             self.send(envelope.source, self.applied_checkpoint()?, EMPTY)?;
+            // It has a new leader, which has not received what is on its way.
+            self.resend_to(envelope.source)?;
         }
         let disagrees = channel_disagrees(&self.overlay.applied(), envelope.source, &other)?;
         if !disagrees {

@@ -1,7 +1,7 @@
 //! A replica's clock: the wall clock, checked against a monotonic clock that nobody can set.
 //!
 //! **Invariants**
-//! - It never goes back, and never stands still while time passes.
+//! - It goes back only if it is reset, and never stands still while time passes.
 //! - It follows a forward jump of the wall clock only once the jump has lasted, so that a clock
 //!   that is wrong for a moment fires no timers.
 //! - While it is ahead of the wall clock (which was set back, or differs from the last leader's),
@@ -29,6 +29,8 @@ pub struct Reading {
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
     last: Option<Last>,
+    /// The wall clock at the last reading.
+    wall: i64,
 }
 
 #[derive(Debug)]
@@ -46,6 +48,7 @@ struct Last {
 impl Clock {
     /// Returns the time at a reading.
     pub fn read(&mut self, reading: Reading) -> i64 {
+        self.wall = reading.wall;
         let Some(last) = &mut self.last else {
             self.last = Some(Last {
                 time: reading.wall,
@@ -63,6 +66,17 @@ impl Clock {
             last.doubt(passed, reading.wall, ahead);
         } else {
             last.follow(passed, reading.wall, ahead);
+        }
+        last.time
+    }
+
+    /// Returns to the wall clock. A jump ahead is followed at once only if it `is_confirmed`.
+    pub fn reset(&mut self, is_confirmed: bool) -> i64 {
+        let Some(last) = &mut self.last else {
+            return self.wall;
+        };
+        if is_confirmed || self.wall < last.time {
+            (last.time, last.jumped_at) = (self.wall, None);
         }
         last.time
     }

@@ -12,6 +12,9 @@ pub trait Consensus: Send {
     /// the log up to there may be compacted.
     fn state_durable(&mut self, index: Index);
 
+    /// Like [`Consensus::state_durable`], but compacts the log however little that frees.
+    fn release_log(&mut self, _index: Index) {}
+
     /// Reports that the replica has taken in `bytes` more of committed entries, so more may be
     /// delivered.
     fn taken(&mut self, bytes: usize) {

@@ -73,6 +73,11 @@ impl Cuts {
         self.told = None;
     }
 
+    /// Makes the next cut at once, after the clock was set back.
+    pub fn reschedule(&mut self, now: i64) {
+        (self.due_at, self.told) = (self.interval.map(|_| now), None);
+    }
+
     /// Whether a batch is needed for a cut alone.
     pub fn is_due(&self, now: i64) -> bool {
         let is_behind = self.heard.max(self.requested) > self.latest;

@@ -56,6 +56,7 @@ impl Held {
 impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Takes the next dry run, if it is its turn.
     pub(crate) fn take_dry_run(&mut self) -> Option<DryRun> {
+        self.take_admitted();
         if self.is_own_next() {
             return None;
         }
@@ -63,7 +64,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let Queued::DryRun(dry_run) = self.queue.pop_front_if(is_dry_run)? else {
             unreachable!("only a dry run is taken");
         };
-        self.commands_taken += 1;
+
         Some(dry_run)
     }
 
@@ -72,6 +73,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         &mut self,
         dry_run: DryRun,
     ) -> Result<Duration, ReplicaError> {
+        self.reservations.clear();
         let time = self.batch_time();
         let first_position = self.leading().position.next();
         let (held, took) = self.run_dry(dry_run, time, first_position)?;
@@ -90,6 +92,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         first_position: Position,
     ) -> Result<(Held, Duration), ReplicaError> {
         let context = Context {
+            runaway: None,
+            is_long_chain: false,
             time,
             seed: self.next_draw(),
             first_position,

@@ -29,6 +29,8 @@ pub enum Refusal {
     LeaderLost,
     /// Too many commands are waiting.
     Busy,
+    /// The node's memory for commands is used up.
+    Memory,
     /// The partition has reached its write rate limit; the command has not been and will not be
     /// executed.
     WriteRate,

@@ -88,19 +88,19 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             && self.has_room()
             && let Some(Queued::DryRun(dry_run)) = self.queue.pop_front()
         {
-            self.commands_taken += 1;
             took += self.run_dry_between_batches(dry_run)?;
         }
         Ok(())
     }
 
     fn keep_only_dry_runs(&mut self) {
+        self.take_all_admitted();
         for queued in std::mem::take(&mut self.queue) {
-            let Queued::Input { input, submitted } = queued else {
+            let Queued::Input { input, .. } = queued else {
                 self.queue.push_back(queued);
                 continue;
             };
-            self.commands_taken += usize::from(submitted.is_some());
+
             match input {
                 Input::Client {
                     request: Some(request),

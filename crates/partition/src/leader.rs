@@ -8,10 +8,11 @@ use skep_protocol::{
     CheckpointId, Epoch, EpochEntry, FeatureLevel, Fence, LogEntry, Name, PartitionId,
     ProcessInstanceIntent, RequestId, Response, Sequence, Tenant,
 };
+use skep_system::memory::Reservation;
 use tracing::{error, info};
 
 use crate::dry_run::Held;
-use crate::limits::{ANNOUNCED_TYPES_MAX, DUE_POLL_MS};
+use crate::limits::{ANNOUNCED_TYPES_MAX, DUE_POLL_MS, EPOCH_RETRY_MS};
 use crate::own_work::OwnWork;
 use crate::replica::Replica;
 use crate::{Activity, Consensus, Effects, EpochStart, Refusal, ReplicaError, Role};
@@ -79,9 +80,21 @@ pub(crate) struct Leading {
     pub due_unknown: bool,
     /// When the last look was.
     pub due_polled_at: i64,
+    /// Whether the next batch has to record that the time was set back.
+    pub is_time_reset: bool,
 }
 
 impl Leading {
+    /// The partition's time when the replica's clock shows `now`.
+    pub fn time_at(&self, now: i64, is_controlled: bool) -> i64 {
+        match self.clock {
+            Some(Setting::At(time)) => time,
+            Some(Setting::Ahead(ahead)) => now.saturating_add(ahead),
+            None if is_controlled => now,
+            None => now.max(self.time),
+        }
+    }
+
     /// The earliest time for the next look at due commands.
     pub fn next_poll(&self) -> i64 {
         self.due_polled_at.saturating_add(DUE_POLL_MS)
@@ -132,6 +145,10 @@ pub(crate) struct InFlight {
     /// been executed.
     pub answered_later: Vec<RequestId>,
     pub sends: Vec<Send>,
+    /// The senders of its envelopes.
+    pub heard: Vec<PartitionId>,
+    /// The memory of its commands.
+    pub reservations: Vec<Reservation>,
     pub acknowledgements: Vec<(PartitionId, u64)>,
     pub jobs_available: Vec<(Name, Tenant)>,
     /// Dry runs that have seen the batch.
@@ -162,11 +179,50 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             // A snapshot may still replace the state. Once that is decided, this is called again.
             return;
         }
+        if self.admission.limits.node.clock.is_pending() {
+            let again_at = Some(self.now + EPOCH_RETRY_MS);
+            self.leadership = Leadership::Elected {
+                term,
+                nonce,
+                again_at,
+            };
+            return;
+        }
+        // What this replica's clock showed as a follower is in no log.
+        self.reset_clock();
         let entry = EpochEntry {
             nonce,
             time: self.now,
         };
         self.consensus.propose(LogEntry::Epoch(entry).encode());
+    }
+
+    fn reset_clock(&mut self) {
+        self.now = self
+            .clock
+            .reset(self.admission.limits.node.clock.is_compared());
+        self.rotated_at = self.rotated_at.min(self.now);
+    }
+
+    /// Sets a leader's time back to the node's, with everything that is scheduled by it.
+    pub(crate) fn synchronize_clock(&mut self) -> Result<(), ReplicaError> {
+        if !self.is_leading() {
+            return Ok(());
+        }
+        let before = self.now;
+        self.reset_clock();
+        let now = self.now;
+        info!(
+            partition = self.config.partition.0,
+            back_ms = before - now,
+            "reset the partition's time"
+        );
+        let leading = self.leading();
+        (leading.time, leading.due_polled_at, leading.is_time_reset) = (now, i64::MIN, true);
+        self.own_work.paused_until = 0;
+        self.forget_measured();
+        self.cuts.reschedule(now);
+        self.resend_all()
     }
 
     /// Proposes the epoch entry again if it was refused, after a pause.
@@ -225,6 +281,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             due_at: None,
             due_unknown: true,
             due_polled_at: i64::MIN,
+            is_time_reset: false,
         });
         info!(
             partition = self.config.partition.0,
@@ -317,6 +374,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         });
         self.overlay.drop_pending();
         self.offers.clear();
+        self.windows = Default::default();
+        self.due_fronts = Default::default();
         self.own_work = OwnWork::default();
         self.forget_evaluations();
         if let Leadership::Leading(leading) = former {

@@ -23,6 +23,7 @@
 //!
 //! **Absent on purpose**: openraft, the storage engine, gRPC, HTTP, discovery of members.
 
+pub mod admission;
 mod apply;
 mod backups;
 mod bookkeeping;
@@ -33,6 +34,7 @@ pub mod consensus;
 mod crash_marker;
 mod cuts;
 mod dry_run;
+mod due_fronts;
 mod effects;
 mod empty_batch;
 mod error;
@@ -40,6 +42,7 @@ mod event_queue;
 mod feature_level;
 mod fence;
 mod inbox;
+mod intake;
 mod job_offers;
 mod job_types;
 mod job_waiters;
@@ -52,10 +55,11 @@ mod process;
 mod replace;
 pub mod replay;
 mod replica;
-mod resend;
 pub mod thread;
 mod undelivered;
+mod windows;
 
+pub use admission::FlowControl;
 pub use apply::into_layer;
 pub use backups::FrozenBackup;
 pub use bookkeeping::{BOOKKEEPING_PREFIXES, Bookkeeping, LocalPosition, next_after};
@@ -66,7 +70,7 @@ pub use crash_marker::{CrashMarker, CrashMarkerFile};
 pub use dry_run::{DryRun, DryRunAnswer};
 pub use effects::{Effects, EpochStart, Refusal, Role};
 pub use error::ReplicaError;
-pub use inbox::{Event, FlowControl, Inbox, Receiver, inbox};
+pub use inbox::{Event, Inbox, Receiver, inbox};
 pub use job_types::{JOB_TYPES, JobTypeNames};
 pub use job_waiters::{JobWaiters, Parking};
 pub use metrics::ReplicaMetrics;
@@ -78,3 +82,4 @@ pub use replace::FrozenContent;
 #[cfg(feature = "testkit")]
 pub use replica::testkit;
 pub use replica::{Inspection, Replica, ReplicaConfig};
+pub use windows::Outbox;

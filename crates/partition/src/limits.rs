@@ -2,10 +2,64 @@
 
 use std::time::Duration;
 
-/// Default limit of waiting client commands. At 10,000 commands a second this is 100 ms of work:
-/// with a longer queue, clients would get late answers instead of refusals, which make them back
-/// off.
-pub const INBOX_COMMANDS: u32 = 1024;
+/// Client commands that may wait without a fixed limit. Delay and memory usually limit them first.
+pub const INBOX_COMMANDS: u32 = 65_536;
+
+/// The queueing delay of new work under overload: enough to bridge bursts, and little for a client.
+pub const QUEUE_DELAY_TARGET: Duration = Duration::from_millis(125);
+
+/// Under overload, new work that has waited this long is refused after all.
+pub const QUEUE_DELAY_MAX: Duration = Duration::from_millis(300);
+
+/// Commands with new work that may wait at a node before their delay counts as overload, so that a
+/// bulk start is slowed and not refused.
+pub const BULK_COMMANDS_MAX: usize = 512;
+
+/// The delay that counts as overload however few commands wait: half of the clients' usual timeout.
+pub const BULK_DELAY_MAX: Duration = Duration::from_secs(5);
+
+/// A longer commit is a stall, which says nothing about the next ones.
+pub const COMMIT_TIME_MAX: Duration = Duration::from_secs(1);
+
+/// What a waiting command counts for besides its value.
+pub const COMMAND_OVERHEAD_BYTES: usize = 512;
+
+/// Milliseconds between two evaluations of own work while the disk's reserve is nearly used up.
+pub const OWN_WORK_PAUSE_MS: i64 = 100;
+
+/// Unacknowledged commands on their way to another partition: several batches at either end.
+pub const WINDOW_COMMANDS_MAX: usize = 2_048;
+
+/// The same after a retransmission, until the receiver answers.
+pub const WINDOW_COMMANDS_MIN: usize = 64;
+
+/// The limits of a replica that follow from the configuration.
+#[derive(Clone, Copy, Debug)]
+pub struct ReplicaLimits {
+    /// Its share of the memory for writes that are not in the store.
+    pub write_buffer_bytes: usize,
+    /// Its share of the memory for compiled models.
+    pub model_bytes: usize,
+    /// Elements that an instance may activate without waiting.
+    pub steps_without_wait: u64,
+}
+
+impl ReplicaLimits {
+    /// Only the constants of this module apply.
+    pub const NONE: ReplicaLimits = ReplicaLimits {
+        write_buffer_bytes: usize::MAX,
+        model_bytes: usize::MAX,
+        steps_without_wait: u64::MAX,
+    };
+
+    pub(crate) fn unflushed_bytes(self) -> usize {
+        self.write_buffer_bytes.min(UNFLUSHED_BYTES_MAX)
+    }
+
+    pub(crate) fn layer_bytes(self) -> usize {
+        (self.write_buffer_bytes / 3).min(LAYER_BYTES_MAX)
+    }
+}
 
 /// Batches proposed but not applied. Two: one is being flushed, the other is ready to follow at
 /// once.
@@ -91,18 +145,18 @@ pub const EPOCH_RETRY_MS: i64 = 50;
 pub const ANNOUNCED_TYPES_MAX: usize = 1000;
 
 /// Activations that wait on one node. Further polls wait in their gateway for announcements.
-pub const JOB_WAITERS_MAX: usize = 4_096;
+pub const JOB_WAITERS_MAX: usize = 16_384;
 
 /// Job types in the table of waiters at which those without a waiter are forgotten. That frees at
 /// least half of the table, so it is rare.
 pub const WAITED_TYPES_MAX: usize = 2 * JOB_WAITERS_MAX;
 
-/// Longest job type in that table, whose names thus take at most 4 MiB.
+/// Longest job type in that table, whose names thus take at most 16 MiB.
 pub const WAITED_TYPE_BYTES_MAX: usize = 512;
 
 /// Drained marks in the table of waiters, one for each type, partition and scope, at which all are
 /// forgotten. They take a few megabytes.
-pub const DRAINED_MARKS_MAX: usize = 32 * JOB_WAITERS_MAX;
+pub const DRAINED_MARKS_MAX: usize = 8 * JOB_WAITERS_MAX;
 
 /// How long health reports a loss between partitions: long enough to be seen after a holiday.
 pub const LOSS_REPORTED_MS: i64 = 7 * 24 * 60 * 60 * 1_000;

@@ -10,10 +10,10 @@
 //! - The chains are in the partition's state, by position; this module only has their order. The
 //!   order may differ from leader to leader, the result of an evaluation does not.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use skep_protocol::{Command, Position};
+use skep_protocol::{Command, Key, Position, ProcessInstanceIntent, Record, RecordValue};
 
 use crate::limits::{ASKED_AHEAD_MAX, OWN_AHEAD_MAX};
 
@@ -26,13 +26,29 @@ pub(crate) enum Own {
     Continuation(Position),
 }
 
+/// Instances whose steps a chain counts. A broadcast can reach millions, each for a few steps.
+const COUNTED_INSTANCES_MAX: usize = 4_096;
+
+#[derive(Debug, Default)]
+struct Chain {
+    positions: VecDeque<Position>,
+    /// Activated elements by process instance.
+    steps: BTreeMap<i64, u64>,
+    /// The highest of these numbers, and its instance.
+    busiest: (u64, i64),
+    /// The steps of all instances.
+    total: u64,
+}
+
 /// Queues of the partition's own work; see the module documentation.
 #[derive(Debug, Default)]
 pub(crate) struct OwnWork {
     due: VecDeque<Command>,
-    chains: VecDeque<VecDeque<Position>>,
+    chains: VecDeque<Chain>,
     /// The chain of the running evaluation: the evaluation's follow-up commands are appended to it.
-    current: VecDeque<Position>,
+    current: Chain,
+    /// Nothing is evaluated before this time.
+    pub paused_until: i64,
     /// Whether a due command comes before the next chain.
     is_due_next: bool,
     /// How much more processing time own work has had lately than external commands, in
@@ -45,7 +61,7 @@ impl OwnWork {
     /// which belong together, so they form one chain.
     pub fn of(continuations: Vec<Position>) -> OwnWork {
         let mut own = OwnWork::default();
-        own.current.extend(continuations);
+        own.current.positions.extend(continuations);
         own.evaluated(Vec::new());
         own
     }
@@ -53,6 +69,52 @@ impl OwnWork {
     /// Whether no own work is queued.
     pub fn is_empty(&self) -> bool {
         self.due.is_empty() && self.chains.is_empty()
+    }
+
+    /// When the next piece of work may be evaluated.
+    pub fn ready_at(&self) -> Option<i64> {
+        (!self.is_empty()).then_some(self.paused_until)
+    }
+
+    pub fn is_ready(&self, now: i64) -> bool {
+        self.ready_at().is_some_and(|at| at <= now)
+    }
+
+    /// Counts the elements that the running evaluation has activated.
+    pub fn count_steps(&mut self, records: &[Record]) {
+        let Chain {
+            steps,
+            busiest,
+            total,
+            ..
+        } = &mut self.current;
+        while steps.len() > COUNTED_INSTANCES_MAX {
+            let mean = steps.values().sum::<u64>() / steps.len() as u64;
+            steps.retain(|_, count| *count > mean);
+        }
+
+        for record in records
+            .iter()
+            .filter(|it| it.intent == ProcessInstanceIntent::ElementActivating.into())
+        {
+            if let RecordValue::ProcessInstance(value) = &record.value {
+                let count = steps.entry(value.process_instance_key).or_default();
+                *count += 1;
+                *total += 1;
+                *busiest = (*busiest).max((*count, value.process_instance_key));
+            }
+        }
+    }
+
+    /// The instance of the running chain that has taken more than `steps_max` steps.
+    pub fn runaway(&self, steps_max: u64) -> Option<Key> {
+        let (steps, instance) = self.current.busiest;
+        (steps > steps_max).then_some(Key(instance))
+    }
+
+    /// The steps of the running chain.
+    pub const fn steps(&self) -> u64 {
+        self.current.total
     }
 
     /// Whether a due command is queued.
@@ -72,22 +134,26 @@ impl OwnWork {
 
     /// Takes the next piece of work.
     pub fn next(&mut self) -> Option<Own> {
-        assert!(self.current.is_empty(), "one evaluation after the other");
+        assert!(
+            self.current.positions.is_empty(),
+            "one evaluation after the other"
+        );
         let is_due = self.is_due_next || self.chains.is_empty();
         self.is_due_next = !is_due;
         if is_due && let Some(command) = self.due.pop_front() {
             return Some(Own::Due(command));
         }
         self.current = self.chains.pop_front()?;
-        let position = self.current.pop_front();
+        let position = self.current.positions.pop_front();
         Some(Own::Continuation(position.expect("a chain is not empty")))
     }
 
     /// Ends an evaluation, which has left these follow-up commands.
     pub fn evaluated(&mut self, continuations: Vec<Position>) {
-        self.current.extend(continuations);
-        if !self.current.is_empty() {
-            self.chains.push_back(std::mem::take(&mut self.current));
+        self.current.positions.extend(continuations);
+        let chain = std::mem::take(&mut self.current);
+        if !chain.positions.is_empty() {
+            self.chains.push_back(chain);
         }
     }
 
@@ -95,7 +161,7 @@ impl OwnWork {
     pub fn again(&mut self, own: Own) {
         match own {
             Own::Due(command) => self.due.push_front(command),
-            Own::Continuation(position) => self.current.push_front(position),
+            Own::Continuation(position) => self.current.positions.push_front(position),
         }
     }
 

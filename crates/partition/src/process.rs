@@ -11,11 +11,13 @@ use skep_protocol::{BatchHeader, CheckpointId, Position, RequestId, WriteOp};
 use skep_state::{Layer, LimitExceeded, Op, Transaction};
 use tracing::{error, warn};
 
+use crate::admission::Class;
 use crate::backups::required_before;
+use crate::due_fronts::FromFronts;
 use crate::leader::{InFlight, Leadership, Leading};
 use crate::limits::{
     BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_TIME_MAX, BATCHES_IN_FLIGHT_MAX, DRY_RUNS_HELD_MAX,
-    DUE_RECHECK_MS, REQUESTS_HELD_MAX, UNFLUSHED_BYTES_MAX,
+    DUE_RECHECK_MS, REQUESTS_HELD_MAX,
 };
 use crate::own_work::{Own, OwnWork};
 use crate::replica::{Queued, Replica};
@@ -58,11 +60,15 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         if self.has_room() {
             self.raise_feature_level();
         }
+        if self.has_room() && std::mem::take(&mut self.leading().is_time_reset) {
+            self.propose_barrier(None);
+        }
+        self.shed_late();
         self.feed_due()?;
         self.feed_bans();
         // What is not proposed takes no room, which would end its turn.
         let mut unproposed = Duration::ZERO;
-        while self.has_work() && self.has_room() && unproposed < BATCH_TIME_MAX {
+        while self.has_room() && unproposed < BATCH_TIME_MAX && self.has_work() {
             unproposed += match self.take_dry_run() {
                 Some(dry_run) => self.run_dry_between_batches(dry_run)?,
                 None => self.build_batch()?,
@@ -71,10 +77,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         Ok(())
     }
 
-    fn has_work(&self) -> bool {
+    fn has_work(&mut self) -> bool {
+        self.take_admitted();
         !self.queue.is_empty()
             || !self.offers.is_empty()
-            || !self.own_work.is_empty()
+            || self.own_work.is_ready(self.now)
             || self.cuts.is_due(self.now)
     }
 
@@ -95,7 +102,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         leading.is_serving
             && leading.in_flight.len() < BATCHES_IN_FLIGHT_MAX
             && !leading.in_flight.back().is_some_and(holds_enough)
-            && self.overlay.unflushed_bytes() < UNFLUSHED_BYTES_MAX
+            && self.overlay.unflushed_bytes() < self.config.limits.unflushed_bytes()
     }
 
     /// Looks for due commands, at most every [`DUE_POLL_MS`], and only after the due commands found
@@ -110,7 +117,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         if !wanted || is_early || !self.has_room() {
             return Ok(());
         }
-        let due = self.engine.due(&self.overlay, time)?;
+        let due = self
+            .engine
+            .due(&FromFronts(&self.overlay, &self.due_fronts), time)?;
         let leading = self.leading();
         leading.due_polled_at = now;
         // A command may leave its entry in place for a further step.
@@ -141,7 +150,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     fn note_due_times(&mut self) {
         let writes = self.overlay.batch_writes().iter();
         let stored = writes.filter(|(_, op)| !matches!(op, Op::Delete));
-        let earliest = stored.filter_map(|(key, _)| due_time(key)).min();
+        let earliest = stored
+            .filter_map(|(key, _)| due_time(key).inspect(|_| self.due_fronts.lower(key)))
+            .min();
         let leading = self.leading();
         leading.due_at = leading.due_at.into_iter().chain(earliest).min();
         leading.due_unknown = true;
@@ -185,6 +196,16 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             .into_iter()
             .chain(self.due_recheck_at())
             .min()
+            .filter(|_| works && self.has_room() && !self.own_work.is_due());
+        let own = self.own_work.ready_at();
+        let admitted = self
+            .admission
+            .ready_in()
+            .map(|time| self.now + time.as_micros().div_ceil(1_000) as i64);
+        let held_back = own
+            .into_iter()
+            .chain(admitted)
+            .min()
             .filter(|_| works && self.has_room());
         // What is left after a turn in which nothing was proposed.
         let is_left = !self.queue.is_empty() || works && !self.offers.is_empty();
@@ -192,23 +213,24 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let counts_on = self.remembered.open_incidents.known().is_none();
         let counting = counts_on.then_some(self.now);
         let cut = self.cuts.wake_at(self.has_room(), self.now);
-        [due, waiting, counting, cut, self.resend.overdue_at()]
-            .into_iter()
-            .flatten()
-            .min()
+        [
+            due,
+            waiting,
+            counting,
+            cut,
+            held_back,
+            self.windows.overdue_at(),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 
     /// Time of the next batch: the leader's clock, which never goes back within the partition
     /// unless clients may set it.
     pub(crate) fn batch_time(&mut self) -> i64 {
         let (now, is_controlled) = (self.now, self.config.controls_clock);
-        let leading = self.leading();
-        match leading.clock {
-            Some(Setting::At(time)) => time,
-            Some(Setting::Ahead(ahead)) => now.saturating_add(ahead),
-            None if is_controlled => now,
-            None => now.max(leading.time),
-        }
+        self.leading().time_at(now, is_controlled)
     }
 
     /// Reads what a client has done to the clock.
@@ -243,6 +265,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 requests: Vec::new(),
                 answered_later: Vec::new(),
                 sends: Vec::new(),
+                heard: Vec::new(),
+                reservations: Vec::new(),
                 acknowledgements: Vec::new(),
                 jobs_available: Vec::new(),
                 dry_runs: Vec::new(),
@@ -287,6 +311,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         }
         self.serve_waiters(&mut building)?;
         self.crash_marker.clear();
+        building.effects.reservations = std::mem::take(&mut self.reservations);
         let is_empty = building.commands > 0 && building.records == 0;
         if is_empty && self.only_answers(&building.effects) {
             return Ok(self.drop_empty(building));
@@ -331,7 +356,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 ..
             })
         );
-        self.queue.is_empty() || (self.own_work.is_first() && !has_bans)
+        self.queue.is_empty()
+            || (self.own_work.is_first() && self.own_work.is_ready(self.now) && !has_bans)
     }
 
     /// Takes the next input, which is no dry run.
@@ -343,6 +369,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     }
 
     fn next_own(&mut self) -> Result<Option<Input>, ReplicaError> {
+        if !self.own_work.is_ready(self.now) {
+            return Ok(None);
+        }
         Ok(match self.own_work.next() {
             Some(Own::Due(command)) => Some(Input::Internal(command)),
             Some(Own::Continuation(position)) => {
@@ -373,21 +402,26 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             None => return Ok(None),
         };
         if let Some(submitted) = submitted {
-            self.commands_taken += 1;
             self.metrics.waited(submitted.elapsed());
         }
         Ok(Some(input))
     }
 
-    fn evaluate(&mut self, input: Input, building: &mut Building) -> Result<(), ReplicaError> {
+    fn context(&mut self, input: &Input, building: &Building) -> Result<Context, ReplicaError> {
         let context = Context {
+            runaway: self.own_work.runaway(self.config.limits.steps_without_wait),
+            is_long_chain: self.own_work.steps() > self.config.limits.steps_without_wait,
             time: building.time,
             seed: self.draw(),
             first_position: building.next_position(),
             key_floor: self.config.key_floor.max(self.effects.key_floor()),
             feature_level: self.leading().feature_level,
         };
-        let context = self.with_unused_keys(&input, context)?;
+        self.with_unused_keys(input, context)
+    }
+
+    fn evaluate(&mut self, input: Input, building: &mut Building) -> Result<(), ReplicaError> {
+        let context = self.context(&input, building)?;
         let request = request_of(&input);
         let begun = Instant::now();
         let (mut outcome, writes) = self.evaluate_safely(&input, &context)?;
@@ -404,11 +438,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             self.metrics.evaluated(command.intent, elapsed);
         }
         let took = self.stopwatch.read(elapsed, outcome.records.len());
-        let is_own = matches!(input, Input::Internal(_) | Input::Continuation { .. });
+
         building.took += took;
         self.note_jobs(&input, &mut outcome);
-        self.own_work.took(is_own, took);
-        self.own_work.evaluated(outcome.continuations);
+        self.account(&input, &mut outcome, took);
+        self.charge(&input, &outcome, begun, elapsed);
         self.overlay.absorb(writes);
         if outcome.purges {
             self.own_work = OwnWork::default();
@@ -439,6 +473,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             false => effects.responses.extend(outcome.responses),
         }
         effects.sends.extend(outcome.sends);
+        if let Input::Envelope(envelope) = &input {
+            effects.heard.push(envelope.source);
+        }
         effects.acknowledgements.extend(outcome.acknowledgements);
         let groups = outcome.jobs_available.into_iter();
         effects
@@ -450,6 +487,20 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             building.inputs.push((input, context));
         }
         Ok(())
+    }
+
+    /// Counts an evaluation's time and steps, and queues its follow-up commands.
+    fn account(&mut self, input: &Input, outcome: &mut Outcome, took: Duration) {
+        let is_own = matches!(input, Input::Internal(_) | Input::Continuation { .. });
+        // Timers and follow-up commands finish work, so they get three times as much as new work.
+        let is_new = matches!(input, Input::Client { command, .. } if Class::of(command.intent) == Class::Start);
+        self.own_work
+            .took(is_own, if is_new { took * 3 } else { took });
+        if !outcome.continuations.is_empty() {
+            self.own_work.count_steps(&outcome.records);
+        }
+        self.own_work
+            .evaluated(std::mem::take(&mut outcome.continuations));
     }
 
     /// Evaluates an input in a transaction. After a panic or an exceeded limit, drops the
@@ -510,7 +561,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     fn propose(&mut self, mut building: Building) {
         building.effects.last_position =
             Position(building.first_position.0 + building.records as i64 - 1);
-        self.records_written += building.records as u64;
+        self.admission.wrote(building.records as u64);
         building.effects.activity.last_position = building.effects.last_position;
         let checkpoint = building.effects.checkpoint;
         self.cuts.proposed(building.records, checkpoint, self.now);

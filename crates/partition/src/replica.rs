@@ -8,13 +8,16 @@ use prost::Message as _;
 use skep_engine::{Engine, EngineConfig, Input, Rules, Subject, TimeZone};
 use skep_protocol::{BatchEncoder, CheckpointId, Command, Fence, Key, NodeId, PartitionId};
 use skep_state::{Applied, Overlay, Store};
+use skep_system::memory::Reservation;
 use tracing::{info, warn};
 
+use crate::admission::{Admission, FlowControl};
 use crate::channels::Channels;
 use crate::clock::Clock;
 use crate::consensus::{ConsensusEvent, Unproposed};
 use crate::crash_marker::{CrashMarker, NoCrashMarker};
 use crate::cuts::Cuts;
+use crate::due_fronts::DueFronts;
 use crate::feature_level::read_supported;
 use crate::fence::Fences;
 use crate::job_types::JobTypeNames;
@@ -22,16 +25,16 @@ use crate::job_waiters::JobWaiters;
 use crate::job_waiters::Offer;
 use crate::leader::{Leadership, Lost};
 use crate::limits::{
-    ENVELOPES_WAITING_MAX, EPOCH_RETRY_MS, LAYER_AGE_MS_MAX, LAYER_BYTES_MAX, REPLAY_BYTES_MAX,
-    UNFLUSHED_BYTES_MAX,
+    ENVELOPES_WAITING_MAX, EPOCH_RETRY_MS, LAYER_AGE_MS_MAX, REPLAY_BYTES_MAX, ReplicaLimits,
 };
 use crate::metrics::ReplicaMetrics;
 use crate::metrics::activity::Remembered;
+use crate::metrics::ages::Ages;
 use crate::open_incidents::OpenIncidents;
 use crate::own_work::{OwnWork, Stopwatch};
 use crate::replace::HeldBack;
-use crate::resend::Resend;
 use crate::undelivered::Undelivered;
+use crate::windows::{Outbox, Windows};
 use crate::{
     Bookkeeping, Consensus, DryRun, Effects, Event, FrozenBackup, LocalPosition, Reading, Refusal,
     ReplicaError, Role,
@@ -63,6 +66,8 @@ pub struct ReplicaConfig {
     /// As leader, it assigns only keys whose counter is above this value, so that a restored
     /// partition does not reuse the keys of lost work. Below 2^51; it may differ between replicas.
     pub key_floor: u64,
+    /// Its limits.
+    pub limits: ReplicaLimits,
 }
 
 /// What waits to be evaluated.
@@ -70,7 +75,7 @@ pub(crate) enum Queued {
     /// An input.
     Input {
         input: Input,
-        /// When a client's command was received; `None` unless the inbox still counts it.
+        /// When a client's command was received, unless it was evaluated before.
         submitted: Option<Instant>,
     },
     /// A command that is only tried.
@@ -110,9 +115,13 @@ pub struct Replica<C, E> {
     pub(crate) offers: Vec<Offer>,
     pub(crate) undelivered: Undelivered,
     pub(crate) stopwatch: Stopwatch,
-    /// Number of client commands taken from the queue since the caller last asked.
-    pub(crate) commands_taken: usize,
-    pub(crate) records_written: u64,
+    pub(crate) admission: Arc<Admission>,
+    /// The memory of the commands that are in no batch yet.
+    pub(crate) reservations: Vec<Reservation>,
+    pub(crate) envelopes_in_a_row: u32,
+    pub(crate) due_fronts: DueFronts,
+    /// The last entry in the store.
+    durable: LocalPosition,
     pub(crate) remembered: Remembered,
     /// Has the records of the batch being built.
     pub(crate) encoder: BatchEncoder,
@@ -120,7 +129,7 @@ pub struct Replica<C, E> {
     pub(crate) frozen: Vec<FrozenBackup>,
     pub(crate) given_up: Vec<CheckpointId>,
     pub(crate) held_back: HeldBack,
-    pub(crate) resend: Resend,
+    pub(crate) windows: Windows,
     pub(crate) channels: Channels,
     pub(crate) cuts: Cuts,
     pub(crate) fences: Fences,
@@ -177,15 +186,18 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             undelivered: Undelivered::default(),
             offers: Vec::new(),
             stopwatch: Stopwatch::default(),
-            commands_taken: 0,
-            records_written: 0,
+            admission: Arc::new(Admission::new(FlowControl::default())),
+            reservations: Vec::new(),
+            envelopes_in_a_row: 0,
+            due_fronts: DueFronts::default(),
+            durable: local,
             remembered: Remembered::default(),
             encoder: BatchEncoder::default(),
             metrics: Arc::default(),
             frozen: Vec::new(),
             given_up: Vec::new(),
             held_back: HeldBack::default(),
-            resend: Resend::default(),
+            windows: Windows::default(),
             channels: Channels::default(),
             crash_marker: Box::new(NoCrashMarker),
             to_ban: Vec::new(),
@@ -232,8 +244,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             Event::Consensus(event) => self.handle_consensus(event)?,
             Event::Flushed(ticket) => {
                 self.overlay.flushed(&ticket);
-                let durable = LocalPosition::read(ticket.meta())?;
-                self.consensus.state_durable(durable.raft_index());
+                self.durable = LocalPosition::read(ticket.meta())?;
+                self.consensus.state_durable(self.durable.raft_index());
                 self.tell_taken();
                 self.tell_held();
             }
@@ -246,7 +258,12 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             Event::Freeze(frozen) => frozen(self.freeze_content()),
             Event::HoldBack { attempt, held } => self.hold_back(attempt, held),
             Event::WriteBackAgain { attempt } => self.write_back_again(attempt),
-            Event::Stop => {}
+            Event::ReleaseLog => {
+                self.rotated_at = 0;
+                self.consensus.release_log(self.durable.raft_index());
+            }
+            Event::SynchronizeClock => self.synchronize_clock()?,
+            Event::Admitted | Event::Stop => {}
         }
         Ok(())
     }
@@ -277,7 +294,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     /// While flushing is paused for a snapshot, entries are taken in any case: the snapshot itself
     /// comes through consensus, and then replaces what they wrote.
     pub(crate) fn tell_taken(&mut self) {
-        let room = self.held_back.is_on() || self.overlay.unflushed_bytes() < UNFLUSHED_BYTES_MAX;
+        let room = self.held_back.is_on()
+            || self.overlay.unflushed_bytes() < self.config.limits.unflushed_bytes();
         if self.untold_bytes > 0 && room {
             self.consensus.taken(std::mem::take(&mut self.untold_bytes));
         }
@@ -329,20 +347,19 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         if !matches!(self.leadership, Leadership::Follower) {
             return;
         }
+        self.take_all_admitted();
         for queued in std::mem::take(&mut self.queue) {
             match queued {
                 Queued::Input {
                     input: Input::Client { request, .. },
-                    submitted,
+                    ..
                 } => {
-                    self.commands_taken += usize::from(submitted.is_some());
                     if let Some(request) = request {
                         self.effects.refuse(request, refusal.clone());
                     }
                 }
                 Queued::Input { .. } => {}
                 Queued::DryRun(dry_run) => {
-                    self.commands_taken += 1;
                     (dry_run.answer)(Err(refusal.clone()));
                 }
             }
@@ -350,7 +367,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     }
 
     fn write_back_if_due(&mut self) {
-        let full = self.overlay.active_bytes() > LAYER_BYTES_MAX
+        let full = self.overlay.active_bytes() > self.config.limits.layer_bytes()
             || self.log_bytes_since_rotation > REPLAY_BYTES_MAX;
         let old =
             self.log_bytes_since_rotation > 0 && self.now - self.rotated_at > LAYER_AGE_MS_MAX;
@@ -390,11 +407,6 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         z ^ (z >> 31)
     }
 
-    /// Number of client commands that have left the queue since the last call.
-    pub fn take_commands_taken(&mut self) -> usize {
-        std::mem::take(&mut self.commands_taken)
-    }
-
     /// Names of the job types that its tallies have numbers for.
     pub fn job_types(&self) -> JobTypeNames {
         self.remembered.job_types.names()
@@ -405,11 +417,6 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         Arc::clone(&self.metrics)
     }
 
-    /// Number of records proposed since the last call.
-    pub fn take_records_written(&mut self) -> u64 {
-        std::mem::take(&mut self.records_written)
-    }
-
     /// Number of frozen layers that are being written to the store.
     pub fn layers_to_flush(&self) -> usize {
         self.overlay.frozen_layers()
@@ -417,6 +424,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
     /// A read-only look at the replica.
     pub fn inspect(&self) -> Inspection<'_> {
+        let leading = match &self.leadership {
+            Leadership::Leading(leading) => Some(leading),
+            _ => None,
+        };
         Inspection {
             role: if self.is_leading() {
                 Role::Leader
@@ -427,7 +438,14 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             fence: self.fences.applied,
             log_id: self.local,
             unflushed_bytes: self.overlay.unflushed_bytes(),
-            waiting: self.queue.len(),
+            waiting: self.queue.len() + self.admission.waiting(),
+
+            time: leading.map_or(self.applied.time, |it| {
+                it.time_at(self.now, self.config.controls_clock)
+            }),
+            now: self.now,
+            windows: &self.windows,
+            ages: &self.remembered.ages,
             frozen: &self.frozen,
             state: self.overlay.applied(),
         }
@@ -497,6 +515,7 @@ fn new_engine(config: &ReplicaConfig) -> Engine {
         rules: config.rules,
         has_unique_business_ids: config.has_unique_business_ids,
     })
+    .with_model_cache(config.limits.model_bytes)
 }
 
 /// The visible state of a replica between two events.
@@ -517,71 +536,27 @@ pub struct Inspection<'a> {
     pub frozen: &'a [FrozenBackup],
     /// The applied state.
     pub state: Applied<'a>,
+    /// The partition's time, in epoch milliseconds.
+    pub time: i64,
+    now: i64,
+    windows: &'a Windows,
+    ages: &'a Ages,
 }
 
-/// Hooks for the simulator.
+impl Inspection<'_> {
+    /// The leader's commands for other partitions that are not acknowledged.
+    pub fn outboxes(&self) -> Vec<Outbox> {
+        self.windows.outboxes(self.now)
+    }
+
+    /// How long ago this leader assigned a key, if it did.
+    pub fn age_of(&self, key: Key) -> Option<Duration> {
+        self.ages.of(key, self.time)
+    }
+}
+
 #[cfg(feature = "testkit")]
-pub mod testkit {
-    use skep_engine::{Context, Input};
-    use skep_protocol::{Batch, Epoch, Response, Sequence};
-
-    /// Deliberate faults that the simulator has to find.
-    #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-    pub struct Faults {
-        /// Batches of earlier epochs are applied.
-        pub fence_off: bool,
-        /// Acknowledgements carry no checkpoint id.
-        pub untagged_acknowledgement: bool,
-        /// Answers are sent when a batch is proposed, not when it is applied.
-        pub answer_early: bool,
-        /// The answers of an empty batch do not wait for the batches before it.
-        pub empty_batch_early: bool,
-        /// Envelopes carry an old cut.
-        pub outdated_cut: bool,
-        /// Envelopes are taken before the cut that they carry.
-        pub cut_after_envelope: bool,
-        /// What comes from a partition without cuts is taken as if it had one.
-        pub cut_unmarked: bool,
-        /// A job type counts as drained although no waiter took its new job.
-        pub drained_kept: bool,
-        /// A waiter gets the jobs of all tenants.
-        pub tenant_leak: bool,
-    }
-
-    /// A batch with the inputs that it was evaluated from.
-    #[derive(Debug, Clone)]
-    pub struct Evaluated {
-        /// Inputs in order, each with its context.
-        pub inputs: Vec<(Input, Context)>,
-        /// The resulting batch.
-        pub batch: Batch,
-    }
-
-    /// A batch that was not proposed, since it only answers.
-    #[derive(Debug, Clone)]
-    pub struct EmptyBatch {
-        /// The last batch that was proposed before.
-        pub after: (Epoch, Sequence),
-        /// Inputs in order, each with its context.
-        pub inputs: Vec<(Input, Context)>,
-        /// The answers.
-        pub responses: Vec<Response>,
-    }
-
-    /// The simulator's hooks into a replica.
-    #[derive(Debug, Default)]
-    pub struct Testkit {
-        /// Deliberate faults.
-        pub faults: Faults,
-        /// Batches proposed since the last call that took them. Recorded only if the simulator asks
-        /// for it, since a build of the whole workspace enables this feature in the broker too.
-        pub evaluated: Option<Vec<Evaluated>>,
-        /// Likewise, the batches that were not proposed.
-        pub empty: Vec<EmptyBatch>,
-        /// Replaces [`crate::limits::DUE_RECHECK_MS`].
-        pub due_recheck_ms: Option<i64>,
-    }
-}
+pub mod testkit;
 
 #[cfg(feature = "testkit")]
 impl<C, E> Replica<C, E> {

@@ -1,9 +1,11 @@
 //! Runs a replica on a thread of its own.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
+use skep_system::cluster_clock::ClusterClock;
 use tracing::{error, info};
 
 use crate::leader::Leadership;
@@ -58,13 +60,13 @@ impl ReplicaThread {
 /// The clocks behind the time of batches.
 struct Clocks {
     began: Instant,
+    wall: Arc<ClusterClock>,
 }
 
 impl Clocks {
     fn read(&self) -> Reading {
-        let wall = SystemTime::now().duration_since(UNIX_EPOCH);
         Reading {
-            wall: wall.map_or(0, |since| since.as_millis() as i64),
+            wall: self.wall.now_ms(),
             monotonic: self.began.elapsed().as_millis() as i64,
         }
     }
@@ -76,8 +78,10 @@ fn run<C: Consensus, E: Effects>(
 ) -> Result<(), ReplicaError> {
     let clocks = Clocks {
         began: Instant::now(),
+        wall: Arc::clone(&receiver.admission().limits.node.clock),
     };
     replica.go_by_clock();
+    replica.set_admission(Arc::clone(receiver.admission()));
     let mut is_busy = false;
     loop {
         let wait = replica.wake_in().map_or(IDLE_WAIT, |millis| {
@@ -106,11 +110,6 @@ fn run<C: Consensus, E: Effects>(
             }
         }
         replica.run(now)?;
-        let taken = replica.take_commands_taken();
-        for _ in 0..taken {
-            receiver.command_taken();
-        }
-        receiver.wrote(replica.take_records_written());
     }
 }
 

@@ -68,6 +68,10 @@ features! {
     ClusterRecord = V4,
     /// Channels between partitions that detect a loss, and continue after it.
     ChannelResync = V4,
+    /// Requests that set a partition's time back to that of the brokers.
+    ClockSynchronization = V4,
+    /// Commands that their sender can withdraw while they wait.
+    CommandWithdrawal = V4,
     /// Incidents for conditional events whose condition exceeds a limit.
     ConditionIncidents = V4,
     /// Data directories whose metadata is in one control file.

@@ -42,7 +42,8 @@ pub enum NodeMessage {
         /// The tenant of the jobs.
         tenant: Tenant,
     },
-    /// The sender withdraws its [`NodeRequest::AwaitJobs`] with this id, which is still answered.
+    /// The sender withdraws its [`NodeRequest::AwaitJobs`] or [`NodeRequest::Submit`] with this id,
+    /// which is still answered.
     WithdrawWait(u64),
 }
 
@@ -153,6 +154,17 @@ pub enum NodeRequest {
     /// Activate jobs on any partition that the node leads, as soon as there are some. The sender
     /// chooses the id.
     AwaitJobs(u64, JobWait),
+    /// Like [`NodeRequest::Execute`], but the sender can withdraw it until it is evaluated.
+    Submit {
+        /// Chosen by the sender.
+        id: u64,
+        /// The partition.
+        partition: PartitionId,
+        /// The command.
+        command: Command,
+    },
+    /// Set the time of a partition that the node leads to the node's time.
+    SynchronizeClock(PartitionId),
 }
 
 /// A replica's steps for a backup.
@@ -382,6 +394,13 @@ pub fn encode_dry_run(partition: PartitionId, command: &Command) -> Vec<u8> {
     encode_about(7, partition, command)
 }
 
+/// Encodes [`NodeRequest::Submit`] from a borrowed command.
+pub fn encode_submit(id: u64, partition: PartitionId, command: &Command) -> Vec<u8> {
+    let mut out = encode_about(11, partition, command);
+    put_varint(&mut out, id);
+    out
+}
+
 fn encode_about(kind: u8, partition: PartitionId, command: &Command) -> Vec<u8> {
     let mut out = begin(kind);
     put_varint(&mut out, u64::from(partition.0));
@@ -405,6 +424,12 @@ impl NodeRequest {
                 wait.encode(&mut out);
                 return out;
             }
+            NodeRequest::Submit {
+                id,
+                partition,
+                command,
+            } => return encode_submit(*id, *partition, command),
+            NodeRequest::SynchronizeClock(partition) => (12, partition),
             NodeRequest::LatestCheckpoint(partition) => (1, partition),
             NodeRequest::KnownBackups(partition) => (2, partition),
             NodeRequest::Rebalance(partition) => (3, partition),
@@ -467,6 +492,12 @@ impl NodeRequest {
                 command: command(reader)?,
             },
             8 => NodeRequest::AwaitJobs(reader.varint("wait id")?, JobWait::decode(reader)?),
+            11 => NodeRequest::Submit {
+                partition: partition(reader)?,
+                command: command(reader)?,
+                id: reader.varint("command id")?,
+            },
+            12 => NodeRequest::SynchronizeClock(partition(reader)?),
             kind => return Err(unknown("node request kind", kind)),
         };
         all_read(reader, request)

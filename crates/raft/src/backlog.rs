@@ -10,6 +10,7 @@ const BYTES_MAX: u64 = 64 << 20;
 
 #[derive(Default)]
 pub(crate) struct Backlog {
+    bytes_max: u64,
     handed_over: AtomicU64,
     taken: AtomicU64,
     closed: AtomicBool,
@@ -17,6 +18,13 @@ pub(crate) struct Backlog {
 }
 
 impl Backlog {
+    pub fn new(bytes_max: u64) -> Backlog {
+        Backlog {
+            bytes_max: bytes_max.min(BYTES_MAX),
+            ..Self::default()
+        }
+    }
+
     pub fn handed_over(&self, bytes: u64) {
         self.handed_over.fetch_add(bytes, Ordering::AcqRel);
     }
@@ -37,7 +45,7 @@ impl Backlog {
         let waiting = handed_over
             .load(Ordering::Acquire)
             .saturating_sub(taken.load(Ordering::Acquire));
-        waiting <= BYTES_MAX || self.closed.load(Ordering::Acquire)
+        waiting <= self.bytes_max || self.closed.load(Ordering::Acquire)
     }
 
     /// Waits until there is room for more. There is at most one waiting task.
@@ -56,7 +64,7 @@ mod tests {
 
     #[test]
     fn sender_waits_for_room_in_the_backlog_but_not_after_its_end() {
-        let backlog = Backlog::default();
+        let backlog = Backlog::new(BYTES_MAX);
         backlog.handed_over(BYTES_MAX);
         assert!(backlog.wait().now_or_never().is_some());
         backlog.handed_over(1);

@@ -409,26 +409,18 @@ impl RaftHandle {
         }
     }
 
-    /// Transfers the leadership to the next member in the order of preference (starting again after
-    /// the last one) that can be reached and has nearly all entries. For a leader that cannot work
-    /// at the moment. If the next one cannot either, and does the same, every member gets its turn.
-    ///
-    /// # Errors
-    /// As for [`RaftHandle::transfer_leadership`], and if there is no such member.
-    pub async fn pass_on(&self, time_limit: Duration) -> Result<(), RaftError> {
-        let own = self.members.iter().position(|one| *one == self.node_id);
-        let (before, after) = self.members.split_at(own.map_or(0, |own| own + 1));
-        let reachable = self.reachable();
-        let can_lead = |member: &&u64| {
-            let mut others = reachable.iter();
-            others.any(|(node, matched)| node == *member && self.lacked(*matched) <= NEARLY_ALL)
-        };
-        match after.iter().chain(before).find(can_lead) {
-            Some(next) => self.transfer_leadership(*next, time_limit).await,
-            None => Err(RaftError::Refused(
-                "no other member that can be reached has nearly all of the log".to_owned(),
-            )),
+    /// For a leader: the other members that can be reached and have nearly all entries.
+    pub fn successors(&self) -> Vec<u64> {
+        #[cfg(feature = "testkit")]
+        if crate::testkit::faults().leader_stays {
+            return Vec::new();
         }
+
+        let current = self
+            .reachable()
+            .into_iter()
+            .filter(|(_, matched)| matched.is_some() && self.lacked(*matched) <= NEARLY_ALL);
+        current.map(|(node, _)| node).collect()
     }
 
     /// Transfers the leadership to the preferred member, if it can be reached and has nearly all

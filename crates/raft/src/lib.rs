@@ -35,6 +35,7 @@ mod content;
 mod damaged;
 mod divergence;
 mod handle;
+mod heartbeats;
 mod incoming;
 mod initialized;
 mod inline;

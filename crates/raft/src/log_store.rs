@@ -18,6 +18,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use openraft::{EntryPayload, OptionalSend};
 use skep_log::GroupLog;
 use tokio::sync::{Notify, oneshot};
+use tokio::time::{Duration, Instant};
 
 use crate::catch_up::CatchUp;
 use crate::codec::{self, Meta};
@@ -28,6 +29,10 @@ use crate::types::{Entry, LogId, Membership, StoredMembership, TypeConfig, Vote,
 /// Entries are read in batches of about this size, so that replaying a long log needs little
 /// memory.
 pub(crate) const READ_BYTES: usize = 1 << 20;
+/// Candidate and voters each save a vote, and then the result.
+const SYNCS_PER_ELECTION: u32 = 4;
+/// A stall while a vote is saved must not delay the next election for long.
+const ELECTION_MAX: Duration = Duration::from_secs(3);
 
 #[derive(Clone)]
 pub(crate) struct LogStore {
@@ -36,6 +41,8 @@ pub(crate) struct LogStore {
     flushed: Arc<Flushed>,
     /// Notified when the commit mark has advanced.
     marked: Arc<Notify>,
+    /// When the election of the last saved vote should have ended.
+    election_ends: Arc<Mutex<Instant>>,
     /// What openraft's readers begin with: it takes one for each member that it sends entries to.
     catch_up: Option<CatchUp>,
 }
@@ -74,6 +81,7 @@ impl LogStore {
             meta: Arc::new(Mutex::new(meta)),
             flushed: Arc::default(),
             marked: Arc::default(),
+            election_ends: Arc::new(Mutex::new(Instant::now())),
             catch_up: None,
         })
     }
@@ -164,6 +172,16 @@ impl LogStore {
             drop(meta);
             self.marked.notify_one();
         }
+    }
+
+    /// Whether the last election may still be waiting for disks as slow as this one. Another would
+    /// only interrupt it.
+    pub fn is_election_running(&self) -> bool {
+        Instant::now()
+            < *self
+                .election_ends
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Waits until the commit mark has advanced.
@@ -486,7 +504,14 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             self.queue(set, Box::new(|_| {}));
             return Ok(());
         }
-        self.save(set).await
+        let begun = Instant::now();
+        self.save(set).await?;
+        let duration = (begun.elapsed() * SYNCS_PER_ELECTION).min(ELECTION_MAX);
+        *self
+            .election_ends
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = Instant::now() + duration;
+        Ok(())
     }
 
     async fn append<I>(

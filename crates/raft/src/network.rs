@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::{FutureExt, Stream};
+use futures::{FutureExt, Stream, StreamExt};
 use openraft::base::{BoxFuture as RaftFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::RPCOption;
@@ -18,6 +18,8 @@ use tokio::time::Instant;
 
 use crate::compaction::Kept;
 use crate::content::Fetched;
+use crate::heartbeats::Heartbeats;
+use crate::log_store::LogStore;
 use crate::peers::{PeerError, RaftPeers};
 use crate::piggyback::Piggybacking;
 use crate::pipeline::Pipeline;
@@ -44,6 +46,7 @@ pub(crate) struct Network {
     pub stats: Arc<RaftStats>,
     /// Timeout for the answer to entries, including their sync.
     pub time_limit: Duration,
+    pub store: LogStore,
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
@@ -54,6 +57,14 @@ impl RaftNetworkFactory<TypeConfig> for Network {
             network: self.clone(),
             target,
             told: None,
+            heartbeats: None,
+        }
+    }
+
+    async fn new_heartbeat_client(&mut self, target: u64, node: &()) -> Peer {
+        Peer {
+            heartbeats: Some(Arc::default()),
+            ..self.new_client(target, node).await
         }
     }
 }
@@ -65,6 +76,8 @@ pub(crate) struct Peer {
     target: u64,
     /// The last logged reason why it did not get a snapshot.
     told: Option<String>,
+    /// Set if it sends only heartbeats.
+    heartbeats: Option<Arc<tokio::sync::Mutex<Heartbeats>>>,
 }
 
 impl Peer {
@@ -100,6 +113,21 @@ impl Peer {
             }
             Ok(appended)
         })
+    }
+
+    /// Asks whether the member has voted for a leader, or follows it.
+    pub fn follows(
+        &self,
+        leader: Vote,
+    ) -> impl Future<Output = Result<Appended, CallError>> + use<> {
+        self.call(rpc::encode_survey(), self.network.time_limit)
+            .map(move |answer| {
+                let account = rpc::decode_account(answer?).map_err(|error| unreadable(&error))?;
+                match account.vote.leader_id == leader.leader_id {
+                    true => Ok(Appended::Success),
+                    false => Err(call_error(&PeerError::NoAnswer)),
+                }
+            })
     }
 
     /// Lets the member fetch a snapshot from this one. Returns the latest vote that the member
@@ -149,12 +177,12 @@ impl Peer {
     }
 
     async fn ask(&self, request: Bytes, option: RPCOption) -> Result<Voted, CallError> {
-        let answer = self.call(request, option.soft_ttl()).await?;
+        let answer = self.call(request, option.hard_ttl()).await?;
         rpc::decode_voted(answer).map_err(|error| unreadable(&error))
     }
 }
 
-fn call_error(error: &PeerError) -> CallError {
+pub(crate) fn call_error(error: &PeerError) -> CallError {
     match error {
         // An immediate retry would not help in these cases.
         PeerError::NotConnected | PeerError::Busy | PeerError::Refused(_) => {
@@ -195,7 +223,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> RaftFuture<
         's,
         Result<BoxStream<'s, Result<StreamAppendResult<TypeConfig>, CallError>>, CallError>,
@@ -203,8 +231,20 @@ impl RaftNetworkV2<TypeConfig> for Peer {
     where
         S: Stream<Item = Append> + OptionalSend + Unpin + 'static,
     {
+        let (peer, interval) = (&*self, option.hard_ttl());
+        if let Some(heartbeats) = &peer.heartbeats {
+            let answers: BoxStream<'s, _> = Box::pin(input.then(move |heartbeat| async move {
+                let appended = heartbeats
+                    .lock()
+                    .await
+                    .beat(peer, &heartbeat, interval)
+                    .await?;
+                Ok(appended.into_stream_result(heartbeat.prev_log_id, heartbeat.prev_log_id))
+            }));
+            return Box::pin(futures::future::ready(Ok(answers)));
+        }
         let input = Piggybacking::new(input);
-        let answers: BoxStream<'s, _> = Box::pin(Pipeline::new(self, input));
+        let answers: BoxStream<'s, _> = Box::pin(Pipeline::new(peer, input));
         Box::pin(futures::future::ready(Ok(answers)))
     }
 
@@ -213,6 +253,9 @@ impl RaftNetworkV2<TypeConfig> for Peer {
     }
 
     async fn pre_vote(&mut self, rpc: AskVote, option: RPCOption) -> Result<Voted, CallError> {
+        if self.network.store.is_election_running() {
+            return Err(call_error(&PeerError::NoAnswer));
+        }
         self.network.stats.asks(self.target);
         self.ask(rpc::encode_pre_vote(&rpc), option).await
     }

@@ -72,6 +72,8 @@ pub struct RaftOptions {
     /// A group that starts without a leader continues after this term. It should exceed every term
     /// that any copy of the group has used, as the time in milliseconds does.
     pub first_term: u64,
+    /// Committed bytes that may wait for the replica.
+    pub backlog_bytes_max: u64,
 }
 
 impl RaftOptions {
@@ -89,6 +91,7 @@ impl RaftOptions {
             caution: Duration::ZERO,
             is_copy: false,
             first_term: 0,
+            backlog_bytes_max: u64::MAX,
         }
     }
 
@@ -122,6 +125,7 @@ impl RaftOptions {
     fn network(
         &self,
         group: u32,
+        store: &LogStore,
         (peers, kept, stats): (&Arc<dyn RaftPeers>, &Arc<Kept>, &Arc<RaftStats>),
     ) -> Network {
         Network {
@@ -130,6 +134,7 @@ impl RaftOptions {
             kept: Arc::clone(kept),
             stats: Arc::clone(stats),
             time_limit: self.election_timeout * 2,
+            store: store.clone(),
         }
     }
 
@@ -241,7 +246,7 @@ impl RaftNode {
         let applied = options.applied.map(|(index, term)| log_id(index.0, term));
         let progress = Arc::new(Progress::new(applied.as_ref()));
         let kept = Arc::new(options.kept());
-        let backlog = Arc::new(Backlog::default());
+        let backlog = Arc::new(Backlog::new(options.backlog_bytes_max));
         let machine = StateMachine::new(Parts {
             log: store.clone(),
             events: Arc::clone(&events),
@@ -252,7 +257,7 @@ impl RaftNode {
             members: options.members.iter().copied().collect(),
         });
         let stats = Arc::new(RaftStats::new(options.node_id, &options.members));
-        let network = options.network(group, (&peers, &kept, &stats));
+        let network = options.network(group, &store, (&peers, &kept, &stats));
         let catch_up = CatchUp::new(group, Arc::clone(&kept), Arc::clone(&peers));
         let hurried = Arc::clone(&catch_up.hurried);
         let raft = Raft::new(id, config, network, store.paced(catch_up), machine).await;
@@ -438,6 +443,17 @@ impl Consensus for RaftNode {
     }
 
     fn state_durable(&mut self, index: Index) {
+        self.compact(index, compact_entries());
+    }
+
+    fn release_log(&mut self, index: Index) {
+        self.compact(index, 1);
+    }
+}
+
+impl RaftNode {
+    /// Compacts the log up to `index`, if that frees `entries_min` entries or many bytes.
+    fn compact(&mut self, index: Index, entries_min: u64) {
         if self.is_leader() {
             self.note_needs();
         }
@@ -450,7 +466,7 @@ impl Consensus for RaftNode {
         self.progress.set_durable(index.0);
         let bytes = self.handle.kept.total();
         let (compacted, at_bytes) = self.compacted;
-        if index.0 < compacted + compact_entries() && bytes < at_bytes + COMPACT_BYTES {
+        if index.0 < compacted + entries_min && bytes < at_bytes + COMPACT_BYTES {
             return;
         }
         let triggered = self.handle.raft.trigger();

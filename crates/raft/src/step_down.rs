@@ -4,7 +4,8 @@
 //! these may arrive while the answers come back too late. Then the leader keeps losing its lease,
 //! yet its heartbeats stop others from being elected. So it steps down in three cases: it has had no
 //! lease for as long as a lease lasts, it lost the lease again soon after regaining it, or most
-//! answers were late.
+//! answers were late. If it soon leads again, the others were no better: then it steps down only for
+//! a much longer lapse.
 
 use std::time::Duration;
 
@@ -13,6 +14,10 @@ use tokio::time::Instant;
 /// Number of recent checks that count. At most [`LATE_LOOKS_MAX`] of them may be late.
 const LOOKS: u32 = 8;
 const LATE_LOOKS_MAX: u32 = 5;
+
+/// The leases after a step-down during which a leader is patient, and the lapse that ends that.
+const BACK_OFF_LEASES: u32 = 60;
+const PATIENT_LEASES: u32 = 6;
 
 /// Limits for the age of a quorum's latest answers.
 #[derive(Debug, Clone, Copy)]
@@ -58,6 +63,8 @@ pub(crate) struct StepDown {
     late: u32,
     looked: Option<Instant>,
     has_stepped_down: bool,
+    /// Its last step-down in any term.
+    stepped_down_at: Option<Instant>,
 }
 
 impl StepDown {
@@ -70,6 +77,7 @@ impl StepDown {
             late: 0,
             looked: None,
             has_stepped_down: false,
+            stepped_down_at: None,
         }
     }
 
@@ -80,12 +88,23 @@ impl StepDown {
             *self = Self {
                 term,
                 lapsed: Some(now),
+                stepped_down_at: self.stepped_down_at,
                 ..Self::new(self.bounds)
             };
         }
         let lapses = self.lapses(answers, now);
         let is_late = self.is_late(answers, now);
-        let must_step_down = (lapses || is_late) && !self.has_stepped_down;
+        let lease = self.bounds.lease;
+        let is_patient = self
+            .stepped_down_at
+            .is_some_and(|at| now - at < lease * BACK_OFF_LEASES)
+            && self
+                .lapsed
+                .is_none_or(|at| now - at < lease * PATIENT_LEASES);
+        let must_step_down = (lapses || is_late) && !is_patient && !self.has_stepped_down;
+        if must_step_down {
+            self.stepped_down_at = Some(now);
+        }
         self.has_stepped_down |= must_step_down;
         must_step_down
     }
@@ -197,10 +216,11 @@ mod tests {
     fn leader_steps_down_only_once_in_a_term() {
         let mut step_down = StepDown::new(BOUNDS);
         let now = Instant::now();
-        for term in [1, 2] {
+        for (term, lapse) in [(1, LEASE), (2, LEASE * PATIENT_LEASES)] {
             assert!(!step_down.must_step_down(term, Missing, now));
-            assert!(step_down.must_step_down(term, Missing, now + LEASE));
-            assert!(!step_down.must_step_down(term, Missing, now + LEASE * 2));
+            assert!(!step_down.must_step_down(term, Missing, now + lapse / 2));
+            assert!(step_down.must_step_down(term, Missing, now + lapse));
+            assert!(!step_down.must_step_down(term, Missing, now + lapse * 2));
         }
     }
 }

@@ -93,6 +93,12 @@ impl Subscription {
         Index(self.released.load(Ordering::Relaxed))
     }
 
+    /// The percentage of a limited retention that the entries from `next` on take.
+    pub fn percent_held(&self, next: Index) -> u64 {
+        let steps = self.steps.lock().unwrap_or_else(PoisonError::into_inner);
+        steps.iter().filter(|(first, _)| *first >= next).count() as u64 * 100 / STEPS
+    }
+
     fn snapshot_end(&self) -> Index {
         Index(self.snapshot_end.load(Ordering::Acquire))
     }

@@ -31,6 +31,8 @@ pub struct Faults {
     pub memory_ignored: bool,
     /// A member that catches up is paced although commits wait for it.
     pub standstill_ignored: bool,
+    /// A leader finds no successor.
+    pub leader_stays: bool,
 }
 
 impl Faults {
@@ -43,6 +45,7 @@ impl Faults {
         restored_votes: false,
         memory_ignored: false,
         standstill_ignored: false,
+        leader_stays: false,
     };
 }
 

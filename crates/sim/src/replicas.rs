@@ -231,7 +231,6 @@ impl World {
         let Some(replica) = self.host(place).replica.as_mut() else {
             return Ok(());
         };
-        replica.take_commands_taken();
         let effects = replica.effects().take();
         let evaluated = replica
             .testkit()
@@ -298,6 +297,7 @@ impl World {
                     | Refusal::Busy
                     | Refusal::WriteRate
                     | Refusal::DiskFull
+                    | Refusal::Memory
                     | Refusal::Fenced => partition.reference.once.refuse(partition.id, request),
                 }
             }
@@ -514,6 +514,7 @@ impl World {
             let makes_none = without_cuts > 0 && self.random.chance(without_cuts);
             let cuts_ms = self.settings.cuts_ms.filter(|_| !makes_none);
             let config = ReplicaConfig {
+                limits: skep_partition::limits::ReplicaLimits::NONE,
                 partition: self.partitions[partition].id,
                 partition_count: self.partitions.len() as u32,
                 message_partitions: self.partitions.len() as u32,
@@ -546,8 +547,7 @@ impl World {
             host.makes_cuts = cuts_ms.is_some();
             host.log_begin = journals::beginning(&replica.inspect())?;
             let log_id = replica.inspect().log_id;
-            let applied = log_id.index;
-            host.committed_end = applied + 1;
+            host.committed_end = log_id.index + 1;
             stored.push(Stored {
                 applied: log_id,
                 store: host.store.clone(),
@@ -562,7 +562,7 @@ impl World {
             host.replicating = false;
             let member = &mut self.partitions[partition].group.members[node];
             member.up = true;
-            member.delivered = applied;
+            member.delivered = log_id.index;
             if plant != Some(Plant::SyncOff) {
                 self.check_state(place, Depth::Content)?;
             }

@@ -44,6 +44,8 @@ enum ClusterCommand {
     },
     /// Accept that the cluster starts without the data in its backup store.
     AcceptEmpty(Confirmation),
+    /// Set the partitions' time back to the brokers' clocks, after a clock was ahead.
+    SyncClock(Confirmation),
 }
 
 /// Runs a subcommand.
@@ -54,13 +56,14 @@ pub async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
     };
     match arguments.command {
         ClusterCommand::Status => {
-            let status = cluster.call("status", None).await?;
+            let status = cluster.call("cluster/status", None).await?;
             cluster.print(&status, &describe_status(&status))
         }
         ClusterCommand::Recover {
             force,
             confirmation,
         } => cluster.recover(force, &confirmation).await,
+        ClusterCommand::SyncClock(confirmation) => cluster.sync_clock(&confirmation).await,
         ClusterCommand::AcceptEmpty(confirmation) => cluster.accept_empty(&confirmation).await,
     }
 }
@@ -73,17 +76,17 @@ struct Cluster {
 impl Cluster {
     async fn recover(&self, force: bool, confirmation: &Confirmation) -> Result<(), Failure> {
         let body = |dry_run: bool| Some(json!({"dryRun": dry_run, "force": force}));
-        let plan = self.call("recover", body(true)).await?;
+        let plan = self.call("cluster/recover", body(true)).await?;
         if !self.confirm(&plan, &describe_plan(&plan), confirmation)? {
             return Ok(());
         }
-        let result: QuorumRecovery = self.call("recover", body(false)).await?;
+        let result: QuorumRecovery = self.call("cluster/recover", body(false)).await?;
         self.print(&result, "The listed partitions have leaders again. Stop no broker before 'skep cluster status' shows that it is safe.\n")
     }
 
     async fn accept_empty(&self, confirmation: &Confirmation) -> Result<(), Failure> {
         let body = |dry_run: bool| Some(json!({"dryRun": dry_run}));
-        let plan: Value = self.call("acceptEmptyStart", body(true)).await?;
+        let plan: Value = self.call("cluster/acceptEmptyStart", body(true)).await?;
         if plan["emptyStart"] != true {
             return self.print(
                 &plan,
@@ -94,8 +97,18 @@ impl Cluster {
         if !self.confirm(&plan, text, confirmation)? {
             return Ok(());
         }
-        let result: Value = self.call("acceptEmptyStart", body(false)).await?;
+        let result: Value = self.call("cluster/acceptEmptyStart", body(false)).await?;
         self.print(&result, "The empty start is accepted.\n")
+    }
+
+    async fn sync_clock(&self, confirmation: &Confirmation) -> Result<(), Failure> {
+        let text = "Every partition will return to the time of the brokers' clocks. Timers and timeouts that were set while its time was ahead keep their due dates, and so end late.\n";
+        if !self.confirm(&json!({}), text, confirmation)? {
+            return Ok(());
+        }
+        let result: Value = self.call("clock/synchronize", Some(json!({}))).await?;
+        let time = text::line(result["instant"].as_str().unwrap_or_default());
+        self.print(&result, &format!("The time of all partitions is {time}.\n"))
     }
 
     /// Shows a plan, and returns whether to execute it.
@@ -127,7 +140,7 @@ impl Cluster {
         body: Option<Value>,
     ) -> Result<T, Failure> {
         let method = body.as_ref().map_or(Method::GET, |_| Method::POST);
-        let path = format!("/actuator/cluster/{name}");
+        let path = format!("/actuator/{name}");
         let (status, body) = self
             .api
             .call(method, &path, body.map(|it| it.to_string()))
@@ -141,7 +154,7 @@ impl Cluster {
         let reason = match body["message"].as_str() {
             Some(message) if status != 404 => text::line(message),
             _ => format!(
-                "{path} answered {status}. Check that --management is a management API of this release that exposes the cluster endpoint"
+                "{path} answered {status}. Check that --management is a management API of this release that exposes this endpoint"
             ),
         };
         Err(match status.is_client_error() {

@@ -6,6 +6,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, TryLockError};
 
 use lsm_tree::config::{BlockSizePolicy, CompressionPolicy, PinningPolicy};
@@ -47,6 +48,8 @@ pub(crate) struct Engine {
     changing: Mutex<()>,
     /// Whether a write waits for a compaction.
     pub(crate) awaited: Arc<Awaited>,
+    /// Whether the next compaction merges all tables.
+    pub(crate) wants_full_compaction: AtomicBool,
     /// The error after which every operation fails.
     failed: OnceLock<StateError>,
     /// Fingerprints of the table files.
@@ -173,6 +176,7 @@ impl Engine {
             pins: Mutex::default(),
             changing: Mutex::default(),
             awaited: Arc::default(),
+            wants_full_compaction: AtomicBool::new(false),
             failed: OnceLock::new(),
             prints: Mutex::default(),
             unread: Mutex::default(),
@@ -333,7 +337,11 @@ impl Engine {
         let before = self.tree.current_version().id();
         let strategy = merges::strategy(&self.tree);
         let oldest = self.oldest_needed();
-        self.change(|| self.guard("compact", || self.tree.compact(strategy, oldest)))?;
+        let compact = || match self.wants_full_compaction.swap(false, Ordering::Relaxed) {
+            true => self.tree.major_compact(merges::TABLE_BYTES, oldest),
+            false => self.tree.compact(strategy, oldest),
+        };
+        self.change(|| self.guard("compact", compact))?;
         Ok(self.tree.current_version().id() != before)
     }
 

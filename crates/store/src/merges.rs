@@ -10,7 +10,7 @@ use lsm_tree::compaction::{CompactionStrategy, Leveled, PullDown};
 use lsm_tree::{AbstractTree, AnyTree};
 
 /// Target size of tables in a compaction, so that a step takes about a second.
-const TABLE_BYTES: u64 = 32 << 20;
+pub(crate) const TABLE_BYTES: u64 = 32 << 20;
 /// Number of unmerged runs at which a compaction is due.
 const RUNS_DUE: u8 = 4;
 /// Bytes of runs that are only merged with each other. Deleted keys stay in them, and scans have to

@@ -17,7 +17,7 @@ use crate::options::StoreOptions;
 use crate::run::{META_KEY, Run};
 use crate::snapshot::{self, PinnedSnapshot};
 use crate::version::StoreStats;
-use crate::write_back::Compact;
+use crate::write_back::{Compact, WriteBack};
 
 /// A partition's state on disk. All methods can be called from any thread; writes wait for one
 /// another.
@@ -53,6 +53,15 @@ impl PartitionStore {
 
     pub(crate) fn engine(&self) -> &Arc<Engine> {
         &self.engine
+    }
+
+    /// Schedules a merge of all tables, which frees the space of deleted data. Meanwhile it needs
+    /// space for a copy of the live data.
+    pub fn compact_fully(self: Arc<Self>, write_back: &WriteBack) {
+        self.engine
+            .wants_full_compaction
+            .store(true, std::sync::atomic::Ordering::Relaxed);
+        write_back.compact(&(self as Arc<dyn Compact>));
     }
 
     /// Statistics for metrics.

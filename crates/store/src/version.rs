@@ -29,6 +29,10 @@ pub struct StoreStats {
     pub tables: usize,
     /// Number of sorted runs that are not merged yet.
     pub unmerged_runs: usize,
+    /// Number of entries, with tombstones and overwritten values.
+    pub entries: u64,
+    /// Number of tombstones.
+    pub tombstones: u64,
 }
 
 /// Content that never changes.
@@ -66,6 +70,8 @@ impl Version {
                 disk_bytes: tree.disk_space(),
                 tables: tree.table_count(),
                 unmerged_runs: tree.l0_run_count(),
+                entries: tree.approximate_len() as u64,
+                tombstones: tree.tombstone_count(),
             },
             gaps: Gaps::default(),
             recent: Recent::default(),

@@ -150,6 +150,12 @@ impl WriteBack {
         Ok(())
     }
 
+    /// Schedules a compaction without a write.
+    pub(crate) fn compact(&self, store: &Arc<dyn Compact>) {
+        self.shared.lock().add_due(store);
+        self.shared.compact.notify_one();
+    }
+
     /// The error of the last write, if it failed: for the node's health.
     pub fn trouble(&self) -> Option<StateError> {
         self.shared.lock().trouble.clone()

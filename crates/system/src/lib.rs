@@ -1,9 +1,12 @@
-//! Services of the operating system that several crates need: the clock, disk space, durable files
-//! and shutdown.
+//! Services of the operating system that several crates need: clocks, disk space, durable files,
+//! memory and shutdown.
 
 pub mod clock;
+pub mod cluster_clock;
 pub mod disk;
 pub mod durable;
+pub mod memory;
+pub mod process;
 pub mod shutdown;
 
 /// The version of Skep, as shown in backups and in the topology.

@@ -23,6 +23,10 @@ use self::keep_alive::KeepAlive;
 use self::unread::WholeBody;
 use crate::listener::{Accepted, Listener, RequestFilter};
 
+/// Largest read buffer, and so the largest head of a request. A connection keeps its buffer, which
+/// by default grows to 400 KiB with the first large body.
+const BUFFER_BYTES_MAX: usize = 64 << 10;
+
 /// Time limits of connections.
 #[derive(Clone, Copy)]
 struct Timeouts {
@@ -144,6 +148,7 @@ async fn converse(
     let serving = Builder::new()
         .timer(KeepAlive::of(&connection, timeouts.head))
         .header_read_timeout(timeouts.idle)
+        .max_buf_size(BUFFER_BYTES_MAX)
         .serve_connection(TokioIo::new(connection), answer);
     tokio::pin!(serving);
     let stopped = async {

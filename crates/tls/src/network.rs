@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use crate::connection::Connection;
@@ -40,7 +40,7 @@ impl Network {
     /// Opens a port.
     pub async fn listen(&self, address: SocketAddr) -> io::Result<Sockets> {
         match self {
-            Network::Tcp => Ok(TcpListener::bind(address).await?.into()),
+            Network::Tcp => Ok(crate::sockets::bind(address)?.into()),
             Network::Simulated(network) => {
                 Ok(Sockets::simulated(address, network.listen(address)?))
             }

@@ -14,7 +14,7 @@ use crate::connection::Connection;
 use crate::network::Backlog;
 
 /// Connections that wait to be accepted; the system may lower it.
-const BACKLOG: u32 = 1024;
+const BACKLOG: u32 = 16_384;
 
 /// The sockets of a [`Listener`](crate::Listener).
 pub struct Sockets(Port);
@@ -100,6 +100,14 @@ fn ipv6_of(address: SocketAddr) -> Option<SocketAddr> {
         _ => return None,
     };
     Some((ip, address.port()).into())
+}
+
+/// Listens with room for thousands of workers that connect at once.
+pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
+    let listener = std::net::TcpListener::bind(address)?;
+    SockRef::from(&listener).listen(BACKLOG.cast_signed())?;
+    listener.set_nonblocking(true)?;
+    TcpListener::from_std(listener)
 }
 
 fn bind_ipv6(address: SocketAddr) -> io::Result<TcpListener> {

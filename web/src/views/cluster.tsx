@@ -26,6 +26,13 @@ export interface Replica {
   exporterFailure: string | null;
 }
 
+export interface Condition {
+  code: string;
+  severity: "notice" | "warning" | "critical";
+  cause: string;
+  remedy: string;
+}
+
 export interface Broker {
   nodeId: number;
   isConnected: boolean;
@@ -40,9 +47,12 @@ export interface Broker {
   logBytes: number | null;
   indexBytes: number | null;
   problem: string | null;
+  conditions?: Condition[];
   partitions: Replica[];
 }
 
+/** Conditions with a section of their own. */
+const SHOWN_ELSEWHERE = ["BACKUP", "EXPORTER_FAILING"];
 /** A disk with less than this share left needs somebody. */
 const LITTLE_DISK = 0.1;
 
@@ -75,6 +85,10 @@ export function troubles(brokers: Broker[]): string[] {
     for (const { partitionId, health } of broker.isConnected ? broker.partitions : []) {
       if (health !== "healthy")
         found.push(`Partition ${partitionId} is ${health} on broker ${broker.nodeId}.`);
+    }
+    for (const { code, cause, remedy } of broker.conditions ?? []) {
+      if (!SHOWN_ELSEWHERE.includes(code))
+        found.push(`Broker ${broker.nodeId}: ${cause}. ${remedy}`);
     }
     const { diskFreeBytes: free, diskBytes: size } = broker;
     if (free != null && size && free / size < LITTLE_DISK) {

@@ -11,6 +11,11 @@ pub trait Cluster: Send + Sync + 'static {
     /// Whether this node keeps them now.
     fn is_keeper(&self) -> bool;
 
+    /// Whether its clock can be trusted with retention.
+    fn may_delete(&self) -> bool {
+        true
+    }
+
     /// The latest checkpoints of the partitions.
     fn latest(&self) -> BoxFuture<'_, Result<Latest, RequestError>>;
 

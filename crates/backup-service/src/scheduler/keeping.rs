@@ -160,7 +160,9 @@ impl<C: Cluster> Keeper<C> {
             let mut due = cleanup.next_after(last.min(now_ms), &self.settings.zone);
             if due <= now_ms {
                 due = cleanup.next_after(now_ms, &self.settings.zone);
-                self.clean_up(&seen, now_ms).await?;
+                if self.cluster.may_delete() {
+                    self.clean_up(&seen, now_ms).await?;
+                }
                 self.cleaned_at_ms = Some(now_ms);
             }
             next = next.min(due);

@@ -7,6 +7,7 @@ mod backup;
 mod collector;
 mod collector_model;
 mod copy;
+mod coverage;
 mod golden;
 mod history;
 mod index;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use skep_admin::conditions::{Condition, Kind};
 use skep_admin::{GetStandby, RequestError};
 use skep_cluster::access_checks::AccessChecks;
 use skep_cluster::router::Router;
@@ -81,10 +82,13 @@ impl Node for GatewayAdmin {
             && self.checks.own_refusal().is_none()
     }
 
-    fn problems(&self) -> Vec<String> {
-        let mut problems = self.router.view.problems();
-        problems.extend(self.checks.own_refusal());
-        problems
+    fn conditions(&self) -> Vec<Condition> {
+        [
+            Kind::Membership.each(self.router.view.problems()),
+            Kind::AccessControl.each(self.checks.own_refusal()),
+            self.router.local.observations.conditions(),
+        ]
+        .concat()
     }
 
     fn metrics(&self) -> String {

@@ -21,7 +21,13 @@ const ASSESSMENT_TIMEOUT: Duration = Duration::from_secs(120);
 impl Cluster for ManagedNode {
     fn is_keeper(&self) -> bool {
         let here = self.partitions.get(KEEPING);
-        here.is_some_and(|here| here.leads()) && !self.router.local.fence.get().is_on()
+        here.is_some_and(|here| here.leads())
+            && !self.router.local.fence.get().is_on()
+            && !self.router.local.node.clock.is_wrong()
+    }
+
+    fn may_delete(&self) -> bool {
+        self.router.local.node.clock.allows_deletion()
     }
 
     fn latest(&self) -> BoxFuture<'_, Result<Latest, RequestError>> {

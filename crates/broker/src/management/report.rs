@@ -8,6 +8,8 @@ use skep_admin::{BrokerReport, PartitionReport, ReplicaReport};
 use skep_cluster::partition::Partition;
 use skep_consumers::exporters::Exporters;
 use skep_data_dir::partition_directory;
+use skep_management::Node as _;
+use skep_partition::admission::DiskSpace;
 use skep_protocol::NodeId;
 use skep_system::disk::space;
 
@@ -35,6 +37,7 @@ pub async fn report(node: &ManagedNode) -> BrokerReport {
         open.map(|index| index.statistics().disk_bytes).sum()
     });
     BrokerReport {
+        conditions: node.conditions(),
         release: VERSION.to_owned(),
         started_at_ms: node.started_at_ms,
         disk_free_bytes: space.map(|space| space.free),
@@ -120,11 +123,13 @@ fn refusal(partition: &Partition, leader: Option<NodeId>) -> Option<String> {
     if let Some(failure) = partition.failure() {
         return Some(failure);
     }
-    let inbox = &partition.inbox;
+    let inbox = &partition.inbox.admission;
     match leader {
         _ if partition.leads() => match () {
-            () if inbox.is_disk_full() => Some("The broker is out of disk space".to_owned()),
-            () if inbox.waiting() >= inbox.limits().waiting_max as usize => {
+            () if inbox.disk() > DiskSpace::Enough => {
+                Some("The broker is out of disk space".to_owned())
+            }
+            () if inbox.waiting() >= inbox.limits.waiting_max as usize => {
                 Some("As many commands wait as may wait".to_owned())
             }
             () => None,

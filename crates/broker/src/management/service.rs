@@ -334,7 +334,7 @@ impl Service for AdminService {
     async fn get_cluster_status(&self, _: admin::GetClusterStatus) -> Reply<ClusterStatus> {
         Ok(ClusterStatus {
             members: self.node.membership.members().await,
-            problems: self.node.problems(),
+            problems: admin::conditions::problems(&self.node.conditions()),
         })
     }
 
@@ -416,6 +416,11 @@ impl Service for AdminService {
             ClockChange::Pin(time) => skep_gateway::ClockChange::Pin(time),
             ClockChange::Add(offset) => skep_gateway::ClockChange::Add(offset),
             ClockChange::Reset => skep_gateway::ClockChange::Reset,
+            ClockChange::Synchronize => {
+                let done = self.node.router.synchronize_clocks().await;
+                done.map_err(|error| RequestError::Unavailable(error.to_string()))?;
+                return Ok(self.node.router.local.node.clock.now_ms());
+            }
         };
         let time = change_clock(&*self.node.router, change, LEADER_TIMEOUT).await?;
         Ok(time.unwrap_or_else(|| now_ms() as i64))

@@ -97,7 +97,7 @@ impl FlowMetrics {
         }
         let in_flight = self.in_flight.get_or_create(&label);
         in_flight.set(requests.waiting(one.id) as i64);
-        let limits = one.inbox.limits();
+        let limits = &one.inbox.admission.limits;
         let limit = i64::from(limits.waiting_max);
         self.limit.get_or_create(&label).set(limit);
         if let Some(rate) = limits.records_per_second.map(i64::from) {

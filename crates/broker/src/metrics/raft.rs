@@ -82,7 +82,10 @@ impl RaftMetrics {
         self.appended.get_or_create(&group).set(last);
         self.committed.get_or_create(&group).set(committed);
         let label = OfPartition { partition };
-        self.term.get_or_create(&label).set(now.term as i64);
+        // A term can be a time in milliseconds, which many tools would round.
+        self.term
+            .get_or_create(&label)
+            .set((now.term % 10_000_000) as i64);
         let step_downs = self.step_downs.get_or_create(&label);
         step_downs.set(raft.stats().step_downs() as i64);
         let transition = one.transition_ms.load(Ordering::Relaxed);

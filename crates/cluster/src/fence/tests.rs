@@ -31,7 +31,10 @@ fn broker() -> (LocalPartitions, Receiver) {
     let view = ClusterView::of_broker(NodeId(0), String::new(), shape, [ID], None);
     let (inbox, receiver) = inbox(FlowControl::default());
     let partitions = Partitions::new(Arc::new(view), 1, vec![Partition::new(ID, inbox)]);
-    (LocalPartitions::new(partitions), receiver)
+    (
+        LocalPartitions::new(partitions, FlowControl::default().node),
+        receiver,
+    )
 }
 
 fn command() -> Command {
@@ -48,12 +51,8 @@ async fn execute(
         return refused.map(drop);
     }
     meanwhile.await;
-    while let Some(event) = receiver.try_next() {
-        if let Event::Command {
-            request: Some(request),
-            ..
-        } = event
-        {
+    while let Some(admitted) = receiver.admission().take() {
+        if let skep_partition::admission::Work::Command(_, Some(request)) = admitted.work {
             local.requests.respond(Response {
                 request,
                 result: Ok(command()),

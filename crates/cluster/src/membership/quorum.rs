@@ -37,7 +37,7 @@ impl Group<'_> {
         let id = self.id;
         (voters.len() < self.quorum()).then(|| match self.brokers.len() {
             ..3 => format!("Partition {id} has fewer than three replicas, so it is unavailable while broker {broker} is stopped"),
-            _ => format!("Partition {id} has no quorum without broker {broker}. Wait until brokers {missing:?} run and have caught up"),
+            _ => format!("Partition {id} has no quorum without broker {broker}. Wait until brokers {missing:?} run and have caught up, with working disks"),
         })
     }
 

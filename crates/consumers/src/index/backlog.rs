@@ -97,6 +97,13 @@ impl Backlog {
         self.unwritten.load(Ordering::Relaxed) > self.unwritten_max
     }
 
+    /// Has the index write what it has.
+    pub fn request_flush(&self) {
+        self.unwritten
+            .fetch_max(self.unwritten_max + 1, Ordering::Relaxed);
+        self.feed.look();
+    }
+
     /// Notes that the index writes what it has.
     pub fn written(&self) {
         self.unwritten.store(0, Ordering::Relaxed);

@@ -16,6 +16,8 @@ use tokio::sync::oneshot;
 const WAITING_MAX: usize = 256;
 /// How long an index may work on a question.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+/// The same in the express lane: a little longer than a search counts its matches.
+const EXPRESS_TIMEOUT: Duration = Duration::from_millis(40);
 /// Most threads: the remaining processors are for the partitions.
 const THREADS_MAX: usize = 4;
 /// Lower than that of the partitions, but higher than that of uploads and merges.
@@ -36,22 +38,18 @@ pub struct Searches {
     pub failed: AtomicU64,
 }
 
-/// Threads that answer questions.
-pub struct Searchers {
+/// Threads with a common queue. They end when this is dropped.
+struct Lane {
     work: SyncSender<Work>,
-    /// What is known about the questions.
-    pub seen: Arc<Searches>,
 }
 
-impl Searchers {
-    /// Starts the threads. They end when this is dropped.
-    pub fn spawn() -> std::io::Result<Searchers> {
+impl Lane {
+    fn spawn(name: &str, threads: usize) -> std::io::Result<Lane> {
         let (work, waiting) = sync_channel(WAITING_MAX);
         let waiting = Arc::new(Mutex::new(waiting));
-        let processors = std::thread::available_parallelism().map_or(1, usize::from);
-        for number in 0..(processors / 2).clamp(2, THREADS_MAX) {
+        for number in 0..threads {
             let waiting = Arc::clone(&waiting);
-            let thread = std::thread::Builder::new().name(format!("search-{number}"));
+            let thread = std::thread::Builder::new().name(format!("{name}-{number}"));
             thread.spawn(move || {
                 skep_governor::lower_thread_priority(NICENESS);
                 while let Some(work) = next(&waiting) {
@@ -60,42 +58,85 @@ impl Searchers {
                 }
             })?;
         }
-        let seen = Searches {
-            times: Histogram::new(TIMES),
-            failed: AtomicU64::new(0),
-        };
-        Ok(Searchers {
-            work,
-            seen: Arc::new(seen),
-        })
+        Ok(Lane { work })
     }
 
-    /// Has an index answer a question, unless its client goes away before.
-    pub async fn answer(&self, index: Index, question: Question) -> Result<Answer, QueryError> {
+    /// Runs a search, unless its client goes away before.
+    async fn run<T: Send + 'static>(
+        &self,
+        search: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, QueryError> {
         let (tell, told) = oneshot::channel();
-        let seen = Arc::clone(&self.seen);
         let work = move || {
             if !tell.is_closed() {
-                let begun = Instant::now();
-                let answer = index.answer(&question, begun + ANSWER_TIMEOUT);
-                seen.times.observe(begun.elapsed());
-                seen.failed
-                    .fetch_add(u64::from(answer.is_err()), Ordering::Relaxed);
                 // The client may have gone.
-                let _ = tell.send(answer);
+                let _ = tell.send(search());
             }
         };
         if self.work.try_send(Box::new(work)).is_err() {
             let reason = format!("more than {WAITING_MAX} searches wait; try again later");
             return Err(QueryError::Unavailable(reason));
         }
-        match told.await {
-            Ok(answer) => answer.map_err(refused),
-            Err(_) => {
-                let reason = "the search has ended in a fault, which the log of the broker shows";
-                Err(QueryError::Unavailable(reason.to_owned()))
+        let reason = "the search has ended in a fault, which the log of the broker shows";
+        told.await
+            .map_err(|_| QueryError::Unavailable(reason.to_owned()))
+    }
+}
+
+/// Threads that answer questions.
+pub struct Searchers {
+    main: Lane,
+    threads: usize,
+    /// Each question in the main lane holds a clone.
+    occupancy: Arc<()>,
+    /// While the main lane is busy, a question gets a short try here, so that a light one does not wait
+    /// behind heavy ones.
+    express: Lane,
+    /// What is known about the questions.
+    pub seen: Arc<Searches>,
+}
+
+impl Searchers {
+    /// Starts the threads. They end when this is dropped.
+    pub fn spawn() -> std::io::Result<Searchers> {
+        let processors = std::thread::available_parallelism().map_or(1, usize::from);
+        let threads = (processors / 2).clamp(2, THREADS_MAX);
+        Ok(Searchers {
+            main: Lane::spawn("search", threads)?,
+            threads,
+            occupancy: Arc::default(),
+            express: Lane::spawn("search-short", 1)?,
+            seen: Arc::new(Searches {
+                times: Histogram::new(TIMES),
+                failed: AtomicU64::new(0),
+            }),
+        })
+    }
+
+    /// Has an index answer a question, unless its client goes away before.
+    pub async fn answer(&self, index: Index, question: Question) -> Result<Answer, QueryError> {
+        let (question, seen) = (Arc::new(question), Arc::clone(&self.seen));
+        let search = move |time_limit| {
+            let begun = Instant::now();
+            let answer = index.answer(&question, begun + time_limit);
+            if answer.is_ok() || time_limit == ANSWER_TIMEOUT {
+                seen.times.observe(begun.elapsed());
+                seen.failed
+                    .fetch_add(u64::from(answer.is_err()), Ordering::Relaxed);
+            }
+            answer
+        };
+        if Arc::strong_count(&self.occupancy) > self.threads {
+            let search = search.clone();
+            if let Ok(answer) = self.express.run(move || search(EXPRESS_TIMEOUT)).await? {
+                return Ok(answer);
             }
         }
+        let place = Arc::clone(&self.occupancy);
+        self.main
+            .run(move || (search(ANSWER_TIMEOUT), place).0)
+            .await?
+            .map_err(refused)
     }
 }
 

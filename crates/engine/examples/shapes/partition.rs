@@ -87,6 +87,8 @@ impl Partition {
 
     fn evaluate(&mut self, input: Input) -> Outcome {
         let context = Context {
+            runaway: None,
+            is_long_chain: false,
             time: TIME,
             seed: 1,
             first_position: Position(self.position),

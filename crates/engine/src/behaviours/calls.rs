@@ -32,6 +32,7 @@ pub(crate) fn find(
         let error_type = IncidentErrorType::CalledElementError;
         Err(Stop::Incident(Failure::new(error_type, message)))
     };
+    super::endless_loops::check_call(p, instance, &id)?;
     let key = bindings::find(p, instance, Bound::Process, &id, &call.binding)?;
     let process = p.definitions.process(p.txn, key)?;
     let process = process

@@ -92,6 +92,25 @@ pub fn targets_with_undelivered(
     channels::unacknowledged(state)
 }
 
+/// The numbers of the commands that `target` has not acknowledged.
+pub fn outbox(
+    state: &dyn Read,
+    target: PartitionId,
+) -> std::result::Result<std::ops::Range<u64>, StateError> {
+    let channel = channels::get(state, target)?;
+    Ok(channel.acknowledged + 1..channel.sent + 1)
+}
+
+/// One of these commands.
+pub fn outbox_command(
+    state: &dyn Read,
+    target: PartitionId,
+    number: u64,
+) -> std::result::Result<Command, StateError> {
+    let slot = channels::get(state, target)?.slot(number);
+    with_content(state, channels::kept(state, target, slot)?)
+}
+
 /// The oldest commands that `target` has not acknowledged, in order, up to `limit` and about
 /// [`RESEND_BYTES_MAX`].
 pub fn undelivered(
@@ -99,11 +118,10 @@ pub fn undelivered(
     target: PartitionId,
     limit: usize,
 ) -> std::result::Result<Vec<Send>, StateError> {
-    let channel = channels::get(state, target)?;
-    let numbers = channel.acknowledged + 1..=channel.sent;
+    let numbers = outbox(state, target)?;
     let (mut sends, mut bytes) = (Vec::new(), 0);
     for number in numbers.take(limit) {
-        let command = with_content(state, channels::kept(state, target, channel.slot(number))?)?;
+        let command = outbox_command(state, target, number)?;
         bytes += command.value.encoded_len();
         sends.push(Send {
             target,

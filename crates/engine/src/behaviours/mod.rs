@@ -18,6 +18,7 @@ pub(crate) mod decisions;
 pub(crate) mod deletions;
 pub(crate) mod deployments;
 pub(crate) mod distribution;
+pub(crate) mod endless_loops;
 pub(crate) mod errors;
 pub(crate) mod escalations;
 pub(crate) mod event_sub_processes;

@@ -57,6 +57,7 @@ use crate::processing::{Processing, Retry};
 /// to wait for.
 pub(crate) fn activate(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
     stop_if_oversized(p)?;
+    crate::behaviours::endless_loops::check_element(p, instance)?;
     if let Some(model) = &instance.element().multi_instance {
         if instance.is_body() {
             return multi_instance::activate(p, instance, model);

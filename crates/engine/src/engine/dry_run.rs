@@ -25,7 +25,6 @@ use skep_state::{StateError, Txn};
 use super::{Engine, Failure, Input, Watched, accept, evaluate, unknown};
 use crate::access::{self, Refusal};
 use crate::behaviours::banned;
-use crate::definitions::Definitions;
 use crate::past::PastInstance;
 use crate::processing::Processing;
 use crate::processors::{batch_operation_execution, identity};
@@ -131,7 +130,7 @@ impl Engine {
     /// The rejection of a command whose dry run did not finish: that of the command itself.
     pub fn dry_run_failed(&mut self, command: &Command, failure: &Failure) -> Rejection {
         // Data in memory may be inconsistent after a panic.
-        self.definitions = Definitions::default();
+        self.definitions.clear();
         failure.rejection(command)
     }
 }

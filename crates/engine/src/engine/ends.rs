@@ -166,6 +166,8 @@ fn evaluate(
         return Ok(None);
     };
     let context = Context {
+        runaway: None,
+        is_long_chain: false,
         key_floor: 0,
         feature_level: skep_protocol::FeatureLevel::LATEST,
         time: batch.header.time,

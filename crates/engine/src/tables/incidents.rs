@@ -9,6 +9,9 @@ use skep_state::{KeyBytes, KeyRange, KeyReader, Read, StateError, TableKey, Txn,
 
 use super::{delete as delete_value, insert, prefix, put, read};
 
+/// How the message of an incident about a loop begins.
+pub(crate) const ENDLESS_LOOP: &str = "Stopped what seems to be an endless loop";
+
 #[derive(Clone, Copy, PartialEq, Message)]
 struct Reference {
     #[prost(sfixed64, tag = "1")]

@@ -71,6 +71,8 @@ impl Evaluator {
         first: Position,
     ) -> Processing<'a> {
         let context = Context {
+            runaway: None,
+            is_long_chain: false,
             time,
             seed: 1,
             first_position: first,
@@ -98,6 +100,8 @@ impl Evaluator {
         input: Input,
     ) -> Outcome {
         let context = Context {
+            runaway: None,
+            is_long_chain: false,
             time,
             seed: 1,
             first_position: first,
@@ -123,6 +127,8 @@ impl Evaluator {
     /// What a command would do.
     pub fn dry_run(&mut self, content: &Content, command: Command) -> Tried {
         let context = Context {
+            runaway: None,
+            is_long_chain: false,
             time: 0,
             seed: 1,
             first_position: Position(1),

@@ -105,15 +105,14 @@ impl Harness {
             is_readable: true,
             ..Default::default()
         };
-        self.ask(Command::new(
-            Key::NONE,
-            DeploymentIntent::Create,
-            deployment,
-        ))
+        let command = Command::new(Key::NONE, DeploymentIntent::Create, deployment);
+        self.ask(command)
     }
 
     fn context(&self) -> Context {
         Context {
+            runaway: None,
+            is_long_chain: false,
             time: self.time,
             seed: 7,
             first_position: Position(self.records.len() as i64 + 1),

@@ -52,7 +52,6 @@ use crate::failure::Failure;
 use crate::identity::DirectoryFeed;
 use crate::job_scopes::JobScopes;
 use crate::job_streams::JobStreams;
-use crate::long_polling::LongPolling;
 use crate::retry;
 use crate::routing::{self, RoundRobin};
 
@@ -66,7 +65,8 @@ pub struct Gateway {
     pub admission: Option<Arc<Admission>>,
     /// Chooses the partition for the next new instance or signal.
     pub creations: RoundRobin,
-    pub polls: Arc<LongPolling>,
+    /// The same for the next request for jobs.
+    pub polls: RoundRobin,
     pub coverage: Arc<Coverage>,
     pub streams: JobStreams,
     pub scopes: JobScopes,
@@ -129,9 +129,8 @@ impl Gateway {
         brokers: Arc<dyn Brokers>,
     ) -> (Arc<Gateway>, mpsc::Receiver<Infallible>) {
         let (in_use, out_of_use) = mpsc::channel(1);
-        let polls = Arc::new(LongPolling::new(config.long_polling.clone()));
+
         let mut news = JoinSet::new();
-        news.spawn(Arc::clone(&polls).follow(brokers.jobs_available()));
         let coverage = Arc::<Coverage>::default();
         news.spawn(Arc::clone(&coverage).follow(Arc::clone(&brokers), brokers.jobs_available()));
         let own = || DirectoryFeed::new(Arc::clone(&brokers), Default::default());
@@ -142,7 +141,7 @@ impl Gateway {
             brokers,
             config,
             creations: RoundRobin::default(),
-            polls,
+            polls: RoundRobin::default(),
             coverage,
             streams: JobStreams::default(),
             standby_status: tokio::sync::Mutex::default(),

@@ -1,7 +1,5 @@
 //! Activates jobs for polling clients: asks the partitions, delivers the jobs, and returns those
 //! that the client did not take.
-//!
-//! A long poll waits at the brokers if it can, and otherwise in the gateway for announcements.
 
 mod at_brokers;
 mod deliveries;
@@ -14,7 +12,7 @@ use futures::{FutureExt, StreamExt, stream};
 use skep_protocol::values::{ActivatedJob, Job, JobBatch};
 use skep_protocol::{Command, JobIntent, Key, PartitionId};
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 use tracing::{debug, warn};
 
 pub use self::deliveries::Deliveries;
@@ -22,13 +20,13 @@ use self::deliveries::{Message, send};
 use super::{Gateway, NotActivated, activate_on, check_name, jobs};
 use crate::access::Caller;
 use crate::brokers::BrokerError;
+use crate::coverage::LineKey;
 use crate::failure::Failure;
 use crate::job_scopes::{TenantFilter, Worker};
 use crate::limits::{
     CLIENT_TIMEOUT_MAX, DUPLICATE_RETURN_TIMEOUT_MS, HAND_BACK_PARALLEL_MAX, OVERSIZE_JOB_PAUSE,
     POLL_MARGIN,
 };
-use crate::long_polling::{Found, LineKey, Next, Parked, Pass};
 use crate::routing;
 
 /// A job in the form in which a client gets it.
@@ -138,6 +136,14 @@ impl Undelivered {
     }
 }
 
+/// The result of a pass, which asks partitions in turn.
+#[derive(PartialEq, Eq)]
+enum Found {
+    AllWanted,
+    Some,
+    Nothing,
+}
+
 /// Why a pass ended early.
 enum Broken {
     /// The client has left.
@@ -148,86 +154,17 @@ enum Broken {
 
 impl<J: ClientJob> Poll<J> {
     async fn run(self) {
-        let end = match self.wait_at_brokers().await {
-            Ok(false) => {
-                let first = self.gateway.polls.arrive(&self.line);
-                // The rare paths are boxed, so that the future of every poll is small.
-                let end = Box::pin(self.poll(first)).await;
-                self.gateway.polls.leave(&self.line);
-                end
-            }
-            end => end.map(drop),
+        let end = match self.wait_until {
+            Some(until) => self.wait(until).await,
+            // The rare paths are boxed, so that the future of every poll is small.
+            None => Box::pin(self.pass(self.gateway.polls.next()))
+                .await
+                .map(drop),
         };
         if let Err(Broken::Failed(failure)) = end {
             // This fails only if the client has left, which then needs no answer.
             let _ = self.out.send(Err(failure)).await;
         }
-    }
-
-    async fn poll(&self, mut pass: Pass) -> Result<(), Broken> {
-        let polls = &self.gateway.polls;
-        let line = &self.line;
-        loop {
-            let found = match self.pass(pass.start).await {
-                Ok(found) => found,
-                Err(broken) => {
-                    polls.end(line, pass, Found::Abandoned);
-                    return Err(broken);
-                }
-            };
-            let wait_until = match self.wait_until {
-                Some(until) if found == Found::Nothing && Instant::now() < until => until,
-                _ => {
-                    polls.end(line, pass, found);
-                    return Ok(());
-                }
-            };
-            let turn = pass.start;
-            pass = match polls.wait(line, pass) {
-                Next::Repeat(pass) => pass,
-                Next::Park(parked) => match self.park(parked, turn, wait_until).await? {
-                    Some(pass) => pass,
-                    None => return Ok(()),
-                },
-            };
-        }
-    }
-
-    /// Waits for news. Returns `None` when the time is over, or a broker has delivered jobs.
-    async fn park(
-        &self,
-        parked: Parked,
-        turn: u32,
-        until: Instant,
-    ) -> Result<Option<Pass>, Broken> {
-        let mut stopped = self.gateway.stop.subscribe();
-        let mut waits = self.wait_at_one_broker(turn);
-        let (mut stop, mut first) = (false, None);
-        tokio::select! {
-            // After a failed wait, announcements remain.
-            Some(found) = waits.next() => first = Some(Some(found)),
-            () = parked.wake.notified() => {}
-            () = sleep_until(until) => {}
-            () = self.out.closed() => {}
-            // An error means that the gateway is gone, which is a stop as well.
-            _ = stopped.wait_for(|stopped| *stopped) => stop = true,
-        }
-        let polls = &self.gateway.polls;
-        let woken = polls.unpark(&self.line, parked);
-        let end = if stop {
-            Err(Broken::Failed(Failure::Stopping))
-        } else if self.out.is_closed() {
-            Err(Broken::ClientGone)
-        } else {
-            match self.settle(waits, first).await {
-                Ok(round) if round.delivered == 0 => return Ok(woken),
-                end => end.map(|_| None),
-            }
-        };
-        if let Some(pass) = woken {
-            polls.end(&self.line, pass, Found::Abandoned);
-        }
-        end
     }
 
     /// Asks every partition with a leader once, in turn, until there are as many jobs as wanted.
@@ -236,8 +173,13 @@ impl<J: ClientJob> Poll<J> {
         topology
             .require_primary()
             .map_err(|error| Broken::Failed(error.into()))?;
-        self.ask_in_turn(routing::led(&topology, start).collect(), 0)
-            .await
+        let found = self
+            .ask_in_turn(routing::led(&topology, start.wrapping_add(1)).collect(), 0)
+            .await?;
+        if found == Found::AllWanted {
+            self.reinforce(None);
+        }
+        Ok(found)
     }
 
     /// The same for some partitions, after `delivered` jobs.

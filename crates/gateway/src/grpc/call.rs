@@ -13,6 +13,7 @@ use h2::{Reason, RecvStream, SendStream};
 use http::header::CONTENT_TYPE;
 use http::{Extensions, HeaderMap, HeaderValue, Uri};
 use prost::Message;
+use skep_system::memory::Reservation;
 use tokio::time::{Instant, timeout, timeout_at};
 use tonic::metadata::MetadataMap;
 use tonic::{Code, Request, Response, Status};
@@ -32,6 +33,8 @@ pub struct Call<'a> {
     body: RecvStream,
     respond: SendResponse<Bytes>,
     counted: Option<(&'a CallStats, Begun)>,
+    /// Where the request is accounted for.
+    pub memory: Option<Reservation>,
 }
 
 impl<'a> Call<'a> {
@@ -43,6 +46,7 @@ impl<'a> Call<'a> {
             body,
             respond,
             counted: None,
+            memory: None,
         }
     }
 
@@ -159,7 +163,7 @@ impl<'a> Call<'a> {
 
     async fn read(&mut self, bytes_max: usize) -> Result<Bytes, Status> {
         let time_limit = client_timeout(&self.metadata).unwrap_or(CLIENT_TIMEOUT_MAX);
-        let message = message::read(&self.metadata, &mut self.body, bytes_max);
+        let message = message::read(&self.metadata, &mut self.body, bytes_max, &mut self.memory);
         let message = timeout(time_limit, message).await;
         message.unwrap_or_else(|_| Err(Status::cancelled("Timeout expired")))
     }

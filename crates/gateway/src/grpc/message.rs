@@ -6,6 +6,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use flate2::bufread::GzDecoder;
 use h2::RecvStream;
 use prost::Message;
+use skep_system::memory::Reservation;
 use tonic::Status;
 use tonic::metadata::{MetadataMap, MetadataValue};
 
@@ -26,13 +27,19 @@ pub async fn read(
     metadata: &MetadataMap,
     stream: &mut RecvStream,
     bytes_max: usize,
+    memory: &mut Option<Reservation>,
 ) -> Result<Bytes, Status> {
     let has_gzip = has_gzip(metadata)?;
+    let mut reserve = |bytes| {
+        let reserved = memory.as_mut().map_or(Ok(()), |memory| memory.grow(bytes));
+        reserved.map_err(|error| Status::resource_exhausted(error.to_string()))
+    };
     let (mut first, mut joined) = (Bytes::new(), BytesMut::new());
     while let Some(chunk) = stream.data().await {
         let chunk = chunk.map_err(|error| Status::cancelled(error.to_string()))?;
         // If the stream has failed, the next read says so.
         let _ = stream.flow_control().release_capacity(chunk.len());
+        reserve(chunk.len())?;
         // Most requests are one chunk, which needs no copy.
         if first.is_empty() && joined.is_empty() {
             first = chunk;
@@ -55,7 +62,8 @@ pub async fn read(
     }
     match body[0] {
         0 => Ok(body.slice(PREFIX..)),
-        1 if has_gzip => decompress(&body[PREFIX..], bytes_max),
+        1 if has_gzip => decompress(&body[PREFIX..], bytes_max)
+            .and_then(|message| reserve(message.len()).map(|()| message)),
         flag => Err(Status::internal(format!(
             "The compression flag {flag} of the request message does not match its grpc-encoding"
         ))),

@@ -18,6 +18,7 @@ use super::problem::Problem;
 use super::shape::{Document, Key, Schemas, Shape, answers, requests};
 use crate::commands::Gateway;
 use crate::commands::polls::{self, ClientJob, NOT_TAKEN, Undelivered, hand_back};
+use crate::failure::Failure;
 use crate::job_scopes::TenantFilter;
 use crate::limits::MORE_JOBS_WAIT;
 
@@ -212,12 +213,18 @@ pub async fn activate(asked: Asked, wanted: JobActivation) -> Result<Collected, 
         ..JobBatch::default()
     };
     let gateway = &asked.gateway;
+    let permit = gateway.config.capacity.rest_polls.try_acquire();
+    let is_denied_wait = permit.is_err() && wanted.request_timeout >= 0;
     let mut deliveries = polls::activate::<JobText>(
         gateway,
         &asked.caller,
         filter,
         batch,
-        wanted.request_timeout,
+        if is_denied_wait {
+            -1
+        } else {
+            wanted.request_timeout
+        },
         None,
     )?;
     let mut collected = Collected {
@@ -247,6 +254,10 @@ pub async fn activate(asked: Asked, wanted: JobActivation) -> Result<Collected, 
         collected.jobs.extend(delivery.jobs);
         // The receiver is gone only if the task ended with the runtime.
         let _ = delivery.taken.send(());
+    }
+    if is_denied_wait && collected.jobs.is_empty() {
+        return Err(Problem::from(Failure::TooManyPolls)
+            .with_header(axum::http::header::CONNECTION, "close"));
     }
     Ok(collected)
 }

@@ -11,6 +11,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use skep_protocol::{Actor, OperationReference, Tenant};
+use skep_system::memory::Reservation;
 use tokio::time::{Instant, timeout_at};
 
 use super::live::Live;
@@ -298,7 +299,12 @@ impl<T: Shape + Serialize> Answer for Created<T> {
 }
 
 /// Reads a body of at most `bytes_max`.
-pub async fn read(body: Body, bytes_max: usize, until: Instant) -> Result<Bytes, Problem> {
+pub async fn read(
+    body: Body,
+    bytes_max: usize,
+    until: Instant,
+    mut memory: Option<&mut Reservation>,
+) -> Result<Bytes, Problem> {
     if body.is_end_stream() {
         return Ok(Bytes::new());
     }
@@ -322,6 +328,11 @@ pub async fn read(body: Body, bytes_max: usize, until: Instant) -> Result<Bytes,
         if whole.len() + joined.len() + chunk.len() > bytes_max {
             let detail = format!("Expected a body of at most {bytes_max} bytes (maxMessageSize)");
             return Err(Problem::of_http(StatusCode::PAYLOAD_TOO_LARGE, detail));
+        }
+        if let Some(memory) = &mut memory {
+            memory
+                .grow(chunk.len())
+                .map_err(crate::failure::Failure::Memory)?;
         }
         // Most bodies come in one piece, which is not copied.
         if whole.is_empty() && joined.is_empty() {

@@ -97,10 +97,21 @@ answers! {
         log_bytes: Option<u64>,
         /// Size of its indexes.
         index_bytes: Option<u64>,
+        /// What is wrong with it.
+        conditions: Vec<BrokerCondition>,
         /// Why numbers are missing, if the broker did not tell them.
         problem: Option<String>,
         partitions: Vec<ReplicaNumbers>,
     }
+    /// Something that is wrong with a broker.
+    BrokerCondition {
+        code: String,
+        /// `notice`, `warning` or `critical`.
+        severity: &'static str,
+        cause: String,
+        remedy: String,
+    }
+
     /// How a replica is.
     ReplicaNumbers {
         partition_id: u32,
@@ -313,6 +324,12 @@ fn numbers(broker: &BrokerInfo, told: Told, committed: &BTreeMap<u32, i64>) -> B
         data_bytes: report.data_bytes,
         log_bytes: Some(report.log_bytes),
         index_bytes: report.index_bytes,
+        conditions: Vec::from_iter(report.conditions.into_iter().map(|it| BrokerCondition {
+            code: it.code,
+            severity: it.severity.name(),
+            cause: it.cause,
+            remedy: it.remedy,
+        })),
         ..known
     }
 }
@@ -359,6 +376,7 @@ fn missing(node_id: u32) -> BrokerNumbers {
         data_bytes: None,
         log_bytes: None,
         index_bytes: None,
+        conditions: Vec::new(),
         problem: Some("This gateway is not connected to the broker".to_owned()),
         partitions: Vec::new(),
     }

@@ -254,6 +254,7 @@ async fn serve(
         let known = route.map_or(&[][..], |route| route.query);
         dry_runs::is_wanted(uri.query().unwrap_or_default(), known)?;
         let mut stream = Body::empty();
+        let mut memory = config.capacity.memory.reservation(!is_new_work(uri.path()));
         let body = match route {
             Some(route) if route.is_streamed => {
                 check_unasked(&head)?;
@@ -263,7 +264,7 @@ async fn serve(
             Some(_) => {
                 check_unasked(&head)?;
                 let until = begun + config.request_timeout;
-                asked::read(body, config.max_message_size, until).await?
+                asked::read(body, config.max_message_size, until, Some(&mut memory)).await?
             }
             None => Bytes::new(),
         };
@@ -293,6 +294,13 @@ async fn serve(
         .calls
         .end_request(place, response.status(), begun.elapsed());
     response
+}
+
+fn is_new_work(path: &str) -> bool {
+    matches!(
+        path.rsplit('/').next(),
+        Some("process-instances" | "publication" | "correlation" | "broadcast" | "evaluation")
+    )
 }
 
 /// Closes the connection unless the site is the primary, since a TCP proxy chooses the site only for

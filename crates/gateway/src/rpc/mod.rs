@@ -27,7 +27,7 @@ use crate::access::{Caller, Rule};
 use crate::commands::{Gateway, Terms};
 use crate::failure::Failure;
 use crate::grpc::{Call, Running};
-use crate::limits::{CLIENT_TIMEOUT_MAX, POLL_HEADER_DELAY};
+use crate::limits::{CLIENT_TIMEOUT_MAX, CONDITIONS_BYTES_MAX, POLL_HEADER_DELAY};
 
 pub const SERVICE: &str = "gateway_protocol.Gateway";
 
@@ -167,12 +167,27 @@ async fn checked<Q: Message + Default, A, F: Future<Output = Result<A, Status>>>
     }
 }
 
-/// Adds Skep's version and the site's role. The versions in the message are those of the Zeebe API,
-/// which clients compare.
+/// Adds Skep's version, the site's role and the conditions. The versions in the message are those of
+/// the Zeebe API, which clients compare.
 fn with_metadata<T>(gateway: &Gateway, mut response: Response<T>) -> Response<T> {
     let role = MetadataValue::from_static(gateway.brokers.topology().site_name());
     response.metadata_mut().insert("skep-site-role", role);
     let version = MetadataValue::from_static(env!("CARGO_PKG_VERSION"));
     response.metadata_mut().insert("skep-version", version);
+    let mut room = CONDITIONS_BYTES_MAX;
+    for (node, condition) in gateway.brokers.conditions() {
+        let json = serde_json::to_vec(&(node.0, condition)).unwrap_or_default();
+        let Some(left) = room.checked_sub(json.len()) else {
+            response.metadata_mut().insert(
+                "skep-conditions-truncated",
+                MetadataValue::from_static("true"),
+            );
+            break;
+        };
+        room = left;
+        response
+            .metadata_mut()
+            .append_bin("skep-condition-bin", MetadataValue::from_bytes(&json));
+    }
     response
 }

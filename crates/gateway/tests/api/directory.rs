@@ -22,6 +22,8 @@ use tokio::sync::broadcast;
 use tokio::time::{Instant, advance};
 
 const CONTEXT: Context = Context {
+    runaway: None,
+    is_long_chain: false,
     time: 0,
     seed: 0,
     first_position: Position(1),

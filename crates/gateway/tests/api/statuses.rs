@@ -497,7 +497,8 @@ async fn creation_refused_by_all_partitions_is_resource_exhausted() {
             .count(),
         2
     );
-    assert_eq!(details.matches("refused").count(), 2);
+    // The message repeats the first cause.
+    assert_eq!(details.matches("refused").count(), 3);
 }
 
 #[tokio::test]

@@ -303,9 +303,9 @@ async fn jobs_that_come_when_the_stream_is_gone_go_back() {
     brokers.until_seen(JobBatchIntent::Activate, 1).await;
     drop(jobs);
     // The stream's receiver of announcements is dropped when the gateway notices that the client
-    // has left; the gateway's own two remain.
+    // has left; the gateway's own remains.
     let gone = async {
-        while brokers.announce.receiver_count() > 2 {
+        while brokers.announce.receiver_count() > 1 {
             tokio::task::yield_now().await;
         }
     };
@@ -350,7 +350,7 @@ async fn reopened_stream_continues_with_the_backlog() {
     let jobs = client.stream_activated_jobs(request()).await.unwrap();
     brokers.announce("pay");
     jobs.into_inner().message().await.unwrap().unwrap();
-    while brokers.announce.receiver_count() > 2 {
+    while brokers.announce.receiver_count() > 1 {
         tokio::task::yield_now().await;
     }
     let jobs = client.stream_activated_jobs(request()).await.unwrap();

@@ -52,7 +52,6 @@ fn commands_in_flight_finish_and_queued_ones_are_refused() {
     place.commit_all(barrier);
     let stored = place.replica.inspect().state.get(&FENCE_KEY).unwrap();
     assert_eq!(stored.as_deref(), Some(&[8, 2][..]));
-    assert_eq!(place.replica.take_commands_taken(), 3);
 }
 
 #[test]

@@ -50,9 +50,9 @@ impl<'a> CheckedRequest<'a> {
     pub fn limited_to(&self, rights: Arc<Rights>) -> Result<NodeRequest, DecodeError> {
         let mut request = NodeRequest::decode(self.request)?;
         match &mut request {
-            NodeRequest::Execute { command, .. } | NodeRequest::DryRun { command, .. } => {
-                command.rights = Some(rights)
-            }
+            NodeRequest::Execute { command, .. }
+            | NodeRequest::Submit { command, .. }
+            | NodeRequest::DryRun { command, .. } => command.rights = Some(rights),
             NodeRequest::AwaitJobs(_, wait) => wait.scope.0 = Some(rights),
             _ => return Err(DecodeError::invalid("request", "its kind takes no rights")),
         }
@@ -64,9 +64,9 @@ impl NodeRequest {
     /// Its rights, which only a [`CheckedRequest`] encodes.
     pub fn rights(&self) -> Option<&Arc<Rights>> {
         match self {
-            NodeRequest::Execute { command, .. } | NodeRequest::DryRun { command, .. } => {
-                command.rights.as_ref()
-            }
+            NodeRequest::Execute { command, .. }
+            | NodeRequest::Submit { command, .. }
+            | NodeRequest::DryRun { command, .. } => command.rights.as_ref(),
             NodeRequest::AwaitJobs(_, wait) => wait.scope.0.as_ref(),
             _ => None,
         }

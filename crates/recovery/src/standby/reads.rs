@@ -98,6 +98,8 @@ impl StandbyData {
         // A new engine each time, because applied writes would outdate its caches.
         let engine = || self.engine(id, head);
         let context = Context {
+            runaway: None,
+            is_long_chain: false,
             time: partition.applied.time,
             seed: process_nonce(),
             first_position: partition.applied.position().next(),

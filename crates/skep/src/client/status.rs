@@ -1,7 +1,9 @@
 //! `skep status`.
 
 use serde_json::{Value, json};
+use skep_admin::conditions::Condition;
 use skep_gateway::proto;
+use tonic::metadata::MetadataMap;
 
 use super::address::address_of;
 use super::{connect, refused};
@@ -35,6 +37,7 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
             "partitionsCount": topology.partitions_count,
             "replicationFactor": topology.replication_factor,
             "brokers": topology.brokers.iter().map(broker_json).collect::<Value>(),
+            "conditions": conditions(&metadata).map(condition_json).collect::<Value>(),
             "notes": notes.await,
         });
         return output::print(format_args!("{}", table::to_json(&json)?));
@@ -73,10 +76,45 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
             ))?;
         }
     }
-    for note in notes.await {
+    for note in condition_lines(&metadata, &topology)
+        .into_iter()
+        .chain(notes.await)
+    {
         output::print_line(format_args!("{note}"))?;
     }
     Ok(())
+}
+
+/// Each with the node that reports it.
+fn conditions(metadata: &MetadataMap) -> impl Iterator<Item = (u32, Condition)> {
+    let values = metadata.get_all_bin("skep-condition-bin").into_iter();
+    values.filter_map(|value| serde_json::from_slice(&value.to_bytes().ok()?).ok())
+}
+
+fn condition_json((node, condition): (u32, Condition)) -> Value {
+    let mut json = json!(condition);
+    json["nodeId"] = node.into();
+    json
+}
+
+fn condition_lines(metadata: &MetadataMap, topology: &proto::TopologyResponse) -> Vec<String> {
+    let missing =
+        (0..topology.cluster_size).filter(|id| topology.brokers.iter().all(|it| it.node_id != *id));
+    let mut lines = Vec::from_iter(missing.map(|id| format!("Broker {id} is not reachable")));
+    for (node, it) in conditions(metadata) {
+        let place = match node < topology.cluster_size.unsigned_abs() {
+            true => format!("broker {node}"),
+            false => "the gateway".to_owned(),
+        };
+        lines.push(line(&format!(
+            "{} at {place}: {}. {}",
+            it.code, it.cause, it.remedy
+        )));
+    }
+    if metadata.contains_key("skep-conditions-truncated") {
+        lines.push("There are more conditions; see /actuator/health of each broker".to_owned());
+    }
+    lines
 }
 
 fn broker_json(broker: &proto::BrokerInfo) -> Value {

@@ -141,9 +141,8 @@ fn commands_are_refused_below_the_free_space_limit() {
         instances.start_until_taken(&place);
         let ballast = disk.fill();
         instances.start_until_refused(&place);
-        let (code, text) = place.fails(&["backup", "take", "1"]);
-        println!("{text}");
-        assert_eq!(code, 4, "{text}");
+        let (code, text) = place.fails(&["start", "order"]);
+        assert_eq!(code, 6, "{text}");
         assert!(text.contains("out of disk space"), "{text}");
         drop(ballast);
         instances.start_until_taken(&place);

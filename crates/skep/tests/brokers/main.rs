@@ -52,6 +52,8 @@ mod misplaced_data;
 mod moments;
 mod more_partitions;
 mod node_security;
+#[cfg(target_os = "linux")]
+mod overload;
 mod previous;
 mod purge;
 mod rest;

@@ -8,13 +8,24 @@ use crate::repository::{Document, Source};
 pub const PATH: &str = "docs/reference/metrics.md";
 
 /// Directories of the code that registers metrics.
-const OWNERS: [&str; 3] = [
+const OWNERS: [&str; 4] = [
     "crates/backup-service/src/",
     "crates/broker/src/",
     "crates/cluster/src/",
+    "crates/management/src/health.rs",
 ];
 /// Prefixes of their names.
-const FAMILIES: [&str; 5] = ["zeebe_", "atomix_", "grpc_", "http_", "skep_"];
+const FAMILIES: [&str; 9] = [
+    "process_cpu_",
+    "process_max_",
+    "process_open_",
+    "process_resident_",
+    "zeebe_",
+    "atomix_",
+    "grpc_",
+    "http_",
+    "skep_",
+];
 
 /// Finds violations.
 pub fn problems<'a>(document: &Document, sources: impl Iterator<Item = &'a Source>) -> Vec<String> {

@@ -3,64 +3,71 @@
 //! **Invariant**: the jobs that a poll has delivered and those that its waits may still bring never
 //! exceed the number that the client wants.
 
-use skep_protocol::PartitionId;
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::JobBatch;
+use skep_protocol::{NodeId, PartitionId};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::{Broken, ClientJob, Poll};
+use super::{Broken, ClientJob, Found, Poll};
 use crate::brokers::Leader;
 use crate::commands::waits::{Waited, Waits};
 use crate::coverage::Placement;
 use crate::failure::Failure;
 use crate::limits::{SKIPPED_PROBE_DELAY, WITHDRAWAL_GRACE};
-use crate::long_polling::Found;
 
 /// What the waits of one placement have brought.
 #[derive(Default)]
-pub(super) struct Round {
-    pub delivered: i32,
+struct Round {
+    delivered: i32,
     /// Partitions that may have more jobs.
     more: Vec<PartitionId>,
     has_failed: bool,
 }
 
 impl<J: ClientJob> Poll<J> {
-    /// Waits until there are jobs or the time is over. Returns `false` if the poll has no jobs and
-    /// cannot wait at the brokers.
-    pub(super) async fn wait_at_brokers(&self) -> Result<bool, Broken> {
+    /// Waits until there are jobs or the time is over.
+    pub(super) async fn wait(&self, until: Instant) -> Result<(), Broken> {
         let gateway = &self.gateway;
-        let (Some(until), Some(_)) = (self.wait_until, gateway.brokers.job_waits()) else {
-            return Ok(false);
-        };
         let jobs = usize::try_from(self.wanted.max_jobs_to_activate).unwrap_or(0);
         let probe_timeout = gateway.config.long_polling.probe_timeout;
         // A waiter is not woken for forbidden jobs, so only a probe learns of them.
-        let mut probe_after = match self.worker.is_restricted() {
+        let probe_after = match self.worker.is_restricted() {
             true => probe_timeout
                 .min(SKIPPED_PROBE_DELAY)
                 .min((until - Instant::now()) / 2),
             false => probe_timeout,
         };
-        while let Some(placement) = gateway.coverage.place(&self.line, &*gateway.brokers, jobs) {
-            let probe_at = Instant::now() + probe_after;
+        let (mut has_failed, mut probe_at) = (false, Instant::now() + probe_after);
+        let mut turn = gateway.polls.next();
+        loop {
+            let can_wait = !has_failed && gateway.brokers.job_waits().is_some();
+            let nodes_max = if can_wait { jobs } else { 0 };
+            let mut placement =
+                gateway
+                    .coverage
+                    .place(&self.line, &*gateway.brokers, nodes_max, turn);
+            if placement.is_partial || Instant::now() >= probe_at {
+                if Box::pin(self.pass(turn)).await? != Found::Nothing {
+                    return Ok(());
+                }
+                (placement.is_partial, probe_at) = (false, Instant::now() + probe_timeout);
+            }
             let round = self.round(placement, until.min(probe_at)).await?;
             if round.delivered > 0 {
-                return self.collect_more(round).await.map(|()| true);
+                return self.collect_more(round).await;
             }
-            if round.has_failed {
-                break;
-            }
-            let now = Instant::now();
-            if now >= until || (now >= probe_at && Box::pin(self.pass(0)).await? != Found::Nothing)
-            {
-                return Ok(true);
-            }
-            if now >= probe_at {
-                probe_after = probe_timeout;
+            (has_failed, turn) = (round.has_failed, turn.wrapping_add(1));
+            // After a failure, the next pass learns the reason.
+            if !has_failed && Instant::now() >= until {
+                return Ok(());
             }
         }
-        Ok(false)
+    }
+
+    /// Calls other polls for a backlog.
+    pub(super) fn reinforce(&self, node: Option<NodeId>) {
+        let polls = self.gateway.config.long_polling.min_empty_responses.max(1);
+        self.gateway.coverage.reinforce(&self.line, node, polls);
     }
 
     /// Waits for the first answer, withdraws the other waits, and delivers the jobs of all.
@@ -100,34 +107,8 @@ impl<J: ClientJob> Poll<J> {
         self.settle(waits, first).await
     }
 
-    /// Gives a poll that follows announcements a place among one broker's waiters. Without it, other
-    /// polls would take every job before it is announced.
-    pub(super) fn wait_at_one_broker(&self, turn: u32) -> Waits {
-        let mut waits = Waits::default();
-        let topology = self.gateway.brokers.topology();
-        let nodes = topology.leader_nodes();
-        if self.gateway.brokers.job_waits().is_some() && !nodes.is_empty() {
-            let wait = JobWait {
-                scope: self.worker.scope.clone(),
-                wanted: self.wanted.clone(),
-                only_new: true,
-            };
-            waits.add(
-                &self.gateway,
-                &self.worker.caller,
-                nodes[turn as usize % nodes.len()],
-                wait,
-            );
-        }
-        waits
-    }
-
     /// Withdraws the waits, and delivers their jobs after those of the `first` answer.
-    pub(super) async fn settle(
-        &self,
-        mut waits: Waits,
-        first: Option<Waited>,
-    ) -> Result<Round, Broken> {
+    async fn settle(&self, mut waits: Waits, first: Option<Waited>) -> Result<Round, Broken> {
         waits.withdraw_except(&[]);
         let mut round = Round::default();
         if let Some(waited) = first {
@@ -174,8 +155,7 @@ impl<J: ClientJob> Poll<J> {
         let is_full = round.delivered >= self.wanted.max_jobs_to_activate
             || Box::pin(self.ask_in_turn(round.more, round.delivered)).await? == Found::AllWanted;
         if is_full && let Some(Leader::Known(node)) = gateway.brokers.topology().leader(last) {
-            let polls = gateway.config.long_polling.min_empty_responses.max(1);
-            gateway.coverage.reinforce(&self.line, node, polls);
+            self.reinforce(Some(node));
         }
         Ok(())
     }

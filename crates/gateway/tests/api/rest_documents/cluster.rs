@@ -36,6 +36,8 @@ impl Partitions {
     fn evaluate(&mut self, index: usize, input: Input) -> Outcome {
         let (engine, state) = &mut self.states[index];
         let context = Context {
+            runaway: None,
+            is_long_chain: false,
             time: self.time,
             seed: 1,
             key_floor: 0,

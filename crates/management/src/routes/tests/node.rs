@@ -122,7 +122,7 @@ impl Node for Fake {
     fn is_active(&self) -> bool {
         self.is_active
     }
-    fn problems(&self) -> Vec<String> {
+    fn conditions(&self) -> Vec<skep_admin::conditions::Condition> {
         Vec::new()
     }
     fn metrics(&self) -> String {
@@ -226,7 +226,7 @@ impl Fake {
                 *time += offset;
                 Ok(*time)
             }
-            (Some(_), ClockChange::Reset) => Ok(7),
+            (Some(_), ClockChange::Reset | ClockChange::Synchronize) => Ok(7),
         }
     }
 

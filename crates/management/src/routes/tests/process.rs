@@ -113,9 +113,9 @@ impl Node for FakeGateway {
     fn is_active(&self) -> bool {
         self.0.is_some()
     }
-    fn problems(&self) -> Vec<String> {
+    fn conditions(&self) -> Vec<skep_admin::conditions::Condition> {
         let alone = self.0.is_none().then(|| "no broker".to_owned());
-        alone.into_iter().collect()
+        skep_admin::conditions::Kind::Membership.each(alone)
     }
     fn metrics(&self) -> String {
         String::new()

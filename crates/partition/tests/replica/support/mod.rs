@@ -159,6 +159,7 @@ impl Place {
         log: &[Bytes],
     ) -> Place {
         let config = ReplicaConfig {
+            limits: skep_partition::limits::ReplicaLimits::NONE,
             partition: PartitionId(partition),
             partition_count,
             message_partitions: partition_count,

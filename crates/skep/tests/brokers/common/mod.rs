@@ -286,6 +286,15 @@ pub struct Running {
 }
 
 impl Running {
+    /// Its highest resident memory so far.
+    pub fn peak_mebibytes(&self) -> u64 {
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();
+        let mut words = status
+            .split_whitespace()
+            .skip_while(|word| *word != "VmHWM:");
+        words.nth(1).unwrap().parse::<u64>().unwrap() >> 10
+    }
+
     /// Starts the command and waits until it reports that the broker is running.
     pub fn spawn(command: &mut Command) -> Running {
         Running::spawn_until(command, "the broker is running")

@@ -1,0 +1,143 @@
+//! The conditions of a node: the one list behind health, `skep status`, the console and the metric
+//! `skep_condition`.
+
+use serde::{Deserialize, Serialize};
+
+/// How much a condition matters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Severity {
+    /// The node itself works.
+    Notice,
+    /// Health lists it as a problem.
+    Warning,
+    /// Health is also DEGRADED.
+    Critical,
+}
+
+impl Severity {
+    /// Its name in JSON and in metrics.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Severity::Notice => "notice",
+            Severity::Warning => "warning",
+            Severity::Critical => "critical",
+        }
+    }
+}
+
+/// Something that is wrong at present. Other releases may know other codes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Condition {
+    /// The code of its [`Kind`].
+    pub code: String,
+    /// How much it matters.
+    pub severity: Severity,
+    /// What was observed.
+    pub cause: String,
+    /// What to do.
+    pub remedy: String,
+}
+
+macro_rules! kinds {
+    ($($name:ident, $code:literal, $severity:ident, $remedy:literal;)+) => {
+        /// The kinds of conditions.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Kind { $(#[doc = $code] $name,)+ }
+
+        impl Kind {
+            /// All kinds.
+            pub const ALL: &[Kind] = &[$(Kind::$name),+];
+
+            /// Its name for programs.
+            pub const fn code(self) -> &'static str {
+                match self { $(Kind::$name => $code,)+ }
+            }
+
+            /// How much it matters.
+            pub const fn severity(self) -> Severity {
+                match self { $(Kind::$name => Severity::$severity,)+ }
+            }
+
+            /// What to do.
+            pub const fn remedy(self) -> &'static str {
+                match self { $(Kind::$name => $remedy,)+ }
+            }
+        }
+    };
+}
+
+kinds! {
+    BrokerUnreachable, "BROKER_UNREACHABLE", Warning,
+        "Start that broker, or check the network between the two.";
+    NoLeader, "NO_LEADER", Critical,
+        "Start or reconnect a majority of the replicas. If they are connected but very slow, raise zeebe.broker.cluster.electionTimeout.";
+    DiskSlow, "DISK_SLOW", Critical,
+        "Check the volume and its IOPS limit. Faster brokers take over the leaderships meanwhile.";
+    DiskFull, "DISK_FULL", Critical,
+        "Enlarge the volume, or complete, cancel or delete work. Check whether an exporter or the log archive holds the log.";
+    NetworkSlow, "NETWORK_SLOW", Warning,
+        "Check the network, and the brokers' CPU limits.";
+    ClockOffset, "CLOCK_OFFSET", Critical,
+        "Correct the system clock, and run NTP on all brokers.";
+    ClockUnconfirmed, "CLOCK_UNCONFIRMED", Notice,
+        "Check the system clock. If it is right, retention resumes after 24 hours.";
+    PartitionTimeAhead, "PARTITION_TIME_AHEAD", Critical,
+        "Check the brokers' clocks, then run 'skep cluster sync-clock'.";
+    Overloaded, "OVERLOADED", Warning,
+        "Offer less new work, or add CPUs or brokers. Clients should retry with back-off.";
+    MemoryExhausted, "MEMORY_EXHAUSTED", Warning,
+        "Send fewer large requests at once, or raise zeebe.memory.budget and the container's limit.";
+    ConnectionsExhausted, "CONNECTIONS_EXHAUSTED", Warning,
+        "Raise the limit of open files or the memory budget, add gateways, or use gRPC for workers.";
+    IndexBehind, "INDEX_BEHIND", Warning,
+        "Check the index's disk and the broker's log, or add CPUs.";
+    ArchiveBehind, "ARCHIVE_BEHIND", Warning,
+        "Check the bandwidth to the backup store, or offer less new work.";
+    ChannelBehind, "CHANNEL_BEHIND", Warning,
+        "Check the leader of the receiving partition.";
+    TimersOverdue, "TIMERS_OVERDUE", Warning,
+        "They fire in order as fast as the partition works. Spread their due dates, or add CPUs.";
+    EndlessLoop, "ENDLESS_LOOP", Notice,
+        "Find them with 'skep incidents', and correct the model or the variables.";
+    JobsWaiting, "JOBS_WAITING", Notice,
+        "Start workers for that type, or check their permissions and tenants.";
+    ExporterFailing, "EXPORTER_FAILING", Notice,
+        "Check the sink; 'skep exporters' has the details.";
+    Backup, "BACKUP", Warning,
+        "'skep backup timeline' and the broker's /actuator/health have the details.";
+    Membership, "MEMBERSHIP", Warning,
+        "'skep cluster status' and the broker's /actuator/health have the details.";
+    Site, "SITE", Warning,
+        "'skep standby status' and the broker's /actuator/health have the details.";
+    AccessControl, "ACCESS_CONTROL", Warning,
+        "Give all nodes the same access checks; the node's /actuator/health has the details.";
+}
+
+impl Kind {
+    /// A condition of this kind.
+    pub fn because(self, cause: impl Into<String>) -> Condition {
+        Condition {
+            code: self.code().to_owned(),
+            severity: self.severity(),
+            cause: cause.into(),
+            remedy: self.remedy().to_owned(),
+        }
+    }
+
+    /// One condition for each cause.
+    pub fn each(self, causes: impl IntoIterator<Item = String>) -> Vec<Condition> {
+        causes
+            .into_iter()
+            .map(|cause| self.because(cause))
+            .collect()
+    }
+}
+
+/// The causes of the warnings and the critical conditions.
+pub fn problems(conditions: &[Condition]) -> Vec<String> {
+    let listed = conditions
+        .iter()
+        .filter(|it| it.severity > Severity::Notice);
+    listed.map(|it| it.cause.clone()).collect()
+}

@@ -1,0 +1,364 @@
+//! Admission control: every client command of a partition is refused or queued here, and the leader
+//! takes one at a time (docs/internals/decisions/overload.md).
+//!
+//! **Invariant**: a command that is refused or withdrawn here is never evaluated.
+
+mod class;
+mod queues;
+#[cfg(test)]
+mod tests;
+mod throttle;
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use skep_protocol::values::JobBatch;
+use skep_protocol::{Command, Intent, RequestId};
+use skep_rate::{Bucket, Rate};
+use skep_system::cluster_clock::ClusterClock;
+use skep_system::memory::{Budget, Pool, Reservation};
+
+pub use self::class::{Class, expires};
+use self::queues::Queues;
+pub use self::throttle::{Lag, Throttle};
+use crate::limits::{COMMAND_OVERHEAD_BYTES, COMMIT_TIME_MAX, INBOX_COMMANDS};
+use crate::{DryRun, Refusal};
+
+/// What the partitions of a node share.
+#[derive(Debug)]
+pub struct NodeResources {
+    /// The node's memory.
+    pub budget: Budget,
+    /// Memory for commands, from their admission until they are applied.
+    pub commands: Arc<Pool>,
+    /// The node's clock.
+    pub clock: Arc<ClusterClock>,
+    /// Waiting commands with new work.
+    new_work: AtomicUsize,
+}
+
+impl NodeResources {
+    /// The resources of a node with this budget.
+    pub fn new(budget: Budget) -> Arc<NodeResources> {
+        Arc::new(NodeResources {
+            budget,
+            commands: budget.pool(),
+            clock: Arc::default(),
+            new_work: AtomicUsize::new(0),
+        })
+    }
+}
+
+/// Limits within which client commands are accepted.
+#[derive(Debug, Clone)]
+pub struct FlowControl {
+    /// Number of commands that may wait.
+    pub waiting_max: u32,
+    /// Whether new work is also refused by its queueing delay.
+    pub is_adaptive: bool,
+    /// Records that may be written per second, and in one burst after a pause; `None` for no limit.
+    pub records_per_second: Option<u32>,
+    /// The node's resources.
+    pub node: Arc<NodeResources>,
+}
+
+impl Default for FlowControl {
+    fn default() -> FlowControl {
+        FlowControl {
+            waiting_max: INBOX_COMMANDS,
+            is_adaptive: true,
+            records_per_second: None,
+            node: NodeResources::new(Budget::default()),
+        }
+    }
+}
+
+/// How full the disk is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum DiskSpace {
+    /// Nothing is refused.
+    #[default]
+    Enough,
+    /// Commands that add data are refused.
+    Low,
+    /// The partition's own work is also slowed to a trickle.
+    Critical,
+    /// The log cannot be written, so all commands are refused.
+    Full,
+}
+
+/// Names a waiting command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Ticket(Class, u64);
+
+/// Counters since the start.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct AdmissionStats {
+    /// Evaluated commands with new work.
+    pub new_work: u64,
+    /// Commands that were refused because of the load.
+    pub shed: u64,
+    /// Commands whose callers left before the evaluation.
+    pub expired: u64,
+}
+
+/// What a client asks for.
+pub enum Work {
+    /// A command, and the request to answer.
+    Command(Command, Option<RequestId>),
+    /// A command that is only tried.
+    DryRun(DryRun),
+}
+
+/// Work that was not refused.
+pub struct Admitted {
+    /// The work.
+    pub work: Work,
+    pub(crate) submitted: Instant,
+    pub(crate) memory: Reservation,
+    class: Class,
+}
+
+/// The admission control of one partition.
+pub struct Admission {
+    /// The configured limits.
+    pub limits: FlowControl,
+    /// The write rate; records that no client's command caused count as well.
+    records: Option<Bucket>,
+    state: Mutex<State>,
+}
+
+struct State {
+    queues: Queues<Admitted>,
+    disk: DiskSpace,
+    is_paused: bool,
+    is_closed: bool,
+    stats: AdmissionStats,
+}
+
+impl Admission {
+    pub(crate) fn new(limits: FlowControl) -> Admission {
+        let now = Instant::now();
+        Admission {
+            records: limits
+                .records_per_second
+                .map(|rate| Bucket::new(Rate::new(rate, rate), now)),
+            limits,
+            state: Mutex::new(State {
+                queues: Queues::new(now),
+                disk: DiskSpace::Enough,
+                is_paused: false,
+                is_closed: false,
+                stats: AdmissionStats::default(),
+            }),
+        }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        // Every change leaves the state consistent.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn is_within_write_rate(&self) -> bool {
+        self.records
+            .as_ref()
+            .is_none_or(|records| records.has_one(Instant::now()))
+    }
+
+    /// Queues work or refuses it. Also returns whether its queue was empty.
+    pub(crate) fn submit(&self, work: Work) -> Result<(Ticket, bool), Refusal> {
+        let (command, class, is_exempt) = match &work {
+            Work::Command(command, _) => (
+                command,
+                Class::of(command.intent),
+                class::relieves(command.intent),
+            ),
+            // Revocations must get through under backpressure. Each node reads once at a time.
+            Work::DryRun(DryRun { command, .. }) => match command.identity_query() {
+                Some(_) => (command, Class::Control, true),
+                None => (command, Class::Finish, false),
+            },
+        };
+        let (node, now) = (&self.limits.node, Instant::now());
+        let mut state = self.state();
+        if state.is_closed {
+            return Err(Refusal::NotLeader);
+        }
+        if let Work::Command(..) = work {
+            if state.disk == DiskSpace::Full
+                || state.disk >= DiskSpace::Low && class::needs_space(command.intent)
+            {
+                return Err(Refusal::DiskFull);
+            }
+            if !is_exempt && !self.is_within_write_rate() {
+                return Err(Refusal::WriteRate);
+            }
+        }
+        let is_full = !is_exempt && state.queues.total() >= self.limits.waiting_max as usize;
+        let may_shed = self.limits.is_adaptive && class.is_new_work();
+        if is_full
+            || may_shed
+                && state
+                    .queues
+                    .sheds(class, node.new_work.load(Ordering::Relaxed), now)
+        {
+            state.stats.shed += 1;
+            return Err(Refusal::Busy);
+        }
+        let mut memory = node.commands.reservation(!class.is_new_work());
+        memory
+            .grow(command.value.encoded_len() + COMMAND_OVERHEAD_BYTES)
+            .map_err(|_| Refusal::Memory)?;
+        node.new_work
+            .fetch_add(class.is_new_work().into(), Ordering::Relaxed);
+        let admitted = Admitted {
+            work,
+            submitted: now,
+            memory,
+            class,
+        };
+        let ticket = state.queues.push(class, admitted, now);
+        Ok((Ticket(class, ticket), state.queues.len(class) == 1))
+    }
+
+    fn left(&self, admitted: &Admitted) {
+        self.limits
+            .node
+            .new_work
+            .fetch_sub(admitted.class.is_new_work().into(), Ordering::Relaxed);
+    }
+
+    /// Drops a command whose caller has left, unless the leader has taken it.
+    pub fn withdraw(&self, Ticket(class, ticket): Ticket) {
+        let mut state = self.state();
+        if let Some(admitted) = state.queues.remove(class, ticket) {
+            state.stats.expired += 1;
+            self.left(&admitted);
+        }
+    }
+
+    /// Takes the work whose turn it is.
+    pub fn take(&self) -> Option<Admitted> {
+        let mut state = self.state();
+        if state.is_paused || state.queues.total() == 0 {
+            return None;
+        }
+        let admitted = state.queues.pop(Instant::now())?;
+        state.stats.new_work += u64::from(admitted.class.is_new_work());
+        self.left(&admitted);
+        Some(admitted)
+    }
+
+    /// Takes work that has waited too long, and has to be refused.
+    pub(crate) fn take_late(&self) -> Option<Admitted> {
+        let mut state = self.state();
+        let admitted = state.queues.pop_late(Instant::now())?;
+        state.stats.shed += 1;
+        self.left(&admitted);
+        Some(admitted)
+    }
+
+    pub(crate) fn take_all(&self) -> Vec<Admitted> {
+        let all = self.state().queues.drain();
+        all.iter().for_each(|admitted| self.left(admitted));
+        all
+    }
+
+    /// The time until [`Admission::take`] returns work.
+    pub(crate) fn ready_in(&self) -> Option<Duration> {
+        let (state, now) = (self.state(), Instant::now());
+        state
+            .queues
+            .ready_at(now)
+            .filter(|_| !state.is_paused)
+            .map(|at| at - now)
+    }
+
+    /// Accounts for a client's command, with its result if it is an activation.
+    pub(crate) fn evaluated(
+        &self,
+        intent: Intent,
+        activated: Option<&JobBatch>,
+        took: Duration,
+        now: Instant,
+    ) {
+        let queues = &mut self.state().queues;
+        queues.evaluated(
+            Class::of(intent),
+            matches!(intent, Intent::Job(_)),
+            took,
+            now,
+        );
+        if let Some(batch) = activated {
+            match batch.truncated || batch.jobs.len() as i32 >= batch.max_jobs_to_activate {
+                true => queues.expect_completions(&batch.job_type, batch.jobs.len() as u32, now),
+                false => queues.drained(&batch.job_type, now),
+            }
+        }
+    }
+
+    pub(crate) fn committed(&self, took: Duration) {
+        let queues = &mut self.state().queues;
+        queues.commit_time = (queues.commit_time * 7 + took.min(COMMIT_TIME_MAX)) / 8;
+    }
+
+    /// Counts records towards the write rate, whatever caused them.
+    pub(crate) fn wrote(&self, records: u64) {
+        if let Some(bucket) = self.records.as_ref().filter(|_| records > 0) {
+            bucket.charge(records, Instant::now());
+        }
+    }
+
+    pub(crate) fn close(&self) {
+        self.state().is_closed = true;
+        self.take_all();
+    }
+
+    pub(crate) fn set_paused(&self, is_paused: bool) {
+        self.state().is_paused = is_paused;
+    }
+
+    /// Limits the commands with new work that are evaluated a second.
+    pub fn throttle(&self, rate: Option<f64>) {
+        self.state().queues.pace =
+            rate.map_or(Duration::ZERO, |rate| Duration::from_secs_f64(1.0 / rate));
+    }
+
+    /// Reports whether the CPUs are saturated, and how many leaders share them, a few times a second.
+    pub fn observe_cpu(&self, is_saturated: bool, leaders: usize) {
+        self.state()
+            .queues
+            .observe_cpu(is_saturated, leaders.max(1) as u32);
+    }
+
+    /// Number of waiting commands.
+    pub fn waiting(&self) -> usize {
+        self.state().queues.total()
+    }
+
+    /// How long the oldest of them has waited.
+    pub fn delay(&self) -> Duration {
+        self.state().queues.delay(Instant::now())
+    }
+
+    /// Its counters.
+    pub fn stats(&self) -> AdmissionStats {
+        self.state().stats
+    }
+
+    /// Whether the disk and the write rate allow an activation.
+    pub fn may_activate(&self) -> bool {
+        self.disk() < DiskSpace::Full && self.is_within_write_rate()
+    }
+
+    /// How full the disk is.
+    pub fn disk(&self) -> DiskSpace {
+        self.state().disk
+    }
+
+    /// Sets how full the disk is.
+    pub fn set_disk(&self, disk: DiskSpace) {
+        self.state().disk = disk;
+    }
+}

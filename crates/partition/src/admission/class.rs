@@ -1,0 +1,90 @@
+//! What a client's command means for the load of a partition.
+
+use skep_protocol::*;
+
+/// The queues of a partition, in the order of their priority.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Class {
+    /// Administration: backups, deployments, identity.
+    Control,
+    /// Commands for existing instances.
+    Finish,
+    /// Messages and signals, which may continue instances or start them.
+    Message,
+    /// New instances, and evaluations on request.
+    Start,
+}
+
+impl Class {
+    /// All classes.
+    pub const ALL: [Class; 4] = [Class::Control, Class::Finish, Class::Message, Class::Start];
+
+    /// The class of a command.
+    pub const fn of(intent: Intent) -> Class {
+        match intent {
+            Intent::ProcessInstanceCreation(_)
+            | Intent::ConditionalEvaluation(_)
+            | Intent::DecisionEvaluation(_)
+            | Intent::Expression(_) => Class::Start,
+            Intent::Message(_) | Intent::MessageCorrelation(_) | Intent::Signal(_) => {
+                Class::Message
+            }
+            Intent::Checkpoint(_)
+            | Intent::Deployment(_)
+            | Intent::ResourceDeletion(_)
+            | Intent::Identity(_)
+            | Intent::BatchOperationLifecycleManagement(_)
+            | Intent::Clock(_)
+            | Intent::Purge(_) => Class::Control,
+            _ => Class::Finish,
+        }
+    }
+
+    /// Whether its commands are shed under overload.
+    pub const fn is_new_work(self) -> bool {
+        matches!(self, Class::Message | Class::Start)
+    }
+
+    /// The class gets at least one in so many parts of the time. New work gets little, since each
+    /// start can cause dozens of completions.
+    pub(super) const fn parts(self) -> u32 {
+        match self {
+            Class::Control | Class::Finish => 4,
+            Class::Message | Class::Start => 100,
+        }
+    }
+}
+
+/// Whether a command is dropped if its caller leaves before the evaluation. The result of a job is
+/// not: its work is done, and would be done again.
+pub const fn expires(intent: Intent) -> bool {
+    !matches!(Class::of(intent), Class::Control)
+        && !matches!(intent, Intent::Job(_) | Intent::JobBatch(_))
+        && !relieves(intent)
+}
+
+/// Whether a command passes a fixed limit and the write rate, as in Zeebe. Refusing it would lead to
+/// more records, not fewer.
+pub(super) const fn relieves(intent: Intent) -> bool {
+    matches!(
+        intent,
+        Intent::Job(JobIntent::Complete | JobIntent::Fail)
+            | Intent::ProcessInstance(ProcessInstanceIntent::Cancel)
+            | Intent::Deployment(DeploymentIntent::Create)
+            // The caller that causes the load can be locked out.
+            | Intent::Identity(IdentityIntent::Update | IdentityIntent::Delete)
+    )
+}
+
+/// Whether a command adds data, and so is refused on a nearly full disk.
+pub(super) const fn needs_space(intent: Intent) -> bool {
+    Class::of(intent).is_new_work()
+        || matches!(
+            intent,
+            Intent::Deployment(_)
+                | Intent::ClusterVariable(ClusterVariableIntent::Create)
+                | Intent::Document(
+                    DocumentIntent::Append | DocumentIntent::Create | DocumentIntent::Import
+                )
+        )
+}

@@ -1,0 +1,103 @@
+//! What is refused, and why.
+
+use skep_protocol::values::{Identity, Job, ProcessInstanceCreation};
+use skep_protocol::{IdentityIntent, JobIntent, Key, ProcessInstanceCreationIntent};
+
+use super::*;
+
+fn start(bytes: usize) -> Command {
+    let value = ProcessInstanceCreation {
+        variables: "x".repeat(bytes),
+        ..Default::default()
+    };
+    Command::new(Key::NONE, ProcessInstanceCreationIntent::Create, value)
+}
+
+fn submit(admission: &Admission, command: Command) -> Result<Ticket, Refusal> {
+    admission
+        .submit(Work::Command(command, None))
+        .map(|(ticket, _)| ticket)
+}
+
+/// Starts are refused, but not completions, revocations and the reads that spread them.
+#[track_caller]
+fn assert_only_finishes(admission: &Admission, bytes: usize, refusal: Refusal) {
+    assert_eq!(submit(admission, start(bytes)), Err(refusal));
+    submit(
+        admission,
+        Command::new(Key(1), JobIntent::Complete, Job::default()),
+    )
+    .unwrap();
+    submit(
+        admission,
+        Command::new(Key::NONE, IdentityIntent::Delete, Identity::default()),
+    )
+    .unwrap();
+    let (command, answer) = (Identity::default().into_query(), Box::new(drop));
+    admission
+        .submit(Work::DryRun(DryRun { command, answer }))
+        .unwrap();
+}
+
+#[test]
+fn fixed_limit_counts_waiting_commands() {
+    let admission = Admission::new(FlowControl {
+        waiting_max: 2,
+        is_adaptive: false,
+        ..FlowControl::default()
+    });
+    while submit(&admission, start(0)).is_ok() {}
+    assert_eq!(admission.waiting(), 2);
+    assert_only_finishes(&admission, 0, Refusal::Busy);
+    while admission.take().is_some() {}
+    submit(&admission, start(0)).unwrap();
+}
+
+#[test]
+fn write_rate_admits_commands_that_finish_work() {
+    let admission = Admission::new(FlowControl {
+        records_per_second: Some(1),
+        ..FlowControl::default()
+    });
+    admission.wrote(1_000_000);
+    assert_only_finishes(&admission, 0, Refusal::WriteRate);
+}
+
+#[test]
+fn nearly_full_disk_admits_commands_that_finish_work() {
+    let admission = Admission::new(FlowControl::default());
+    admission.set_disk(DiskSpace::Critical);
+    assert_only_finishes(&admission, 0, Refusal::DiskFull);
+}
+
+#[test]
+fn partitions_share_the_memory_for_commands() {
+    let limits = FlowControl {
+        node: NodeResources::new(Budget(512 << 20)),
+        ..FlowControl::default()
+    };
+    let (one, other) = (Admission::new(limits.clone()), Admission::new(limits));
+    while submit(&one, start(1 << 20)).is_ok() {}
+    assert_only_finishes(&other, 1 << 20, Refusal::Memory);
+    one.close();
+    assert_eq!(submit(&one, start(0)), Err(Refusal::NotLeader));
+    submit(&other, start(1 << 20)).unwrap();
+}
+
+#[test]
+fn withdrawn_command_frees_its_place_and_memory() {
+    let admission = Admission::new(FlowControl::default());
+    let tickets = [(); 2].map(|()| submit(&admission, start(10)).unwrap());
+    assert!(admission.take().is_some());
+    for ticket in tickets {
+        admission.withdraw(ticket);
+    }
+    assert!(admission.take().is_none());
+    assert_eq!(
+        (
+            admission.stats().expired,
+            admission.limits.node.commands.used()
+        ),
+        (1, 0)
+    );
+}

@@ -1,0 +1,100 @@
+//! Takes client commands from [`Admission`] at the last moment, so that they can be reordered and
+//! withdrawn until then. They alternate with the envelopes in the replica's own queue.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use skep_engine::{Input, Outcome};
+use skep_protocol::RecordValue;
+
+use crate::admission::{Admission, Admitted, DiskSpace, Work};
+use crate::limits::OWN_WORK_PAUSE_MS;
+use crate::replica::{Queued, Replica};
+use crate::{Consensus, Effects, Refusal};
+
+impl<C: Consensus, E: Effects> Replica<C, E> {
+    /// Lets the replica take its commands from there. Call it before the first event.
+    pub fn set_admission(&mut self, admission: Arc<Admission>) {
+        self.admission = admission;
+    }
+
+    /// Moves one command to the front of the queue, if it is the clients' turn.
+    pub(crate) fn take_admitted(&mut self) {
+        let is_turn = match self.queue.front() {
+            None => true,
+            Some(Queued::Input {
+                input: Input::Envelope(_),
+                ..
+            }) => self.envelopes_in_a_row >= ENVELOPES_IN_A_ROW_MAX,
+            Some(_) => false,
+        };
+        if is_turn && let Some(admitted) = self.admission.take() {
+            self.envelopes_in_a_row = 0;
+            self.queue
+                .push_front(queued(admitted.work, admitted.submitted));
+            self.reservations.push(admitted.memory);
+        }
+    }
+
+    /// Moves all commands to the queue, which is about to be refused.
+    pub(crate) fn take_all_admitted(&mut self) {
+        self.reservations.clear();
+        let all = self.admission.take_all().into_iter();
+        self.queue
+            .extend(all.map(|one| queued(one.work, one.submitted)));
+    }
+
+    /// Refuses the new work that has waited too long.
+    pub(crate) fn shed_late(&mut self) {
+        while let Some(Admitted { work, .. }) = self.admission.take_late() {
+            if let Work::Command(_, Some(request)) = work {
+                self.effects.refuse(request, Refusal::Busy);
+            }
+        }
+    }
+
+    /// Accounts for an evaluation.
+    pub(crate) fn charge(
+        &mut self,
+        input: &Input,
+        outcome: &Outcome,
+        begun: Instant,
+        took: Duration,
+    ) {
+        match input {
+            Input::Client { command, .. } => {
+                let mut events = outcome
+                    .responses
+                    .iter()
+                    .flat_map(|response| &response.result);
+                let activated = events.find_map(|event| match &event.value {
+                    RecordValue::JobBatch(batch) => Some(batch),
+                    _ => None,
+                });
+                self.admission
+                    .evaluated(command.intent, activated, took, begun + took);
+            }
+            Input::Envelope(_) => {
+                self.envelopes_in_a_row = self.envelopes_in_a_row.saturating_add(1)
+            }
+            // It is not stopped, because cancellations and expiry are own work too.
+            _ if self.admission.disk() >= DiskSpace::Critical => {
+                self.own_work.paused_until = self.now + OWN_WORK_PAUSE_MS;
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Envelopes finish work, and a command can cause many of them.
+const ENVELOPES_IN_A_ROW_MAX: u32 = 8;
+
+fn queued(work: Work, submitted: Instant) -> Queued {
+    match work {
+        Work::Command(command, request) => Queued::Input {
+            input: Input::Client { command, request },
+            submitted: Some(submitted),
+        },
+        Work::DryRun(dry_run) => Queued::DryRun(dry_run),
+    }
+}

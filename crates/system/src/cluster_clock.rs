@@ -1,0 +1,157 @@
+//! The wall clock, checked against those of the other brokers.
+//!
+//! Each comparison ties the cluster's time to the monotonic clock. So a system clock that is wrong,
+//! or that jumps between two comparisons, is replaced at once.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use crate::clock::now_ms;
+
+/// Clocks agree up to this difference: far more than NTP leaves, and little for a business process.
+pub const TOLERANCE_MS: i64 = 2_000;
+/// A leap ahead from which a clock that nobody confirms is not trusted with deletions.
+const LEAP_MS: i64 = 7 * 86_400_000;
+/// How long that lasts: time for an operator to notice.
+const PROBATION: Duration = Duration::from_secs(86_400);
+
+/// The clock of a node. By default it has no peers.
+#[derive(Debug)]
+pub struct ClusterClock {
+    origin: Instant,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    is_pending: bool,
+    /// The cluster's time at `origin`.
+    agreed: Option<i64>,
+    /// The system time at `origin`, as of the last look.
+    system: i64,
+    is_disputed: bool,
+    leapt_at: Option<Instant>,
+}
+
+impl Default for ClusterClock {
+    fn default() -> ClusterClock {
+        let state = State {
+            system: now_ms().cast_signed(),
+            ..State::default()
+        };
+        ClusterClock {
+            origin: Instant::now(),
+            state: Mutex::new(state),
+        }
+    }
+}
+
+impl ClusterClock {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn elapsed_ms(&self) -> i64 {
+        self.origin.elapsed().as_millis() as i64
+    }
+
+    /// The system time at the clock's creation. It changes when the system clock is set.
+    pub fn system_origin_ms(&self) -> i64 {
+        now_ms().cast_signed() - self.elapsed_ms()
+    }
+
+    /// The same for another clock, which showed `time_ms` at that instant.
+    pub fn origin_of(&self, time_ms: i64, at: Instant) -> i64 {
+        time_ms.saturating_sub((at - self.origin).as_millis() as i64)
+    }
+
+    /// Sets whether the first comparison is outstanding.
+    pub fn set_pending(&self, is_pending: bool) {
+        self.state().is_pending = is_pending;
+    }
+
+    /// Whether the first comparison is outstanding.
+    pub fn is_pending(&self) -> bool {
+        self.state().is_pending
+    }
+
+    /// Records a comparison: the cluster's [`ClusterClock::system_origin_ms`], and whether clocks
+    /// differ without a majority for any.
+    pub fn agree(&self, origin_ms: i64, is_disputed: bool) {
+        let mut state = self.state();
+        (state.agreed, state.is_disputed, state.is_pending) = (Some(origin_ms), is_disputed, false);
+    }
+
+    /// Whether other brokers vouch for the time.
+    pub fn is_compared(&self) -> bool {
+        self.state().agreed.is_some()
+    }
+
+    /// How far the system clock is ahead of the cluster's.
+    pub fn offset_ms(&self) -> i64 {
+        self.state()
+            .agreed
+            .map_or(0, |agreed| self.system_origin_ms() - agreed)
+    }
+
+    /// Whether that is more than the tolerance.
+    pub fn is_wrong(&self) -> bool {
+        self.offset_ms().abs() > TOLERANCE_MS
+    }
+
+    /// The system time, or the cluster's if they differ, in epoch milliseconds.
+    pub fn now_ms(&self) -> i64 {
+        let system = now_ms().cast_signed();
+        let agreed = self.state().agreed.map(|origin| origin + self.elapsed_ms());
+        agreed
+            .filter(|agreed| (system - agreed).abs() > TOLERANCE_MS)
+            .unwrap_or(system)
+    }
+
+    /// Notes the last time in the data that a broker starts with.
+    pub fn resume_after(&self, last_ms: i64) {
+        if last_ms > 0 && now_ms().cast_signed() - last_ms > LEAP_MS {
+            self.state().leapt_at = Some(Instant::now());
+        }
+    }
+
+    /// Whether the time has recently leapt ahead, and no other broker confirms it.
+    pub fn is_on_probation(&self) -> bool {
+        let (mut state, system) = (self.state(), self.system_origin_ms());
+        match system - std::mem::replace(&mut state.system, system) {
+            leap if leap > LEAP_MS => state.leapt_at = Some(Instant::now()),
+            leap if leap < -LEAP_MS => state.leapt_at = None,
+            _ => {}
+        }
+        state.agreed.is_none() && state.leapt_at.is_some_and(|at| at.elapsed() < PROBATION)
+    }
+
+    /// Whether data may be deleted because of its age by the system clock.
+    pub fn allows_deletion(&self) -> bool {
+        let is_disputed = self.state().is_disputed;
+        !(is_disputed || self.is_pending() || self.is_on_probation() || self.is_wrong())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn outlier_shows_the_clusters_time_and_deletes_nothing() {
+        let clock = ClusterClock::default();
+        assert!(clock.allows_deletion());
+        clock.agree(clock.system_origin_ms() - 3_600_000, false);
+        assert!(clock.now_ms() < now_ms().cast_signed() - 3_000_000);
+        assert!(!clock.allows_deletion());
+    }
+
+    #[test]
+    fn leap_of_a_year_needs_a_confirmation() {
+        let clock = ClusterClock::default();
+        clock.resume_after(clock.now_ms() - 365 * 86_400_000);
+        assert!(!clock.allows_deletion());
+        clock.agree(clock.system_origin_ms(), false);
+        assert!(clock.allows_deletion());
+    }
+}

@@ -1,0 +1,180 @@
+//! The memory budget of a node (docs/internals/decisions/overload.md).
+//!
+//! Caches and write buffers get fixed shares. Requests reserve their bytes from a [`Pool`], which
+//! also watches the resident memory, because the allocator keeps memory that no share accounts for.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+
+use crate::process;
+
+/// The smallest budget with which a node works.
+pub const BUDGET_BYTES_MIN: u64 = 256 << 20;
+/// Larger pools would only make queues longer.
+const POOL_BYTES_MAX: usize = 256 << 20;
+/// A request exists about this often at once: as received, decoded, and as writes or records.
+const COPIES: usize = 3;
+/// Size from which a reservation is worth a look at the resident memory.
+const LARGE_BYTES: usize = 64 << 10;
+
+/// The bytes that a node may use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Budget(pub u64);
+
+impl Budget {
+    /// The container's limit; without one, half of the machine's memory.
+    pub fn detect() -> Budget {
+        let half = || process::physical_bytes().map_or(4 << 30, |bytes| bytes / 2);
+        Budget(
+            process::container_bytes()
+                .unwrap_or_else(half)
+                .max(BUDGET_BYTES_MIN),
+        )
+    }
+
+    const fn part(self, divisor: u64) -> usize {
+        (self.0 / divisor) as usize
+    }
+
+    /// Applied writes of all partitions that are not in their stores.
+    pub const fn write_buffers(self) -> usize {
+        self.part(8)
+    }
+
+    /// Committed entries that all replicas have yet to apply.
+    pub const fn replay(self) -> usize {
+        self.part(32)
+    }
+
+    /// New rows of all indexes; their block caches get as much again.
+    pub const fn index(self) -> usize {
+        self.part(16)
+    }
+
+    /// Source text of all partitions' compiled processes; decisions get as much again.
+    pub const fn models(self) -> usize {
+        self.part(32)
+    }
+
+    /// The connections of a port, if each takes 20 KiB.
+    pub const fn connections(self) -> usize {
+        self.part(2) / (20 << 10)
+    }
+
+    /// A node has two pools: for the requests at its gateway, and for the commands at its partitions.
+    pub fn pool(self) -> Arc<Pool> {
+        Arc::new(Pool {
+            limit: self.part(8).min(POOL_BYTES_MAX),
+            resident_max: self.0 / 4 * 3,
+            used: AtomicUsize::new(0),
+            refusals: AtomicU64::new(0),
+        })
+    }
+}
+
+impl Default for Budget {
+    /// So large that every consumer has its own maximum.
+    fn default() -> Budget {
+        Budget(1 << 40)
+    }
+}
+
+/// Memory for requests. Its last quarter is kept for those that finish work.
+#[derive(Debug)]
+pub struct Pool {
+    limit: usize,
+    resident_max: u64,
+    used: AtomicUsize,
+    refusals: AtomicU64,
+}
+
+/// The bytes of one request, which return to the pool when this is dropped.
+#[derive(Debug)]
+pub struct Reservation {
+    pool: Arc<Pool>,
+    bytes: usize,
+    is_urgent: bool,
+}
+
+/// A pool has no room for a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Exhausted;
+
+impl std::fmt::Display for Exhausted {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str("The node has no memory left for requests. Try again later, send fewer large requests at once, or raise zeebe.memory.budget")
+    }
+}
+
+impl Pool {
+    /// An empty reservation. An urgent one may use the whole pool.
+    pub fn reservation(self: &Arc<Pool>, is_urgent: bool) -> Reservation {
+        Reservation {
+            pool: Arc::clone(self),
+            bytes: 0,
+            is_urgent,
+        }
+    }
+
+    /// Reserved bytes.
+    pub fn used(&self) -> usize {
+        self.used.load(Ordering::Relaxed)
+    }
+
+    /// How many requests found no room.
+    pub fn refusals(&self) -> u64 {
+        self.refusals.load(Ordering::Relaxed)
+    }
+}
+
+impl Reservation {
+    /// Adds room for more bytes of the request.
+    pub fn grow(&mut self, bytes: usize) -> Result<(), Exhausted> {
+        let (pool, before) = (&*self.pool, self.bytes);
+        self.bytes += bytes * COPIES;
+        let others = pool.used.fetch_add(bytes * COPIES, Ordering::Relaxed) - before;
+        let is_large = self.bytes >= LARGE_BYTES;
+        let limit = match (self.is_urgent, is_large) {
+            (true, false) => pool.limit,
+            (true, true) | (false, false) => pool.limit / 8 * 7,
+            (false, true) => pool.limit / 4 * 3,
+        };
+        // Some requests always pass, since only progress frees memory.
+        let is_over_budget = || {
+            is_large
+                && before < LARGE_BYTES
+                && others > pool.limit / 16
+                && process::resident_bytes().is_some_and(|bytes| bytes > pool.resident_max)
+        };
+        if others + self.bytes > limit || is_over_budget() {
+            pool.refusals.fetch_add(1, Ordering::Relaxed);
+            return Err(Exhausted);
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.pool.used.fetch_sub(self.bytes, Ordering::Relaxed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn large_requests_leave_room_for_small_and_urgent_ones() {
+        let pool = Budget(1 << 30).pool();
+        let reserve = |bytes, is_urgent| {
+            let mut reservation = pool.reservation(is_urgent);
+            reservation.grow(bytes).ok().map(|()| reservation)
+        };
+        let held = Vec::from_iter(std::iter::from_fn(|| reserve(1 << 20, false)));
+        assert_eq!((held.len(), pool.refusals()), (32, 1));
+        assert!(reserve(100, false).is_some() && reserve(1 << 20, true).is_some());
+        drop(held);
+        assert_eq!(pool.used(), 0);
+    }
+}

@@ -1,0 +1,111 @@
+//! The resources of this process. Figures that need `/proc` are `None` without it.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+/// `OPEN_MAX` of macOS, which reports no hard limit but may refuse a soft limit above this one.
+const OPEN_MAX: u64 = 10_240;
+
+/// Raises the soft limit of open files as far as the system allows. Stores, indexes and connections
+/// need more than the usual 1,024 on Linux and 256 on macOS.
+pub fn raise_open_file_limit() {
+    let limit = getrlimit(Resource::Nofile);
+    let set = |current| setrlimit(Resource::Nofile, Rlimit { current, ..limit });
+    if set(limit.maximum).is_err() && limit.current.is_some_and(|soft| soft < OPEN_MAX) {
+        let _ = set(Some(OPEN_MAX));
+    }
+}
+
+/// The soft limit of open files.
+pub fn open_files_max() -> u64 {
+    getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
+}
+
+/// The number of open files.
+pub fn open_files() -> Option<u64> {
+    Some(fs::read_dir("/proc/self/fd").ok()?.count() as u64)
+}
+
+/// User and system time of all threads.
+pub fn cpu_time() -> Option<Duration> {
+    let stat = fs::read_to_string("/proc/self/stat").ok()?;
+    let ticks = stat.rsplit_once(") ")?.1.split(' ').skip(11).take(2);
+    let ticks: u64 = ticks.map(|it| it.parse::<u64>().ok()).sum::<Option<_>>()?;
+    // USER_HZ is 100 on all supported architectures.
+    Some(Duration::from_millis(ticks * 10))
+}
+
+/// Resident memory.
+pub fn resident_bytes() -> Option<u64> {
+    kibibytes("/proc/self/status", "VmRSS:")
+}
+
+/// The machine's memory.
+pub fn physical_bytes() -> Option<u64> {
+    kibibytes("/proc/meminfo", "MemTotal:")
+}
+
+fn kibibytes(file: &str, label: &str) -> Option<u64> {
+    let text = fs::read_to_string(file).ok()?;
+    let value = text.split_once(label)?.1.split_whitespace().next()?;
+    Some(value.parse::<u64>().ok()? << 10)
+}
+
+/// The memory limit of the container or service, if it is below the machine's memory.
+pub fn container_bytes() -> Option<u64> {
+    let groups = fs::read_to_string("/proc/self/cgroup").ok()?;
+    cgroup_limit(Path::new("/sys/fs/cgroup"), &groups)
+        .filter(|limit| physical_bytes().is_none_or(|physical| *limit < physical))
+}
+
+/// The lowest limit of a process's control groups and their ancestors, in version 1 or 2.
+fn cgroup_limit(root: &Path, groups: &str) -> Option<u64> {
+    let mut files = Vec::new();
+    for (controllers, group) in groups
+        .lines()
+        .filter_map(|it| it.split_once(':')?.1.split_once(':'))
+    {
+        for group in Path::new(group.trim_start_matches('/')).ancestors() {
+            match controllers {
+                "" => files.push(root.join(group).join("memory.max")),
+                "memory" => files.push(
+                    root.join("memory")
+                        .join(group)
+                        .join("memory.limit_in_bytes"),
+                ),
+                _ => {}
+            }
+        }
+    }
+    files
+        .iter()
+        .filter_map(|file| fs::read_to_string(file).ok()?.trim().parse().ok())
+        .min()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lowest_limit_of_a_group_and_its_ancestors_counts() -> std::io::Result<()> {
+        let root = tempfile::tempdir()?;
+        let root = root.path();
+        fs::create_dir_all(root.join("pod/broker"))?;
+        fs::create_dir_all(root.join("memory"))?;
+        fs::write(root.join("pod/broker/memory.max"), "max\n")?;
+        assert_eq!(cgroup_limit(root, "0::/pod/broker\n"), None);
+        fs::write(root.join("pod/memory.max"), "2048\n")?;
+        assert_eq!(cgroup_limit(root, "0::/pod/broker\n"), Some(2048));
+        // In version 1, a container sees its own group as the root.
+        fs::write(root.join("memory/memory.limit_in_bytes"), "512\n")?;
+        assert_eq!(
+            cgroup_limit(root, "5:cpu:/pod\n4:memory:/docker/1\n"),
+            Some(512)
+        );
+        Ok(())
+    }
+}
