@@ -187,6 +187,7 @@ impl Arguments {
         }
         match self.scenario {
             Some(Scenario::Costs) => world.check_costs()?,
+            Some(Scenario::Progress) => world.check_progress(seed, self.steps)?,
             _ => world.finish()?,
         }
         if self.program.is_none() {

@@ -17,6 +17,7 @@ mod operations;
 mod operator;
 mod plants;
 mod platform;
+mod progress;
 mod regressions;
 mod scenarios;
 mod settings;

@@ -18,7 +18,15 @@ const fn plant(name: &'static str, bug: Bug) -> Plant {
     }
 }
 
-pub static PLANTS: [Plant; 21] = [
+pub static PLANTS: [Plant; 22] = [
+    Plant {
+        name: "leader-stays",
+        bug: None,
+        faults: Faults {
+            leader_stays: true,
+            ..Faults::NONE
+        },
+    },
     Plant {
         name: "restored-votes",
         bug: None,

@@ -32,6 +32,8 @@ pub enum Scenario {
     TwoPromotions,
     /// Measures the requests of idle sites, and the pause of a switchover
     Costs,
+    /// Slow disks, slow links and wrong clocks under load; consecutive seeds begin with each
+    Progress,
     /// Each seed from 0 is a history that once went wrong
     Regression,
     /// Consecutive seeds place every fault at every write
@@ -50,18 +52,19 @@ pub fn settings(scenario: Scenario) -> Settings {
         Scenario::RepeatedRestore
             | Scenario::Rollback
             | Scenario::Costs
+            | Scenario::Progress
             | Scenario::LastReplica
             | Scenario::Regression
             | Scenario::ReplicatedSwitchover
     );
     Settings {
         brokers: if is_replicated { 3 } else { 1 },
-        partitions: if matches!(scenario, Scenario::Costs) {
+        partitions: if matches!(scenario, Scenario::Costs | Scenario::Progress) {
             3
         } else {
             1
         },
-        has_default_intervals: matches!(scenario, Scenario::Costs),
+        has_default_intervals: matches!(scenario, Scenario::Costs | Scenario::Progress),
         continuous: true,
         index_backup: true,
         // A lease would hide a fence that a switchover lifts too early.
@@ -75,13 +78,11 @@ pub fn settings(scenario: Scenario) -> Settings {
 }
 
 pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
-    let (back, standby) = (
-        RestoreInPlace(backup(FIRST)),
-        AddStandby {
-            brokers: settings(scenario).brokers,
-            delay_ms: 0,
-        },
-    );
+    let back = RestoreInPlace(backup(FIRST));
+    let standby = AddStandby {
+        brokers: settings(scenario).brokers,
+        delay_ms: 0,
+    };
     let restore = |brokers| Restore {
         selection: backup(FIRST),
         brokers,
@@ -141,6 +142,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::StandbyAfterLoss => vec![Backup, standby, back, Replace([Volume::Empty; 3])],
         Scenario::TwoPromotions => vec![standby, ChangeRoles(RoleChange::PromoteBoth)],
         Scenario::Costs => vec![standby],
+        Scenario::Progress => Vec::new(),
         Scenario::Regression => return crate::regressions::steps(seed),
         Scenario::ReplicatedSwitchover => return sweep(RoleChange::Switchover, Requests::All),
         Scenario::Switchover => return sweep(RoleChange::Switchover, Requests::Writes),

@@ -82,8 +82,12 @@ impl Site {
     }
 
     pub fn rest(&self) -> Client {
+        self.rest_of(self.running().last().unwrap_or(0))
+    }
+
+    pub fn rest_of(&self, broker: usize) -> Client {
         Client {
-            address: self.address(self.running().last().unwrap_or(0), REST),
+            address: self.address(broker, REST),
             ..self.admin()
         }
     }

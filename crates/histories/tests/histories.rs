@@ -52,6 +52,20 @@ fn whole_nodes_lose_nothing() {
 }
 
 #[test]
+fn clusters_make_progress_despite_slow_and_wrong_parts() {
+    let seed = std::env::var("SKEP_HISTORY_SEED");
+    let size = seed.map_or("--seed=0 --seeds=11 --steps=1".to_owned(), |seed| {
+        format!("--seed={seed} --seeds=110 --steps=3 --jobs=2")
+    });
+    assert_passes(&format!("--scenario=progress {size}"));
+}
+
+#[test]
+fn a_slow_leader_that_stays_is_found() {
+    assert_finds("progress --steps=1", &[("leader-stays", "serves")]);
+}
+
+#[test]
 fn former_failures_stay_fixed() {
     let count = skep_histories::regression_count();
     assert_passes(&format!("--scenario=regression --seed=0 --seeds={count}"));

@@ -133,11 +133,13 @@ interpose! {
         original::flock(descriptor, operation)
     }
 
-    fn fsync(_thread, descriptor: c_int) -> c_int {
+    fn fsync(thread, descriptor: c_int) -> c_int {
+        thread.sync();
         0
     }
 
-    fn fdatasync(_thread, descriptor: c_int) -> c_int {
+    fn fdatasync(thread, descriptor: c_int) -> c_int {
+        thread.sync();
         0
     }
 }

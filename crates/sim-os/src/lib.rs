@@ -57,6 +57,11 @@ impl Process {
         locks.into_iter().for_each(interpose::unlock);
     }
 
+    /// Sets how long each sync of a file takes, and ends those that have begun.
+    pub fn set_sync_time(self, time: Duration) {
+        own().scheduler().set_sync_time(self, time);
+    }
+
     /// Sets the error of its wall clock.
     pub fn set_skew(self, ms: i64) {
         own().scheduler().set_skew(self, ms * 1_000_000);

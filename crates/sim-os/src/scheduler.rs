@@ -35,6 +35,8 @@ pub enum Event {
     Futex(usize),
     /// The end of the thread with this handle.
     Exit(libc::pthread_t),
+    /// A change in the speed of its disk.
+    Disk(Process),
 }
 
 /// It is leaked, because a killed thread stays blocked until the program ends.
@@ -56,6 +58,7 @@ struct ThreadState {
 struct ProcessState {
     is_killed: bool,
     skew_ns: i64,
+    sync_time: Duration,
 }
 
 pub struct Scheduler {
@@ -104,6 +107,11 @@ impl Scheduler {
 
     pub fn set_skew(&mut self, process: Process, skew_ns: i64) {
         self.processes[process.0].skew_ns = skew_ns;
+    }
+
+    pub fn set_sync_time(&mut self, process: Process, time: Duration) {
+        self.processes[process.0].sync_time = time;
+        self.notify(Event::Disk(process), usize::MAX);
     }
 
     /// Returns the file descriptors that the process may have locked.
@@ -235,6 +243,14 @@ impl Thread {
         let scheduler = self.scheduler();
         let time_ns = (scheduler.wall_origin + now).as_nanos() as u64;
         Duration::from_nanos(time_ns.saturating_add_signed(scheduler.processes[process.0].skew_ns))
+    }
+
+    pub fn sync(&self) {
+        let process = self.process();
+        let time = self.scheduler().processes[process.0].sync_time;
+        if !time.is_zero() {
+            self.wait(Event::Disk(process), Some(time));
+        }
     }
 
     /// Blocks, and returns whether the event came before the timeout.

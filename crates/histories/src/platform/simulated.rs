@@ -65,7 +65,7 @@ pub fn enter(seed: u64, plant: Option<&'static Plant>, log: Option<&str>) {
 
 pub struct Simulation {
     pub bucket: Arc<Bucket>,
-    switch: Arc<Switch>,
+    pub switch: Arc<Switch>,
     processes: Mutex<BTreeMap<Host, os::Process>>,
     skew_ms: Mutex<i64>,
 }
@@ -118,6 +118,11 @@ impl Simulation {
             process.kill();
             self.switch.reset(host);
         }
+    }
+
+    /// The process of a running broker.
+    pub fn process(&self, host: Host) -> os::Process {
+        self.processes.lock()[&host]
     }
 
     pub fn skew_ms(&self) -> i64 {
