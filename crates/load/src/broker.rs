@@ -491,6 +491,15 @@ impl Broker {
         sent.map_err(|error| Failure::io("signal the broker", error.into()))
     }
 
+    /// Stops one of them cleanly.
+    pub fn stop_one(&mut self, number: usize) -> Result<(), Failure> {
+        let child = &mut self.children[number];
+        let sent = kill_process(Pid::from_child(child), Signal::TERM).map_err(std::io::Error::from);
+        sent.and_then(|()| child.wait())
+            .map(|_| ())
+            .map_err(|error| Failure::io("stop the broker", error))
+    }
+
     /// Kills one of them.
     pub fn kill_one(&mut self, number: usize) -> Result<(), Failure> {
         let child = &mut self.children[number];

@@ -1,4 +1,4 @@
-//! Draws latency against load as SVG. The axis of latency is logarithmic.
+//! Draws latency or goodput against load as SVG. The axis of latency is logarithmic.
 
 use crate::table::Spread;
 
@@ -88,17 +88,65 @@ fn text(x: f64, y: f64, anchor: &str, text: &str) -> String {
     format!("<text x='{x}' y='{y}' text-anchor='{anchor}'>{text}</text>")
 }
 
-/// Draws lines through the medians, and a bar for each range.
-pub fn draw(series: &[Series]) -> String {
-    let legend_y = |row: usize| BOTTOM + 60.0 + 20.0 * row as f64;
-    let (width, height) = (RIGHT + 30.0, legend_y(series.len()));
-    let mut svg = vec![
+fn legend_y(row: usize) -> f64 {
+    BOTTOM + 60.0 + 20.0 * row as f64
+}
+
+fn canvas(title: &str, legend_rows: usize) -> Vec<String> {
+    let (width, height) = (RIGHT + 30.0, legend_y(legend_rows));
+    vec![
         format!(
             "<svg xmlns='http://www.w3.org/2000/svg' width='{width}' height='{height}' viewBox='0 0 {width} {height}' font-family='sans-serif' font-size='13'>"
         ),
-        "<title>Latency against load</title>".to_owned(),
+        format!("<title>{title}</title>"),
         "<rect width='100%' height='100%' fill='#fff'/>".to_owned(),
-    ];
+    ]
+}
+
+/// Draws named curves of offered and completed load, both in multiples of the capacity.
+pub fn draw_goodput(curves: &[(String, Vec<(f64, f64)>)]) -> String {
+    let mut svg = canvas("Goodput against offered load", curves.len());
+    let at = |offered: f64, completed: f64| {
+        (
+            (LEFT + (RIGHT - LEFT) * offered / 5.0).round(),
+            (BOTTOM - (BOTTOM - TOP) * completed / 1.25).round(),
+        )
+    };
+    for tick in (0..=5).map(f64::from) {
+        let (x, y) = at(tick, tick / 4.0);
+        svg.push(format!(
+            "<path d='M{x} {TOP}V{BOTTOM}M{LEFT} {y}H{RIGHT}' stroke='#ddd'/>"
+        ));
+        svg.push(text(x, BOTTOM + 18.0, "middle", &tick.to_string()));
+        svg.push(text(
+            LEFT - 8.0,
+            y + 4.0,
+            "end",
+            &format!("{}%", tick * 25.0),
+        ));
+    }
+    let title = "offered load, in multiples of the capacity";
+    svg.push(text(LEFT.midpoint(RIGHT), BOTTOM + 38.0, "middle", title));
+    for (row, (name, points)) in curves.iter().enumerate() {
+        let (colour, y) = (COLOURS[row % COLOURS.len()], legend_y(row));
+        let points = points.iter().map(|point| at(point.0, point.1));
+        let line = Vec::from_iter(points.map(|(x, y)| format!("{x},{y}"))).join(" ");
+        svg.push(format!(
+            "<path d='M{line}M{LEFT} {y}h26' fill='none' stroke='{colour}' stroke-width='2'/>"
+        ));
+        svg.push(text(
+            LEFT + 34.0,
+            y + 4.0,
+            "start",
+            &format!("completions, of the capacity: {name}"),
+        ));
+    }
+    svg.join("\n") + "\n</svg>\n"
+}
+
+/// Draws lines through the medians, and a bar for each range.
+pub fn draw(series: &[Series]) -> String {
+    let mut svg = canvas("Latency against load", series.len());
     let axes = Axes::around(series);
     axes.draw(&mut svg);
     for (row, Series { name, points }) in series.iter().enumerate() {

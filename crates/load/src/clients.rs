@@ -11,7 +11,7 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::access::Credentials;
-use crate::content::{JOB_TYPE, process};
+use crate::content::{Flow, JOB_TYPE, TASK, process};
 use crate::failure::Failure;
 use crate::rest::{Job, Rest};
 
@@ -27,6 +27,8 @@ const JOBS_PER_POLL: i32 = 64;
 const JOB_TIMEOUT: Duration = Duration::from_secs(3600);
 /// Longer than any instance takes, including its wait.
 const RUN_TIMEOUT: Duration = Duration::from_secs(60);
+/// Pause before a call is repeated while a leader changes.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const POLL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The first partition answers a deployment; the others receive it a moment later.
 const DISTRIBUTION_ATTEMPTS: usize = 500;
@@ -39,6 +41,7 @@ pub struct Clients {
     tenant: &'static str,
     /// Starts instances and does their jobs, if that goes over REST.
     rest: Option<Arc<Rest>>,
+    flow: Flow,
 }
 
 impl Clients {
@@ -66,6 +69,7 @@ impl Clients {
             gateways: Arc::new(gateways),
             tenant: credentials.tenant,
             rest: None,
+            flow: Flow::Starts,
         })
     }
 
@@ -73,6 +77,43 @@ impl Clients {
     pub fn over_rest(self, address: String) -> Clients {
         let rest = Some(Arc::new(Rest::new(address)));
         Clients { rest, ..self }
+    }
+
+    /// Deploys and begins instances with this flow from now on.
+    pub fn with_flow(self, flow: Flow) -> Clients {
+        Clients { flow, ..self }
+    }
+
+    /// Does what a measured instance needs to reach its tasks. `planned` identifies it.
+    pub async fn begin(
+        &self,
+        turn: u64,
+        planned: u128,
+        variables: String,
+    ) -> Result<(), tonic::Status> {
+        if self.flow == Flow::Messages {
+            let request = proto::PublishMessageRequest {
+                name: TASK.to_owned(),
+                correlation_key: planned.to_string(),
+                variables,
+                ..Default::default()
+            };
+            return self
+                .gateway(turn)
+                .publish_message(request)
+                .await
+                .map(|_| ());
+        }
+        self.start(turn, TASK, variables).await?;
+        while self.flow == Flow::Mixed
+            && self
+                .publish(turn, TASK, &planned.to_string())
+                .await
+                .is_err()
+        {
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        }
+        Ok(())
     }
 
     /// The connection for the `turn`th call.
@@ -89,7 +130,7 @@ impl Clients {
     pub async fn deploy_chain(&self, id: &str, tasks: u32, partitions: u32) -> Result<(), Failure> {
         let resource = proto::Resource {
             name: format!("{id}.bpmn"),
-            content: process(id, tasks),
+            content: process(id, self.flow, tasks),
         };
         self.deploy_all(id, vec![resource], partitions).await
     }
@@ -325,8 +366,16 @@ async fn complete(
         job_key: job.key,
         ..Default::default()
     };
+    let mut retries = 0;
     while let Err(status) = gateway.complete_job(request.clone()).await {
         match status.code() {
+            tonic::Code::Unavailable if RETRY_INTERVAL * retries < POLL_TIMEOUT => {
+                retries += 1;
+                tokio::time::sleep(RETRY_INTERVAL).await;
+            }
+            // An earlier attempt has succeeded.
+            tonic::Code::NotFound if retries > 0 => break,
+
             tonic::Code::ResourceExhausted => tokio::task::yield_now().await,
             // The broker is gone, so the run has ended.
             _ => return,

@@ -9,8 +9,45 @@ pub const JOB_TYPE: &str = "load";
 /// The id of a process's last task.
 pub const LAST_TASK: &str = "task";
 
+/// What happens to an instance before its tasks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Flow {
+    /// A command starts it
+    Starts,
+    /// A message starts it
+    Messages,
+    /// A command starts it; then it waits for a message and a timer of 100 ms
+    Mixed,
+}
+
+impl Flow {
+    /// Its messages, and its elements, of which the last one has the id `start`.
+    const fn xml(self) -> (&'static str, &'static str) {
+        match self {
+            Flow::Starts => ("", r#"<bpmn:startEvent id="start"/>"#),
+            Flow::Messages => (
+                r#"<bpmn:message id="message" name="load"/>"#,
+                r#"<bpmn:startEvent id="start"><bpmn:messageEventDefinition messageRef="message"/></bpmn:startEvent>
+    <bpmn:startEvent id="probe"/>"#,
+            ),
+            Flow::Mixed => (
+                r#"<bpmn:message id="message" name="load"><bpmn:extensionElements>
+    <zeebe:subscription correlationKey="=string(planned)"/></bpmn:extensionElements></bpmn:message>"#,
+                r#"<bpmn:startEvent id="first"/>
+    <bpmn:sequenceFlow id="to_receive" sourceRef="first" targetRef="receive"/>
+    <bpmn:receiveTask id="receive" messageRef="message"/>
+    <bpmn:sequenceFlow id="to_start" sourceRef="receive" targetRef="start"/>
+    <bpmn:intermediateCatchEvent id="start"><bpmn:timerEventDefinition>
+      <bpmn:timeDuration>PT0.1S</bpmn:timeDuration>
+    </bpmn:timerEventDefinition></bpmn:intermediateCatchEvent>"#,
+            ),
+        }
+    }
+}
+
 /// A process with a chain of service tasks.
-pub fn process(id: &str, tasks: u32) -> Vec<u8> {
+pub fn process(id: &str, flow: Flow, tasks: u32) -> Vec<u8> {
+    let (messages, start) = flow.xml();
     let (mut chain, mut previous) = (String::new(), "start".to_owned());
     let earlier = (1..tasks).map(|number| format!("task{number}"));
     for task in earlier.chain([LAST_TASK.to_owned()]) {
@@ -25,9 +62,9 @@ pub fn process(id: &str, tasks: u32) -> Vec<u8> {
     }
     format!(
         r#"<?xml version="1.0" encoding="UTF-8"?>
-<bpmn:definitions xmlns:bpmn="http://www.omg.org/spec/BPMN/20100524/MODEL" xmlns:zeebe="http://camunda.org/schema/zeebe/1.0" targetNamespace="load">
+<bpmn:definitions xmlns:bpmn="http://www.omg.org/spec/BPMN/20100524/MODEL" xmlns:zeebe="http://camunda.org/schema/zeebe/1.0" targetNamespace="load">{messages}
   <bpmn:process id="{id}" isExecutable="true">
-    <bpmn:startEvent id="start"/>{chain}
+    {start}{chain}
     <bpmn:sequenceFlow id="to_end" sourceRef="{LAST_TASK}" targetRef="end"/>
     <bpmn:endEvent id="end"/>
   </bpmn:process>

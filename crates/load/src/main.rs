@@ -24,6 +24,7 @@ mod failure;
 mod fill;
 mod journal;
 mod large;
+mod overload;
 mod pinned;
 mod report;
 mod rest;
@@ -62,6 +63,7 @@ Examples:
   skep-load throughput                         instances per second, latencies, memory, log bytes
   skep-load throughput --api rest              the same over HTTP/1.1 and JSON
   skep-load throughput --against FILE          the same for two programs, in alternating runs
+  skep-load overload --pinned --partitions 1   goodput at up to five times the capacity
   skep-load soak --rate 2000                   whether memory, disk use and latency level off
   skep-load backup --gigabytes 1               backup and restore of 1 GB of state under load
   skep-load restore --gigabytes 10             backup and restore of 10 GB, without load
@@ -89,6 +91,8 @@ enum Command {
     /// The same figures and disk use for each interval of a long run, with continuous backup and a
     /// retention of minutes.
     Soak(SoakArguments),
+    /// Completions and the latency of accepted requests at up to five times the capacity.
+    Overload(OverloadArguments),
     /// Backups of a large state under load: first, unchanged, after 1 % has changed; then its loss
     /// and its restore.
     Backup(BackupArguments),
@@ -206,6 +210,30 @@ struct SoakArguments {
     /// Seconds of each row
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     interval: u64,
+    /// Measure the capacity first, and run at this percentage of it
+    #[arg(long, conflicts_with = "rate", value_parser = clap::value_parser!(u32).range(1..=100))]
+    percent: Option<u32>,
+    /// What instances do
+    #[arg(long, value_enum, default_value = "starts")]
+    flow: content::Flow,
+    /// Restart a broker at the start of each row but the first; never broker 0, which has the clients
+    #[arg(long)]
+    restarts: bool,
+}
+
+#[derive(Debug, Clone, Args)]
+struct OverloadArguments {
+    #[command(flatten)]
+    broker: BrokerArguments,
+    /// Seconds at each load, after five seconds of transition
+    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    seconds: u64,
+    /// What instances do before their five tasks, separated by commas
+    #[arg(long, default_value = "starts,messages", value_delimiter = ',')]
+    flow: Vec<content::Flow>,
+    /// Write a chart of goodput against offered load to this SVG file
+    #[arg(long, value_name = "FILE")]
+    chart: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, Args)]
@@ -422,6 +450,7 @@ impl Command {
         match self {
             Command::Throughput(ThroughputArguments { broker, .. })
             | Command::Soak(SoakArguments { broker, .. })
+            | Command::Overload(OverloadArguments { broker, .. })
             | Command::Backup(BackupArguments { broker, .. })
             | Command::Restore(RestoreArguments { broker, .. })
             | Command::Beside(BesideArguments { broker, .. })
@@ -469,6 +498,7 @@ fn run(command: Command) -> Result<String, Failure> {
             Command::Throughput(arguments) => throughput::measure(&arguments).await.map(table),
             Command::Exporters(arguments) => exporters::measure(&arguments).await.map(table),
             Command::Soak(arguments) => soak::measure(&arguments).await.map(table),
+            Command::Overload(arguments) => overload::measure(&arguments).await.map(table),
             Command::Backup(arguments) => backups::measure(&arguments).await.map(report),
             Command::Restore(arguments) => restore::measure(&arguments).await.map(report),
             Command::Beside(arguments) => beside::measure(&arguments).await.map(report),

@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::clients::{Clients, Completed, Workers};
-use crate::content::{LAST_TASK, TASK};
+use crate::content::LAST_TASK;
 use crate::failure::Failure;
 use crate::report::{Latencies, latencies};
 
@@ -66,9 +66,14 @@ struct Shared {
     permits: Semaphore,
     refused: AtomicU64,
     latencies: Mutex<Vec<Latencies>>,
+    answers: Mutex<Latencies>,
 }
 
 impl Shared {
+    fn answers(&self) -> MutexGuard<'_, Latencies> {
+        self.answers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn latencies(&self) -> MutexGuard<'_, Vec<Latencies>> {
         self.latencies
             .lock()
@@ -89,6 +94,8 @@ pub struct Outcome {
     pub latencies: Vec<Latencies>,
     /// Instances refused because of backpressure.
     pub refused: u64,
+    /// Time from planned start until the start was accepted.
+    pub answers: Latencies,
 }
 
 impl Traffic {
@@ -105,6 +112,7 @@ impl Traffic {
             phase: AtomicUsize::new(0),
             permits: Semaphore::new(load.open_max() as usize),
             refused: AtomicU64::new(0),
+            answers: Mutex::new(latencies()),
             latencies: Mutex::new(vec![latencies(); phases]),
         });
         let (completed, completions) = mpsc::unbounded_channel();
@@ -112,6 +120,7 @@ impl Traffic {
         let mut starter = JoinSet::new();
         starter.spawn(start_all(
             clients.clone(),
+            load,
             payload_bytes,
             Arc::clone(&shared),
         ));
@@ -120,6 +129,17 @@ impl Traffic {
             starter,
             _workers: Workers::fetching(clients, &["planned", "phase"], &completed),
         }
+    }
+
+    /// Changes the rate of an open loop without a payload. Open instances continue.
+    pub fn set_rate(&mut self, clients: &Clients, rate: u32) {
+        self.starter.abort_all();
+        self.starter.spawn(start_all(
+            clients.clone(),
+            Load::Rate(rate),
+            0,
+            Arc::clone(&self.shared),
+        ));
     }
 
     /// Assigns instances to this phase from now on.
@@ -134,6 +154,7 @@ impl Traffic {
         Outcome {
             latencies: std::mem::replace(&mut recorded, empty),
             refused: self.shared.refused.swap(0, Ordering::Relaxed),
+            answers: std::mem::replace(&mut self.shared.answers(), latencies()),
         }
     }
 
@@ -152,20 +173,29 @@ impl Traffic {
     }
 }
 
-async fn start_all(clients: Clients, payload_bytes: usize, shared: Arc<Shared>) {
+async fn start_all(clients: Clients, load: Load, payload_bytes: usize, shared: Arc<Shared>) {
     let payload = "x".repeat(payload_bytes);
+    let (origin, mut last) = (shared.begun.elapsed(), 0);
     for turn in 0u64.. {
-        if let Some(planned) = planned(shared.load, turn) {
-            sleep_until(shared.begun + planned).await;
+        let due = planned(load, turn).map(|planned| origin + planned);
+        if let Some(due) = due {
+            sleep_until(shared.begun + due).await;
         }
         let permit = shared.permits.acquire().await;
         permit.expect("the semaphore is never closed").forget();
-        let planned = planned(shared.load, turn).unwrap_or_else(|| shared.begun.elapsed());
-        let (planned, phase) = (planned.as_micros(), shared.phase.load(Ordering::Relaxed));
+        // It is also a correlation key, so no two may be equal.
+        last = due
+            .unwrap_or_else(|| shared.begun.elapsed())
+            .as_micros()
+            .max(last + 1);
+        let (planned, phase) = (last, shared.phase.load(Ordering::Relaxed));
         let variables = format!(r#"{{"planned":{planned},"phase":{phase},"payload":"{payload}"}}"#);
         let (clients, shared) = (clients.clone(), Arc::clone(&shared));
         tokio::spawn(async move {
-            if clients.start(turn, TASK, variables).await.is_err() {
+            if clients.begin(turn, planned, variables).await.is_ok() {
+                let took = shared.begun.elapsed().as_micros().saturating_sub(planned);
+                shared.answers().saturating_record(took as u64);
+            } else {
                 shared.refused.fetch_add(1, Ordering::Relaxed);
                 shared.permits.add_permits(1);
             }

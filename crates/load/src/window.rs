@@ -38,6 +38,15 @@ impl Window {
         Window::read(place, broker)
     }
 
+    /// Counts costs from now on, because a restart has reset a broker's counters.
+    pub fn rebase(&mut self, place: &Place, broker: &Broker) -> Result<(), Failure> {
+        *self = Window {
+            begun: self.begun,
+            ..Window::read(place, broker)?
+        };
+        Ok(())
+    }
+
     fn read(place: &Place, broker: &Broker) -> Result<Window, Failure> {
         Ok(Window {
             begun: Instant::now(),
@@ -84,6 +93,10 @@ impl Window {
         figures.extend([
             ("memory, MB", broker.memory()?.0),
             ("refused", outcome.refused as f64),
+            (
+                "start p99, ms",
+                outcome.answers.value_at_quantile(0.99) as f64 / 1e3,
+            ),
             (
                 "client CPU, us",
                 micros_each(self.client_cpu - before.client_cpu),

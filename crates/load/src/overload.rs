@@ -1,0 +1,81 @@
+//! Goodput against offered load, and the return to a normal load.
+
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use crate::broker::{Broker, Place};
+use crate::clients::Clients;
+use crate::content::TASK;
+use crate::failure::Failure;
+use crate::table::{Figures, Table};
+use crate::traffic::{Load, Traffic};
+use crate::window::{RATE, Window};
+use crate::{OverloadArguments, chart};
+
+const TASKS: u32 = 5;
+/// Multiples of the capacity, one after the other without a pause.
+const FACTORS: [f64; 5] = [0.5, 1.5, 3.0, 5.0, 0.5];
+const TRANSITION: Duration = Duration::from_secs(5);
+
+/// The figures of some time, after a transition.
+pub async fn observe(
+    place: &Place,
+    broker: &Broker,
+    traffic: &Traffic,
+    seconds: u64,
+) -> Result<Figures, Failure> {
+    sleep(TRANSITION).await;
+    let mut window = Window::open(place, broker, traffic)?;
+    sleep(Duration::from_secs(seconds)).await;
+    window.advance(place, broker, traffic)
+}
+
+/// Runs the measurement.
+pub async fn measure(arguments: &OverloadArguments) -> Result<Table, Failure> {
+    let (mut table, mut curves) = (Table::default(), Vec::new());
+    for &flow in &arguments.flow {
+        let place = Place::new(&arguments.broker)?;
+        let (broker, _) = place.start()?;
+        let clients = Clients::connect(&place.gateway()).await?.with_flow(flow);
+        clients
+            .deploy_chain(TASK, TASKS, arguments.broker.partitions)
+            .await?;
+        let name = format!("{flow:?}").to_lowercase();
+        let mut goodput = async |row: &str, traffic: &Traffic| {
+            let row = format!("{name}, {row}");
+            table.add(
+                &row,
+                observe(&place, &broker, traffic, arguments.seconds).await?,
+            );
+            Ok::<_, Failure>(table.spread(&row, RATE).median)
+        };
+        let closed = Traffic::begin(&clients, Load::InFlight(256), 0, 1);
+        let capacity = goodput("capacity", &closed).await?;
+        closed.end().await?;
+        let (mut open, mut points) = (
+            Traffic::at_rate(&clients, 1, 1),
+            vec![(0.0, 0.0), (1.0, 1.0)],
+        );
+        for (step, factor) in FACTORS.into_iter().enumerate() {
+            open.set_rate(&clients, (capacity * factor).ceil() as u32);
+            let again = if FACTORS[..step].contains(&factor) {
+                " again"
+            } else {
+                ""
+            };
+            points.push((
+                factor,
+                goodput(&format!("{factor} times{again}"), &open).await? / capacity,
+            ));
+        }
+        open.end().await?;
+        points.sort_by(|one, other| one.0.total_cmp(&other.0));
+        curves.push((name, points));
+    }
+    if let Some(file) = &arguments.chart {
+        std::fs::write(file, chart::draw_goodput(&curves))
+            .map_err(|error| Failure::io(format!("write {}", file.display()), error))?;
+    }
+    Ok(table)
+}
