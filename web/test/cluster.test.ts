@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Broker, type Replica, troubles } from "../src/views/cluster.tsx";
+import { type Broker, notices, type Replica, troubles } from "../src/views/cluster.tsx";
 import { losses } from "../src/views/exporters.tsx";
 
 const replica: Replica = {
@@ -54,6 +54,16 @@ test("a full disk and a partition that takes nothing are told", () => {
     "Partition 1 rejects commands: the disk is full",
     "The disk of broker 0 is nearly full: 5 bytes are free.",
   ]);
+});
+
+test("a notice is listed, but is no problem of the cluster", () => {
+  const conditions: Broker["conditions"] = [
+    { code: "DISK_SLOW", severity: "critical", cause: "Syncs are slow", remedy: "Check the disk." },
+    { code: "JOBS_WAITING", severity: "notice", cause: "Jobs wait", remedy: "Start workers." },
+  ];
+  const brokers = [{ ...broker, conditions }];
+  assert.deepEqual(troubles(brokers), ["Broker 0: Syncs are slow. Check the disk."]);
+  assert.deepEqual(notices(brokers), ["Broker 0: Jobs wait. Start workers."]);
 });
 
 test("a dead follower is a problem", () => {

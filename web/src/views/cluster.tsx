@@ -59,6 +59,19 @@ const LITTLE_DISK = 0.1;
 /** Milliseconds between two looks: a broker that goes away writes no record. */
 const EVERY = 5000;
 
+function describeConditions(broker: Broker, severities: Condition["severity"][]): string[] {
+  return (broker.conditions ?? [])
+    .filter(
+      ({ code, severity }) => severities.includes(severity) && !SHOWN_ELSEWHERE.includes(code),
+    )
+    .map(({ cause, remedy }) => `Broker ${broker.nodeId}: ${cause}. ${remedy}`);
+}
+
+/** Conditions that leave the cluster healthy, as they do in `/actuator/health`. */
+export function notices(brokers: Broker[]): string[] {
+  return brokers.flatMap((broker) => describeConditions(broker, ["notice"]));
+}
+
 /** What somebody has to look at, the worst first. */
 export function troubles(brokers: Broker[]): string[] {
   const found: string[] = [];
@@ -86,10 +99,7 @@ export function troubles(brokers: Broker[]): string[] {
       if (health !== "healthy")
         found.push(`Partition ${partitionId} is ${health} on broker ${broker.nodeId}.`);
     }
-    for (const { code, cause, remedy } of broker.conditions ?? []) {
-      if (!SHOWN_ELSEWHERE.includes(code))
-        found.push(`Broker ${broker.nodeId}: ${cause}. ${remedy}`);
-    }
+    found.push(...describeConditions(broker, ["critical", "warning"]));
     const { diskFreeBytes: free, diskBytes: size } = broker;
     if (free != null && size && free / size < LITTLE_DISK) {
       found.push(`The disk of broker ${broker.nodeId} is nearly full: ${bytes(free)} are free.`);
@@ -109,6 +119,7 @@ const Cluster: View = () => {
   const brokers = (!error && data?.items) || [];
   const exporters = (!error && data?.exporters) || [];
   const found = [...troubles(brokers), ...losses(exporters)];
+  const noticed = notices(brokers);
   return (
     <>
       <Title>Cluster</Title>
@@ -127,6 +138,13 @@ const Cluster: View = () => {
         <ul class="problem" aria-label="Cluster problems">
           {found.map((trouble) => (
             <li key={trouble}>{trouble}</li>
+          ))}
+        </ul>
+      )}
+      {noticed.length > 0 && (
+        <ul class="notice" aria-label="Cluster notices">
+          {noticed.map((notice) => (
+            <li key={notice}>{notice}</li>
           ))}
         </ul>
       )}
