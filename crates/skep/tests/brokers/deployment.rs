@@ -7,6 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::common::{Place, repository};
+use skep_admin::conditions::Kind;
 use skep_config::properties::PROPERTIES;
 
 /// Variables that `skep` itself and the S3 server of the compose file use.
@@ -72,6 +73,8 @@ fn every_variable_is_one_that_is_read() {
     }
     // A placeholder for the operator's value in restore.yaml.
     known.insert("BACKUP_ID".to_owned());
+    // Label values in the alerting rules.
+    known.extend(Kind::ALL.iter().map(|kind| kind.code().to_owned()));
     let mut seen = 0;
     for (path, text) in deployment() {
         for variable in variables(&text) {
