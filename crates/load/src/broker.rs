@@ -314,12 +314,18 @@ impl Place {
 
     /// The same for several metrics, with one request to each broker.
     pub fn metrics<const N: usize>(&self, names: [&str; N]) -> Result<[f64; N], Failure> {
-        let text = self
-            .nodes
-            .iter()
-            .map(Node::metrics)
-            .collect::<Result<String, _>>()?;
+        let text = self.scrape()?;
         Ok(names.map(|name| sum_of(name, &text)))
+    }
+
+    /// The highest sample of each metric at any broker; 0 if there is none.
+    pub fn highest_samples<const N: usize>(&self, names: [&str; N]) -> Result<[f64; N], Failure> {
+        let text = self.scrape()?;
+        Ok(names.map(|name| samples_of(name, &text).fold(0.0, f64::max)))
+    }
+
+    fn scrape(&self) -> Result<String, Failure> {
+        self.nodes.iter().map(Node::metrics).collect()
     }
 }
 
@@ -403,11 +409,14 @@ impl Node {
 }
 
 fn sum_of(name: &str, metrics: &str) -> f64 {
-    let values = metrics.lines().filter_map(|line| {
+    samples_of(name, metrics).sum()
+}
+
+fn samples_of(name: &str, metrics: &str) -> impl Iterator<Item = f64> {
+    metrics.lines().filter_map(move |line| {
         let (labels, value) = line.strip_prefix(name)?.split_once(' ')?;
         (labels.is_empty() || labels.starts_with('{')).then(|| value.parse::<f64>().ok())?
-    });
-    values.sum()
+    })
 }
 
 fn proc(process: u32, file: &str) -> Result<String, Failure> {

@@ -177,11 +177,11 @@ struct ThroughputArguments {
     /// access is open, they have 1,000 tenants and 10,000 authorizations
     #[arg(long, default_value = "open", value_delimiter = ',', conflicts_with_all = ["api", "waiting"])]
     access: Vec<access::Access>,
-    /// Instances per second of each open loop, separated by commas
-    #[arg(long, default_value = "200,1000", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    /// Instances per second of each open loop, separated by commas; without a value, there is none
+    #[arg(long, default_value = "200,1000", num_args = 0..=1, value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=100_000))]
     rate: Vec<u32>,
-    /// Instances under way in each closed loop, separated by commas
-    #[arg(long, default_value = "256", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    /// Instances under way in each closed loop, likewise
+    #[arg(long, default_value = "256", num_args = 0..=1, value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=100_000))]
     in_flight: Vec<u32>,
     /// Service tasks of the process, one after the other
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
@@ -231,6 +231,9 @@ struct OverloadArguments {
     /// What instances do before their five tasks, separated by commas
     #[arg(long, default_value = "starts,messages", value_delimiter = ',')]
     flow: Vec<content::Flow>,
+    /// Enable the continuous backup
+    #[arg(long)]
+    continuous: bool,
     /// Write a chart of goodput against offered load to this SVG file
     #[arg(long, value_name = "FILE")]
     chart: Option<PathBuf>,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::broker::{Broker, Place};
 use crate::clients::Clients;
@@ -17,6 +17,13 @@ const TASKS: u32 = 5;
 /// Multiples of the capacity, one after the other without a pause.
 const FACTORS: [f64; 5] = [0.5, 1.5, 3.0, 5.0, 0.5];
 const TRANSITION: Duration = Duration::from_secs(5);
+/// Gauges of which the highest sample is reported, with their columns.
+const LAGS: [(&str, &str); 2] = [
+    ("index lag, records", "skep_index_records_behind"),
+    ("archive lag, s", "skep_backup_archive_lag_seconds"),
+];
+/// Not a divisor of the archive interval, so that the samples meet all its phases.
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The figures of some time, after a transition.
 pub async fn observe(
@@ -27,15 +34,28 @@ pub async fn observe(
 ) -> Result<Figures, Failure> {
     sleep(TRANSITION).await;
     let mut window = Window::open(place, broker, traffic)?;
-    sleep(Duration::from_secs(seconds)).await;
-    window.advance(place, broker, traffic)
+    let end = Instant::now() + Duration::from_secs(seconds);
+    let mut lags = LAGS.map(|(column, _)| (column, 0.0_f64));
+    while Instant::now() < end {
+        sleep_until(end.min(Instant::now() + SAMPLE_INTERVAL)).await;
+        let samples = place.highest_samples(LAGS.map(|(_, metric)| metric))?;
+        for ((_, highest), sample) in lags.iter_mut().zip(samples) {
+            *highest = highest.max(sample);
+        }
+    }
+    let mut figures = window.advance(place, broker, traffic)?;
+    figures.extend(lags);
+    Ok(figures)
 }
 
 /// Runs the measurement.
 pub async fn measure(arguments: &OverloadArguments) -> Result<Table, Failure> {
     let (mut table, mut curves) = (Table::default(), Vec::new());
     for &flow in &arguments.flow {
-        let place = Place::new(&arguments.broker)?;
+        let mut place = Place::new(&arguments.broker)?;
+        if arguments.continuous {
+            place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
+        }
         let (broker, _) = place.start()?;
         let clients = Clients::connect(&place.gateway()).await?.with_flow(flow);
         clients
