@@ -154,7 +154,7 @@ impl Standby {
         let status = self.follower.status();
         let verified = &status.verifications;
         let following = Following {
-            data_until_ms: status.complete_ms,
+            data_until_ms: status.data_until_ms(),
             lag_ms: status.lag_ms(now_ms()),
             delay_ms: self.config.standby.delay.as_millis() as u64,
             loading_backup_id: status.loading.map(|id| id.0),

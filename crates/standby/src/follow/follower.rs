@@ -329,6 +329,9 @@ impl Follower {
             status.timeline =
                 at.and_then(|at| Some(recorded?.history.of(&at.log, at.time_ms)?.number));
             status.complete_ms = at.and_then(|at| status.complete_ms.max(Some(at.time_ms)));
+            if status.cursor != cursor {
+                status.advanced_ms = Some(self.0.clock.now_ms());
+            }
             status.cursor = cursor;
         });
     }

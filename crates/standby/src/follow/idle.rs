@@ -109,7 +109,7 @@ impl Pulse {
             }
             shared
                 .status
-                .send_modify(|status| status.complete_ms = status.complete_ms.max(complete_ms));
+                .send_modify(|status| status.confirm(complete_ms, shared.clock.now_ms()));
         }
     }
 }

@@ -265,7 +265,7 @@ impl Poller<'_> {
         }
         shared.status.send_modify(|status| {
             if status.cursor.as_ref() == Some(cursor) {
-                status.complete_ms = status.complete_ms.max(complete_ms);
+                status.confirm(complete_ms, shared.clock.now_ms());
             }
         });
         let unrelated = problems::unrelated(&view.recorded.history, timeline);
