@@ -38,8 +38,8 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 const INSPECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// First pause after a failure; it doubles with each further one.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
-/// Longest pause after a failure.
-const PAUSE_MAX: Duration = Duration::from_secs(30);
+/// Longest pause after a failure: the default interval, since it adds to the RPO after an outage.
+const PAUSE_MAX: Duration = Duration::from_secs(5);
 
 /// A running journal.
 pub struct Thread(JoinHandle<()>);
