@@ -13,6 +13,8 @@ const PERIOD: Duration = Duration::from_secs(1);
 const OUTAGE: Duration = Duration::from_secs(300);
 /// After so long a step, the rate is lowered without waiting for a second one.
 const LONG_STEP: Duration = Duration::from_secs(8);
+/// After so many steps on time, the consumer has recovered, and the rate rises ever faster.
+const RECOVERED_STEPS: i32 = 3;
 
 /// The state of a consumer.
 #[derive(Clone, Copy, Debug)]
@@ -35,6 +37,8 @@ pub struct Throttle {
     is_tentative: bool,
     /// The time before the last progress.
     step: Duration,
+    /// Consecutive steps that were on time.
+    timely_steps: i32,
 }
 
 impl Throttle {
@@ -67,14 +71,19 @@ impl Throttle {
         } else if period >= PERIOD && (lag.progress != before.progress || lag.backlog == 0) {
             let actual = (admitted - admitted_before) as f64 / period.as_secs_f64();
             let (seconds, grows) = (period.as_secs_f64(), lag.backlog >= before.backlog);
+            self.timely_steps = match lag.is_late {
+                true => 0,
+                false => (self.timely_steps + 1).min(2 * RECOVERED_STEPS),
+            };
             if std::mem::take(&mut self.is_tentative) && period < LONG_STEP && !grows {
                 self.rate = None;
             } else if !lag.is_late {
-                let factor = 1.1_f64.powf(seconds).min(1.2);
+                let boost = 1 + (self.timely_steps - RECOVERED_STEPS).max(0);
+                let factor = 1.1_f64.powf(seconds).min(1.2).powi(boost);
                 self.rate = self
                     .rate
-                    .map(|rate| rate * factor + 1.0)
-                    .filter(|rate| *rate < 2.0 * actual);
+                    .filter(|rate| *rate < 1.7 * actual)
+                    .map(|rate| rate * factor + 1.0);
             } else if period >= LONG_STEP || before.is_late && grows {
                 self.is_tentative = self.rate.is_none() && period >= LONG_STEP;
                 let factor = if grows {
@@ -156,6 +165,26 @@ mod tests {
             }
             assert!(admitted > 1_200 * capacity, "{capacity}/s: {admitted}");
         }
+    }
+
+    #[test]
+    fn limit_ends_soon_after_the_consumer_has_recovered() {
+        let (start, mut throttle) = (Instant::now(), Throttle::default());
+        let mut admitted = 0;
+        // An archive stores a segment every five seconds.
+        for step in 0..30 {
+            admitted += 5 * throttle
+                .rate()
+                .map_or(1_000, |rate| (rate as u64).min(1_000));
+            let lag = Lag {
+                progress: step.into(),
+                backlog: 1,
+                is_late: step < 15,
+            };
+            throttle.observe(lag, admitted, start + PERIOD * 5 * step);
+            assert!(step != 14 || throttle.rate() == Some(RATE_MIN));
+        }
+        assert_eq!(throttle.rate(), None);
     }
 
     #[test]
