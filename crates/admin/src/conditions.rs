@@ -71,7 +71,7 @@ kinds! {
     BrokerUnreachable, "BROKER_UNREACHABLE", Warning,
         "Start that broker, or check the network between the two.";
     NoLeader, "NO_LEADER", Critical,
-        "Start or reconnect a majority of the replicas. If they are connected but very slow, raise zeebe.broker.cluster.electionTimeout.";
+        "Start a majority of the replicas, and check that they reach each other and this node. If they are connected but very slow, raise zeebe.broker.cluster.electionTimeout.";
     DiskSlow, "DISK_SLOW", Critical,
         "Check the volume and its IOPS limit. Faster brokers take over the leaderships meanwhile.";
     DiskFull, "DISK_FULL", Critical,
@@ -92,8 +92,10 @@ kinds! {
         "Raise the limit of open files or the memory budget, add gateways, or use gRPC for workers.";
     IndexBehind, "INDEX_BEHIND", Warning,
         "Check the index's disk and the broker's log, or add CPUs.";
+    IndexFailing, "INDEX_FAILING", Warning,
+        "Check the index's volume and its free space. It tries again by itself; searches lack new work meanwhile.";
     ArchiveBehind, "ARCHIVE_BEHIND", Warning,
-        "Check the bandwidth to the backup store, or offer less new work.";
+        "Check the backup store's latency and bandwidth, or offer less new work.";
     ChannelBehind, "CHANNEL_BEHIND", Warning,
         "Check the leader of the receiving partition.";
     TimersOverdue, "TIMERS_OVERDUE", Warning,

@@ -1,6 +1,8 @@
 //! Monitors the data directory.
 //!
 //! - Its free space, which decides what admission control accepts.
+//! - Its response time, if a leader's thread does not answer. That thread may wait for the disk
+//!   before it has given the log anything to sync.
 //! - Its existence: data written to deleted files is lost, so the partitions stop if the directory
 //!   was emptied, moved or replaced, or if its volume is missing.
 
@@ -8,7 +10,7 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
-use std::time::Duration;
+use std::time::{Duration, Instant, SystemTime};
 
 use crate::local_partitions::LocalPartitions;
 use crate::partition::Partitions;
@@ -34,6 +36,13 @@ impl Anchor {
         let path = directory.join(BROKER_LOCK);
         let file = File::open(&path)?;
         Ok(Anchor { path, file })
+    }
+
+    /// Makes the disk write something, and waits for it.
+    fn probe(&self) {
+        // Only the duration matters; the log reports a disk that fails.
+        let _ = self.file.set_modified(SystemTime::now());
+        let _ = self.file.sync_all();
     }
 
     /// Whether the file is missing or belongs to another broker.
@@ -71,6 +80,12 @@ pub fn watch(
     {
         if anchor.take_if(|anchor| anchor.is_lost()).is_some() {
             return lose(&directory, &local.partitions);
+        }
+        let needs_probe = std::mem::take(&mut local.observations.lock().needs_probe);
+        if let Some(anchor) = anchor.as_ref().filter(|_| needs_probe) {
+            local.observations.lock().probing_since = Some(Instant::now());
+            anchor.probe();
+            local.observations.lock().probing_since = None;
         }
         let space = match space(&directory) {
             Ok(space) => space,

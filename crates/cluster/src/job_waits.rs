@@ -178,7 +178,7 @@ impl LocalPartitions {
     fn led(&self) -> impl Iterator<Item = PartitionId> {
         self.partitions
             .iter()
-            .filter(|one| one.leads())
+            .filter(|one| one.leads_consensus())
             .map(|one| one.id)
     }
 }

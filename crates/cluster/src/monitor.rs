@@ -32,6 +32,8 @@ use crate::partition::Partition;
 use crate::router::Router;
 
 const TICK: Duration = Duration::from_millis(250);
+/// A probe of the disk is a single sample, so it counts only if it takes this long.
+const STALL: Duration = Duration::from_secs(1);
 
 /// What a broker has beyond a gateway.
 pub struct BrokerParts {
@@ -71,7 +73,9 @@ async fn observe(router: &Router, broker: Option<&BrokerParts>) {
     loop {
         let now = Instant::now();
         if let Some(broker) = broker {
-            let sync_time = syncs.observe(&broker.log.stats(), now);
+            let probe = local.observations.lock().probing_since.map(|at| now - at);
+            let stall = probe.filter(|time| *time >= STALL).unwrap_or_default();
+            let sync_time = syncs.observe(&broker.log.stats(), now).max(stall);
             let total = local
                 .partitions
                 .iter()
@@ -147,6 +151,10 @@ fn without_details(mut conditions: Vec<Condition>) -> Vec<Condition> {
         (Kind::Membership, "A replica or a member needs attention"),
         (Kind::Site, "The site is not the active primary"),
         (Kind::AccessControl, "The nodes' access checks differ"),
+        (
+            Kind::IndexFailing,
+            "An index fails; /actuator/health says why",
+        ),
         (Kind::ExporterFailing, "An exporter fails"),
         (
             Kind::JobsWaiting,

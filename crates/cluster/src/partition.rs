@@ -81,6 +81,12 @@ impl Partition {
         self.leads.load(Ordering::Acquire)
     }
 
+    /// Whether consensus agrees. A replica whose thread waits for a stalled disk cannot notice that
+    /// another one leads.
+    pub(crate) fn leads_consensus(&self) -> bool {
+        self.leads() && self.raft.get().is_none_or(|raft| raft.is_leader())
+    }
+
     /// Why the replica has failed, if it has.
     pub fn failure(&self) -> Option<String> {
         self.failure

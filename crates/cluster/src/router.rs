@@ -98,7 +98,7 @@ impl Router {
     /// as is known.
     fn elsewhere(&self, partition: PartitionId) -> Result<Option<NodeId>, BrokerError> {
         let here = self.local.partitions.get(partition);
-        if here.is_some_and(|here| here.leads()) {
+        if here.is_some_and(|here| here.leads_consensus()) {
             return Ok(None);
         }
         match self.view.leader(partition) {
@@ -263,10 +263,19 @@ impl Router {
             });
         }
         for id in (1..=self.local.partitions.count()).map(PartitionId) {
-            match self.ask(id, NodeRequest::SynchronizeClock(id)).await? {
-                NodeAnswer::Done => {}
-                other => return Err(unanswered_question(id, other)),
-            }
+            let error = match self.ask(id, NodeRequest::SynchronizeClock(id)).await {
+                Ok(NodeAnswer::Done) => continue,
+                Ok(other) => unanswered_question(id, other),
+                Err(error) => error,
+            };
+            return Err(match error {
+                BrokerError::PartitionLeaderMismatch { .. } => BrokerError::Unavailable {
+                    message: format!(
+                        "Partition {id} has no leader, so only the partitions before it were reset. Try again when it has one"
+                    ),
+                },
+                error => error,
+            });
         }
         Ok(())
     }

@@ -89,6 +89,10 @@ pub(crate) struct Observed {
     /// What each connected node has measured towards this one.
     pub round_trips: BTreeMap<NodeId, Duration>,
     pub space: Option<Space>,
+    /// Whether a leader's thread has not answered in time, so that the disk should be probed.
+    pub needs_probe: bool,
+    /// When the running probe of the disk began.
+    pub probing_since: Option<Instant>,
     /// Whether the clocks differ, without a majority for any.
     pub is_time_disputed: bool,
     pub waiting: BTreeMap<PartitionId, Waiting>,

@@ -1,10 +1,11 @@
 //! Finds out what waits in a partition that this node leads.
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use skep_engine::backlog::Backlog;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use crate::local_partitions::LocalPartitions;
 use crate::partition::Partition;
@@ -20,9 +21,16 @@ pub(super) async fn watch(local: &LocalPartitions, partition: &Partition) {
             sleep(INTERVAL).await;
             if !partition.leads() {
                 local.observations.lock().waiting.remove(&partition.id);
-            } else if let Some((outboxes, time)) =
-                partition.inspect(|it| (it.outboxes(), it.time)).await
-            {
+                continue;
+            }
+            let mut look = pin!(partition.inspect(|it| (it.outboxes(), it.time)));
+            let seen = loop {
+                match timeout(INTERVAL, &mut look).await {
+                    Ok(seen) => break seen,
+                    Err(_) => local.observations.lock().needs_probe = true,
+                }
+            };
+            if let Some((outboxes, time)) = seen {
                 let mut observed = local.observations.lock();
                 let waiting = observed.waiting.entry(partition.id).or_default();
                 (waiting.outboxes, waiting.ahead_ms) = (outboxes, time - local.node.clock.now_ms());

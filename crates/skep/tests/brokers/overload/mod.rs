@@ -9,6 +9,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
+use crate::common::cluster::Cluster;
 use crate::common::orders::deploy;
 use crate::common::small_disk::{SmallDisk, with_small_disks};
 use crate::common::{Place, repository, request, text_of};
@@ -178,6 +179,26 @@ fn large_requests_to_a_stalled_disk_stay_within_the_budget() {
     let peak = broker.peak_mebibytes();
     println!("peak: {peak} MiB");
     assert!(peak <= 512);
+}
+
+#[test]
+fn leader_that_waits_for_a_write_is_replaced_and_bypassed() {
+    let mut cluster = Cluster::new(3, 1, 3);
+    let first = &mut cluster.places[0];
+    let (port, stall) = (first.serve_rest(), stall_file(first));
+    first.set("STALL_WRITES", "true");
+    let _brokers = cluster.start();
+    deploy(&cluster.places[0]);
+    cluster.rebalance(0);
+    cluster.await_topology(0, |it| it.leader(1) == Some(0));
+
+    std::fs::write(&stall, "").unwrap();
+    // The partition's thread stops at its crash marker, before the log has anything to write.
+    let _stuck = send(port, START, &order(1));
+    await_condition(&cluster.places[0], "DISK_SLOW");
+    cluster.await_topology(0, |it| it.leader(1).is_some_and(|node| node != 0));
+    cluster.places[0].insist(&["start", "order"]);
+    std::fs::remove_file(stall).unwrap();
 }
 
 #[test]
