@@ -73,7 +73,7 @@ impl IndexMetrics {
             let set = |family: &Family<OfPartition, Gauge>, value: u64| {
                 family.get_or_create(&of).set(value as i64);
             };
-            set(&self.failing, shown.failure().is_some().into());
+            set(&self.failing, shown.unresolved_failure().is_some().into());
             let Some(index) = shown.index() else {
                 continue;
             };

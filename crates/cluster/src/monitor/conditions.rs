@@ -118,6 +118,14 @@ impl Findings {
                 self.add(Kind::ExporterFailing, format!("Partition {id}: {failure}"));
             }
         }
+        for (id, index) in local.indexes.get().iter().flat_map(|it| it.all()) {
+            if let Some(failure) = index.unresolved_failure() {
+                self.add(
+                    Kind::IndexFailing,
+                    format!("The index of partition {id} fails: {failure}"),
+                );
+            }
+        }
         self.check_archives(router, config);
         let (clock, observed) = (&local.node.clock, local.observations.lock());
         let own = &observed.own;
@@ -164,8 +172,11 @@ impl Findings {
         };
         let limit_ms = (continuous.interval + continuous.cut_interval).as_millis() as u64
             + DELAY_MS_MAX as u64;
+        // The lag is measured by the system clock.
+        let is_measured = !router.local.node.clock.is_wrong();
         for archive in router.local.journals.stats() {
-            if archive.progress.failure.is_none() && archive.progress.lag_ms > limit_ms {
+            let works = is_measured && archive.progress.failure.is_none();
+            if works && archive.progress.lag_ms > limit_ms {
                 self.add(
                     Kind::ArchiveBehind,
                     format!(

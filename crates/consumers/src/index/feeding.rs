@@ -189,6 +189,7 @@ impl Feeding {
             writer,
             index: index.clone(),
             backlog: Arc::clone(&self.backlog),
+            shown: Arc::clone(&self.shown),
             state,
             pins: Arc::clone(&self.pins),
             is_backed_up: self.is_backed_up,
@@ -302,6 +303,7 @@ struct Indexer {
     writer: IndexWriter,
     index: Index,
     backlog: Arc<Backlog>,
+    shown: Arc<Shown>,
     /// Kept until the index has written it down.
     state: Option<View>,
     pins: Arc<Pins>,
@@ -427,6 +429,8 @@ impl Exporter for Indexer {
 
     fn acknowledged(&mut self, mark: Mark) -> Result<(), ExportError> {
         self.state = None;
-        self.writer.acknowledged(mark)
+        self.writer.acknowledged(mark)?;
+        self.shown.written();
+        Ok(())
     }
 }

@@ -1,10 +1,14 @@
 //! What others see of a partition's index.
 
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
 use skep_exporter::Status;
 use skep_index::Index;
 use skep_protocol::Position;
+
+/// An index that has rows to write does so within this time, or fails again.
+const PROBATION: Duration = Duration::from_secs(90);
 
 /// What others see of a partition's index.
 #[derive(Default)]
@@ -12,6 +16,8 @@ pub struct Shown {
     /// The index, and how far it has read the log.
     index: Mutex<Option<(Index, Arc<Status>)>>,
     failure: Mutex<Option<String>>,
+    /// The failure after which it has not written yet, and when it continued.
+    former_failure: Mutex<Option<(String, Instant)>>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
@@ -56,6 +62,38 @@ impl Shown {
 
     /// Says why it cannot go on, or that it can.
     pub fn set_failure(&self, failure: Option<String>) {
-        *lock(&self.failure) = failure;
+        let before = std::mem::replace(&mut *lock(&self.failure), failure);
+        if let Some(before) = before {
+            *lock(&self.former_failure) = Some((before, Instant::now()));
+        }
+    }
+
+    /// Its failure, also during the next attempt: that runs in memory until it has to write.
+    pub fn unresolved_failure(&self) -> Option<String> {
+        self.failure().or_else(|| {
+            let (reason, continued) = lock(&self.former_failure).clone()?;
+            (continued.elapsed() < PROBATION).then_some(reason)
+        })
+    }
+
+    /// Notes that the index has written its rows.
+    pub fn written(&self) {
+        *lock(&self.former_failure) = None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failure_is_reported_until_a_write_succeeds() {
+        let shown = Shown::default();
+        shown.set_failure(Some("no space".to_owned()));
+        shown.set_failure(None);
+        assert_eq!(shown.failure(), None);
+        assert_eq!(shown.unresolved_failure().as_deref(), Some("no space"));
+        shown.written();
+        assert_eq!(shown.unresolved_failure(), None);
     }
 }
