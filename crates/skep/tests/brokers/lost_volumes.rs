@@ -117,8 +117,12 @@ fn volumes_that_return_after_a_recovery_are_set_aside() {
         place.lose_data();
         fs::rename(away(place), place.data()).unwrap();
     }
-    brokers.extend(places[..2].iter().map(begin));
+    // A broker that returns while the leader steps down needs a restart (known-issues.md).
+    await_health(&places[2], "has no leader");
+    brokers.push(begin(&places[0]));
     await_health(&places[2], "has acknowledged work");
+    await_health(&places[2], "has no leader");
+    brokers.push(begin(&places[1]));
     await_health(&places[2], "has no quorum");
     places[2].insist(&["cluster", "recover", "--yes", "--force"]);
     await_health(&places[0], "former data was set aside");
