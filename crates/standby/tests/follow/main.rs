@@ -414,6 +414,7 @@ fn a_heartbeat_counts_only_once_its_cut_is_applied() {
             time_ms: 59_000,
         };
         heartbeat.write(&*primary.store).await.unwrap();
+        primary.now.set(60);
         let (follower, _) = primary.followed(0).await;
         assert_eq!(follower.status().lag_ms(60_000), Some(58_000));
         primary.work([3]).await;
