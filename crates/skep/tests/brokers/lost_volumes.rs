@@ -117,7 +117,7 @@ fn volumes_that_return_after_a_recovery_are_set_aside() {
         place.lose_data();
         fs::rename(away(place), place.data()).unwrap();
     }
-    // A broker that returns while the leader steps down needs a restart (known-issues.md).
+    // A return while the leader steps down would prevent an election (known-issues.md).
     await_health(&places[2], "has no leader");
     brokers.push(begin(&places[0]));
     await_health(&places[2], "has acknowledged work");
