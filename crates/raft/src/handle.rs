@@ -160,7 +160,6 @@ impl RaftHandle {
                 Ok(rpc::encode_voted(&voted))
             }
             Request::PreVote(ask) => {
-                self.resign_if_outdated(&ask).await;
                 self.check_candidate(from, &ask)?;
                 let voted = self.raft.pre_vote(ask).await;
                 let voted = voted.map_err(|error| refused(error.to_string()))?;
@@ -210,7 +209,7 @@ impl RaftHandle {
             first_term: self.first_term,
             votes: rights.is_surveyed() && !self.is_non_voting(),
             is_newly_restored: store.is_newly_restored(),
-            is_established: rights.has_followed() || self.metrics().role == MemberRole::Leader,
+            is_established: rights.has_followed() || self.stats.has_led(),
             has_leader: self.is_leader() || self.stats.has_heard_within(self.lease),
         }
     }
@@ -247,16 +246,6 @@ impl RaftHandle {
         }
         let reason = "the candidate may lack entries that other members know to be committed";
         Err(RaftError::Refused(reason.to_owned()))
-    }
-
-    /// A leader that has stepped down sends nothing, and stays in office until another is elected.
-    /// If the others were rolled back, none of them can be, so it has to follow their term.
-    async fn resign_if_outdated(&self, ask: &AskVote) {
-        let (own, term) = (self.metrics(), ask.vote.leader_id.term.saturating_sub(1));
-        let is_behind = ask.last_log_id < self.voting_rights.store.committed();
-        if own.leader == Some(self.node_id) && !self.is_leader() && is_behind {
-            crate::startup::skip_to_term(self, term).await;
-        }
     }
 
     /// The later vote that keeps a non-voting member from following this leader, if there is one.

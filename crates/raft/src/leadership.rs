@@ -3,7 +3,7 @@
 //! In openraft, a leader that can reach no other member remains leader, but accepts no proposals.
 //! Here it counts as leader only while a quorum has answered within its lease. So an isolated
 //! leader gives up what is in flight, and a newly elected one is notified when it can propose. A
-//! leader that keeps losing its lease steps down.
+//! leader that keeps losing its lease steps down, and ends its term if nobody takes over.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,6 +14,7 @@ use openraft::{Instant, Raft, ServerState};
 use skep_partition::consensus::{ConsensusEvent, ConsensusEvents};
 use tokio::sync::watch;
 
+use crate::startup::ask_for_nobody;
 use crate::state_machine::StateMachine;
 use crate::stats::RaftStats;
 use crate::step_down::{Answers, Bounds, StepDown};
@@ -105,10 +106,13 @@ impl Watch {
                 self.tell(leading, now);
                 leading = now;
             }
-            if let (Some(term), Some(step_down)) = (elected, &mut step_down)
-                && step_down.must_step_down(term, answers, tokio::time::Instant::now())
-            {
-                self.give_way(term).await;
+            if let (Some(term), Some(step_down)) = (elected, &mut step_down) {
+                let now = tokio::time::Instant::now();
+                if step_down.must_step_down(term, answers, now) {
+                    self.give_way(term).await;
+                } else if step_down.must_end_term(now) {
+                    self.end_term(term).await;
+                }
             }
             if self.wait(elected.is_some(), now.is_some()).await.is_err() {
                 break;
@@ -157,6 +161,20 @@ impl Watch {
         // This fails if consensus has ended, which is detected elsewhere.
         let _ = self.raft.trigger().transfer_leader(next).await;
         self.stats.stepped_down();
+    }
+
+    /// Makes this member a follower, which can stand for election again. In openraft, it would stay
+    /// a silent leader until another is elected, and the others may be unable to win.
+    async fn end_term(&self, term: u64) {
+        tracing::info!(
+            group = self.group,
+            term,
+            "ends its term without a successor"
+        );
+        // The answer needs the disk, which may be stalled. A refusal leads to another attempt.
+        let limit = self.bounds.map(|bounds| bounds.look_every);
+        let ended = self.raft.vote(ask_for_nobody(term + 1));
+        let _ = tokio::time::timeout(limit.unwrap_or_default(), ended).await;
     }
 
     /// The term in which openraft regards this member as the leader.

@@ -123,8 +123,12 @@ async fn await_voters(member: &RaftHandle) {
 /// Makes the member's next term a later one than `term`, unless it has a leader.
 pub(crate) async fn skip_to_term(member: &RaftHandle, term: u64) {
     if (member.metrics().term + 1..INDEX_MAX / 2).contains(&term) {
-        let ask = AskVote::new(vote(term, NOBODY, false), Some(log_id(0, term)));
         // This fails if consensus has ended.
-        let _ = member.raft.vote(ask).await;
+        let _ = member.raft.vote(ask_for_nobody(term)).await;
     }
+}
+
+/// A request that makes a member enter a term without supporting anybody in it.
+pub(crate) fn ask_for_nobody(term: u64) -> AskVote {
+    AskVote::new(vote(term, NOBODY, false), Some(log_id(0, term)))
 }

@@ -1,6 +1,6 @@
 //! Statistics of a member's messages, for metrics. Counted without locks.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use skep_histogram::{Bounds, Histogram, Seen};
@@ -26,6 +26,7 @@ pub struct RaftStats {
     /// When the last message of a leader arrived, in nanoseconds since `made`; 0 if there was none
     /// since this member last led.
     heard_at: AtomicU64,
+    has_led: AtomicBool,
     missed: AtomicU64,
     step_downs: AtomicU64,
     others: Vec<(u64, Sent)>,
@@ -64,6 +65,7 @@ impl RaftStats {
             made: Instant::now(),
             heard: Histogram::new(HEARD),
             heard_at: AtomicU64::new(0),
+            has_led: AtomicBool::new(false),
             missed: AtomicU64::new(0),
             step_downs: AtomicU64::new(0),
             others: others.map(|member| (*member, sent())).collect(),
@@ -109,6 +111,11 @@ impl RaftStats {
     /// Notes that this member leads, and receives no heartbeats.
     pub(crate) fn leads(&self) {
         self.heard_at.store(0, Ordering::Relaxed);
+        self.has_led.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn has_led(&self) -> bool {
+        self.has_led.load(Ordering::Relaxed)
     }
 
     /// Notes a pre-vote request to a member. Before an election, one is sent to every member.

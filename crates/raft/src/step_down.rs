@@ -18,6 +18,8 @@ const LATE_LOOKS_MAX: u32 = 5;
 /// The leases after a step-down during which a leader is patient, and the lapse that ends that.
 const BACK_OFF_LEASES: u32 = 60;
 const PATIENT_LEASES: u32 = 6;
+/// The leases for which a leader that has stepped down waits for a successor.
+const SUCCESSION_LEASES: u32 = 4;
 
 /// Limits for the age of a quorum's latest answers.
 #[derive(Debug, Clone, Copy)]
@@ -62,7 +64,8 @@ pub(crate) struct StepDown {
     /// Whether answers were late at the last checks; the latest check is the lowest bit.
     late: u32,
     looked: Option<Instant>,
-    has_stepped_down: bool,
+    /// Since when it has waited for a successor in this term.
+    waiting: Option<Instant>,
     /// Its last step-down in any term.
     stepped_down_at: Option<Instant>,
 }
@@ -76,7 +79,7 @@ impl StepDown {
             last_loss: None,
             late: 0,
             looked: None,
-            has_stepped_down: false,
+            waiting: None,
             stepped_down_at: None,
         }
     }
@@ -101,12 +104,21 @@ impl StepDown {
             && self
                 .lapsed
                 .is_none_or(|at| now - at < lease * PATIENT_LEASES);
-        let must_step_down = (lapses || is_late) && !is_patient && !self.has_stepped_down;
+        let must_step_down = (lapses || is_late) && !is_patient && self.waiting.is_none();
         if must_step_down {
-            self.stepped_down_at = Some(now);
+            (self.stepped_down_at, self.waiting) = (Some(now), Some(now));
         }
-        self.has_stepped_down |= must_step_down;
         must_step_down
+    }
+
+    /// Whether the leader has waited long enough for a successor. The wait then begins again.
+    pub fn must_end_term(&mut self, now: Instant) -> bool {
+        let wait = self.bounds.lease * SUCCESSION_LEASES;
+        let is_over = self.waiting.is_some_and(|since| now - since >= wait);
+        if is_over {
+            self.waiting = Some(now);
+        }
+        is_over
     }
 
     /// Whether the lease has been missing for too long, or was lost twice in a short time. Other

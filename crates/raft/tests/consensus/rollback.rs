@@ -60,6 +60,21 @@ fn member_that_is_restored_again_does_not_vote() {
 }
 
 #[test]
+fn leader_without_a_successor_stands_for_election_again() {
+    runtime().block_on(async {
+        let mut cluster = start(false).await;
+        let leader = cluster.leader().await;
+        cluster.net.cut_off(leader);
+        let member = cluster.handle(leader);
+        until("the step-down", || member.stats().step_downs() > 0).await;
+        fails_elections(&mut cluster, leader).await;
+        cluster.net.heal();
+        cluster.write(3).await;
+        cluster.all_have(0..4).await;
+    });
+}
+
+#[test]
 fn lost_quorum_waits_until_it_is_recovered() {
     for is_restored in [false, true] {
         runtime().block_on(async {

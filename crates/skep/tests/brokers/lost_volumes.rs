@@ -95,6 +95,7 @@ fn broker_left_out_of_a_repeated_restore_keeps_its_work() {
 #[test]
 fn volumes_that_return_after_a_recovery_are_set_aside() {
     let mut cluster = Cluster::new(3, 1, 3);
+    cluster.set("ZEEBE_BROKER_CLUSTER_AUTOREBALANCE", "false");
     cluster.set("ZEEBE_BROKER_DATA_BACKUP_STORE", "NONE");
     let (places, mut brokers) = (&cluster.places, cluster.start());
     deploy(&places[0]);
@@ -117,12 +118,11 @@ fn volumes_that_return_after_a_recovery_are_set_aside() {
         place.lose_data();
         fs::rename(away(place), place.data()).unwrap();
     }
-    // A return while the leader steps down would prevent an election (known-issues.md).
-    await_health(&places[2], "has no leader");
+    // The first hears the leader. The second comes too late for that, but while it is in office.
     brokers.push(begin(&places[0]));
-    await_health(&places[2], "has acknowledged work");
-    await_health(&places[2], "has no leader");
+    brokers[0].await_line("steps down");
     brokers.push(begin(&places[1]));
+    await_health(&places[2], "has acknowledged work");
     await_health(&places[2], "has no quorum");
     places[2].insist(&["cluster", "recover", "--yes", "--force"]);
     await_health(&places[0], "former data was set aside");
