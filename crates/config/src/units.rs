@@ -67,8 +67,8 @@ fn iso_duration(rest: &str) -> Option<Duration> {
         .flatten()
 }
 
-/// A size in bytes: `4MB`, `512KB`, `1GB`, `100B`, or a plain number of bytes. Units are powers
-/// of 1024.
+/// A size in bytes: `4MB`, `512KB`, `1GB`, `100B`, Kubernetes' `512Mi`, or a plain number of bytes.
+/// Units are powers of 1024.
 pub fn bytes(text: &str) -> Option<u64> {
     if let Some(bytes) = integer(text) {
         return Some(bytes);
@@ -80,10 +80,10 @@ pub fn bytes(text: &str) -> Option<u64> {
     let (number, unit) = upper.split_at(digits);
     let factor: u64 = match unit.trim() {
         "" | "B" => 1,
-        "KB" => 1 << 10,
-        "MB" => 1 << 20,
-        "GB" => 1 << 30,
-        "TB" => 1 << 40,
+        "KB" | "KI" | "KIB" => 1 << 10,
+        "MB" | "MI" | "MIB" => 1 << 20,
+        "GB" | "GI" | "GIB" => 1 << 30,
+        "TB" | "TI" | "TIB" => 1 << 40,
         _ => return None,
     };
     number.parse::<u64>().ok()?.checked_mul(factor)
@@ -159,6 +159,8 @@ mod tests {
         for (text, size) in [
             ("4MB", Some(4 << 20)),
             ("512 kb", Some(512 << 10)),
+            ("512Mi", Some(512 << 20)),
+            ("2GiB", Some(2 << 30)),
             ("7", Some(7)),
             ("", None),
             ("4XB", None),
