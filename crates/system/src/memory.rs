@@ -116,6 +116,15 @@ impl Pool {
         }
     }
 
+    /// Room for an answer with jobs. A small one needs none, so that it is never refused.
+    pub fn for_answer(self: &Arc<Pool>, bytes: usize) -> Result<Option<Reservation>, Exhausted> {
+        if bytes < LARGE_BYTES {
+            return Ok(None);
+        }
+        let mut reservation = self.reservation(true);
+        reservation.grow(bytes).map(|()| Some(reservation))
+    }
+
     /// Reserved bytes.
     pub fn used(&self) -> usize {
         self.used.load(Ordering::Relaxed)

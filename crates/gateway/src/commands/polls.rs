@@ -5,6 +5,7 @@ mod at_brokers;
 mod deliveries;
 
 use std::collections::HashSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -72,6 +73,7 @@ pub fn activate<J: ClientJob>(
         wait_until: wait_until(gateway, request_timeout, client_timeout),
         out,
         seen: Mutex::default(),
+        has_delivered: AtomicBool::new(false),
     };
     Ok(Deliveries {
         messages,
@@ -115,6 +117,7 @@ struct Poll<J> {
     out: mpsc::Sender<Message<J>>,
     /// The keys of its jobs so far. One can time out or fail while the request continues.
     seen: Mutex<HashSet<i64>>,
+    has_delivered: AtomicBool,
 }
 
 /// A job that has to be returned to its partition.
@@ -146,8 +149,8 @@ enum Found {
 
 /// Why a pass ended early.
 enum Broken {
-    /// The client has left.
-    ClientGone,
+    /// The client has left, or gets no more jobs.
+    Ended,
     /// The client gets this failure.
     Failed(Failure),
 }
@@ -222,7 +225,7 @@ impl<J: ClientJob> Poll<J> {
     ) -> Result<(), Unanswered> {
         loop {
             if self.out.is_closed() {
-                return Err(Unanswered::Broken(Broken::ClientGone));
+                return Err(Unanswered::Broken(Broken::Ended));
             }
             // The first request passes the client's number on unchanged, since the engine validates
             // it.
@@ -286,20 +289,41 @@ impl<J: ClientJob> Poll<J> {
         while let Some(jobs) = messages.next() {
             let sent: Vec<Undelivered> = jobs.iter().map(J::undelivered).collect();
             let count = sent.len() as i32;
-            if !send(&self.out, jobs).await {
+            if let Err((reason, broken)) = self.send_within_budget(jobs).await {
                 let rest = messages.flatten().map(|job| job.undelivered());
                 let jobs = sent.into_iter().chain(rest).collect();
-                hand_back(&self.gateway, jobs, NOT_TAKEN, Duration::ZERO).await;
-                return Err(Broken::ClientGone);
+                hand_back(&self.gateway, jobs, reason, Duration::ZERO).await;
+                return Err(broken);
             }
             delivered += count;
         }
         Ok(delivered)
     }
+
+    /// Sends one message. An error has the reason for returning its jobs.
+    async fn send_within_budget(&self, jobs: Vec<J>) -> Result<(), (&'static str, Broken)> {
+        let pool = &self.gateway.config.capacity.memory;
+        let memory = match pool.for_answer(jobs.iter().map(J::bytes_in_message).sum()) {
+            Ok(memory) => memory,
+            // After an error, some clients discard the jobs that they have received.
+            Err(_) if self.has_delivered.load(Ordering::Relaxed) => {
+                return Err((NO_MEMORY, Broken::Ended));
+            }
+            Err(error) => return Err((NO_MEMORY, Broken::Failed(Failure::Memory(error)))),
+        };
+        if !send(&self.out, jobs, memory).await {
+            return Err((NOT_TAKEN, Broken::Ended));
+        }
+        self.has_delivered.store(true, Ordering::Relaxed);
+        Ok(())
+    }
 }
 
 /// Why a job comes back that nobody took.
 pub const NOT_TAKEN: &str = "The client that asked for the job did not take it";
+
+/// Why a job comes back whose answer exceeds the memory budget.
+const NO_MEMORY: &str = "The gateway had no memory left for the job; fetch fewer variables, or raise zeebe.memory.budget";
 
 /// Why a job comes back that fits into no message.
 pub fn too_large(bytes_max: usize) -> String {

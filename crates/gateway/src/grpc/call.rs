@@ -235,7 +235,12 @@ async fn send_messages<A: Message>(
 ) -> Result<Result<(), Status>, h2::Error> {
     loop {
         if !chunk.body.is_empty() {
+            let is_large = chunk.body.len() >= STREAM_CHUNK_BYTES;
             send_data(stream, std::mem::take(&mut chunk.body)).await?;
+            if is_large {
+                // A message counts against the memory budget until the next one is asked for.
+                await_room(stream).await?;
+            }
         }
         if let Some(end) = chunk.end {
             return Ok(end);
@@ -252,6 +257,12 @@ async fn send_messages<A: Message>(
 
 /// Sends data once the client has room for the first byte: h2 itself would buffer any amount.
 async fn send_data(stream: &mut SendStream<Bytes>, data: Vec<u8>) -> Result<(), h2::Error> {
+    await_room(stream).await?;
+    stream.send_data(data.into(), false)
+}
+
+/// Waits until the client has room for more than what has been sent.
+async fn await_room(stream: &mut SendStream<Bytes>) -> Result<(), h2::Error> {
     stream.reserve_capacity(1);
     let room = poll_fn(|context| {
         while stream.capacity() == 0 {
@@ -259,8 +270,7 @@ async fn send_data(stream: &mut SendStream<Bytes>, data: Vec<u8>) -> Result<(), 
         }
         Poll::Ready(Ok::<_, h2::Error>(()))
     });
-    room.await?;
-    stream.send_data(data.into(), false)
+    room.await
 }
 
 /// Fails if the client has cancelled the call.

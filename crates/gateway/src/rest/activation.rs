@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures::stream;
 use serde_json::Value;
 use skep_protocol::Tenant;
 use skep_protocol::values::{self, JobBatch, UserTask};
+use skep_system::memory::Reservation;
 use tokio::time::timeout;
 
 use super::asked::{Answer, Asked};
@@ -180,6 +181,19 @@ pub struct Collected {
     gateway: Arc<Gateway>,
     jobs: Vec<JobText>,
     bytes: usize,
+    memory: Vec<Reservation>,
+}
+
+/// An answer that counts against the memory budget until the connection has written it.
+struct Reserved {
+    text: Vec<u8>,
+    _memory: Vec<Reservation>,
+}
+
+impl AsRef<[u8]> for Reserved {
+    fn as_ref(&self) -> &[u8] {
+        &self.text
+    }
 }
 
 impl Drop for Collected {
@@ -231,6 +245,7 @@ pub async fn activate(asked: Asked, wanted: JobActivation) -> Result<Collected, 
         gateway: Arc::clone(gateway),
         jobs: Vec::new(),
         bytes: 0,
+        memory: Vec::new(),
     };
     loop {
         let next = deliveries.recv();
@@ -252,6 +267,7 @@ pub async fn activate(asked: Asked, wanted: JobActivation) -> Result<Collected, 
         }
         collected.bytes += bytes;
         collected.jobs.extend(delivery.jobs);
+        collected.memory.extend(delivery.memory);
         // The receiver is gone only if the task ended with the runtime.
         let _ = delivery.taken.send(());
     }
@@ -311,7 +327,8 @@ impl Answer for Collected {
         let length = text.len();
         let taken = async move {
             self.jobs.clear();
-            Ok::<_, std::convert::Infallible>(text)
+            let _memory = std::mem::take(&mut self.memory);
+            Ok::<_, std::convert::Infallible>(Bytes::from_owner(Reserved { text, _memory }))
         };
         let head = [
             (header::CONTENT_TYPE, "application/json".to_owned()),

@@ -8,6 +8,7 @@ use futures::Stream;
 use prost::Message as _;
 use skep_protocol::Tenant;
 use skep_protocol::values::{self, JobBatch, JobListenerEventType};
+use skep_system::memory::Reservation;
 use tonic::{Request, Response, Status};
 
 use super::deadline::client_timeout;
@@ -52,7 +53,10 @@ pub fn activate(
         request.request_timeout,
         client_timeout,
     )?;
-    Ok(Response::new(JobStream { messages }))
+    Ok(Response::new(JobStream {
+        messages,
+        memory: None,
+    }))
 }
 
 /// The tenants of a request with the fields `tenantIds` and `tenantFilter`.
@@ -77,15 +81,19 @@ pub(super) fn tenant_filter(
 /// it.
 pub struct JobStream {
     messages: Deliveries<ActivatedJob>,
+    /// For the last message, which the transport may still be sending.
+    memory: Option<Reservation>,
 }
 
 impl Stream for JobStream {
     type Item = Result<ActivateJobsResponse, Status>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        self.memory = None;
         self.messages.poll_recv(cx).map(|message| {
             message.map(|delivery| {
                 let delivery = delivery?;
+                self.memory = delivery.memory;
                 // The receiver is gone only if the task ended with the runtime.
                 let _ = delivery.taken.send(());
                 Ok(ActivateJobsResponse {

@@ -96,7 +96,7 @@ impl<J: ClientJob> Poll<J> {
         let mut stopped = self.gateway.stop.subscribe();
         let first = tokio::select! {
             biased;
-            () = self.out.closed() => return Err(Broken::ClientGone),
+            () = self.out.closed() => return Err(Broken::Ended),
             waited = waits.next() => Some(waited),
             _ = &mut placement.recalled => None,
             () = sleep_until(until) => None,

@@ -6,6 +6,7 @@ use std::task::{Context, Poll};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use skep_system::memory::Reservation;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::failure::Failure;
@@ -16,6 +17,8 @@ pub struct Delivery<J> {
     pub jobs: Vec<J>,
     /// To be told when the client has taken the jobs. They are returned if this is dropped.
     pub taken: oneshot::Sender<()>,
+    /// To be kept until the message is written.
+    pub memory: Option<Reservation>,
 }
 
 pub(super) type Message<J> = Result<Delivery<J>, Failure>;
@@ -72,9 +75,21 @@ impl<J> Drop for Deliveries<J> {
 }
 
 /// Sends jobs to the [`Deliveries`] that run this future. Returns whether the client took them.
-pub(super) async fn send<J>(out: &mpsc::Sender<Message<J>>, jobs: Vec<J>) -> bool {
+pub(super) async fn send<J>(
+    out: &mpsc::Sender<Message<J>>,
+    jobs: Vec<J>,
+    memory: Option<Reservation>,
+) -> bool {
     let (taken, was_taken) = oneshot::channel();
-    if out.send(Ok(Delivery { jobs, taken })).await.is_err() {
+    if out
+        .send(Ok(Delivery {
+            jobs,
+            taken,
+            memory,
+        }))
+        .await
+        .is_err()
+    {
         return false;
     }
     // Yields without a waker: whoever gets a message asks for the next one, or drops the receiver.

@@ -182,6 +182,37 @@ fn large_requests_to_a_stalled_disk_stay_within_the_budget() {
 }
 
 #[test]
+fn large_jobs_for_slow_workers_stay_within_the_budget() {
+    let mut place = Place::without_store(4);
+    place.set("ZEEBE_MEMORY_BUDGET", "256MB");
+    let port = place.serve_rest();
+    let broker = place.start();
+    deploy(&place);
+    let large = order(1_000_000);
+    let mut jobs = 0;
+    while jobs < 240 {
+        jobs += accepted(vec![send(port, START, &large)]);
+    }
+    let wanted = json!({"type": "payment", "timeout": 600_000, "maxJobsToActivate": 32, "requestTimeout": -1});
+    let (path, wanted) = ("/v2/jobs/activation", wanted.to_string());
+    let unread = Vec::from_iter((0..60).map(|_| send(port, path, &wanted)));
+    await_condition(&place, "MEMORY_EXHAUSTED");
+    let served = accepted(unread);
+    let peak = broker.peak_mebibytes();
+    assert!(served > 0 && peak <= 256, "{served} answers, {peak} MiB");
+    // The jobs of refused requests are available again; an answer has up to four.
+    let mut left = jobs.saturating_sub(4 * served);
+    eventually(|| {
+        while let (200, text) = request(port, "POST", path, &wanted)
+            && let count @ 1.. = text.matches("jobKey").count()
+        {
+            left = left.saturating_sub(count);
+        }
+        (left == 0).then_some(()).ok_or(format!("{left} jobs"))
+    });
+}
+
+#[test]
 fn leader_that_waits_for_a_write_is_replaced_and_bypassed() {
     let mut cluster = Cluster::new(3, 1, 3);
     let first = &mut cluster.places[0];
