@@ -80,6 +80,12 @@ const PLAIN: &[&[Operation]] = &[
         },
         Kill,
     ],
+    // A broker with a replaced disk reports no empty start when it leads and loses its peers.
+    &[
+        Replace([Empty, Untouched, Untouched]),
+        Replace([Untouched, Intact, Intact]),
+        Replace([Untouched, Late, Late]),
+    ],
 ];
 
 /// The store fails when one of these operations changes its history.

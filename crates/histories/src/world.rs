@@ -14,6 +14,7 @@ use tokio::runtime::Runtime;
 use crate::checks::promises::Promise;
 use crate::ledger::{Ledger, Orders, tags};
 use crate::operations::choice::random_settings;
+use crate::operations::volumes::Volume;
 use crate::operations::{Operation, Step};
 use crate::platform::Platform;
 use crate::settings::Settings;
@@ -150,6 +151,7 @@ impl World {
             .inspect(|simulation| simulation.bucket.inject(None));
         self.check_lag()?;
         self.await_protection()?;
+        self.check_empty_start(operation)?;
         self.check_loss(&lost)?;
         let begun = self.recorded()?.history.all().len().saturating_sub(before);
         let expected = self.incident.timelines.unwrap_or(begun);
@@ -246,6 +248,20 @@ impl World {
         }
         self.primary.orders = found;
         Ok(lost)
+    }
+
+    /// The advice to restore must not be given to a cluster that has kept its volumes.
+    fn check_empty_start(&self, operation: Operation) -> Check {
+        if matches!(operation, Operation::Replace(volumes) if !volumes.contains(&Volume::Empty)) {
+            let reports = self.primary.problems();
+            let mut new = reports.difference(&self.incident.earlier_reports);
+            ensure!(
+                !new.any(|report| report.contains("accept-empty")),
+                "reported",
+                "no volume was emptied; health: {reports:?}"
+            );
+        }
+        Ok(())
     }
 
     /// A loss must be reported if the store proves it.

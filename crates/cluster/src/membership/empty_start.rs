@@ -87,7 +87,10 @@ impl Membership {
         let has_begun = !self.router.view.led().is_empty() && peers.len() == self.connected().len();
         let own = match self.state().finding {
             Finding::Nothing => EmptyStart::No,
-            Finding::Backups if has_begun => EmptyStart::Reported,
+            // A replaced disk has found backups too, but its peers have answered the question.
+            Finding::Backups if has_begun && before == EmptyStart::Unchecked => {
+                EmptyStart::Reported
+            }
             _ => EmptyStart::Unchecked,
         };
         let told = peers.values().map(|it| it.empty_start).max();
