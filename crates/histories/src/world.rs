@@ -252,7 +252,9 @@ impl World {
 
     /// The advice to restore must not be given to a cluster that has kept its volumes.
     fn check_empty_start(&self, operation: Operation) -> Check {
-        if matches!(operation, Operation::Replace(volumes) if !volumes.contains(&Volume::Empty)) {
+        // A restore that is refused leaves its volume empty.
+        let may_be_empty = |one: &Volume| matches!(one, Volume::Empty | Volume::RestoredAgain);
+        if matches!(operation, Operation::Replace(volumes) if !volumes.iter().any(may_be_empty)) {
             let reports = self.primary.problems();
             let mut new = reports.difference(&self.incident.earlier_reports);
             ensure!(
