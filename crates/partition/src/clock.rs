@@ -7,15 +7,14 @@
 //! - While it is ahead of the wall clock (which was set back, or differs from the last leader's),
 //!   it runs at half speed until the wall clock has caught up.
 
+use skep_system::cluster_clock::JUMP_CONFIRMED_AFTER;
 use tracing::warn;
 
 /// Largest step of the wall clock between two readings that is trusted at once, in milliseconds:
 /// clocks are corrected in small steps all the time.
 const STEP_MS_MAX: i64 = 1_000;
 
-/// How long a forward jump has to last, in milliseconds. After a machine was suspended, timers are
-/// late by this much.
-const CONFIRMED_AFTER_MS: i64 = 30_000;
+const CONFIRMED_AFTER_MS: i64 = JUMP_CONFIRMED_AFTER.as_millis() as i64;
 
 /// One reading of a node's clocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

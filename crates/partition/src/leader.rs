@@ -200,7 +200,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     fn reset_clock(&mut self) {
         self.now = self
             .clock
-            .reset(self.admission.limits.node.clock.is_compared());
+            .reset(self.admission.limits.node.clock.is_confirmed());
         self.rotated_at = self.rotated_at.min(self.now);
     }
 

@@ -15,6 +15,9 @@ const LEAP_MS: i64 = 7 * 86_400_000;
 /// How long that lasts: time for an operator to notice.
 const PROBATION: Duration = Duration::from_secs(86_400);
 
+/// How long a forward jump has to last. After a machine was suspended, timers are late by this much.
+pub const JUMP_CONFIRMED_AFTER: Duration = Duration::from_secs(30);
+
 /// The clock of a node. By default it has no peers.
 #[derive(Debug)]
 pub struct ClusterClock {
@@ -31,6 +34,8 @@ struct State {
     system: i64,
     is_disputed: bool,
     leapt_at: Option<Instant>,
+    /// When the cluster's time last jumped ahead.
+    jumped_at: Option<Instant>,
 }
 
 impl Default for ClusterClock {
@@ -79,12 +84,23 @@ impl ClusterClock {
     /// differ without a majority for any.
     pub fn agree(&self, origin_ms: i64, is_disputed: bool) {
         let mut state = self.state();
+        if state
+            .agreed
+            .is_some_and(|before| origin_ms - before > TOLERANCE_MS)
+        {
+            state.jumped_at = Some(Instant::now());
+        }
         (state.agreed, state.is_disputed, state.is_pending) = (Some(origin_ms), is_disputed, false);
     }
 
-    /// Whether other brokers vouch for the time.
-    pub fn is_compared(&self) -> bool {
-        self.state().agreed.is_some()
+    /// Whether other brokers vouch for the time, and it has not just jumped ahead: clocks with a
+    /// common source are wrong together.
+    pub fn is_confirmed(&self) -> bool {
+        let state = self.state();
+        state.agreed.is_some()
+            && state
+                .jumped_at
+                .is_none_or(|at| at.elapsed() >= JUMP_CONFIRMED_AFTER)
     }
 
     /// How far the system clock is ahead of the cluster's.
@@ -144,6 +160,19 @@ mod tests {
         clock.agree(clock.system_origin_ms() - 3_600_000, false);
         assert!(clock.now_ms() < now_ms().cast_signed() - 3_000_000);
         assert!(!clock.allows_deletion());
+    }
+
+    #[test]
+    fn common_jump_is_not_confirmed_at_once() {
+        let clock = ClusterClock::default();
+        let origin = clock.system_origin_ms() + 3_600_000;
+        clock.agree(origin, false);
+        assert!(
+            clock.is_confirmed(),
+            "the first comparison corrects a wrong boot time"
+        );
+        clock.agree(origin + 3_600_000, false);
+        assert!(!clock.is_confirmed());
     }
 
     #[test]
