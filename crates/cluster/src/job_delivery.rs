@@ -6,11 +6,13 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use futures::{StreamExt, stream};
 use skep_gateway::{BrokerError, Brokers};
-use skep_protocol::node_message::JobsFound;
+use skep_protocol::node_message::{JobsFound, NodeAnswer, NodeRefusal};
 use skep_protocol::values::{ActivatedJob, Job, JobBatch};
-use skep_protocol::{Command, JobIntent, Key, NodeId, PartitionId};
+use skep_protocol::{Command, JobIntent, Key, NodeId, PartitionId, RecordValue};
+use skep_system::memory::Reserved;
 use tokio::time::sleep;
 use tracing::warn;
 
@@ -37,6 +39,7 @@ struct Unsent {
     since: Instant,
     /// For how long they may be returned.
     time_limit: Duration,
+    reason: &'static str,
 }
 
 /// Passes on what a wait of `node` has found, unless the node is silent and fails the `probe`.
@@ -56,6 +59,7 @@ pub(crate) async fn if_responsive(
         jobs: std::mem::take(&mut found.batch.jobs),
         since: Instant::now(),
         time_limit: job_timeout.saturating_sub(found.took + TIMEOUT_MARGIN),
+        reason: "The gateway that asked for the job did not respond",
     };
     if !probe.await {
         // Otherwise its next wait would take the same jobs.
@@ -71,6 +75,46 @@ pub(crate) async fn if_responsive(
     Ok(found)
 }
 
+/// Encodes an answer for another node. If its jobs exceed the memory budget, it returns them and
+/// refuses the request instead.
+pub(crate) fn encode_within_budget(local: &Arc<LocalPartitions>, answer: NodeAnswer) -> Bytes {
+    let encoded = answer.encode();
+    let (NodeAnswer::Jobs(JobsFound { batch, .. })
+    | NodeAnswer::Event(Command {
+        value: RecordValue::JobBatch(batch),
+        ..
+    })) = answer
+    else {
+        return encoded.into();
+    };
+    match local.capacity.memory.for_answer(encoded.len()) {
+        Ok(None) => encoded.into(),
+        Ok(Some(memory)) => Bytes::from_owner(Reserved(encoded, vec![memory])),
+        Err(error) => {
+            let deadline = batch
+                .jobs
+                .iter()
+                .flat_map(|one| &one.job)
+                .map(|job| job.deadline)
+                .min();
+            let left_ms = deadline
+                .unwrap_or(0)
+                .saturating_sub(local.node.clock.now_ms());
+            let left = Duration::from_millis(left_ms.clamp(0, batch.timeout.max(0)).unsigned_abs());
+            drop(Unsent {
+                local: Arc::clone(local),
+                jobs: batch.jobs,
+                since: Instant::now(),
+                time_limit: left.saturating_sub(TIMEOUT_MARGIN),
+                reason: "The broker had no memory left for the job; fetch fewer variables, or raise zeebe.memory.budget",
+            });
+            NodeAnswer::Refusal(NodeRefusal::Exhausted, error.to_string())
+                .encode()
+                .into()
+        }
+    }
+}
+
 impl Drop for Unsent {
     fn drop(&mut self) {
         // Without a runtime the process is ending.
@@ -78,12 +122,12 @@ impl Drop for Unsent {
             && let Ok(runtime) = tokio::runtime::Handle::try_current()
         {
             let (local, since, time_limit) = (Arc::clone(&self.local), self.since, self.time_limit);
-            let jobs = std::mem::take(&mut self.jobs);
+            let (jobs, reason) = (std::mem::take(&mut self.jobs), self.reason);
             let hand_back = move |job| {
                 let local = Arc::clone(&local);
                 async move {
                     if since.elapsed() < time_limit {
-                        hand_back(&local, job).await;
+                        hand_back(&local, job, reason).await;
                     }
                 }
             };
@@ -137,11 +181,8 @@ fn failure_of(activated: ActivatedJob, reason: &str) -> (PartitionId, Command) {
     )
 }
 
-async fn hand_back(local: &LocalPartitions, activated: ActivatedJob) {
-    let (partition, command) = failure_of(
-        activated,
-        "The gateway that asked for the job did not respond",
-    );
+async fn hand_back(local: &LocalPartitions, activated: ActivatedJob, reason: &str) {
+    let (partition, command) = failure_of(activated, reason);
     let key = command.key;
     // A rejection means that the job is no longer activated.
     if let Err(error) = local.execute(partition, command).await {

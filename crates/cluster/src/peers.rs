@@ -454,7 +454,8 @@ impl NodeHandler {
         if let NodeRequest::Manage(request) = request {
             return self.manage(request);
         }
-        let local = Arc::clone(&self.local);
+        let (local, own) = (Arc::clone(&self.local), Arc::clone(&self.local));
+        let encode = move |answer| Ok(crate::job_delivery::encode_within_budget(&own, answer));
         if let NodeRequest::AwaitJobs(id, wait) = request {
             let answer = local.serve_wait(
                 from,
@@ -462,13 +463,13 @@ impl NodeHandler {
                 wait,
                 probe(self.nodes.clone(), Arc::clone(&self.local), from),
             );
-            return answer.map(|answer| Ok(answer.encode().into())).boxed();
+            return answer.map(encode).boxed();
         }
         if let NodeRequest::Submit { id, .. } = request {
             let answer = local.answer_until_withdrawn(from, id, request);
-            return answer.map(|answer| Ok(answer.encode().into())).boxed();
+            return answer.map(encode).boxed();
         }
-        async move { Ok(local.answer(request).await.encode().into()) }.boxed()
+        async move { encode(local.answer(request).await) }.boxed()
     }
 
     /// Answers a management request that a gateway has forwarded.

@@ -25,7 +25,7 @@ impl Capacity {
         let files = usize::try_from(open_files_max() / 4 * 3).unwrap_or(usize::MAX);
         let rest_connections = REST_CONNECTIONS_MAX.min(files).min(budget.connections());
         Arc::new(Capacity {
-            memory: budget.pool(),
+            memory: budget.client_pool(),
             rest_connections,
             rest_polls: Semaphore::new(rest_connections / 8 * 7),
         })

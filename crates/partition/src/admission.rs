@@ -43,7 +43,7 @@ impl NodeResources {
     pub fn new(budget: Budget) -> Arc<NodeResources> {
         Arc::new(NodeResources {
             budget,
-            commands: budget.pool(),
+            commands: budget.command_pool(),
             clock: Arc::default(),
             new_work: AtomicUsize::new(0),
         })
@@ -192,6 +192,7 @@ impl Admission {
                 return Err(Refusal::DiskFull);
             }
             if !is_exempt && !self.is_within_write_rate() {
+                state.stats.shed += 1;
                 return Err(Refusal::WriteRate);
             }
         }

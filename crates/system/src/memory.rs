@@ -10,8 +10,8 @@ use crate::process;
 
 /// The smallest budget with which a node works.
 pub const BUDGET_BYTES_MIN: u64 = 256 << 20;
-/// Larger pools would only make queues longer.
-const POOL_BYTES_MAX: usize = 256 << 20;
+/// More memory for commands would only make queues longer.
+const COMMAND_BYTES_MAX: usize = 256 << 20;
 /// A request exists about this often at once: as received, decoded, and as writes or records.
 const COPIES: usize = 3;
 /// Size from which a reservation is worth a look at the resident memory.
@@ -61,10 +61,19 @@ impl Budget {
         self.part(2) / (20 << 10)
     }
 
-    /// A node has two pools: for the requests at its gateway, and for the commands at its partitions.
-    pub fn pool(self) -> Arc<Pool> {
+    /// Memory for the commands at a node's partitions.
+    pub fn command_pool(self) -> Arc<Pool> {
+        self.pool(self.part(8).min(COMMAND_BYTES_MAX))
+    }
+
+    /// Memory for the requests at its gateway, and for large answers.
+    pub fn client_pool(self) -> Arc<Pool> {
+        self.pool(self.part(8))
+    }
+
+    fn pool(self, limit: usize) -> Arc<Pool> {
         Arc::new(Pool {
-            limit: self.part(8).min(POOL_BYTES_MAX),
+            limit,
             resident_max: self.0 / 4 * 3,
             used: AtomicUsize::new(0),
             refusals: AtomicU64::new(0),
@@ -94,6 +103,16 @@ pub struct Reservation {
     pool: Arc<Pool>,
     bytes: usize,
     is_urgent: bool,
+}
+
+/// An answer that counts against the budget until its connection has written and dropped it.
+#[derive(Debug)]
+pub struct Reserved(pub Vec<u8>, pub Vec<Reservation>);
+
+impl AsRef<[u8]> for Reserved {
+    fn as_ref(&self) -> &[u8] {
+        &self.0
+    }
 }
 
 /// A pool has no room for a request.
@@ -175,7 +194,7 @@ mod tests {
 
     #[test]
     fn large_requests_leave_room_for_small_and_urgent_ones() {
-        let pool = Budget(1 << 30).pool();
+        let pool = Budget(1 << 30).client_pool();
         let reserve = |bytes, is_urgent| {
             let mut reservation = pool.reservation(is_urgent);
             reservation.grow(bytes).ok().map(|()| reservation)

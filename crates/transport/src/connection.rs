@@ -25,7 +25,8 @@ use tracing::debug;
 use crate::frame::{self, Channel, Frame, FrameError, Kind, LENGTH};
 use crate::hello::Identity;
 use crate::limits::{
-    PAYLOAD_BYTES_MAX, PING_INTERVAL, READ_STEP, REQUESTS_SERVED_MAX, SERVED_BYTES_MAX, SILENCE_MAX,
+    PAYLOAD_BYTES_MAX, PING_INTERVAL, READ_STEP, REQUESTS_SERVED_MAX, SERVED_BYTES_MAX,
+    SILENCE_MAX, UNREAD_BYTES_MAX,
 };
 use crate::node::Handler;
 use crate::outbox::{Outbox, Refused};
@@ -324,7 +325,9 @@ impl Turn {
         let served = turn.served();
         let count = served.count.fetch_add(1, Ordering::Relaxed);
         let before = served.bytes.fetch_add(bytes, Ordering::Relaxed);
-        (count < REQUESTS_SERVED_MAX && before + bytes <= SERVED_BYTES_MAX).then_some(turn)
+        let is_read = connection.outbox.bytes(channel) < UNREAD_BYTES_MAX;
+        (is_read && count < REQUESTS_SERVED_MAX && before + bytes <= SERVED_BYTES_MAX)
+            .then_some(turn)
     }
 
     fn served(&self) -> &Served {

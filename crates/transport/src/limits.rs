@@ -13,6 +13,10 @@ pub const PAYLOAD_BYTES_MAX: usize = 62 << 20;
 /// further behind needs everything again anyway.
 pub const OUTBOX_BYTES_MAX: usize = 64 << 20;
 
+/// Answers are queued beyond that, because their requests were executed. From this size on, the
+/// node's further requests are refused instead.
+pub const UNREAD_BYTES_MAX: usize = 4 * OUTBOX_BYTES_MAX;
+
 /// Frames queued for one node on one channel: limits the cost of many empty ones.
 pub const OUTBOX_FRAMES_MAX: usize = 16_384;
 

@@ -66,7 +66,10 @@ impl Outbox {
         }
         let queue = &mut queues.channels[usize::from(frame.channel.number())];
         let size = frame.size();
-        if queue.bytes + size > OUTBOX_BYTES_MAX || queue.frames.len() >= OUTBOX_FRAMES_MAX {
+        let is_answer = matches!(frame.kind, Kind::Answer | Kind::Refusal);
+        if !is_answer && queue.bytes + size > OUTBOX_BYTES_MAX
+            || queue.frames.len() >= OUTBOX_FRAMES_MAX
+        {
             return Err(Refused::Full);
         }
         queue.bytes += size;
@@ -74,6 +77,11 @@ impl Outbox {
         drop(queues);
         self.task.wake();
         Ok(())
+    }
+
+    /// The size of the frames that wait on a channel.
+    pub fn bytes(&self, channel: Channel) -> usize {
+        self.queues().channels[usize::from(channel.number())].bytes
     }
 
     /// The next frame, if there is one.

@@ -105,6 +105,7 @@ impl Handler for Notes {
             match &payload[..] {
                 b"never" => std::future::pending().await,
                 large if large == vec![0; LARGE] => std::future::pending().await,
+                b"much" => Ok(vec![0; 4 << 20].into()),
                 b"no" => Err("no".to_owned()),
                 _ => Ok(payload),
             }
@@ -321,6 +322,24 @@ async fn busy_channel_does_not_block_the_others() {
         };
         assert!(tokio::time::timeout(TIMEOUT, answered).await.is_ok());
     }
+}
+
+/// The answer may carry activated jobs, which nobody else would get until their timeout.
+#[tokio::test]
+async fn served_request_is_answered_however_many_answers_wait() {
+    let one = node(1, &[]).await;
+    let two = node(2, &[&one.address]).await;
+    two.notes.connected(1, 1).await;
+    let ask = |_| {
+        two.transport
+            .request(NodeId(1), COMMANDS, text("much"), TIMEOUT)
+    };
+    let answers = futures::future::join_all((0..100).map(ask)).await;
+    let is_refused = |answer: &&Result<_, _>| matches!(answer, Err(RequestError::Refused { .. }));
+    let refused = answers.iter().filter(is_refused).count();
+    let answered = answers.iter().flatten().count();
+    assert_eq!(answered + refused, 100);
+    assert!((64..100).contains(&answered), "{answered}");
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ use futures::stream;
 use serde_json::Value;
 use skep_protocol::Tenant;
 use skep_protocol::values::{self, JobBatch, UserTask};
-use skep_system::memory::Reservation;
+use skep_system::memory::{Reservation, Reserved};
 use tokio::time::timeout;
 
 use super::asked::{Answer, Asked};
@@ -184,18 +184,6 @@ pub struct Collected {
     memory: Vec<Reservation>,
 }
 
-/// An answer that counts against the memory budget until the connection has written it.
-struct Reserved {
-    text: Vec<u8>,
-    _memory: Vec<Reservation>,
-}
-
-impl AsRef<[u8]> for Reserved {
-    fn as_ref(&self) -> &[u8] {
-        &self.text
-    }
-}
-
 impl Drop for Collected {
     fn drop(&mut self) {
         let jobs: Vec<Undelivered> = self.jobs.iter().map(JobText::undelivered).collect();
@@ -327,8 +315,8 @@ impl Answer for Collected {
         let length = text.len();
         let taken = async move {
             self.jobs.clear();
-            let _memory = std::mem::take(&mut self.memory);
-            Ok::<_, std::convert::Infallible>(Bytes::from_owner(Reserved { text, _memory }))
+            let text = Reserved(text, std::mem::take(&mut self.memory));
+            Ok::<_, std::convert::Infallible>(Bytes::from_owner(text))
         };
         let head = [
             (header::CONTENT_TYPE, "application/json".to_owned()),
