@@ -71,6 +71,8 @@ pub(super) const fn relieves(intent: Intent) -> bool {
         Intent::Job(JobIntent::Complete | JobIntent::Fail)
             | Intent::ProcessInstance(ProcessInstanceIntent::Cancel)
             | Intent::Deployment(DeploymentIntent::Create)
+            // Load must not prevent backups.
+            | Intent::Checkpoint(_)
             // The caller that causes the load can be locked out.
             | Intent::Identity(IdentityIntent::Update | IdentityIntent::Delete)
     )

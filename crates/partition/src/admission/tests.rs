@@ -1,7 +1,9 @@
 //! What is refused, and why.
 
-use skep_protocol::values::{Identity, Job, ProcessInstanceCreation};
-use skep_protocol::{IdentityIntent, JobIntent, Key, ProcessInstanceCreationIntent};
+use skep_protocol::values::{Checkpoint, Identity, Job, ProcessInstanceCreation};
+use skep_protocol::{
+    CheckpointIntent, IdentityIntent, JobIntent, Key, ProcessInstanceCreationIntent,
+};
 
 use super::*;
 
@@ -61,6 +63,9 @@ fn write_rate_admits_commands_that_finish_work() {
     });
     admission.wrote(1_000_000);
     assert_only_finishes(&admission, 0, Refusal::WriteRate);
+    assert_eq!(admission.stats().shed, 1, "it raises OVERLOADED");
+    let backup = Command::new(Key::NONE, CheckpointIntent::Create, Checkpoint::default());
+    submit(&admission, backup).unwrap();
 }
 
 #[test]
