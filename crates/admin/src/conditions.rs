@@ -73,7 +73,9 @@ kinds! {
     NoLeader, "NO_LEADER", Critical,
         "Start a majority of the replicas, and check that they reach each other and this node. If they are connected but very slow, raise zeebe.broker.cluster.electionTimeout.";
     DiskSlow, "DISK_SLOW", Critical,
-        "Check the volume and its IOPS limit. Faster brokers take over the leaderships meanwhile.";
+        "Check the volume and its IOPS limit. If a quorum of the other brokers reports faster disks, it takes over the leaderships.";
+    CommitsStalled, "COMMITS_STALLED", Critical,
+        "Check the disks of that partition's replicas, and the network between them. A quorum must sync each entry.";
     DiskFull, "DISK_FULL", Critical,
         "Enlarge the volume, or complete, cancel or delete work. Check whether an exporter or the log archive holds the log.";
     NetworkSlow, "NETWORK_SLOW", Warning,

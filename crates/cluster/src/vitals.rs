@@ -78,6 +78,8 @@ pub(crate) struct Waiting {
     pub outboxes: Vec<Outbox>,
     /// How far the partition's time is ahead of the node's.
     pub ahead_ms: i64,
+    /// The age of the oldest batch that is not committed.
+    pub uncommitted: Duration,
     pub rate_limit: Option<f64>,
 }
 

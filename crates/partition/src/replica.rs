@@ -439,7 +439,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             log_id: self.local,
             unflushed_bytes: self.overlay.unflushed_bytes(),
             waiting: self.queue.len() + self.admission.waiting(),
-
+            uncommitted: leading
+                .and_then(|it| it.in_flight.front())
+                .map_or(Duration::ZERO, |batch| batch.proposed.elapsed()),
             time: leading.map_or(self.applied.time, |it| {
                 it.time_at(self.now, self.config.controls_clock)
             }),
@@ -538,6 +540,8 @@ pub struct Inspection<'a> {
     pub state: Applied<'a>,
     /// The partition's time, in epoch milliseconds.
     pub time: i64,
+    /// How long a leader has waited for the commit of its oldest batch.
+    pub uncommitted: Duration,
     now: i64,
     windows: &'a Windows,
     ages: &'a Ages,

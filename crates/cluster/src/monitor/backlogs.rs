@@ -23,16 +23,17 @@ pub(super) async fn watch(local: &LocalPartitions, partition: &Partition) {
                 local.observations.lock().waiting.remove(&partition.id);
                 continue;
             }
-            let mut look = pin!(partition.inspect(|it| (it.outboxes(), it.time)));
+            let mut look = pin!(partition.inspect(|it| (it.outboxes(), it.time, it.uncommitted)));
             let seen = loop {
                 match timeout(INTERVAL, &mut look).await {
                     Ok(seen) => break seen,
                     Err(_) => local.observations.lock().needs_probe = true,
                 }
             };
-            if let Some((outboxes, time)) = seen {
+            if let Some((outboxes, time, uncommitted)) = seen {
                 let mut observed = local.observations.lock();
                 let waiting = observed.waiting.entry(partition.id).or_default();
+                waiting.uncommitted = uncommitted;
                 (waiting.outboxes, waiting.ahead_ms) = (outboxes, time - local.node.clock.now_ms());
             }
         }

@@ -17,7 +17,7 @@ use crate::vitals::Waiting;
 
 /// How long a refusal is reported, so that a scrape sees it.
 const REFUSAL_REPORTED: Duration = Duration::from_secs(15);
-/// How long an election or a restart may take without a report.
+/// How long an election, a restart or a commit may take without a report.
 const ABSENCE_MAX: Duration = Duration::from_secs(5);
 /// From this delay on, an index, a channel or a timer is behind.
 const DELAY_MS_MAX: i64 = 10_000;
@@ -81,7 +81,7 @@ impl Findings {
             let megabytes = local.node.budget.0 >> 20;
             self.add(
                 Kind::MemoryExhausted,
-                format!("Requests are refused to keep the memory within {megabytes} MB"),
+                format!("Requests are refused, because those in progress fill their share of the memory budget of {megabytes} MB"),
             );
         }
         if local.capacity.rest_polls.available_permits() == 0 {
@@ -101,7 +101,7 @@ impl Findings {
             ) {
                 self.add(
                     Kind::Overloaded,
-                    format!("Partition {id} refuses commands, because too many are waiting"),
+                    format!("Partition {id} refuses commands, because too many are waiting or its write limit is reached"),
                 );
             }
             let lag = local.indexes.get().and_then(|indexes| indexes.lag(id));
@@ -191,8 +191,15 @@ impl Findings {
 
     fn check_partition(&mut self, id: PartitionId, waiting: &Waiting, controls_clock: bool) {
         let backlog = &waiting.backlog;
+        if waiting.uncommitted > ABSENCE_MAX {
+            let seconds = waiting.uncommitted.as_secs();
+            self.add(
+                Kind::CommitsStalled,
+                format!("The leader of partition {id} has waited {seconds} s for a commit"),
+            );
+        }
         if waiting.ahead_ms > 5 * TOLERANCE_MS && !controls_clock {
-            self.add(Kind::PartitionTimeAhead, format!("The time of partition {id} is {} s ahead of the clock, so timers fire at wrong times", waiting.ahead_ms / 1_000));
+            self.add(Kind::PartitionTimeAhead, format!("The time of partition {id} is {} s ahead of the clock, so timers fire, and jobs and messages expire, at wrong times", waiting.ahead_ms / 1_000));
         }
         for outbox in waiting
             .outboxes

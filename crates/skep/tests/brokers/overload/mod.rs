@@ -233,6 +233,33 @@ fn leader_that_waits_for_a_write_is_replaced_and_bypassed() {
 }
 
 #[test]
+fn leader_whose_followers_stall_says_that_it_cannot_commit() {
+    let mut cluster = Cluster::new(3, 1, 3);
+    let port = cluster.places[0].serve_rest();
+    let stalls = Vec::from_iter(cluster.places[1..].iter_mut().map(stall_file));
+    let _brokers = cluster.start();
+    deploy(&cluster.places[0]);
+    cluster.rebalance(0);
+    cluster.await_topology(0, |it| it.leader(1) == Some(0));
+
+    stalls
+        .iter()
+        .for_each(|file| std::fs::write(file, "").unwrap());
+    let _stuck = send(port, START, &order(1));
+    await_condition(&cluster.places[0], "COMMITS_STALLED");
+    eventually(|| match request(port, "GET", "/v2/status", "") {
+        (503, _) => Ok(()),
+        other => Err(format!("{other:?}")),
+    });
+    stalls
+        .iter()
+        .for_each(|file| std::fs::remove_file(file).unwrap());
+    cluster.places[0].insist(&["start", "order"]);
+    let gauge = "skep_condition{condition=\"COMMITS_STALLED\"";
+    await_metric(&cluster.places[0], gauge, |count| count == 0.0);
+}
+
+#[test]
 fn rest_serves_commands_beside_ten_thousand_polls() {
     skep_broker::raise_open_file_limit();
     let mut place = Place::without_store(3);
