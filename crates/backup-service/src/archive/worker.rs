@@ -26,8 +26,8 @@ use crate::archive::log::Log;
 use crate::archive::shown::Shown;
 use crate::settings::BackupSettings;
 
-/// Lower than that of the partitions. A journal needs little, but within its interval.
-const NICENESS: i32 = 5;
+/// What an upload may add to the lag. After a longer one, the next begins earlier.
+const UPLOAD_ALLOWANCE: Duration = Duration::from_secs(1);
 /// How often a follower saves the archived cut that the leader has reported.
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(1);
 /// How long the store may take for one request. Its client gives up earlier.
@@ -124,6 +124,12 @@ struct Session {
     role_changes: u64,
 }
 
+/// The pause after an upload, which counts towards the interval: it would add to the lag twice.
+fn rest_after(upload: Duration, interval: Duration) -> Duration {
+    let overrun = upload.saturating_sub(UPLOAD_ALLOWANCE);
+    (interval - upload.min(interval / 2)).saturating_sub(overrun)
+}
+
 impl Worker {
     /// Stores the journal on a thread of its own until the node stops.
     pub fn spawn(self) -> std::io::Result<Thread> {
@@ -132,7 +138,7 @@ impl Worker {
     }
 
     fn run(&self) {
-        skep_governor::lower_thread_priority(NICENESS);
+        // The priority is not lowered: commands would have to be refused for the archive to keep up.
         let runtime = &self.settings.runtime;
         let mut pause = PAUSE_MIN;
         let (mut session, mut saved) = (None, None);
@@ -160,11 +166,9 @@ impl Worker {
             }
             pause = PAUSE_MIN;
             self.shown.whole_bytes.store(bytes, Ordering::Relaxed);
-            // The upload counts towards the interval; otherwise it would add to the lag twice.
-            let spent = begun.elapsed().min(self.continuous.interval / 2);
             let (interval, enough) = match told.leads {
                 true => (
-                    self.continuous.interval - spent,
+                    rest_after(begun.elapsed(), self.continuous.interval),
                     bytes + self.continuous.bytes,
                 ),
                 false => (FOLLOW_INTERVAL, u64::MAX),
@@ -355,5 +359,21 @@ impl Worker {
         })));
         let place = told.recv_timeout(INSPECT_TIMEOUT);
         Ok(place.map_err(|_| Fault::Replica)??)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn slow_upload_does_not_raise_the_lag() {
+        let interval = Duration::from_secs(5);
+        for upload in (0..=2_500).step_by(100).map(Duration::from_millis) {
+            // What was committed just after one upload began is stored when the next one ends.
+            let lag = upload + rest_after(upload, interval) + upload;
+            assert!(lag >= interval && lag <= interval + UPLOAD_ALLOWANCE);
+        }
+        assert_eq!(rest_after(interval, interval), Duration::ZERO);
     }
 }

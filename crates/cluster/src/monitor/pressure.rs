@@ -20,7 +20,8 @@ use crate::local_partitions::LocalPartitions;
 /// An index is late at this delay, or this percentage of its retention.
 const INDEX_DELAY_MAX: Duration = Duration::from_secs(5);
 const INDEX_PERCENT_MAX: u64 = 20;
-/// The archive is late if this much lag remains right after an upload, beyond the last cut.
+/// The archive is late if this much lag remains right after an upload, beyond the last cut, and
+/// also half its interval. Up to that, it keeps its RPO by uploading more often.
 const UPLOAD_MAX: Duration = Duration::from_secs(1);
 /// A smaller backlog is due to the store's latency, not to the load.
 const ARCHIVE_BYTES_MIN: u64 = 1 << 20;
@@ -168,10 +169,9 @@ fn lags(local: &LocalPartitions, config: &BrokerConfig) -> Vec<((PartitionId, Ki
             ));
         }
     }
-    let lag_max = config
-        .backup
-        .continuous
-        .map_or(Duration::MAX, |it| it.cut_interval + UPLOAD_MAX);
+    let lag_max = config.backup.continuous.map_or(Duration::MAX, |it| {
+        it.cut_interval + UPLOAD_MAX.max(it.interval / 2)
+    });
     for archive in local
         .journals
         .stats()
