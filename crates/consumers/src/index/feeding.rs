@@ -31,8 +31,9 @@ use crate::index::backlog::Backlog;
 use crate::index::pins::Pins;
 use crate::index::shown::Shown;
 
-/// Lower than that of the partitions and of searches.
-const NICENESS: i32 = 10;
+/// Below the partitions, but enough for a tenth of a saturated CPU. With less, the index falls behind,
+/// and admission control refuses far more work than the index would have displaced.
+const NICENESS: i32 = 3;
 /// Interval at which the index writes what it has; it does so sooner when its memory is full.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(60);
 /// How often an index that waits for the state looks whether it is to stop.
