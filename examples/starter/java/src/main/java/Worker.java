@@ -1,0 +1,32 @@
+import io.camunda.client.CamundaClient;
+import io.camunda.client.api.response.ActivatedJob;
+import io.camunda.client.api.worker.JobClient;
+import java.net.URI;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+
+/** Pays expense claims until Ctrl-C. */
+public final class Worker {
+  public static void main(String[] args) throws InterruptedException {
+    try (CamundaClient client = connect()) {
+      start(client);
+      new CountDownLatch(1).await();
+    }
+  }
+
+  /** The environment variable CAMUNDA_REST_ADDRESS wins over the address that is given here. */
+  static CamundaClient connect() {
+    return CamundaClient.newClientBuilder().restAddress(URI.create("http://localhost:8080")).build();
+  }
+
+  static void start(CamundaClient client) {
+    client.newWorker().jobType("pay-out").handler(Worker::payOut).open();
+  }
+
+  /** An exception fails the job, which is then retried. */
+  private static void payOut(JobClient client, ActivatedJob job) {
+    System.out.println("Paid " + job.getVariable("amount") + " for " + job.getVariable("purpose"));
+    // A job can be delivered twice. Give its key to the bank, so that it pays only once.
+    client.newCompleteCommand(job).variables(Map.of("receipt", "R-" + job.getKey())).send().join();
+  }
+}
