@@ -211,7 +211,7 @@ fn populate(root: User, tenant: &str) {
 const ENTITIES: &str = "process-instances element-instances element-instances/wait-states variables \
     variable-values incidents jobs job-attempts user-tasks message-subscriptions \
     correlated-message-subscriptions process-definitions decision-definitions \
-    decision-requirements decision-instances resources cluster-variables";
+    decision-requirements decision-instances forms resources cluster-variables";
 
 /// Everything that a caller can find out by searches and statistics.
 fn observe(user: User) -> Vec<Value> {

@@ -101,6 +101,8 @@ searches! {
     search_decision_requirements = DecisionRequirements;
     /// Searches for evaluated decisions.
     search_decision_instances = DecisionInstance;
+    /// Searches for forms.
+    search_forms = Form;
     /// Searches for deployed files that are neither processes, decisions nor forms.
     search_resources = Resource;
     /// Searches for items of batch operations.

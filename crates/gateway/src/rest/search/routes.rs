@@ -164,6 +164,7 @@ fn definitions() -> Vec<Route> {
         route(POST, "/decision-requirements/search", filtered(DecisionRequirements), "Search for decision requirements graphs", search_decision_requirements).finds(DecisionRequirements),
         route(GET, "/decision-requirements/{decisionRequirementsKey}", by_key(DecisionRequirements), "Get a decision requirements graph", get_decision_requirements).gets(DecisionRequirements),
         route(GET, "/decision-requirements/{decisionRequirementsKey}/xml", by_key(DecisionRequirements), "Get the XML of a decision requirements graph", get_decision_requirements_xml).gets_xml(),
+        route(POST, "/forms/search", filtered(Form), "Search for forms", search_forms).finds(Form),
         route(GET, "/forms/{formKey}", by_key(Form), "Get a form", get_form).gets(Form),
         route(POST, "/cluster-variables/search", filtered(ClusterVariable), "Search for cluster variables", search_cluster_variables).finds(ClusterVariable).queried(&["truncateValues"]),
         route(POST, "/resources/search", filtered(Resource), "Search for other deployed files", search_resources).finds(Resource),
