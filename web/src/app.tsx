@@ -9,6 +9,7 @@ import "./processes.css";
 import "./lists.css";
 import "./charts.css";
 import "./identity.css";
+import "./play.css";
 import "./cards.css";
 import { type FunctionComponent, render } from "preact";
 import { useState } from "preact/hooks";
@@ -48,6 +49,7 @@ const views: Record<string, View> = {
   deploy: later("deploy"),
   tasks: later("tasks"),
   decisions: later("decisions"),
+  expressions: later("expressions"),
   backups: later("backups"),
   cluster: later("cluster"),
   identity: later("identity"),

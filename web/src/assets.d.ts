@@ -1,6 +1,21 @@
 // Style sheets are bundled by the build.
 declare module "*.css";
 
+declare module "*.bpmn" {
+  const text: string;
+  export default text;
+}
+
+declare module "*.dmn" {
+  const text: string;
+  export default text;
+}
+
+declare module "*.form" {
+  const text: string;
+  export default text;
+}
+
 declare module "bpmn-auto-layout" {
   /** Adds to a process where its elements are drawn. */
   export function layoutProcess(xml: string): Promise<string>;

@@ -5,6 +5,7 @@ import { backupsView } from "./views/backups/index.tsx";
 import { clusterView } from "./views/cluster.tsx";
 import { decisionViews } from "./views/decisions/index.tsx";
 import { deployView } from "./views/deploy/index.tsx";
+import { expressionsView } from "./views/expressions.tsx";
 import { identityView } from "./views/identity/index.tsx";
 import { instanceView } from "./views/instance/index.tsx";
 import { operationViews } from "./views/operations/index.tsx";
@@ -22,5 +23,8 @@ export const views: Record<string, View> = {
   ...processesView,
   ...deployView,
   ...decisionViews,
+  ...expressionsView,
   ...taskViews,
 };
+
+export { deployStarter } from "./views/deploy/starter.ts";

@@ -26,6 +26,7 @@ const groups = [
   [
     ["processes", "Processes", "M2 2h5v5H2zm7 7h5v5H9zM7 4.5h4.5V9"],
     ["decisions", "Decisions", "M2 2.5h12v11H2zM2 6h12M2 10h12M6.5 6v7.5"],
+    ["expressions", "Expressions", "M2 6h12M2 10h12"],
     ["deploy", "Deploy", "M8 10.5V2M4.5 5.5 8 2l3.5 3.5M2 10v4h12v-4"],
   ],
   [

@@ -31,6 +31,9 @@ const common = (outdir) => ({
     ".ttf": "empty",
     ".eot": "empty",
     ".svg": "text",
+    ".bpmn": "text",
+    ".dmn": "text",
+    ".form": "text",
   },
 });
 

@@ -29,6 +29,7 @@ pub const VIEWS: &[&str] = &[
     "cluster",
     "decisions",
     "deploy",
+    "expressions",
     "identity",
     "incidents",
     "instances",

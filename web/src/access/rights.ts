@@ -4,7 +4,7 @@ import type { Repair } from "../repair.ts";
 
 type Basic = "CREATE" | "READ" | "UPDATE" | "DELETE";
 type TaskAction = "CLAIM" | "COMPLETE" | "UPDATE";
-type InstanceAction = "CREATE" | "READ" | "UPDATE" | "CANCEL" | "MODIFY" | "SUSPEND";
+type InstanceAction = "CREATE" | "READ" | "UPDATE" | "CANCEL" | "MODIFY" | "SUSPEND" | "DELETE";
 
 /** The permissions that the console asks about, by resource type. */
 interface Permissions
@@ -13,11 +13,12 @@ interface Permissions
   BATCH: Basic | `CREATE_BATCH_OPERATION_${string}`;
   COMPONENT: "ACCESS";
   DECISION_DEFINITION: "READ_DECISION_DEFINITION" | "CREATE_DECISION_INSTANCE";
+  EXPRESSION: "EVALUATE";
   PROCESS_DEFINITION:
     | "READ_PROCESS_DEFINITION"
     | `${InstanceAction}_PROCESS_INSTANCE`
     | `${TaskAction}_USER_TASK`;
-  RESOURCE: "CREATE";
+  RESOURCE: "CREATE" | "DELETE_PROCESS" | "DELETE_DRD";
   SYSTEM: "READ" | "UPDATE";
   USER_TASK: TaskAction;
 }

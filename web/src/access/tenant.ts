@@ -35,7 +35,14 @@ export function rememberTenant(): void {
 const FILTERED =
   /^\/((process|decision)-(instances|definitions)|element-instances|incidents|jobs|user-tasks|variables|message-subscriptions)\/(search|statistics\/[a-z-]+|incident-resolution|cancellation|migration|modification|suspension|resumption)$/;
 /** Commands that name a tenant. */
-const NAMED = ["/deployments", "/process-instances", "/decision-definitions/evaluation"];
+const NAMED = [
+  "/deployments",
+  "/process-instances",
+  "/decision-definitions/evaluation",
+  "/expression/evaluation",
+  "/messages/correlation",
+  "/signals/broadcast",
+];
 
 /** The body of a request, limited to a tenant. A filter's own condition on the tenant is kept. */
 export function inTenant(tenantId: string | undefined, path: string, body: unknown): unknown {

@@ -13,6 +13,7 @@ const requirements = new Map<string, [component: string, isUseful: () => boolean
   ["instances", ["operate", readsInstances]],
   ["processes", ["operate", () => may("PROCESS_DEFINITION", "READ_PROCESS_DEFINITION")]],
   ["decisions", ["operate", () => may("DECISION_DEFINITION", "READ_DECISION_DEFINITION")]],
+  ["expressions", ["operate", () => may("EXPRESSION", "EVALUATE", "*")]],
   ["operations", ["operate", () => may("BATCH", "READ")]],
   ["deploy", ["operate", () => may("RESOURCE", "CREATE", "*")]],
   ["backups", ["operate", () => may("BACKUP", "READ", "*")]],

@@ -1,7 +1,7 @@
 // Asks the REST API, as any client does.
 
 import { inTenant, selectedTenant } from "../access/tenant.ts";
-import { write } from "../json.ts";
+import { read, write } from "../json.ts";
 import { noteChange } from "../live.ts";
 import { go } from "../router.ts";
 
@@ -51,6 +51,11 @@ export async function call<T>(method: string, path: string, options: Options = {
   const response = await send(method, path, options);
   const text = await response.text();
   return (text ? JSON.parse(text) : undefined) as T;
+}
+
+/** Like `call`, but numbers keep all their digits; see `read`. */
+export async function callExactly<T>(method: string, path: string, options: Options): Promise<T> {
+  return read(await (await send(method, path, options)).text()) as T;
 }
 
 /** The latest request that replaces the session cookie. */

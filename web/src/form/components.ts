@@ -92,7 +92,8 @@ function flatten(
   component: Component,
   parent: string[],
 ): { component: Component; path: string[] }[] {
-  const own = component.key || component.path;
+  // Earlier Modelers write a list as `path`, which form-js ignores.
+  const own = [component.key, component.path].find((one) => one && typeof one === "string");
   const path = own ? [...parent, ...own.split(".")] : parent;
   return [
     { component, path },

@@ -7,6 +7,7 @@ import { member, type Variables } from "./values.ts";
 export interface Variable {
   name: string;
   value: string;
+  scopeKey?: string;
   isHidden?: boolean;
   setAt?: string | null;
 }

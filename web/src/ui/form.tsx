@@ -75,6 +75,7 @@ export function Form(props: {
   return (
     <>
       <Failure error={error} />
+      {error && !props.isReadOnly && <JsonField label="Variables to set" values={props.values} />}
       {unknown.length > 0 && (
         <p class="notice">
           The texts and conditions of this form cannot read these hidden variables, so it may be

@@ -371,6 +371,25 @@ test("a task worker has only an inbox with their own tasks", async () => {
   });
 });
 
+test("a task worker starts only the permitted processes, from the inbox", async () => {
+  const starter = `starter-${run}`;
+  await api("POST", "/users", { username: starter, password });
+  await api("PUT", `/roles/task-worker/users/${starter}`);
+  await api("PUT", `/tenants/${north}/users/${starter}`);
+  await grant(starter, "PROCESS_DEFINITION", "*", "READ_PROCESS_DEFINITION");
+  await grant(starter, "PROCESS_DEFINITION", "order", "CREATE_PROCESS_INSTANCE");
+  await as(starter, `/tasks?tenant=${north}`, async (page, refused) => {
+    await link(page, "Start a process").click();
+    await link(page, "order").waitFor();
+    assert.equal(await link(page, "review").count(), 0);
+    await link(page, "order").click();
+    await page.waitForURL(`**/tasks/start/order?tenant=${north}`);
+    await button(page, "Start an instance").click();
+    await sees(page, /^Started instance/);
+    assert.deepEqual(refused, []);
+  });
+});
+
 test("account: a new password keeps only this session", async () => {
   const user = await createUser("pat");
   await as(user, "/", async (page) => {

@@ -486,3 +486,35 @@ test("expressions copy long decimals, and still compare them", async () => {
     },
   );
 });
+
+test("a form of an earlier Modeler, with a list as its path, is shown", async () => {
+  await withForm(
+    [{ type: "text", text: "Hello", path: [] }, field("textfield", "verdict")],
+    {},
+    async (page) => {
+      await page.getByLabel("verdict").fill("fine");
+      assert.deepEqual(await sent(page), { verdict: "fine" });
+    },
+  );
+});
+
+test("a task whose form cannot be displayed takes JSON", async () => {
+  await withForm([field("no-such-component", "verdict")], {}, async (page) => {
+    await page.getByText("The form cannot be displayed").waitFor();
+    await page.getByLabel("Variables to set").fill('{"verdict": 1}');
+    assert.deepEqual(await sent(page), { verdict: 1 });
+  });
+});
+
+test("a field that an input mapping has filled is passed on untouched", async () => {
+  const mapping =
+    '<zeebe:ioMapping><zeebe:input source="=7" target="fee"/><zeebe:input source="=8" target="other"/></zeebe:ioMapping>';
+  const instance = await start(
+    await deployTask([field("number", "fee")], `<zeebe:userTask/>${mapping}`),
+  );
+  await withPage(`/tasks/${(await taskOf(instance)).userTaskKey}`, async (page) => {
+    await page.getByLabel("fee").waitFor();
+    await complete(page);
+    assert.deepEqual(await variablesOf(instance), { fee: "7" });
+  });
+});

@@ -21,6 +21,12 @@ fn console_offers_only_what_a_role_permits() {
     run_suite(place, "access");
 }
 
+#[test]
+#[ignore = "needs Chromium and the libraries of web/, which ./test installs"]
+fn console_plays_the_starter_project_from_an_empty_broker() {
+    run_suite(Place::new(2), "starter");
+}
+
 fn run_suite(mut place: Place, suite: &str) {
     place.serve_rest();
     let broker = place.start();

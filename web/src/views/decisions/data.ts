@@ -7,6 +7,7 @@ import type { Field } from "../../table.ts";
 export interface Definition {
   decisionDefinitionId: string;
   decisionDefinitionKey: string;
+  decisionRequirementsId: string;
   decisionRequirementsKey: string;
   decisionRequirementsName: string;
   name: string;

@@ -9,6 +9,7 @@ import { address, refine } from "../../router.ts";
 import { JsonField, type Values } from "../../ui/form.tsx";
 import { Empty, Failure, Title } from "../../ui/parts.tsx";
 import { Time } from "../../ui/time.tsx";
+import { DeleteVersion } from "../deletion.tsx";
 import type { Definition, Evaluated, Evaluation, Explanation } from "./data.ts";
 import { EvaluatedList } from "./index.tsx";
 import { exampleInputs } from "./inputs.ts";
@@ -56,7 +57,21 @@ export function Decision({ id, query }: { id: string; query: URLSearchParams }) 
       <Title
         name={shown.name || id}
         trail={<a href="/decisions">Decisions</a>}
-        actions={<Versions all={all} shown={shown} />}
+        actions={
+          <>
+            <Versions all={all} shown={shown} />
+            {may("RESOURCE", "DELETE_DRD", shown.decisionRequirementsId) && (
+              <DeleteVersion
+                resource={shown.decisionRequirementsKey}
+                name={`version ${shown.version} of ${shown.name || id}`}
+                history="evaluations"
+                list="/decisions"
+              >
+                All other decisions of the same file are deleted with it.
+              </DeleteVersion>
+            )}
+          </>
+        }
       >
         {shown.name || id}
       </Title>

@@ -9,41 +9,56 @@ import { List } from "../../ui/list.tsx";
 import { Empty, Title } from "../../ui/parts.tsx";
 import { State } from "../../ui/state.tsx";
 import { Time } from "../../ui/time.tsx";
+import { latestVersions, NameFilter } from "../latest-versions.tsx";
 import { askedBy, type Definition, EVALUATED, type Evaluated, fields, newest } from "./data.ts";
 import { Decision } from "./decision.tsx";
 
 const Decisions: View = ({ place }) => {
   const id = place.path[1];
   if (id) return <Decision key={id} id={id} query={place.query} />;
+  const { list } = latestVersions<Definition>(
+    place.query,
+    "/decision-definitions",
+    "decisionDefinitionId",
+  );
   return (
     <>
       <Title>Decisions</Title>
       <section class="panel" aria-labelledby="deployed">
         <header>
           <h2 id="deployed">Deployed</h2>
+          <NameFilter query={place.query} />
         </header>
         <List<Definition>
           name="Decisions"
-          inputs={[]}
-          load={(page, signal) =>
-            search("/decision-definitions", { filter: { isLatestVersion: true }, page }, signal)
-          }
+          {...list}
           itemKey={(item) => item.decisionDefinitionKey}
           columns={[
             {
               title: "Decision",
+              field: "name",
               cell: (item) => (
                 <a href={address(["decisions", item.decisionDefinitionId])}>
                   {item.name || item.decisionDefinitionId}
                 </a>
               ),
             },
-            { title: "ID", cell: (item) => <code>{item.decisionDefinitionId}</code> },
+            {
+              title: "ID",
+              field: "decisionDefinitionId",
+              cell: (item) => <code>{item.decisionDefinitionId}</code>,
+            },
             { title: "DRD", isMinor: true, cell: (item) => item.decisionRequirementsName },
             { title: "Version", width: "90px", isNumber: true, cell: (item) => item.version },
           ]}
           empty={
-            <Empty title="No decision is deployed.">
+            <Empty
+              title={
+                place.query.has("q")
+                  ? "No decision matches the filter."
+                  : "No decision is deployed."
+              }
+            >
               {mayOpen("deploy") && <a href="/deploy">Deploy a DMN file</a>}
             </Empty>
           }

@@ -3,20 +3,47 @@
 import { useRef, useState } from "preact/hooks";
 import { mayOpenInstance } from "../../access/views.ts";
 import { call, search } from "../../api/client.ts";
-import { allVariables, type FormInput, formInput, startForm } from "../../form/sources.ts";
+import { allVariables, type FormInput, formInput, modelOf, startForm } from "../../form/sources.ts";
 import { withDocuments } from "../../form/upload.ts";
 import { useLoaded } from "../../live.ts";
 import { address, go } from "../../router.ts";
 import type { Values } from "../../ui/form.tsx";
 import { Failure } from "../../ui/parts.tsx";
 import type { Instance } from "../instance/data.ts";
+import { StartByEvent } from "../play/events.tsx";
+import { startEventsOf } from "../play/model.ts";
 import { firstValues } from "./earlier.ts";
 import { StartVariables } from "./variables.tsx";
 
 /** Earlier instances that are offered. */
 const EARLIER = 20;
 
-export function Start({ definition, process }: { definition: string; process: string }) {
+interface Properties {
+  definition: string;
+  process: string;
+}
+
+/** Offers the action that fits each start event. */
+export function Start({ definition, process }: Properties) {
+  const { data, error } = useLoaded(
+    async (signal) => startEventsOf(await modelOf(definition, signal), process),
+    [definition],
+    { live: false },
+  );
+  // An instance can be started without the permission to read its model.
+  if (!data && !error) return null;
+  const triggered = data?.filter((event) => event.trigger) ?? [];
+  return (
+    <div class="work">
+      {(!data || triggered.length < data.length) && <PlainStart {...{ definition, process }} />}
+      {triggered.map((event) => (
+        <StartByEvent key={event.id} event={event} />
+      ))}
+    </div>
+  );
+}
+
+function PlainStart({ definition, process }: Properties) {
   const values = useRef<Values>(async () => undefined);
   const [error, setError] = useState<Error>();
   const [isBusy, setBusy] = useState(false);

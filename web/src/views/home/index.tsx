@@ -1,5 +1,6 @@
 // The home page: what is stuck and why, then what runs.
 
+import { useState } from "preact/hooks";
 import { rights } from "../../access/rights.ts";
 import { mayOpen } from "../../access/views.ts";
 import type { Total } from "../../api/client.ts";
@@ -138,10 +139,13 @@ function Processes({ items, total: all }: Overview) {
   );
 }
 
-const commands = ["skep deploy examples/order.bpmn", "skep start order"];
+const commands = ["skep init expenses", "skep deploy --watch expenses/models"];
 
 /** What to do first. */
 function Welcome({ problems }: { problems: string[] | undefined }) {
+  const [error, setError] = useState<Error>();
+  const deploy = () =>
+    import("../../model.tsx").then((part) => part.deployStarter()).catch(setError);
   return (
     <>
       <Title name="Home">Welcome to Skep</Title>
@@ -150,13 +154,20 @@ function Welcome({ problems }: { problems: string[] | undefined }) {
       <section class="panel welcome">
         <div class="inside">
           <h2>Deploy your first process</h2>
-          <p>Drop a BPMN file anywhere on this page, or choose one:</p>
           <p>
+            The example approves expense claims with two forms and a decision. You can play it
+            through here, without a worker.
+          </p>
+          <p class="finish">
+            <button type="button" class="primary" onClick={deploy}>
+              Deploy the example
+            </button>
             <a class="button" href="/deploy">
               Deploy a file
             </a>
           </p>
-          <p>Or deploy the bundled example from a terminal:</p>
+          <Failure error={error} />
+          <p>To change it in Camunda Modeler, write it to a folder, with a worker and a test:</p>
           <div>
             {commands.map((command) => (
               <div key={command} class="command">

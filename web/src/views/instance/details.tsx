@@ -1,5 +1,6 @@
 // The data of an instance, or of the selected element: variables, jobs, decisions, commands.
 
+import { mayOpen } from "../../access/views.ts";
 import { search } from "../../api/client.ts";
 import type { ModelElement } from "../../diagram.ts";
 import { useLoaded } from "../../live.ts";
@@ -8,6 +9,7 @@ import { Head } from "../../ui/head.tsx";
 import { Empty, Failure } from "../../ui/parts.tsx";
 import { State } from "../../ui/state.tsx";
 import { Time } from "../../ui/time.tsx";
+import { Evaluator } from "../expressions.tsx";
 import type { Instance } from "./data.ts";
 import { Jobs } from "./jobs.tsx";
 import { actorOf } from "./setter.ts";
@@ -18,6 +20,7 @@ const views = [
   ["jobs", "Jobs"],
   ["decisions", "Decisions"],
   ["commands", "Operations log"],
+  ["feel", "FEEL"],
 ] as const;
 
 /** What all of these views get: the instance, and the element instance that is selected. */
@@ -38,16 +41,18 @@ export function Details(props: { instance: Instance; place: Place; model: ModelE
     <section class="panel details" aria-label="Data">
       <header>
         <div class="choice" role="group" aria-label="Details">
-          {views.map(([name, title]) => (
-            <button
-              key={name}
-              type="button"
-              aria-pressed={name === shown}
-              onClick={() => refine({ show: name === "variables" ? undefined : name })}
-            >
-              {title}
-            </button>
-          ))}
+          {views
+            .filter(([name]) => name !== "feel" || mayOpen("expressions"))
+            .map(([name, title]) => (
+              <button
+                key={name}
+                type="button"
+                aria-pressed={name === shown}
+                onClick={() => refine({ show: name === "variables" ? undefined : name })}
+              >
+                {title}
+              </button>
+            ))}
         </div>
         {element && at && (
           <span class="of">
@@ -65,6 +70,7 @@ export function Details(props: { instance: Instance; place: Place; model: ModelE
       {shown === "variables" && <Variables {...scoped} />}
       {shown === "jobs" && <Jobs {...scoped} />}
       {shown === "decisions" && <Decisions {...scoped} />}
+      {shown === "feel" && <Evaluator instance={instance.processInstanceKey} at={at} />}
       {shown === "commands" && <Commands {...scoped} />}
     </section>
   );

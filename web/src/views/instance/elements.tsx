@@ -1,6 +1,7 @@
 // The instance history: every element with its time, and what it waits for. It says all that
 // the diagram shows, so nobody needs the diagram.
 
+import { Fragment } from "preact";
 import { useRef, useState } from "preact/hooks";
 import type { ModelElement } from "../../diagram.ts";
 import { useLoaded } from "../../live.ts";
@@ -9,6 +10,7 @@ import { Empty, Failure } from "../../ui/parts.tsx";
 import type { Kind } from "../../ui/shapes.ts";
 import { InstanceState, Shape } from "../../ui/state.tsx";
 import { duration, exact, Time } from "../../ui/time.tsx";
+import { WaitActions } from "../play/waits.tsx";
 import { byElement, type Instance, type Wait } from "./data.ts";
 import { awaited, firstLine, nameOf, type Part, shapeOf, typeInWords } from "./phrases.ts";
 import { useNow } from "./took.tsx";
@@ -121,10 +123,13 @@ function ProcessEvents({ instance, model, now }: Shared) {
   return (
     <>
       {data?.get(key)?.map((wait, index) => (
-        <p key={index} class="why">
-          <strong>Process:</strong>{" "}
-          <Phrase parts={awaited(wait, undefined, undefined, now, model)} />
-        </p>
+        <Fragment key={wait.details.eventId ?? index}>
+          <p class="why">
+            <strong>Process:</strong>{" "}
+            <Phrase parts={awaited(wait, undefined, undefined, now, model)} />
+          </p>
+          <WaitActions instance={instance} wait={wait} />
+        </Fragment>
       ))}
     </>
   );
@@ -221,9 +226,12 @@ function Item({ row, ...shared }: { row: Row } & Shared) {
         </p>
       ))}
       {row.waits.map(({ wait, job, task }, index) => (
-        <p key={index} class="why">
-          <Phrase parts={awaited(wait, job, task, now, shared.model)} />
-        </p>
+        <Fragment key={job?.jobKey ?? wait.details.eventId ?? index}>
+          <p class="why">
+            <Phrase parts={awaited(wait, job, task, now, shared.model)} />
+          </p>
+          <WaitActions instance={shared.instance} wait={wait} job={job} />
+        </Fragment>
       ))}
       {row.called.map((called) => (
         <p key={called.processInstanceKey} class="why">

@@ -12,6 +12,8 @@ import { Copy, Failure, Title } from "../../ui/parts.tsx";
 import { InstanceState } from "../../ui/state.tsx";
 import { useTenantOf } from "../../ui/tenant.tsx";
 import { Time } from "../../ui/time.tsx";
+import { DeleteInstance } from "../deletion.tsx";
+import { ElementProperties } from "../play/properties.tsx";
 import { SkippedWorkers } from "../skipped-workers.tsx";
 import { countsOf } from "./counts.ts";
 import { type Instance as Data, incidentsOf, takenBy, xmlOf } from "./data.ts";
@@ -31,7 +33,7 @@ const Instance: View = ({ place }) => {
   return <Page key={key} instance={key} place={place} />;
 };
 
-type Open = "move" | "migrate" | "suspend" | "resume" | "cancel" | "restore" | undefined;
+type Open = "move" | "migrate" | "suspend" | "resume" | "cancel" | "restore" | "delete" | undefined;
 
 function Page({ instance: key, place }: { instance: string; place: Place }) {
   const loaded = useLoaded(
@@ -126,9 +128,19 @@ function Shown({ instance, place }: { instance: Data; place: Place }) {
           <WaitingJoins instance={instance} joins={joins} counts={counts} select={select} />
           <Elements model={model} instance={instance} place={place} select={select} />
         </div>
-        <Details instance={instance} place={place} model={model} />
+        <div class="pane">
+          {selected && (
+            <ElementProperties
+              definition={instance.processDefinitionKey}
+              id={selected}
+              run={{ instance: key, at: place.query.get("at"), taken: overview.data?.taken ?? [] }}
+            />
+          )}
+          <Details instance={instance} place={place} model={model} />
+        </div>
       </div>
       {open === "cancel" && <Cancel instance={instance} close={close} />}
+      {open === "delete" && <DeleteInstance instance={key} close={close} />}
       {open === "restore" && <Restore instance={key} model={model} close={close} />}
       {open === "suspend" && <Suspend instance={instance} close={close} />}
       {open === "resume" && <Resume instance={instance} close={close} />}
@@ -180,6 +192,7 @@ function Head({ instance, open }: { instance: Data; open: (what: Open) => void }
     ["suspend", "Suspend", "SUSPEND", isActive],
     ["cancel", "Cancel instance", "CANCEL", isRunning],
     ["restore", "Restore", "CREATE", instance.state === "TERMINATED" && mayRestore],
+    ["delete", "Delete", "DELETE", !isRunning],
   ] as const;
   const actions = all
     .filter(([, , permission, applies]) => applies && mayOnInstances(permission, id))
@@ -187,7 +200,7 @@ function Head({ instance, open }: { instance: Data; open: (what: Open) => void }
       <button
         key={action}
         type="button"
-        class={action === "cancel" ? "danger" : undefined}
+        class={action === "cancel" || action === "delete" ? "danger" : undefined}
         onClick={() => open(action)}
       >
         {label}

@@ -1,7 +1,7 @@
 // Processes: what is deployed, with how much of it runs and is stuck.
 
 import { mayOpen } from "../../access/views.ts";
-import { call, type Page, type Search, search } from "../../api/client.ts";
+import { call, type Page } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
 import { address } from "../../router.ts";
@@ -9,6 +9,7 @@ import type { Field } from "../../table.ts";
 import { Export } from "../../ui/export.tsx";
 import { type Column, List } from "../../ui/list.tsx";
 import { Empty, Failure, Title } from "../../ui/parts.tsx";
+import { latestVersions, NameFilter } from "../latest-versions.tsx";
 import { Count, openStates } from "./count.tsx";
 import { type Definition, nameOf, type Running } from "./data.ts";
 import { Process } from "./process.tsx";
@@ -16,16 +17,13 @@ import { Process } from "./process.tsx";
 const Processes: View = ({ place }) => {
   const id = place.path[1];
   if (id) return <Process key={id} id={id} query={place.query} />;
-  return <All />;
+  return <All query={place.query} />;
 };
 
 const DEFINITIONS = "/process-definitions";
-const latest: Search = {
-  filter: { isLatestVersion: true },
-  sort: [{ field: "processDefinitionId" }],
-};
 
-function All() {
+function All({ query }: { query: URLSearchParams }) {
+  const { latest, list } = latestVersions<Definition>(query, DEFINITIONS, "processDefinitionId");
   const running = useLoaded(async (signal) => {
     const body = { page: { limit: 10_000 } };
     const path = "/process-definitions/statistics/process-instances";
@@ -35,11 +33,13 @@ function All() {
   const columns: (Column<Definition> & Field<Definition>)[] = [
     {
       title: "Process",
+      field: "name",
       cell: (item) => <a href={address(["processes", item.processDefinitionId])}>{nameOf(item)}</a>,
       value: nameOf,
     },
     {
       title: "Process ID",
+      field: "processDefinitionId",
       cell: (item) => <code>{item.processDefinitionId}</code>,
       value: (item) => item.processDefinitionId,
     },
@@ -87,14 +87,20 @@ function All() {
       </Title>
       <Failure error={running.error} />
       <section class="panel">
+        <header>
+          <NameFilter query={query} />
+        </header>
         <List<Definition>
           name="Processes"
-          inputs={[]}
-          load={(page, signal) => search(DEFINITIONS, { ...latest, page }, signal)}
+          {...list}
           itemKey={(item) => item.processDefinitionKey}
           columns={columns}
           empty={
-            <Empty title="No process is deployed yet.">
+            <Empty
+              title={
+                query.has("q") ? "No process matches the filter." : "No process is deployed yet."
+              }
+            >
               {mayOpen("deploy") && (
                 <p>
                   Drop a BPMN file anywhere on this page, or <a href="/deploy">choose one</a>.

@@ -10,6 +10,7 @@ import { Activity } from "../charts/activity.tsx";
 import { elementDurations, REFRESH } from "../charts/data.ts";
 import { tokensOf } from "../instance/counts.ts";
 import { marksOf } from "../instance/marks.ts";
+import { ElementProperties } from "../play/properties.tsx";
 import type { Scope } from "./count.tsx";
 import type { Definition } from "./data.ts";
 import { Statistics, Tokens } from "./elements.tsx";
@@ -71,6 +72,7 @@ export function Overview(props: {
           {metric && durations.data && (
             <Statistics statistics={statistics} metric={metric} model={model} selected={selected} />
           )}
+          {selected && <ElementProperties definition={key} id={selected} />}
         </div>
         <Activity definition={key} />
       </div>

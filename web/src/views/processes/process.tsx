@@ -1,7 +1,7 @@
 // One process: a version of it with what happens on its elements, over all running instances.
 
 import { useEffect, useState } from "preact/hooks";
-import { mayOnInstances } from "../../access/rights.ts";
+import { may, mayOnInstances } from "../../access/rights.ts";
 import { call, type Page, search } from "../../api/client.ts";
 import type { ModelElement } from "../../diagram.ts";
 import { useLoaded } from "../../live.ts";
@@ -9,6 +9,7 @@ import { address, refine } from "../../router.ts";
 import { diagrams } from "../../ui/diagram.tsx";
 import { Head } from "../../ui/head.tsx";
 import { Copy, Empty, Failure, LongText, Title } from "../../ui/parts.tsx";
+import { DeleteVersion } from "../deletion.tsx";
 import { Start } from "../deploy/start.tsx";
 import { xmlOf } from "../instance/data.ts";
 import { Count, openHeadings, openStates } from "./count.tsx";
@@ -72,7 +73,7 @@ interface Properties {
 function Version({ definition, versions, running, query }: Properties) {
   const { processDefinitionId: id, processDefinitionKey: key, version } = definition;
   const [model, setModel] = useState<ModelElement[]>([]);
-  const [isStarting, setStarting] = useState(false);
+  const [isStarting, setStarting] = useState(query.has("start"));
   const scope = { process: id, version: String(version) };
   const xml = useLoaded(() => xmlOf(key), [key], { live: false });
   const openStart = () => {
@@ -99,6 +100,16 @@ function Version({ definition, versions, running, query }: Properties) {
           ))}
         </select>
       </label>
+      {may("RESOURCE", "DELETE_PROCESS", id) && (
+        <DeleteVersion
+          resource={key}
+          name={`version ${version} of ${nameOf(definition)}`}
+          history="ended instances"
+          list="/processes"
+        >
+          No new instance can start in this version. Its running instances finish first.
+        </DeleteVersion>
+      )}
       {mayOnInstances("CREATE", id) && (
         <button type="button" class="primary" onClick={openStart}>
           Start an instance

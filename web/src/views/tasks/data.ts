@@ -117,6 +117,8 @@ async function markSuspended(tasks: Task[], signal: AbortSignal): Promise<Task[]
 export interface Content extends FormInput {
   schema: unknown;
   versions: Versions;
+  /** The variables of the task's own scope, which end with it. */
+  local: string[];
   /** Why the task's form could not be loaded. */
   formError?: Error;
 }
@@ -138,7 +140,12 @@ export async function loadContent(task: Task, signal: AbortSignal): Promise<Cont
 export async function loadVariables(task: Task, signal?: AbortSignal) {
   const scope = task.isJobBased ? `/element-instances/${task.elementInstanceKey}` : pathOf(task);
   const variables = await allVariables(`${scope}/effective-variables`, {}, signal);
-  return { ...formInput(variables), versions: versionsOf(variables) };
+  const local = variables.filter((one) => one.scopeKey === task.elementInstanceKey);
+  return {
+    ...formInput(variables),
+    versions: versionsOf(variables),
+    local: local.map((one) => one.name),
+  };
 }
 
 const pathOf = (task: Task) => `${task.isJobBased ? "/jobs" : TASKS}/${task.userTaskKey}`;

@@ -152,12 +152,16 @@ function useCompletion(
   const latest = useRef(props);
   latest.current = props;
   const hasWarned = useRef(false);
-  const run = async ({ schema, data, versions }: Content) => {
+  const run = async ({ schema, data, versions, local }: Content) => {
     // Date and time fields accept typed text only when they lose the focus.
     panel.current?.focus({ preventScroll: true });
     const input = await values.current?.();
     if (!input) return false;
-    const variables = schema ? changes(data, input.variables) : input.variables;
+    // A field that an input mapping has filled reaches the process only if it is sent.
+    const lasting = Object.entries(data).filter(([name]) => !local.includes(name));
+    const variables = schema
+      ? changes(Object.fromEntries(lasting), input.variables)
+      : input.variables;
     const uploaded = await withDocuments(variables, input.files);
     const now = await loadVariables(task);
     const changed = changedVariables(versions, now.versions);

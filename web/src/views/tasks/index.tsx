@@ -1,6 +1,7 @@
 // The task inbox: a list beside the open task, or one of the two on a narrow screen.
 
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { mayOnInstances } from "../../access/rights.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
 import { address, go, refine } from "../../router.ts";
@@ -12,6 +13,7 @@ import { exportPage, loadInbox, TASKS, TOO_MANY_JOBS } from "./data.ts";
 import { Detail } from "./detail.tsx";
 import { Filters, Sorting } from "./filters.tsx";
 import { TaskList } from "./list.tsx";
+import { StartProcess } from "./start.tsx";
 import { canComplete, caseOf, fields, nameOf, type Task } from "./task.ts";
 import { discardTypeAhead } from "./type-ahead.ts";
 import { useUser } from "./user.ts";
@@ -47,7 +49,10 @@ function useInbox(criteria: Criteria) {
   };
 }
 
-const Tasks: View = ({ place }) => {
+const Tasks: View = ({ place }) =>
+  place.path[1] === "start" ? <StartProcess id={place.path[2]} /> : <Inbox place={place} />;
+
+const Inbox: View = ({ place }) => {
   const user = useUser();
   const criteria = criteriaOf(place.query, user.name);
   const selected = place.path[1];
@@ -105,16 +110,23 @@ const Tasks: View = ({ place }) => {
       <Title
         name="Tasks"
         actions={
-          user.isOpen ? (
-            <Name {...user} />
-          ) : (
-            <OtherTenants
-              label="Open tasks"
-              view="tasks"
-              path={TASKS}
-              filter={{ state: "CREATED" }}
-            />
-          )
+          <>
+            {mayOnInstances("CREATE") && (
+              <a class="button" href="/tasks/start">
+                Start a process
+              </a>
+            )}
+            {user.isOpen ? (
+              <Name {...user} />
+            ) : (
+              <OtherTenants
+                label="Open tasks"
+                view="tasks"
+                path={TASKS}
+                filter={{ state: "CREATED" }}
+              />
+            )}
+          </>
         }
       >
         Tasks

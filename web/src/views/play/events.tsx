@@ -1,0 +1,76 @@
+// Sends the message or signal that an event waits for.
+
+import { useState } from "preact/hooks";
+import { mayOpen } from "../../access/views.ts";
+import { call } from "../../api/client.ts";
+import { address, go } from "../../router.ts";
+import { Action } from "./action.tsx";
+import type { StartEvent } from "./model.ts";
+
+/** The index has this in place of a key that is computed from a hidden variable. */
+const HIDDEN = "***";
+
+export function SendMessage(props: {
+  name: string | undefined;
+  correlationKey?: string | null | undefined;
+  onSent?: (instance: string) => void;
+}) {
+  const key = props.correlationKey ?? "";
+  return (
+    <Action
+      label="Send message"
+      fields={{
+        name: { label: "Message name", initial: props.name, isRequired: true },
+        correlationKey: {
+          label: "Correlation key",
+          initial: key === HIDDEN ? "" : key,
+          isRequired: !!key,
+        },
+      }}
+      send={async (body) => {
+        const sent = await call<{ processInstanceKey: string }>("POST", "/messages/correlation", {
+          body,
+        });
+        props.onSent?.(sent.processInstanceKey);
+      }}
+    >
+      The message reaches one instance of each process that waits for this name and key, and starts
+      the processes that begin with it.
+    </Action>
+  );
+}
+
+export function BroadcastSignal(props: { name: string | undefined; onSent?: () => void }) {
+  return (
+    <Action
+      label="Broadcast signal"
+      fields={{ signalName: { label: "Signal name", initial: props.name, isRequired: true } }}
+      send={(body) => call("POST", "/signals/broadcast", { body }).then(props.onSent)}
+    >
+      The signal reaches every instance that waits for it, and starts the processes that begin with
+      it.
+    </Action>
+  );
+}
+
+/** A start event with a trigger. */
+export function StartByEvent({ event: { name, trigger, subject } }: { event: StartEvent }) {
+  const [status, setStatus] = useState("");
+  const open = (key: string) =>
+    mayOpen("instances") ? go(address(["instances", key])) : setStatus(`Instance ${key} got it.`);
+  // The value of an expression is not known here.
+  const constant = subject.startsWith("=") ? undefined : subject;
+  return (
+    <div class="finish">
+      <span>
+        <strong>{name}</strong> starts the latest version by the{" "}
+        {trigger === "conditional" ? "condition" : trigger} <code>{subject}</code>
+      </span>
+      {trigger === "message" && <SendMessage name={constant} onSent={open} />}
+      {trigger === "signal" && (
+        <BroadcastSignal name={constant} onSent={() => setStatus("The signal was broadcast.")} />
+      )}
+      {status && <span role="status">{status}</span>}
+    </div>
+  );
+}
