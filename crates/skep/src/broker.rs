@@ -96,7 +96,7 @@ pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(
         }),
         _ => None,
     };
-    run_configured(configuration, first).await
+    run_configured(configuration, first, async {}).await
 }
 
 /// Runs a broker with this configuration until it is stopped by a signal. Restores `first` if it is
@@ -104,6 +104,7 @@ pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(
 pub async fn run_configured(
     configuration: Configuration<BrokerConfig>,
     first: Option<First>,
+    before_stop: impl Future<Output = ()>,
 ) -> Result<(), Failure> {
     let (format, levels) = logging::begin();
     for warning in &configuration.warnings {
@@ -139,8 +140,14 @@ pub async fn run_configured(
         exit = node.run() => Some(exit),
     };
     let is_primary = matches!(node, Node::Primary(_));
+    let stop = async {
+        if is_primary && exit.is_none() {
+            before_stop.await;
+        }
+        node.stop().await;
+    };
     let interruption = tokio::select! {
-        () = node.stop() => None,
+        () = stop => None,
         signal = interrupts.next() => Some(signal),
     };
     match (exit, interruption) {

@@ -7,12 +7,18 @@ use clap::{Args, Parser, Subcommand};
 use skep_protocol::Tenant;
 
 use crate::backup::BackupArguments;
+use crate::client::{
+    DeployArguments, PublishArguments, SignalArguments, StartArguments, WorkArguments,
+};
 use crate::cluster::ClusterArguments;
+use crate::evaluate::{EvaluateArguments, FeelArguments};
 use crate::exporters::ExportersArguments;
 use crate::identity::IdentityCommand;
+use crate::init::InitArguments;
 use crate::instances::{
-    CancelArguments, IncidentsArguments, InstanceArguments, InstancesArguments, JobsArguments,
-    ProcessesArguments, SetArguments, TasksArguments, VariablesArguments,
+    ChangeArguments, DeleteCommand, IncidentsArguments, InstanceArguments, InstancesArguments,
+    JobsArguments, MigrateArguments, ProcessesArguments, SetArguments, TasksArguments,
+    VariablesArguments,
 };
 use crate::restore::{RestoreArguments, RestoreChoice, restore_choice};
 use crate::standby::StandbyArguments;
@@ -31,6 +37,7 @@ const VERSION: &str = env!("SKEP_VERSION");
 
 const AFTER_HELP: &str = "\
 Examples:
+  skep init my-project                       write a project with a process, a worker and a test
   skep dev                                   run a broker for development, without configuration
   skep broker                                run a broker with your configuration
   skep deploy order.bpmn                     deploy a process
@@ -47,6 +54,9 @@ Exit codes: docs/reference/exit-codes.md. Configuration: config/application.yaml
 /// What to do.
 #[derive(Debug, Subcommand)]
 pub enum Command {
+    /// Write a project with a process, forms, a decision, a worker and a test.
+    #[command(after_help = "Example:\n  skep init expenses --language typescript")]
+    Init(InitArguments),
     /// Run a broker with its gateway and management API.
     #[command(after_help = BROKER_HELP)]
     Broker(BrokerArguments),
@@ -70,22 +80,30 @@ pub enum Command {
     Status(StatusArguments),
     /// Deploy processes, decisions and forms, all or none of them.
     #[command(
-        after_help = "Examples:\n  skep deploy order.bpmn discount.dmn\n  skep deploy src/main/resources"
+        after_help = "Examples:\n  skep deploy order.bpmn discount.dmn\n  skep deploy --watch models"
     )]
     Deploy(DeployArguments),
     /// Start process instances.
     #[command(
-        after_help = "Example:\n  skep start order --variables '{\"amount\": 12}' --count 100"
+        after_help = "Examples:\n  skep start order --variables '{\"amount\": 12}' --count 100\n  skep start order --wait"
     )]
     Start(StartArguments),
-    /// Complete jobs of a type until stopped, also while partitions change their leaders.
-    #[command(after_help = "Example:\n  skep work payment --variables '{\"paid\": true}' --max 10")]
+    /// Work on jobs of a type until stopped: complete them, or run a command for each.
+    #[command(after_help = WORK_HELP)]
     Work(WorkArguments),
     /// Publish a message.
     #[command(
         after_help = "Example:\n  skep publish paid --correlation-key 4711 --variables '{\"amount\": 12}'"
     )]
     Publish(PublishArguments),
+    /// Broadcast a signal.
+    Signal(SignalArguments),
+    /// Evaluate a FEEL expression.
+    #[command(after_help = FEEL_HELP)]
+    Feel(FeelArguments),
+    /// Evaluate a decision.
+    #[command(after_help = "Example:\n  skep evaluate discount --variables '{\"amount\": 120}'")]
+    Evaluate(EvaluateArguments),
     /// List deployed processes, with the number of their running instances.
     Processes(ProcessesArguments),
     /// List user tasks, the newest first, or complete one.
@@ -105,7 +123,17 @@ pub enum Command {
     Variables(VariablesArguments),
     /// Cancel instances.
     #[command(after_help = CANCEL_HELP)]
-    Cancel(CancelArguments),
+    Cancel(ChangeArguments),
+    /// Suspend instances, which are selected as for 'skep cancel'.
+    Suspend(ChangeArguments),
+    /// Resume suspended instances, which are selected as for 'skep cancel'.
+    Resume(ChangeArguments),
+    /// Migrate instances to another version of their process.
+    #[command(after_help = MIGRATE_HELP)]
+    Migrate(MigrateArguments),
+    /// Delete ended instances, or a version of a process, decision or form.
+    #[command(subcommand)]
+    Delete(DeleteCommand),
     /// Set variables of an instance.
     #[command(after_help = "Example:\n  skep set 2251799813685249 paid=true item=honey")]
     Set(SetArguments),
@@ -127,6 +155,34 @@ pub enum Command {
         directory: Option<PathBuf>,
     },
 }
+
+const WORK_HELP: &str = "\
+Examples:
+  skep work payment --variables '{\"paid\": true}' --max 10
+  skep work payment --fail 'The bank is closed' --max 1
+  skep work payment --throw 3=CARD_DECLINED -- python3 pay.py
+
+A command gets the job's variables as JSON on standard input, and the environment variables
+SKEP_JOB_KEY, SKEP_JOB_TYPE, SKEP_JOB_RETRIES, SKEP_JOB_HEADERS (JSON), SKEP_PROCESS_INSTANCE_KEY,
+SKEP_ELEMENT_ID and SKEP_TENANT_ID. It may print a JSON object with new variables. An exit status
+other than 0 fails the job, with the end of standard error as the message. Ctrl-C waits for running
+commands; a second one kills them and returns their jobs.";
+
+const FEEL_HELP: &str = "\
+Examples:
+  skep feel 'date(\"2026-12-24\") + duration(\"P1W\")'
+  skep feel 'amount > 100' --variables '{\"amount\": 120}'
+  skep feel 'sum(items.price)' --instance 2251799813685249
+
+The result is printed as JSON. Warnings explain why a part of it is null.";
+
+const MIGRATE_HELP: &str = "\
+Examples:
+  skep migrate order version:1 --to-version 2 --dry-run
+  skep migrate 2251799813685249 --to-version 2 --map pay=collect-money
+
+Instances are selected as for 'skep cancel'. An element is mapped to the one with the same id, type
+and parent. A waiting event without a target is unsubscribed, and a timer without one starts anew.";
 
 const INSTANCES_HELP: &str = "\
 Examples:
@@ -172,10 +228,12 @@ const DEV_HELP: &str = "\
 Examples:
   skep dev
   skep dev --test
+  skep dev --directory second --port 8090
   skep dev --directory /srv/skep --host 0.0.0.0
-  rm -r skep-data/data; skep dev --restore latest
+  rm -r skep-data/data; skep dev --restore now
 
-Settings in the environment or in a configuration file apply here, too.";
+It backs up continuously to its folder, and keeps seven days. Settings in the environment or in a
+configuration file apply here, too.";
 
 const COMPLETIONS_HELP: &str = "\
 Examples:
@@ -232,8 +290,12 @@ pub struct DevArguments {
     /// Address to listen on; 0.0.0.0 accepts connections from the network [default: 127.0.0.1]
     #[arg(long, value_name = "IP")]
     pub host: Option<std::net::IpAddr>,
-    /// Restore first: a backup given by its id or latest, or a time as for restore --to; the data
-    /// folder must be empty
+    /// Port of the console and the REST API; gRPC and the management API use the next two [default:
+    /// 8080, with 26500 and 9600]
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=65_533))]
+    pub port: Option<u16>,
+    /// Restore first: now for the newest state, a time as for restore --to, or a backup given by its
+    /// id or latest; the data folder must be empty
     #[arg(long, value_name = "ID|TIME", value_parser = restore_choice, allow_hyphen_values = true)]
     pub restore: Option<RestoreChoice>,
     /// Test mode: a temporary folder, no backups, and tests may set the clock and purge all data
@@ -358,113 +420,6 @@ pub struct StatusArguments {
     /// Print JSON, with all fields
     #[arg(long)]
     pub json: bool,
-    #[command(flatten)]
-    pub gateway: GatewayArguments,
-}
-
-/// Where commands that use gRPC look up names.
-#[derive(Debug, Args)]
-pub struct HintArguments {
-    /// Address of the REST API, to suggest names and detect hidden variables [default: http://127.0.0.1:8080 with the
-    /// default gateway]
-    #[arg(long, value_name = "URL", env = "CAMUNDA_REST_ADDRESS")]
-    pub rest: Option<String>,
-}
-
-/// `skep publish`.
-#[derive(Debug, Args)]
-pub struct PublishArguments {
-    /// Name of the message
-    pub name: String,
-    /// Correlation key; without one, the message can only start instances
-    #[arg(long, value_name = "KEY")]
-    pub correlation_key: Option<String>,
-    /// Time to live: how long the message is buffered for instances that subscribe later
-    #[arg(long, value_name = "TIME", default_value = "1m", value_parser = duration)]
-    pub ttl: Duration,
-    /// Unique id; a duplicate is rejected while the message is buffered
-    #[arg(long, value_name = "ID")]
-    pub message_id: Option<String>,
-    #[command(flatten)]
-    pub tenant: TenantArguments,
-    /// Variables of the message: a JSON object, @FILE, or - for standard input
-    #[arg(
-        long,
-        value_name = "JSON",
-        default_value = "{}",
-        allow_hyphen_values = true
-    )]
-    pub variables: String,
-    #[command(flatten)]
-    pub hints: HintArguments,
-    #[command(flatten)]
-    pub gateway: GatewayArguments,
-}
-
-/// `skep deploy`.
-#[derive(Debug, Args)]
-pub struct DeployArguments {
-    /// Files to deploy together; of a folder, all .bpmn, .dmn and .form files in it
-    #[arg(required = true, value_name = "PATH")]
-    pub files: Vec<PathBuf>,
-    #[command(flatten)]
-    pub tenant: TenantArguments,
-    #[command(flatten)]
-    pub gateway: GatewayArguments,
-}
-
-/// `skep start`.
-#[derive(Debug, Args)]
-pub struct StartArguments {
-    /// Id of the process in its BPMN file
-    pub process_id: String,
-    /// Variables of each instance: a JSON object, @FILE, or - for standard input
-    #[arg(
-        long,
-        value_name = "JSON",
-        default_value = "{}",
-        allow_hyphen_values = true
-    )]
-    pub variables: String,
-    /// How many instances to start
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
-    pub count: u64,
-    /// Business id of the instance, such as an order number
-    #[arg(long, value_name = "ID")]
-    pub business_id: Option<String>,
-    #[command(flatten)]
-    pub tenant: TenantArguments,
-    #[command(flatten)]
-    pub hints: HintArguments,
-    #[command(flatten)]
-    pub gateway: GatewayArguments,
-}
-
-/// `skep work`.
-#[derive(Debug, Args)]
-pub struct WorkArguments {
-    /// Type of the jobs
-    #[arg(value_name = "TYPE")]
-    pub job_type: String,
-    /// Stop after this many jobs [default: run until stopped]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
-    pub max: Option<u64>,
-    /// Stop when there was no job for this long [default: run until stopped]
-    #[arg(long, value_name = "TIME", value_parser = duration)]
-    pub idle: Option<Duration>,
-    /// Tenants whose jobs to take
-    #[arg(long = "tenant", value_name = "ID", value_parser = tenant, value_delimiter = ',', default_value = Tenant::DEFAULT_ID)]
-    pub tenants: Vec<String>,
-    /// Variables to complete each job with: a JSON object, @FILE, or - for standard input
-    #[arg(
-        long,
-        value_name = "JSON",
-        default_value = "{}",
-        allow_hyphen_values = true
-    )]
-    pub variables: String,
-    #[command(flatten)]
-    pub hints: HintArguments,
     #[command(flatten)]
     pub gateway: GatewayArguments,
 }

@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use skep_config::{BackupStoreConfig, BrokerConfig};
+use skep_config::{BackupConfig, BackupStoreConfig, BrokerConfig};
 use skep_data_dir::Hold;
 
 use crate::broker::First;
@@ -18,6 +18,9 @@ pub const FOLDER: &str = "skep-data";
 
 /// The backups within the folder.
 const BACKUPS: &str = "backups";
+
+/// How long every second can be restored.
+const RETENTION: &str = "P7D";
 
 /// The backups that `skep dev` has taken here, if there are any.
 pub fn backups_here() -> Option<PathBuf> {
@@ -60,21 +63,20 @@ pub async fn run(arguments: DevArguments) -> Result<(), Failure> {
         None => storage_presets(&arguments.directory),
     };
     presets.extend(host_presets(&arguments));
-    let mut configuration =
-        configuration::of_developer(arguments.config.config.as_deref(), &presets)?;
+    presets.extend(arguments.port.into_iter().flat_map(port_presets));
+    let file = arguments.config.config.as_deref();
+    let mut configuration = configuration::of_developer(file, &presets)?;
     if let Some(folder) = &temporary {
         isolate(&mut configuration, folder.path())?;
     }
-    // The broker requires an existing backup directory, because a missing one may be a volume that
-    // is not mounted.
     let backups = arguments.directory.join(BACKUPS);
-    if configuration
-        .read
-        .backup
-        .store
-        .as_ref()
-        .is_some_and(|store| is_at(store, &backups))
-    {
+    let store = configuration.read.backup.store.as_ref();
+    let has_own_store = store.is_some_and(|store| is_at(store, &backups));
+    if has_own_store {
+        presets.extend(continuous_presets(&configuration.read.backup));
+        configuration = configuration::of_developer(file, &presets)?;
+        // The broker requires an existing backup directory, because a missing one may be a volume
+        // that is not mounted.
         std::fs::create_dir_all(&backups).map_err(|error| {
             let shown = text::line(&backups.display().to_string());
             let advice = "Choose another folder with --directory";
@@ -85,7 +87,51 @@ pub async fn run(arguments: DevArguments) -> Result<(), Failure> {
         choice,
         only_if_empty: false,
     });
-    broker::run_configured(configuration, first).await
+    let config = configuration.read.clone();
+    // Without a base backup, the work of a broker that stops in its first second cannot be restored.
+    let before_stop = async {
+        if has_own_store && config.backup.continuous.is_some() && config.backup.enabled {
+            crate::backup::await_first_backup(&config).await;
+        }
+    };
+    let ended = broker::run_configured(configuration, first, before_stop).await;
+    ended.map_err(
+        |failure| match failure.to_string().starts_with("listen on ") {
+            true => Failure::new(
+                failure.code(),
+                format!("{failure}, or all ports with --port"),
+            ),
+            false => failure,
+        },
+    )
+}
+
+/// Only for the folder's own store: retention must not delete from one that others use.
+fn continuous_presets(config: &BackupConfig) -> Vec<Preset> {
+    let keeper = &config.keeper;
+    let has_policy = config.continuous.is_some()
+        || keeper.schedule.is_some()
+        || keeper.retention != Default::default();
+    let mut presets = vec![Preset::unless_chosen(
+        "zeebe.broker.data.backup.continuous",
+        "true",
+    )];
+    if !has_policy && !config.append_only {
+        presets.push(Preset::unless_chosen(
+            "zeebe.broker.data.backup.retention.window",
+            RETENTION,
+        ));
+    }
+    presets
+}
+
+fn port_presets(port: u16) -> [Preset; 3] {
+    [
+        ("server.port", 0),
+        ("zeebe.broker.gateway.network.port", 1),
+        ("management.server.port", 2),
+    ]
+    .map(|(key, offset)| Preset::always(key, (port + offset).to_string()))
 }
 
 /// Puts the data directory and the backup store into a folder, unless they are configured.
@@ -151,4 +197,46 @@ fn host_presets(arguments: &DevArguments) -> [Preset; 3] {
         Some(host) => Preset::always(key, host.to_string()),
         None => Preset::unless_chosen(key, "127.0.0.1"),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether the backup is continuous, and the days of its retention window.
+    fn backup_with(chosen: &[(&'static str, &str)]) -> (bool, Option<u64>) {
+        let mut presets = storage_presets(FOLDER.as_ref());
+        presets.extend(
+            chosen
+                .iter()
+                .map(|(key, value)| Preset::always(key, *value)),
+        );
+        let read = |presets: &[Preset]| {
+            configuration::of_developer(Some("/dev/null".as_ref()), presets)
+                .unwrap()
+                .read
+                .backup
+        };
+        presets.extend(continuous_presets(&read(&presets)));
+        let backup = read(&presets);
+        let days = backup
+            .keeper
+            .retention
+            .window
+            .map(|window| window.as_secs() / 86_400);
+        (backup.continuous.is_some(), days)
+    }
+
+    #[test]
+    fn retention_is_preset_only_without_a_policy_of_the_user() {
+        assert_eq!(backup_with(&[]), (true, Some(7)));
+        for chosen in [
+            ("zeebe.broker.data.backup.schedule", "PT1H"),
+            ("zeebe.broker.data.backup.retention.count", "3"),
+            ("zeebe.broker.data.backup.continuous", "true"),
+        ] {
+            assert_eq!(backup_with(&[chosen]), (true, None));
+        }
+        assert!(!backup_with(&[("zeebe.broker.data.backup.continuous", "false")]).0);
+    }
 }

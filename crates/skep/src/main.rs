@@ -25,11 +25,13 @@ mod configuration;
 mod credentials;
 mod dev;
 mod dialler;
+mod evaluate;
 mod exporters;
 mod failure;
 mod gateway;
 mod http;
 mod identity;
+mod init;
 mod instances;
 mod interrupt;
 mod log_levels;
@@ -72,6 +74,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
     })?;
     let result = runtime.block_on(async {
         match cli.command {
+            Command::Init(arguments) => init::run(&arguments),
             Command::Broker(arguments) => broker::run(arguments).await,
             Command::Dev(arguments) => dev::run(arguments).await,
             Command::Gateway(arguments) => gateway::run(arguments).await,
@@ -90,6 +93,9 @@ fn run(cli: Cli) -> Result<(), Failure> {
             Command::Publish(of) => {
                 client::introduced(&of.gateway, client::publish(&of).await).await
             }
+            Command::Signal(of) => client::introduced(&of.gateway, client::signal(&of).await).await,
+            Command::Feel(arguments) => evaluate::expression(&arguments).await,
+            Command::Evaluate(arguments) => evaluate::decision(&arguments).await,
             Command::Processes(arguments) => instances::processes(&arguments).await,
             Command::Tasks(arguments) => instances::tasks(&arguments).await,
             Command::Instances(arguments) => instances::instances(&arguments).await,
@@ -98,6 +104,10 @@ fn run(cli: Cli) -> Result<(), Failure> {
             Command::Jobs(arguments) => instances::jobs(&arguments).await,
             Command::Variables(arguments) => instances::variables(&arguments).await,
             Command::Cancel(arguments) => instances::cancel(&arguments).await,
+            Command::Suspend(arguments) => instances::suspend(&arguments).await,
+            Command::Resume(arguments) => instances::resume(&arguments).await,
+            Command::Migrate(arguments) => instances::migrate(&arguments).await,
+            Command::Delete(command) => instances::delete(&command).await,
             Command::Set(arguments) => instances::set(&arguments).await,
         }
     });

@@ -231,7 +231,7 @@ impl Progress for Lines {
     fn advance(&self, _: PartitionId, _: u64, bytes: u64) {
         let (before, after) = self.count(bytes);
         if after > before {
-            info!("restored {} % of what was found so far", after * 10);
+            info!("restore progress: {} %", after * 10);
         }
     }
 }

@@ -323,9 +323,9 @@ fn shown(preview: &RestoreCheck) -> String {
             continue;
         };
         text.push_str(&format!(
-            "  broker {}: {} partition(s), reads {}, needs up to {} of {} free\n",
+            "  broker {}: {}, reads {}, needs up to {} of {} free\n",
             broker.broker_id,
-            estimate.partitions,
+            crate::text::counted(estimate.partitions, "partition"),
             HumanBytes(estimate.read_bytes),
             HumanBytes(estimate.needed_bytes),
             HumanBytes(estimate.free_bytes),

@@ -26,6 +26,7 @@ use skep_backup_service::scheduler::retention::Decided;
 pub use crate::backup::api::Api;
 pub use crate::backup::arguments::BackupArguments;
 use crate::backup::arguments::{BackupCommand, BackupSource};
+pub use crate::backup::dev_store::await_first_backup;
 pub use crate::backup::reference::{BackupReference, backup_reference};
 use crate::backup::report::Report;
 pub use crate::backup::schedule::{recovery_line, rough_ms};

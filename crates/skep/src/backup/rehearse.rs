@@ -109,8 +109,9 @@ fn lines(rehearsed: &Rehearsed, now: Timestamp) -> String {
     );
     let total: u64 = rehearsed.running.values().sum();
     text.push_str(&format!(
-        "{total} instances went on in {} partitions",
-        rehearsed.partitions
+        "{} went on in {}",
+        crate::text::counted(total, "instance"),
+        crate::text::counted(rehearsed.partitions, "partition")
     ));
     let mut by_process: Vec<(&String, &u64)> = rehearsed.running.iter().collect();
     by_process.sort_by_key(|(_, count)| std::cmp::Reverse(**count));

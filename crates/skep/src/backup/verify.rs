@@ -288,9 +288,9 @@ impl Verification {
             "again "
         };
         text.push_str(&format!(
-            "Backup {id} is {again}sound: {} chunks of {} partitions read, {}",
-            report.chunks_checked,
-            report.partitions,
+            "Backup {id} is {again}sound: {} of {} read, {}",
+            crate::text::counted(report.chunks_checked, "chunk"),
+            crate::text::counted(report.partitions, "partition"),
             HumanBytes(report.bytes_read)
         ));
         if report.chunks_skipped > 0 {

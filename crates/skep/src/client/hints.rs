@@ -2,25 +2,29 @@
 //!
 //! **Invariant**: they are optional. Every command works without the REST API.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::address::address_of;
-use crate::cli::{GatewayArguments, HintArguments, StartArguments, WorkArguments};
+use super::arguments::{HintArguments, PublishArguments, StartArguments, WorkArguments};
+use crate::cli::GatewayArguments;
 use crate::failure::Failure;
-use crate::instances::{Api, ConnectionArguments, PAGE, hidden, text_of};
+use crate::instances::{Api, ConnectionArguments, Found, PAGE, hidden, text_of};
 use crate::{text, variables};
 
 /// How long a suggestion may delay a command.
-const TIMEOUT: Duration = Duration::from_secs(5);
-/// Job types that are listed; each takes one search.
-const JOB_TYPES_MAX: usize = 10;
+pub const TIMEOUT: Duration = Duration::from_secs(5);
+/// Names that are compared; each takes a search.
+const NAMES_MAX: usize = 100;
+/// Names that are listed.
+const LISTED_MAX: usize = 10;
 /// The share of two names that must match for one to be suggested.
 const SIMILARITY_MIN: f64 = 0.6;
 
-async fn connect(hints: &HintArguments, gateway: &GatewayArguments) -> Option<Api> {
+pub async fn connect(hints: &HintArguments, gateway: &GatewayArguments) -> Option<Api> {
     let rest = match (&hints.rest, address_of(gateway)) {
         (Some(rest), _) => rest.clone(),
         (None, (address, false)) if matches!(&*address, "127.0.0.1:26500" | "localhost:26500") => {
@@ -66,14 +70,21 @@ pub async fn similar_process(arguments: &StartArguments) -> Option<String> {
 }
 
 fn closest(typed: &str, processes: &[Value]) -> Option<String> {
+    let names = processes.iter().flat_map(|process| {
+        let id = text_of(process, "processDefinitionId");
+        [(text_of(process, "name"), id.clone()), (id.clone(), id)]
+    });
+    most_similar(typed, names)
+}
+
+/// Of pairs of a name and an id, the id of the name that is most like the typed one.
+fn most_similar(typed: &str, names: impl Iterator<Item = (String, String)>) -> Option<String> {
     // The distance takes quadratic time and memory.
     let folded = |name: &str| name.to_lowercase().chars().take(100).collect::<String>();
     let wanted = folded(typed);
-    let similarity = |name: &str| strsim::normalized_damerau_levenshtein(&wanted, &folded(name));
-    let scored = processes.iter().map(|process| {
-        let id = text_of(process, "processDefinitionId");
+    let scored = names.map(|(name, id)| {
         (
-            similarity(&id).max(similarity(&text_of(process, "name"))),
+            strsim::normalized_damerau_levenshtein(&wanted, &folded(&name)),
             id,
         )
     });
@@ -81,33 +92,126 @@ fn closest(typed: &str, processes: &[Value]) -> Option<String> {
     similar.max_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, id)| id)
 }
 
+fn suggestion(typed: &str, names: &[String]) -> String {
+    let similar = most_similar(typed, names.iter().map(|name| (name.clone(), name.clone())));
+    similar.map_or_else(String::new, |name| {
+        format!(" Did you mean '{}'?", text::line(&name))
+    })
+}
+
+/// A collection, narrowed by a filter.
+struct Rows<'a> {
+    api: &'a Api,
+    path: &'static str,
+    filter: Value,
+}
+
+impl Rows<'_> {
+    async fn first(&self, field: &str, condition: Value) -> Option<Found> {
+        let mut query = json!({"filter": self.filter, "page": {"limit": 1}});
+        query["filter"][field] = condition;
+        self.api.search(self.path, &query).await.ok()
+    }
+
+    async fn has(&self, field: &str, value: &str) -> Option<bool> {
+        Some(!self.first(field, json!(value)).await?.items.is_empty())
+    }
+
+    /// The values of a field besides one, up to a limit.
+    async fn others(&self, field: &str, besides: &str, limit: usize) -> Option<Vec<String>> {
+        let mut values = vec![besides.to_owned()];
+        while values.len() <= limit
+            && let Some(row) = self
+                .first(field, json!({"$notIn": values}))
+                .await?
+                .items
+                .first()
+        {
+            values.push(text_of(row, field));
+        }
+        Some(values.split_off(1))
+    }
+}
+
 /// Explains why a worker may have received no job.
 pub async fn no_jobs(arguments: &WorkArguments) -> Option<String> {
     let search = async {
-        let api = connect(&arguments.hints, &arguments.gateway).await?;
-        let open_type = async |condition: Value| {
-            let filter = json!({"type": condition, "endTime": {"$exists": false}});
-            let query = json!({"filter": filter, "page": {"limit": 1}});
-            let found = api.search("/jobs/search", &query).await.ok()?;
-            found.items.first().map(|job| text_of(job, "type"))
+        let open = Rows {
+            api: &connect(&arguments.hints, &arguments.gateway).await?,
+            path: "/jobs/search",
+            filter: json!({"endTime": {"$exists": false}}),
         };
-        if open_type(json!(arguments.job_type)).await.is_some() {
+        if open.has("type", &arguments.job_type).await? {
             return Some(
                 "the open jobs of this type are activated, failed or suspended; see 'skep jobs'. Or they need another --tenant or a permission; see 'skep identity skipped-workers'"
                     .to_owned(),
             );
         }
-        let mut types = vec![arguments.job_type.clone()];
-        while let Some(next) = open_type(json!({"$notIn": types})).await {
-            if types.len() > JOB_TYPES_MAX {
-                types.push("…".to_owned());
-                break;
-            }
-            types.push(next);
+        let types = open.others("type", &arguments.job_type, NAMES_MAX).await?;
+        let mut sizes = Vec::new();
+        for name in &types {
+            sizes.push((open.first("type", json!(name)).await?.total(), name));
         }
-        types[1..].sort();
-        let others = text::line(&types[1..].join(", "));
-        (types.len() > 1).then(|| format!("no job has this type. Types of open jobs: {others}"))
+        sizes.sort_by_key(|(total, name)| (Reverse(total.count), *name));
+        let mut listed = Vec::from_iter(
+            sizes
+                .iter()
+                .take(LISTED_MAX)
+                .map(|(total, name)| format!("{} ({total})", text::line(name))),
+        );
+        listed.extend((types.len() > LISTED_MAX).then(|| "…".to_owned()));
+        let similar = suggestion(&arguments.job_type, &types);
+        (!types.is_empty()).then(|| {
+            format!(
+                "no job has this type.{similar} Types of open jobs: {}",
+                listed.join(", ")
+            )
+        })
+    };
+    timeout(TIMEOUT, search).await.ok()?
+}
+
+/// Explains why a message will find no receiver now.
+pub async fn no_receiver(arguments: &PublishArguments) -> Option<String> {
+    const STATE: &str = "messageSubscriptionState";
+    /// Stands for a key that is computed from a hidden variable, and may be the given one.
+    const HIDDEN: &str = "***";
+    let search = async {
+        // That of a start event or a non-interrupting event stays open when it is CORRELATED.
+        let filter = json!({"tenantId": arguments.tenant.id, STATE: {"$neq": "DELETED"}});
+        let mut open = Rows {
+            api: &connect(&arguments.hints, &arguments.gateway).await?,
+            path: "/message-subscriptions/search",
+            filter,
+        };
+        let (name, kept) = (&arguments.name, arguments.ttl);
+        let kept = format!("It is buffered for {kept:?}.");
+        if !open.has("messageName", name).await? {
+            let names = open.others("messageName", name, NAMES_MAX).await?;
+            let similar = suggestion(name, &names);
+            return Some(format!(
+                "no subscription with this name was found. {kept}{similar}"
+            ));
+        }
+        open.filter["messageName"] = json!(name);
+        let key = arguments.correlation_key.as_deref().unwrap_or_default();
+        if open.has("messageSubscriptionType", "START_EVENT").await?
+            || open.has("correlationKey", key).await?
+        {
+            return None;
+        }
+        open.filter[STATE] = json!({"$in": ["CREATED", "MIGRATED"]});
+        if open.has("correlationKey", HIDDEN).await? {
+            return None;
+        }
+        let keys = open.others("correlationKey", key, LISTED_MAX).await?;
+        let awaited = match keys.is_empty() {
+            true => String::new(),
+            false => format!(" Some awaited keys: {}", text::line(&keys.join(", "))),
+        };
+        Some(format!(
+            "no subscription with this correlation key was found. {kept}{awaited}"
+        ))
     };
     timeout(TIMEOUT, search).await.ok()?
 }

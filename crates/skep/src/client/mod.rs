@@ -1,8 +1,9 @@
-//! The commands that use gRPC: status, deploy, start, work and publish.
+//! The commands that use gRPC: status, deploy, start, work, publish and signal.
 //!
 //! **Absent on purpose**: all other functions of Zeebe's clients, which work unmodified.
 
 mod address;
+mod arguments;
 mod deploy;
 mod hints;
 mod publish;
@@ -17,8 +18,11 @@ use skep_tls::Protocol;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, Endpoint};
 
+pub use arguments::{
+    DeployArguments, PublishArguments, SignalArguments, StartArguments, WorkArguments,
+};
 pub use deploy::deploy;
-pub use publish::publish;
+pub use publish::{publish, signal};
 pub use start::start;
 pub use status::status;
 pub use work::work;
@@ -38,6 +42,11 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 type Gateway = GatewayClient<InterceptedService<Channel, Authorize>>;
 
 async fn connect(arguments: &GatewayArguments) -> Result<Gateway, Failure> {
+    connect_waiting(arguments, Duration::ZERO).await
+}
+
+/// Connects for calls that the gateway may hold for this long.
+async fn connect_waiting(arguments: &GatewayArguments, wait: Duration) -> Result<Gateway, Failure> {
     let (address, tls) = address_of(arguments);
     let scheme = if tls { "https" } else { "http" };
     let endpoint = Endpoint::from_shared(format!("{scheme}://{address}")).map_err(|_| {
@@ -53,7 +62,7 @@ async fn connect(arguments: &GatewayArguments) -> Result<Gateway, Failure> {
     let header = credentials::authorization(&arguments.credentials, &arguments.tls).await?;
     let authorize = Authorize::new(header.as_deref())?;
     let endpoint = endpoint
-        .timeout(CALL_TIMEOUT)
+        .timeout(CALL_TIMEOUT + wait)
         .user_agent(skep_http_client::PRODUCT)
         .expect("the product is a valid header value");
     let channel = endpoint.connect_with_connector(dialler).await.map_err(|error| {

@@ -1,9 +1,8 @@
-//! `skep publish`.
+//! `skep publish` and `skep signal`.
 
 use skep_gateway::proto;
 
-use super::{connect, hints, refused};
-use crate::cli::PublishArguments;
+use super::{PublishArguments, SignalArguments, connect, hints, refused};
 use crate::failure::{Code, Failure};
 use crate::{output, text};
 
@@ -24,7 +23,12 @@ pub async fn publish(arguments: &PublishArguments) -> Result<(), Failure> {
         tenant_id: arguments.tenant.id.clone(),
     };
     let mut gateway = connect(&arguments.gateway).await?;
+    // Afterwards, the subscription that got the message would be gone.
+    let hint = hints::no_receiver(arguments).await;
     let answer = gateway.publish_message(request).await.map_err(refused)?;
+    if let Some(hint) = hint {
+        eprintln!("note: {hint}");
+    }
     let (name, key) = (text::line(&arguments.name), answer.into_inner().key);
     let correlation = match &arguments.correlation_key {
         Some(key) => format!("with correlation key {}", text::line(key)),
@@ -33,4 +37,22 @@ pub async fn publish(arguments: &PublishArguments) -> Result<(), Failure> {
     output::print_line(format_args!(
         "Published message {name} (key {key}) {correlation}"
     ))
+}
+
+/// Broadcasts a signal. It is sent once, since a retry could trigger its events twice.
+pub async fn signal(arguments: &SignalArguments) -> Result<(), Failure> {
+    let request = proto::BroadcastSignalRequest {
+        signal_name: arguments.name.clone(),
+        variables: hints::checked_variables(
+            &arguments.variables,
+            &arguments.hints,
+            &arguments.gateway,
+        )
+        .await?,
+        tenant_id: arguments.tenant.id.clone(),
+    };
+    let mut gateway = connect(&arguments.gateway).await?;
+    let answer = gateway.broadcast_signal(request).await.map_err(refused)?;
+    let (name, key) = (text::line(&arguments.name), answer.into_inner().key);
+    output::print_line(format_args!("Broadcast signal {name} (key {key})"))
 }

@@ -5,12 +5,12 @@ use std::future::ready;
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
+use serde_json::value::RawValue;
 use skep_gateway::proto;
 
-use super::{Gateway, IN_FLIGHT, connect, hints, refused};
-use crate::cli::StartArguments;
+use super::{Gateway, IN_FLIGHT, StartArguments, connect, connect_waiting, hints, refused};
 use crate::failure::{Code, Failure};
-use crate::{output, text};
+use crate::{output, table, text};
 
 /// How long a deployment may take to reach all partitions.
 const DISTRIBUTION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -22,7 +22,6 @@ pub async fn start(arguments: &StartArguments) -> Result<(), Failure> {
     let variables =
         hints::checked_variables(&arguments.variables, &arguments.hints, &arguments.gateway)
             .await?;
-    let gateway = connect(&arguments.gateway).await?;
     let request = proto::CreateProcessInstanceRequest {
         bpmn_process_id: arguments.process_id.clone(),
         version: -1,
@@ -31,6 +30,10 @@ pub async fn start(arguments: &StartArguments) -> Result<(), Failure> {
         tenant_id: arguments.tenant.id.clone(),
         ..Default::default()
     };
+    if arguments.wait {
+        return start_and_wait(arguments, request).await;
+    }
+    let gateway = connect(&arguments.gateway).await?;
     let failure = OnceCell::new();
     let keys: Vec<i64> = stream::iter(0..arguments.count)
         .take_while(|_| ready(failure.get().is_none()))
@@ -48,19 +51,7 @@ pub async fn start(arguments: &StartArguments) -> Result<(), Failure> {
             "Started {} instances of process {process}",
             keys.len()
         )),
-        (Some(status), []) if status.code() == tonic::Code::NotFound => {
-            let advice = match hints::similar_process(arguments).await {
-                Some(id) => format!("Did you mean '{}'?", text::line(&id)),
-                None => "'skep processes' lists the deployed processes".to_owned(),
-            };
-            let tenant = match arguments.tenant.id.as_str() {
-                skep_protocol::Tenant::DEFAULT_ID => String::new(),
-                id => format!(" in tenant '{id}'"),
-            };
-            let text = format!("there is no process '{process}'{tenant}. {advice}");
-            Err(Failure::new(Code::NotFound, text))
-        }
-        (Some(status), []) => Err(refused(status)),
+        (Some(status), []) => Err(not_started(arguments, status).await),
         (Some(status), keys) => {
             eprintln!(
                 "note: at least {} of {} instances were started",
@@ -72,23 +63,98 @@ pub async fn start(arguments: &StartArguments) -> Result<(), Failure> {
     }
 }
 
-/// Starts an instance. As with Zeebe, the first partition answers a deployment, and the others
-/// receive it a moment later. So if the process is not found, the request is repeated for a second.
+async fn start_and_wait(
+    arguments: &StartArguments,
+    request: proto::CreateProcessInstanceRequest,
+) -> Result<(), Failure> {
+    let gateway = connect_waiting(&arguments.gateway, arguments.timeout).await?;
+    let request = proto::CreateProcessInstanceWithResultRequest {
+        request: Some(request),
+        request_timeout: arguments.timeout.as_millis() as i64,
+        fetch_variables: Vec::new(),
+    };
+    let result = once_distributed(async || {
+        let mut gateway = gateway.clone();
+        gateway
+            .create_process_instance_with_result(request.clone())
+            .await
+    });
+    let process = text::line(&arguments.process_id);
+    let result = match result.await {
+        Ok(result) => result,
+        Err(status) if status.code() == tonic::Code::DeadlineExceeded => {
+            let text = format!(
+                "no result within {:?}. The instance is not cancelled: 'skep instances {process}' finds it, and 'skep instance KEY' shows what it waits for",
+                arguments.timeout
+            );
+            return Err(Failure::new(Code::TimedOut, text));
+        }
+        Err(status) => {
+            if status.code() == tonic::Code::Unavailable {
+                eprintln!(
+                    "note: the instance may have been started; see 'skep instances {process}'"
+                );
+            }
+            return Err(not_started(arguments, status).await);
+        }
+    };
+    eprintln!(
+        "Completed instance {} of process {process}",
+        result.process_instance_key
+    );
+    // As raw JSON, numbers keep all their digits.
+    let variables = RawValue::from_string(result.variables)
+        .map_err(|error| Failure::new(Code::Internal, format!("read the result: {error}")))?;
+    output::print(format_args!("{}", table::to_json(&variables)?))
+}
+
+async fn not_started(arguments: &StartArguments, status: tonic::Status) -> Failure {
+    if status.code() != tonic::Code::NotFound {
+        return refused(status);
+    }
+    let advice = match hints::similar_process(arguments).await {
+        Some(id) => format!("Did you mean '{}'?", text::line(&id)),
+        None => "'skep processes' lists the deployed processes".to_owned(),
+    };
+    let tenant = match arguments.tenant.id.as_str() {
+        skep_protocol::Tenant::DEFAULT_ID => String::new(),
+        id => format!(" in tenant '{id}'"),
+    };
+    let process = text::line(&arguments.process_id);
+    Failure::new(
+        Code::NotFound,
+        format!("there is no process '{process}'{tenant}. {advice}"),
+    )
+}
+
 async fn start_one(
-    mut gateway: Gateway,
+    gateway: Gateway,
     request: proto::CreateProcessInstanceRequest,
 ) -> Result<i64, tonic::Status> {
+    let started = once_distributed(async || {
+        gateway
+            .clone()
+            .create_process_instance(request.clone())
+            .await
+    });
+    Ok(started.await?.process_instance_key)
+}
+
+/// As with Zeebe, the first partition answers a deployment, and the others receive it a moment
+/// later. So if the process is not found, the request is repeated for a second.
+async fn once_distributed<T>(
+    call: impl AsyncFn() -> Result<tonic::Response<T>, tonic::Status>,
+) -> Result<T, tonic::Status> {
     let deadline = tokio::time::Instant::now() + DISTRIBUTION_TIMEOUT;
     loop {
-        match gateway.create_process_instance(request.clone()).await {
-            Ok(answer) => return Ok(answer.into_inner().process_instance_key),
+        match call().await {
             Err(status)
                 if status.code() == tonic::Code::NotFound
                     && tokio::time::Instant::now() < deadline =>
             {
                 tokio::time::sleep(DISTRIBUTION_INTERVAL).await;
             }
-            Err(status) => return Err(status),
+            answer => return answer.map(tonic::Response::into_inner),
         }
     }
 }

@@ -186,6 +186,7 @@ pub enum IncidentsCommand {
 const RETRY_HELP: &str = "\
 Examples:
   skep incidents retry --cause 7c41d09e
+  skep incidents retry --process order
   skep incidents retry --instance 2251799813685249
   skep incidents retry --cause 'connection refused' --process order --retries 3 --yes";
 
@@ -193,7 +194,7 @@ Examples:
 #[derive(Debug, Args)]
 pub struct RetryArguments {
     /// A cause as `skep incidents` shows it: its number, or a part of its message
-    #[arg(long, value_name = "CAUSE", required_unless_present = "instance")]
+    #[arg(long, value_name = "CAUSE", required_unless_present_any = ["instance", "process"])]
     pub cause: Vec<String>,
     #[command(flatten)]
     pub filter: IncidentFilter,
@@ -257,9 +258,9 @@ pub struct VariablesArguments {
     pub rest: RestArguments,
 }
 
-/// `skep cancel`.
+/// The commands that change instances, such as `skep cancel`.
 #[derive(Debug, Args)]
-pub struct CancelArguments {
+pub struct ChangeArguments {
     #[command(flatten)]
     pub filter: InstanceFilter,
     #[command(flatten)]

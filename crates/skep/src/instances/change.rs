@@ -1,57 +1,96 @@
-//! `skep cancel` and `skep set`.
+//! Applies one command to the instances that a filter selects: `skep cancel`, `suspend` and
+//! `resume`, and the common part of `migrate` and `delete`.
 
 use std::collections::BTreeMap;
 
 use futures::{StreamExt, stream};
 use http::{Method, StatusCode};
-use serde::Serialize;
-use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::api::{Api, INSTANCES, Refusal, field, text_of};
-use super::arguments::{CancelArguments, SetArguments};
+use super::arguments::ChangeArguments;
+use super::consent;
 use super::selection::{all_of, to_change};
-use super::{consent, hidden};
 use crate::failure::{Code, Failure};
-use crate::{output, table, text};
+use crate::{output, text};
 
 /// Commands on their way at the same time.
 pub const IN_FLIGHT: usize = 16;
 /// The most instances that one command changes.
 const INSTANCES_MAX: usize = 1_000_000;
 
-const ELEMENTS: (&str, &str) = ("element-instances", "elementInstanceKey");
-
-#[derive(Serialize)]
-struct Changes<'a> {
-    variables: BTreeMap<&'a str, &'a RawValue>,
-    local: bool,
+/// What is done to each instance.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct Action {
+    /// Its verb, for questions.
+    pub verb: &'static str,
+    /// The same in the past, for reports.
+    pub done: &'static str,
+    /// The states to which it applies, and the word for them.
+    pub states: (&'static [&'static str], &'static str),
+    /// From this number of instances on, it needs a confirmation.
+    pub asks_from: usize,
 }
 
-/// `skep set`.
-pub async fn set(arguments: &SetArguments) -> Result<(), Failure> {
-    let api = Api::connect(&arguments.rest).await?;
-    api.check_tenant(&[INSTANCES, ELEMENTS], &arguments.key)
-        .await?;
-    let given = arguments.variables.iter();
-    let variables: BTreeMap<&str, &RawValue> = given
-        .map(|(name, value)| (name.as_str(), &**value))
-        .collect();
-    let names: Vec<String> = variables.keys().map(|name| text::line(name)).collect();
-    hidden::refuse_masks(&api, &table::to_json(&variables)?).await?;
-    let body = Changes {
-        variables,
-        local: arguments.local,
-    };
-    let path = format!("/element-instances/{}/variables", arguments.key);
-    api.command(Method::PUT, &path, &body).await??;
-    output::print_line(format_args!("Set {}", names.join(", ")))
-}
+const CANCEL: Action = Action {
+    verb: "Cancel",
+    done: "Cancelled",
+    states: (&["ACTIVE", "SUSPENDED"], "running"),
+    asks_from: 2,
+};
 
 /// `skep cancel`.
-pub async fn cancel(arguments: &CancelArguments) -> Result<(), Failure> {
+pub async fn cancel(arguments: &ChangeArguments) -> Result<(), Failure> {
+    post_to_each(arguments, CANCEL, "cancellation").await
+}
+
+/// `skep suspend`.
+pub async fn suspend(arguments: &ChangeArguments) -> Result<(), Failure> {
+    let action = Action {
+        verb: "Suspend",
+        done: "Suspended",
+        states: (&["ACTIVE"], "active"),
+        asks_from: 2,
+    };
+    post_to_each(arguments, action, "suspension").await
+}
+
+/// `skep resume`.
+pub async fn resume(arguments: &ChangeArguments) -> Result<(), Failure> {
+    let action = Action {
+        verb: "Resume",
+        done: "Resumed",
+        states: (&["SUSPENDED"], "suspended"),
+        asks_from: 2,
+    };
+    post_to_each(arguments, action, "resumption").await
+}
+
+/// Applies a command that has no parameters.
+pub async fn post_to_each(
+    arguments: &ChangeArguments,
+    action: Action,
+    resource: &str,
+) -> Result<(), Failure> {
+    apply(arguments, action, async |api: &Api, key: &str| {
+        let path = format!("/process-instances/{key}/{resource}");
+        Ok(api
+            .command(Method::POST, &path, &json!({}))
+            .await?
+            .map(drop))
+    })
+    .await
+}
+
+/// Selects the instances, asks, and calls `send` with the key of each.
+pub async fn apply(
+    arguments: &ChangeArguments,
+    action: Action,
+    send: impl AsyncFn(&Api, &str) -> Result<Result<(), Refusal>, Failure>,
+) -> Result<(), Failure> {
     if arguments.filter.is_empty() {
-        let text = "say which instances: by their keys, or as for 'skep instances'. 'skep cancel \"*\"' means all";
+        let text =
+            "say which instances: by their keys, or as for 'skep instances'. \"*\" means all";
         return Err(Failure::new(Code::Usage, text));
     }
     let api = Api::connect(&arguments.rest).await?;
@@ -63,49 +102,64 @@ pub async fn cancel(arguments: &CancelArguments) -> Result<(), Failure> {
             keys: keys.to_vec(),
             skipped: None,
         },
-        None => matching(&api, arguments).await?,
+        None => matching(&api, arguments, action).await?,
     };
     if keys.is_empty() && skipped.is_none() {
-        return output::print_line(format_args!("No running instance matches the filter"));
+        return output::print_line(format_args!(
+            "No {} instance matches the filter",
+            action.states.1
+        ));
     }
-    let note = if skipped.is_some() {
+    let note = if skipped.is_some() && action == CANCEL {
         ", and skip called instances of other root instances"
     } else {
         ""
     };
-    let question = format!("Cancel {} instances{note}?", keys.len());
-    if keys.len() > 1 && !consent::given(&arguments.consent, &question)? {
-        return output::print_line(format_args!("Nothing was cancelled"));
+    let question = format!(
+        "{} {}{note}?",
+        action.verb,
+        text::counted(keys.len(), "instance")
+    );
+    if keys.len() >= action.asks_from && !consent::given(&arguments.consent, &question)? {
+        return output::print_line(format_args!("Nothing was {}", action.done.to_lowercase()));
     }
-    cancel_all(&api, &keys).await?;
+    send_all(&keys, action, async |key: &str| send(&api, key).await).await?;
     skipped.map_or(Ok(()), |text| Err(Failure::new(Code::Refused, text)))
 }
 
 #[derive(Default)]
 struct Selected {
-    /// The instances to cancel. Those that they have called end with them.
+    /// The instances to change. A cancellation also ends those that they have called.
     keys: Vec<String>,
-    /// Why other matching instances will keep running.
+    /// Why other matching instances stay unchanged.
     skipped: Option<String>,
 }
 
-/// The running instances that the filter finds.
-async fn matching(api: &Api, arguments: &CancelArguments) -> Result<Selected, Failure> {
-    const RUNNING: [&str; 2] = ["ACTIVE", "SUSPENDED"];
+/// The instances that the filter finds, and to which the action applies.
+async fn matching(
+    api: &Api,
+    arguments: &ChangeArguments,
+    action: Action,
+) -> Result<Selected, Failure> {
+    let (states, _) = action.states;
     let mut filters = to_change(api, &arguments.filter).await?;
     // Earlier releases take only one condition on the state.
     match filters.iter().find_map(|filter| field(filter, "state")) {
-        None => filters.push(json!({"state": {"$in": RUNNING}})),
-        Some(state) if RUNNING.contains(&state) => {}
+        None => filters.push(json!({"state": {"$in": states}})),
+        Some(state) if states.contains(&state) => {}
         Some(_) => return Ok(Selected::default()),
     }
     let filter = all_of(filters);
-    check_variables(api, &filter).await?;
+    match action {
+        CANCEL => check_variables(api, &filter).await?,
+        // The check is a dry run of a cancellation, which would refuse other states.
+        _ => check_variables(api, &json!({"variables": filter["variables"]})).await?,
+    }
     let (mut keys, mut called) = (Vec::new(), BTreeMap::<String, usize>::new());
     let mut is_complete = true;
     let take = |page: Vec<Value>| {
         for instance in page {
-            match field(&instance, "parentProcessInstanceKey") {
+            match field(&instance, "parentProcessInstanceKey").filter(|_| action == CANCEL) {
                 Some(parent) => {
                     let root = field(&instance, "rootProcessInstanceKey").unwrap_or(parent);
                     *called.entry(root.to_owned()).or_default() += 1;
@@ -150,47 +204,50 @@ async fn check_variables(api: &Api, filter: &Value) -> Result<(), Failure> {
     }
 }
 
-async fn cancel_all(api: &Api, keys: &[String]) -> Result<(), Failure> {
-    let cancelled = stream::iter(keys).map(|key| async move {
-        let path = format!("/process-instances/{key}/cancellation");
-        api.command(Method::POST, &path, &json!({})).await
-    });
-    let mut cancelled = cancelled.buffer_unordered(IN_FLIGHT);
+async fn send_all(
+    keys: &[String],
+    action: Action,
+    send: impl AsyncFn(&str) -> Result<Result<(), Refusal>, Failure>,
+) -> Result<(), Failure> {
+    let (past, (_, state)) = (action.done, action.states);
+    let mut answers = stream::iter(keys)
+        .map(|key| send(key))
+        .buffer_unordered(IN_FLIGHT);
     let (mut done, mut gone, mut refused) = (0_usize, 0_usize, Vec::<Refusal>::new());
-    while let Some(answer) = cancelled.next().await {
+    while let Some(answer) = answers.next().await {
         let answer = match answer {
             Ok(answer) => answer,
             Err(failure) => {
                 let all = keys.len();
                 output::print_line(format_args!(
-                    "Cancelled {done} of {all} instances, and perhaps some more, until a request failed"
+                    "{past} {done} of {all} instances, and perhaps some more, until a request failed"
                 ))?;
                 return Err(failure);
             }
         };
         match answer {
-            Ok(_) => done += 1,
-            // It has ended since it was found.
+            Ok(()) => done += 1,
+            // It has ended, or was deleted, since it was found.
             Err(refusal) if refusal.status == StatusCode::NOT_FOUND && keys.len() > 1 => gone += 1,
             Err(refusal) => refused.push(refusal),
         }
     }
     if let ([key], 1) = (keys, done) {
-        return output::print_line(format_args!("Cancelled instance {key}"));
+        return output::print_line(format_args!("{past} instance {key}"));
     }
     if keys.len() > 1 {
         let ended = match gone {
             0 => String::new(),
-            gone => format!("; {gone} were not running"),
+            gone => format!("; {gone} were not {state}"),
         };
         let done = text::counted(done, "instance");
-        output::print_line(format_args!("Cancelled {done}{ended}"))?;
+        output::print_line(format_args!("{past} {done}{ended}"))?;
     }
     let count = refused.len();
     match refused.into_iter().next() {
         Some(first) if count > 1 => {
             let text = format!(
-                "{count} instances could not be cancelled. The first reason: {}",
+                "{count} instances were refused. The first reason: {}",
                 first.detail
             );
             Err(Refusal {

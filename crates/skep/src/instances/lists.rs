@@ -111,6 +111,19 @@ pub async fn jobs(arguments: &JobsArguments) -> Result<(), Failure> {
     .await
 }
 
+/// The API names a job's state after its last event, which says little about an open job.
+fn state_of_job(job: &Value) -> &str {
+    let deadline = job["deadline"]
+        .as_str()
+        .and_then(|text| text.parse::<jiff::Timestamp>().ok());
+    match job["state"].as_str().unwrap_or_default() {
+        ended @ ("COMPLETED" | "CANCELED" | "ERROR_THROWN") => ended,
+        _ if deadline.is_some_and(|deadline| deadline > jiff::Timestamp::now()) => "ACTIVATED",
+        "FAILED" => "FAILED",
+        _ => "WAITING",
+    }
+}
+
 fn row_of_job(job: &Value) -> Vec<String> {
     let worker = match text_of(job, "worker") {
         none if none.is_empty() => "-".to_owned(),
@@ -119,7 +132,7 @@ fn row_of_job(job: &Value) -> Vec<String> {
     vec![
         text_of(job, "jobKey"),
         text_of(job, "type"),
-        text_of(job, "state"),
+        state_of_job(job).to_owned(),
         text_of(job, "retries"),
         worker,
         text_of(job, "elementId"),

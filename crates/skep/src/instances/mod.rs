@@ -1,5 +1,5 @@
 //! The commands about what runs: find instances and see what they wait for, repair incidents,
-//! cancel, set variables.
+//! cancel, suspend, migrate, delete, set variables.
 //!
 //! **Invariants**
 //! - They use the public REST API and nothing else.
@@ -14,32 +14,39 @@ mod cause;
 mod cause_filter;
 mod change;
 mod consent;
+mod delete;
 mod filter;
 pub mod hidden;
 mod incidents;
 mod lists;
+mod migrate;
 mod outcome;
 mod processes;
 mod retry;
 mod selection;
+mod set;
 mod tasks;
 mod tree;
 mod view;
 mod waits;
 mod words;
 
-pub use api::{Api, PAGE, text_of};
+pub use api::{Api, Found, PAGE, text_of};
+pub use arguments::key;
 pub use arguments::{
-    CancelArguments, ConnectionArguments, ConsentArguments, IncidentsArguments, InstanceArguments,
+    ChangeArguments, ConnectionArguments, ConsentArguments, IncidentsArguments, InstanceArguments,
     InstancesArguments, JobsArguments, LimitArguments, RestArguments, SetArguments, State,
     VariablesArguments,
 };
-pub use change::{cancel, set};
+pub use change::{cancel, resume, suspend};
 pub use consent::given as is_consented;
+pub use delete::{DeleteCommand, delete};
 pub use filter::{Since, since};
 pub use incidents::incidents;
 pub use lists::{instances, jobs, variables};
+pub use migrate::{MigrateArguments, migrate};
 pub use processes::{ProcessesArguments, processes};
+pub use set::set;
 pub use tasks::{TasksArguments, tasks};
 pub use tree::instance;
 pub use view::listed;

@@ -152,7 +152,7 @@ fn dev_has_everything_in_one_folder_for_this_machine() {
         gateway.contains("127.0.0.1:") && !gateway.contains("on all addresses"),
         "{gateway}"
     );
-    place.take_backup(1);
+    place.insist(&["backup", "wait", "1"]);
     assert_eq!(broker.stop(), Some(0));
     let entries = std::fs::read_dir(place.directory.path()).unwrap();
     let names: Vec<_> = entries.map(|entry| entry.unwrap().file_name()).collect();
@@ -166,10 +166,11 @@ fn dev_restores_the_latest_backup_and_goes_on() {
         .variables
         .retain(|(set, _)| set != "ZEEBE_BROKER_DATA_DIRECTORY");
     let broker = Running::spawn(place.command(SKEP).arg("dev"));
+    place.insist(&["backup", "wait", "1"]);
     write(&place, "order.bpmn", order());
     place.skep(&["deploy", "order.bpmn"]);
     place.skep(&["start", "order", "--variables", "{}"]);
-    place.take_backup(1);
+    place.take_backup(2);
     assert_eq!(broker.stop(), Some(0));
     std::fs::remove_dir_all(place.directory.path().join("skep-data/data")).unwrap();
     let broker = Running::spawn(place.command(SKEP).args(["dev", "--restore", "latest"]));
@@ -185,6 +186,24 @@ fn dev_restores_the_latest_backup_and_goes_on() {
         "{text}"
     );
     assert!(data.join("partitions").is_dir());
+}
+
+#[test]
+fn second_dev_needs_one_option_for_its_ports() {
+    let mut place = Place::without_store(1);
+    place.unset("ZEEBE_BROKER_DATA_DIRECTORY");
+    place.serve_rest();
+    let _first = Running::spawn(place.command(SKEP).arg("dev"));
+    let (_, text) = place.fails(&["dev", "--directory", "second"]);
+    assert!(text.contains("--port"), "{text}");
+    let port = crate::common::free_port_block(3);
+    let arguments = ["dev", "--directory", "second", "--port", &port.to_string()];
+    let _second = Running::spawn(place.command(SKEP).args(arguments));
+    let [rest, gateway, management] =
+        [0, 1, 2].map(|offset| format!("127.0.0.1:{}", port + offset));
+    place.skep(&["processes", "--rest", &rest]);
+    place.skep(&["status", "--gateway", &gateway]);
+    place.insist(&["backup", "wait", "1", "--management", &management]);
 }
 
 #[test]

@@ -72,6 +72,7 @@ mod security;
 mod sign_in;
 mod sinks;
 mod standby;
+mod starter;
 mod tour;
 mod upgrade_recovery;
 mod workers;

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
+mod development;
+mod lifecycle;
 mod loans;
 mod selections;
 

@@ -135,7 +135,7 @@ fn tour_works_on_three_brokers_while_one_is_killed() {
     place.set("SKEP_TOUR_S3_PROXY", &checker.endpoint());
     let output = place
         .command("bash")
-        .args(["./run", "cluster", "tour"])
+        .args(["./run", "cluster", "tour", "s3"])
         .output()
         .unwrap();
     let text = common::text_of(&output);
@@ -145,6 +145,19 @@ fn tour_works_on_three_brokers_while_one_is_killed() {
     assert!(
         !root.join("skep-data").exists(),
         "that is the single broker's"
+    );
+}
+
+#[test]
+fn tour_on_three_brokers_needs_no_s3_server() {
+    let (place, _) = clone_for_a_cluster();
+    std::fs::remove_file(place.directory.path().join("tests")).unwrap();
+    let mut run = place.command("bash");
+    let output = run.args(["./run", "cluster", "tour"]).output().unwrap();
+    let text = common::text_of(&output);
+    assert!(
+        output.status.success() && text.contains("the tour is complete"),
+        "{text}"
     );
 }
 
@@ -196,9 +209,10 @@ fn the_readmes_tour_works() {
             .iter()
             .filter(|(terminal, _)| *terminal == Terminal::Tour)
             .count()
-            >= 3
+            >= 2
     );
-    let place = clone_of_the_repository();
+    let mut place = clone_of_the_repository();
+    place.serve_rest();
     let mut broker: Option<Running> = None;
     let mut told = String::new();
     // The second terminal is a single shell, so the variables exported in one block exist in the
@@ -233,8 +247,11 @@ fn the_readmes_tour_works() {
             }
         }
     }
-    assert!(told.contains("Backup 1 is completed"), "{told}");
-    assert!(told.contains("Started 20 instances"), "{told}");
+    // Before and after the loss of the disk, after the cancellation, and after its undo.
+    let rows = told.lines().filter(|line| line.starts_with("order "));
+    let running = Vec::from_iter(rows.filter_map(|row| row.split_whitespace().nth(3)));
+    assert_eq!(running, ["1000", "1000", "0", "1000"], "{told}");
+    assert!(told.contains("Completed 5 jobs of type shipping"), "{told}");
     assert_eq!(
         broker.expect("the tour ends with a broker").signal("INT"),
         Some(0)

@@ -143,8 +143,7 @@ fn start_page_works() {
         .variables
         .retain(|(name, _)| name != "ZEEBE_BROKER_DATA_DIRECTORY");
     find_program(&mut place);
-    let examples = place.directory.path().join("examples");
-    symlink(repository().join("examples"), examples).unwrap();
+    place.serve_rest();
 
     let mut broker: Option<Running> = None;
     let mut printed = String::new();
@@ -167,11 +166,10 @@ fn start_page_works() {
         }
     }
     for expected in [
+        "Deployed process expense version 1",
         "Started 20 instances",
-        "Backup 1 is completed",
-        "Completed 5 jobs of type shipping",
-        "Completed 15 jobs of type payment",
-        "Completed 15 jobs of type shipping",
+        "Completed 5 jobs of type pay-out",
+        "Completed 16 jobs of type pay-out",
     ] {
         assert!(printed.contains(expected), "{expected}:\n{printed}");
     }

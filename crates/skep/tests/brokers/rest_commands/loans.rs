@@ -259,6 +259,6 @@ fn mistyped_processes_and_job_types_get_suggestions() {
     }
     site.prints(
         &["work", "typo", "--idle", "1s"],
-        "Types of open jobs: pack, ship\n",
+        "Types of open jobs: ship (2), pack (1)\n",
     );
 }
