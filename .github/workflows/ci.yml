@@ -17,9 +17,6 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
-        with:
-          # The rolling-upgrade test builds the previous release.
-          fetch-depth: 0
       - uses: ./.github/actions/test-setup
       - run: .ci/run
 
@@ -30,6 +27,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
+          # The upgrade tests build earlier releases.
           fetch-depth: 0
       - uses: ./.github/actions/test-setup
       - run: ./test campaign

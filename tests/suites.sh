@@ -1,0 +1,79 @@
+# shellcheck shell=bash disable=SC2034
+# The suites of tests that need more than Rust: which tests belong to each, and what it needs of the
+# machine. A test joins a suite by the reason of its #[ignore]. ./test and install-tools read this.
+
+suites="lints disks postgresql opensearch seaweedfs s3 emulators haproxy nginx promtool python go node java browser"
+# Exhaustive repetitions of what other tests try at random. The suite `releases` is left to the campaign too.
+campaign_only="role_changes_survive_a_fault_at_each_write"
+# What the default filter of .config/nextest.toml excludes.
+not_tests="write_until_killed write_with_a_limit write_the_golden_store level_2_release_"
+
+# A regular expression for the reasons that name a suite's tools.
+words_of() {
+    case $1 in
+    postgresql) echo PostgreSQL ;;
+    opensearch) echo OpenSearch ;;
+    seaweedfs) echo SeaweedFS ;;
+    s3) echo 'versitygw|S3 server' ;;
+    emulators) echo emulator ;;
+    haproxy) echo HAProxy ;;
+    nginx | promtool) echo "$1" ;;
+    python) echo 'Python|pyzeebe|camunda-orchestration-sdk' ;;
+    go) echo 'zbctl|Go client' ;;
+    node) echo 'Node.js|@camunda8|zeebe-node|c8ctl|oidc-provider' ;;
+    java) echo 'Java client|camunda-client-java|Camunda Process Test' ;;
+    browser) echo Chromium ;;
+    releases) echo 'earlier build|release [0-9a-f]+' ;;
+    *) echo '^$' ;;
+    esac
+}
+
+# A line for each test that needs something: its name, and the reason.
+needy_tests() {
+    grep -rh -A3 --include='*.rs' '#\[ignore = "needs' crates |
+        awk '/#\[ignore/ { reason = $0 } reason && match($0, /fn [a-z0-9_]+/) { print substr($0, RSTART + 3, RLENGTH - 3), reason; reason = "" }'
+}
+
+tests_of() {
+    needy_tests | grep -E "\".*($(words_of "$1"))" | cut -d' ' -f1 || true
+}
+
+# Fails if a test belongs to no suite: nothing would be installed for it.
+check_reasons() {
+    local suite words='^$'
+    for suite in $suites releases; do words+="|\".*($(words_of "$suite"))"; done
+    needy_tests | grep -vE "$words" >&2 || return 0
+    echo "error: these tests name no tool that tests/suites.sh knows. Change the reason, or add the tool there." >&2
+    return 1
+}
+
+has() { command -v "$1" >/dev/null; }
+has_apt() { [ "$(id -u)" = 0 ] && has apt-get; }
+has_conda() { has micromamba || has mamba || has conda; }
+has_venv() { python3 -c 'import venv, ensurepip' 2>/dev/null; }
+is_debian() { grep -qsx ID=debian /etc/os-release; }
+is_debian_like() { grep -qsxE 'ID=(debian|ubuntu)' /etc/os-release; }
+
+# Prints why a suite cannot run on this machine, if there is a reason.
+obstacle_of() {
+    local missing=()
+    # Root installs toolchains with apt.
+    toolchain() { has "$1" || has_apt || missing+=("$2"); }
+    case $1 in
+    runner | lints | postgresql | seaweedfs | opensearch) has_conda || missing+=("micromamba, mamba or conda") ;;&
+    opensearch) has python3 || missing+=(Python) ;;
+    s3 | emulators | go) toolchain go Go ;;&
+    emulators | node | browser) toolchain npm "Node.js with npm" ;;&
+    browser) has chromium-headless-shell || has chromium || is_debian || missing+=(Chromium) ;;
+    python) has_venv || has_apt || missing+=("Python with venv") ;;
+    java) toolchain javac "a JDK" && toolchain mvn Maven ;;
+    haproxy) PATH=/usr/sbin:/usr/bin has haproxy || is_debian_like || missing+=(HAProxy) ;;
+    nginx) PATH=/usr/sbin:/usr/bin has nginx || is_debian_like || has_conda || missing+=(nginx) ;;
+    promtool) has promtool || is_debian_like || missing+=("Prometheus's promtool") ;;
+    disks)
+        unshare --mount true 2>/dev/null || unshare --user --map-root-user --mount true 2>/dev/null ||
+            missing+=("the right to mount a file system or to create a user namespace")
+        ;;
+    esac
+    [ ${#missing[@]} = 0 ] || echo "needs ${missing[0]}${missing[1]:+ and ${missing[1]}}"
+}
