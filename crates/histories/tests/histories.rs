@@ -110,7 +110,7 @@ fn planted_bugs_of_timelines_are_found() {
         "wrong-clock",
         &[
             ("timeline-reused", "timeline"),
-            ("clock-decides", "status"),
+            ("clock-decides", "latest"),
             ("notes-omitted", "newer work"),
             ("keys-reused", "keys"),
         ],
