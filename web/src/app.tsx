@@ -10,6 +10,8 @@ import "./lists.css";
 import "./charts.css";
 import "./identity.css";
 import "./play.css";
+import "./filters.css";
+import "./home.css";
 import "./cards.css";
 import { type FunctionComponent, render } from "preact";
 import { useState } from "preact/hooks";
@@ -53,6 +55,12 @@ const views: Record<string, View> = {
   backups: later("backups"),
   cluster: later("cluster"),
   identity: later("identity"),
+  forms: later("forms"),
+  variables: later("variables"),
+  audit: later("audit"),
+  workers: later("workers"),
+  messages: later("messages"),
+  timers: later("timers"),
   ...signInView,
 };
 

@@ -38,7 +38,8 @@ export async function showDecision(
   xml: string,
   decision: string,
 ): Promise<ShownDecision> {
-  const viewer = new Viewer({ container });
+  // Unpositioned, so that the mark of bpmn.io stays in sight below a table that scrolls.
+  const viewer = new Viewer({ container, position: "static" });
   await viewer.importXML(asDmn13(xml), { open: false });
   const views: DecisionView[] = viewer.getViews();
   const view =
@@ -70,6 +71,10 @@ export async function showDecision(
     markRules: (ids) => {
       marked = new Set(ids);
       mark();
+      const rule = container.querySelector(".matched-rule")?.getBoundingClientRect();
+      const frame = container.getBoundingClientRect();
+      // `scrollIntoView` would move the page too.
+      if (rule) container.scrollTop += rule.top - frame.top - frame.height / 2;
     },
     close: () => viewer.destroy(),
   };

@@ -25,6 +25,10 @@ export interface Guess {
   isExact: boolean;
   /** It looks up a key, which is quick and unambiguous. */
   isByKey?: boolean;
+  /** The query string of the search. */
+  parameters?: string;
+  /** A cluster refuses it during a rolling upgrade, which is no failure of the whole search. */
+  isOptional?: boolean;
   hit: (item: Item) => Hit;
   /** The address of a list with all of them. */
   all?: string;
@@ -138,7 +142,8 @@ function ofKey(key: string): Guess[] {
       about: "Changes many instances",
       address: `/operations/${key}`,
     })),
-    // Forms and deployments have no page of their own, so these say where to go on.
+    { ...guess("Message", "/messages", "messageKey", message), isOptional: true },
+    // These say where a form or deployment is used.
     {
       ...guess("User tasks with this form", "/user-tasks", "formKey", (item) => ({
         title: item.name || item.elementId || key,
@@ -170,6 +175,63 @@ const decision = (item: Item): Hit => ({
     version: item.decisionDefinitionKey ?? "",
   }),
 });
+
+const message = (item: Item): Hit => ({
+  title: item.name ?? "",
+  about: [item.state?.toLowerCase(), item.correlationKey].filter(Boolean).join(" · "),
+  address: `/messages/${item.messageKey}`,
+});
+
+/** Job types and messages. None is exact, since elements often have the same names. */
+function ofWaits(text: string): Guess[] {
+  const part = { $ilike: pattern(`*${text}*`) };
+  const common = { isExact: false, isOptional: true };
+  return [
+    {
+      ...common,
+      title: "Job types",
+      path: "/job-types",
+      filter: { jobType: part },
+      hit: (item) => ({
+        title: item.jobType ?? "",
+        about: `${item.waiting} waiting${item.isUnattended ? " · no worker" : ""}`,
+        address: list("workers", { type: item.jobType ?? "" }),
+      }),
+      all: list("workers", { q: text }),
+    },
+    {
+      ...common,
+      title: "Published messages",
+      path: "/messages",
+      filter: { name: part },
+      hit: message,
+      all: list("messages", { name: text }),
+    },
+    {
+      ...common,
+      title: "Messages with this correlation key",
+      path: "/messages",
+      filter: { correlationKey: text },
+      hit: message,
+      all: list("messages", { key: text }),
+    },
+    {
+      ...common,
+      title: "Open message subscriptions",
+      path: "/message-subscriptions",
+      parameters: "?open=true",
+      filter: { messageName: part },
+      hit: (item) => ({
+        title: item.messageName ?? "",
+        about: inInstance(item),
+        address: item.processInstanceKey
+          ? instanceAt(item)
+          : `/processes/${encodeURIComponent(item.processDefinitionId ?? "")}`,
+      }),
+      all: list("messages/subscriptions", { name: text }),
+    },
+  ];
+}
 
 /** Characters of a value that a hit shows. */
 const EXCERPT = 120;
@@ -219,6 +281,7 @@ function ofText(text: string): Guess[] {
     ofDefinition("Processes with a similar name", "process", part),
     ofDefinition("Decisions", "decision", text),
     ofDefinition("Decisions with a similar name", "decision", part),
+    ...ofWaits(text),
     ofWord("Instances with this business id", "business", text),
     ofWord("Instances with a similar business id", "business", part),
     ofValue("Variables with this value", text),

@@ -1,6 +1,7 @@
 // Moments as people type them.
 
 const units: Record<string, number> = {
+  ms: 1,
   s: 1000,
   min: 60_000,
   m: 60_000,
@@ -9,10 +10,32 @@ const units: Record<string, number> = {
   w: 604_800_000,
 };
 
+/** Keeps the result within the range of `Date`. */
+const SPAN_MAX = 1e15;
+
+/** The milliseconds of a duration such as `90min`. */
+export function parseDuration(text: string): number | undefined {
+  const [, count, unit = ""] = text.match(/^(\d{1,11})\s*(ms|s|min|m|h|d|w)$/) ?? [];
+  return count ? Number(count) * (units[unit] ?? 0) : undefined;
+}
+
+/** The inverse of `parseDuration`, in the largest unit that loses nothing. */
+export function formatDuration(ms: number): string {
+  const unit = ["d", "h", "min", "s"].find((one) => ms % (units[one] ?? 1) === 0) ?? "ms";
+  return `${ms / (units[unit] ?? 1)}${unit}`;
+}
+
+/** Like `moment`, but `2h` is from now on. */
+export function futureMoment(text: string, now: Date): Date | undefined {
+  const date = moment(text, now);
+  const span = parseDuration(text);
+  return date && span ? new Date(now.getTime() + span) : date;
+}
+
 /** The moment that `2h` (ago), `2026-12-24` or `2026-12-24T18:00` means, in the reader's zone. */
 export function moment(text: string, now: Date): Date | undefined {
-  const age = text.match(/^(\d{1,6})\s*(s|min|m|h|d|w)$/);
-  if (age) return new Date(now.getTime() - Number(age[1]) * (units[age[2] ?? ""] ?? 0));
+  const age = parseDuration(text);
+  if (age !== undefined) return age <= SPAN_MAX ? new Date(now.getTime() - age) : undefined;
   const date = text.match(
     /^(\d{4}-\d{2}-\d{2})(?:[T ](\d{2}:\d{2}(?::\d{2}(?:\.\d+)?)?)(Z|[+-]\d{2}:\d{2})?)?$/,
   );

@@ -24,8 +24,15 @@ const groups = [
     ["operations", "Operations", "M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3"],
   ],
   [
+    ["workers", "Workers", "M4 4h8v8H4zm2-2v2m4-2v2m-4 8v2m4-2v2M2 8h2m8 0h2"],
+    ["messages", "Messages", "M2 3.5h12v9H2zM2 4l6 5 6-5"],
+    ["timers", "Timers", "M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2m0 3v3l2 2"],
+  ],
+  [
     ["processes", "Processes", "M2 2h5v5H2zm7 7h5v5H9zM7 4.5h4.5V9"],
     ["decisions", "Decisions", "M2 2.5h12v11H2zM2 6h12M2 10h12M6.5 6v7.5"],
+    ["forms", "Forms", "M3 2h10v12H3zm2.5 3h5m-5 3h5m-5 3h2"],
+    ["variables", "Variables", "M6 2H4v4L2 8l2 2v4h2m4-12h2v4l2 2-2 2v4h-2"],
     ["expressions", "Expressions", "M2 6h12M2 10h12"],
     ["deploy", "Deploy", "M8 10.5V2M4.5 5.5 8 2l3.5 3.5M2 10v4h12v-4"],
   ],
@@ -33,6 +40,7 @@ const groups = [
     ["backups", "Backups", "M2 2.5h12V6H2zM3 6v8h10V6M6.5 9h3"],
     ["cluster", "Cluster", "M2 2h12v5H2zm0 7h12v5H2zm2.5-4.5h1m-1 7h1"],
     ["identity", "Identity", "M8 2a3 3 0 1 0 0 6 3 3 0 0 0 0-6M2.5 14c0-5 11-5 11 0z"],
+    ["audit", "Audit log", "M2 3h12M2 7h8m-8 4h4m3 1 2 2 3-4"],
   ],
 ] as const;
 

@@ -25,19 +25,25 @@ pub use links::redirect;
 /// The first segments of the addresses of the page's views. The page itself finds out what to show.
 pub const VIEWS: &[&str] = &[
     "",
+    "audit",
     "backups",
     "cluster",
     "decisions",
     "deploy",
     "expressions",
+    "forms",
     "identity",
     "incidents",
     "instances",
+    "messages",
     "operations",
     "processes",
     "search",
     "sign-in",
     "tasks",
+    "timers",
+    "variables",
+    "workers",
 ];
 
 /// Names of the files in `dist/`, each with its compressed content.

@@ -9,16 +9,19 @@ type InstanceAction = "CREATE" | "READ" | "UPDATE" | "CANCEL" | "MODIFY" | "SUSP
 /** The permissions that the console asks about, by resource type. */
 interface Permissions
   extends Record<"USER" | "GROUP" | "ROLE" | "TENANT" | "MAPPING_RULE" | "AUTHORIZATION", Basic> {
+  AUDIT_LOG: "READ";
   BACKUP: Basic | "RESTORE";
   BATCH: Basic | `CREATE_BATCH_OPERATION_${string}`;
+  CLUSTER_VARIABLE: Basic;
   COMPONENT: "ACCESS";
   DECISION_DEFINITION: "READ_DECISION_DEFINITION" | "CREATE_DECISION_INSTANCE";
   EXPRESSION: "EVALUATE";
+  MESSAGE: "READ";
   PROCESS_DEFINITION:
     | "READ_PROCESS_DEFINITION"
     | `${InstanceAction}_PROCESS_INSTANCE`
     | `${TaskAction}_USER_TASK`;
-  RESOURCE: "CREATE" | "DELETE_PROCESS" | "DELETE_DRD";
+  RESOURCE: "CREATE" | "READ" | "DELETE_PROCESS" | "DELETE_DRD" | "DELETE_FORM";
   SYSTEM: "READ" | "UPDATE";
   USER_TASK: TaskAction;
 }

@@ -33,7 +33,7 @@ export function rememberTenant(): void {
 
 /** Searches, statistics and batch operations that would span tenants. */
 const FILTERED =
-  /^\/((process|decision)-(instances|definitions)|element-instances|incidents|jobs|user-tasks|variables|message-subscriptions)\/(search|statistics\/[a-z-]+|incident-resolution|cancellation|migration|modification|suspension|resumption)$/;
+  /^\/((process|decision)-(instances|definitions)|element-instances|forms|incidents|jobs|job-types|messages|timers|user-tasks|variables|message-subscriptions)\/(search|statistics\/[a-z-]+|incident-resolution|cancellation|migration|modification|suspension|resumption|batch-trigger|batch-update)$/;
 /** Commands that name a tenant. */
 const NAMED = [
   "/deployments",

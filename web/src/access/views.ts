@@ -18,6 +18,12 @@ const requirements = new Map<string, [component: string, isUseful: () => boolean
   ["deploy", ["operate", () => may("RESOURCE", "CREATE", "*")]],
   ["backups", ["operate", () => may("BACKUP", "READ", "*")]],
   ["cluster", ["operate", () => may("SYSTEM", "READ", "*")]],
+  ["workers", ["operate", readsInstances]],
+  ["timers", ["operate", readsInstances]],
+  ["messages", ["operate", () => readsInstances() || may("MESSAGE", "READ")]],
+  ["forms", ["operate", () => may("RESOURCE", "READ")]],
+  ["variables", ["operate", () => may("CLUSTER_VARIABLE", "READ")]],
+  ["audit", ["operate", () => may("AUDIT_LOG", "READ")]],
   ["identity", ["admin", () => true]],
   ["search", ["operate", () => true]],
 ]);
@@ -38,4 +44,5 @@ export const startView = () => [...requirements.keys()].find(mayOpen);
 
 /** Whether a view shows the data of the selected tenant only. */
 export const isPerTenant = (view: string) =>
-  requirements.has(view) && !["operations", "backups", "cluster", "identity"].includes(view);
+  requirements.has(view) &&
+  !["operations", "backups", "cluster", "identity", "audit"].includes(view);

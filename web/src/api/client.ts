@@ -17,6 +17,10 @@ export class Problem extends Error {
   }
 }
 
+/** Whether a search is refused for lack of an index, or until a rolling upgrade is complete. */
+export const isUnavailable = (error: unknown) =>
+  error instanceof Problem && [403, 404, 503].includes(error.status);
+
 /** A page of a search. */
 export interface Page<T> {
   items: T[];

@@ -89,7 +89,7 @@ const eventOf = (wait: PreviewedWait) => wait.eventId ?? wait.elementId;
 const dates = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
 
 /** The old and new due dates of each timer that changes; those of many instances as a range. */
-export function timerLines(answers: readonly Preview[]): Line[] {
+export function timerLines(answers: readonly Preview[], moved = "restarts"): Line[] {
   const ended = answers.flatMap((answer) => answer.waitsEnded).filter(isTimer);
   const begun = answers.flatMap((answer) => answer.waitsBegun).filter(isTimer);
   const events = new Map([...ended, ...begun].map((wait) => [eventOf(wait), wait]));
@@ -103,7 +103,7 @@ export function timerLines(answers: readonly Preview[]): Line[] {
     const timer = `Timer ${wait.eventName || wait.eventId || nameOf(wait)}`;
     if (!after) return { kind: "ended", text: `${timer} is cancelled; it was due ${before}` };
     if (!before) return { kind: "waiting", text: `${timer} starts; due ${after}` };
-    return { kind: "stuck", text: `${timer} restarts: due ${after} instead of ${before}` };
+    return { kind: "stuck", text: `${timer} ${moved}: due ${after} instead of ${before}` };
   });
 }
 

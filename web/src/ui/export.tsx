@@ -125,7 +125,7 @@ async function patient<T>(ask: () => Promise<T>, signal: AbortSignal): Promise<T
   }
 }
 
-function save(content: Blob, name: string): void {
+export function save(content: Blob, name: string): void {
   const link = document.createElement("a");
   link.href = URL.createObjectURL(content);
   link.download = name;

@@ -7,6 +7,7 @@ import { rightsVersion } from "../access/rights.ts";
 import type { Page } from "../api/client.ts";
 import { useLoaded } from "../live.ts";
 import { Failure } from "./parts.tsx";
+import { usePhone } from "./phone.ts";
 import { useSteady } from "./steady.ts";
 
 const PAGE = 100;
@@ -42,14 +43,21 @@ export interface Sorting {
   order: "ASC" | "DESC";
 }
 
+/** A row of two lines: title and state above, details and time below. */
+export type Brief = [ComponentChildren, ComponentChildren, ComponentChildren, ComponentChildren];
+
 interface Properties<T> {
   /** What the list is of, for those who do not see it. */
   name: string;
   /** What the list depends on: when it changes, the list begins anew. */
   inputs: readonly unknown[];
   load: (page: { limit: number; after?: string }, signal: AbortSignal) => Promise<Page<T>>;
+  /** As for `useLoaded`. */
+  refresh?: { pause?: number; every?: number };
   itemKey: (item: T) => string;
   columns: Column<T>[];
+  /** Replaces the columns on a phone. */
+  brief?: ((item: T) => Brief) | undefined;
   empty: ComponentChildren;
   sorting?: Sorting | undefined;
   onSort?: (sorting: Sorting) => void;
@@ -67,7 +75,7 @@ interface Properties<T> {
 export function List<T>(props: Properties<T>) {
   const inputs = [...props.inputs, rightsVersion()];
   const of = JSON.stringify(inputs);
-  const loaded = useLoaded((signal) => props.load({ limit: PAGE }, signal), inputs);
+  const loaded = useLoaded((signal) => props.load({ limit: PAGE }, signal), inputs, props.refresh);
   const box = useRef<HTMLDivElement>(null);
   const [later, setLater] = useState<{ of: string; pages: Page<T>[] }>({ of, pages: [] });
   const [failure, setFailure] = useState<Error>();
@@ -102,8 +110,9 @@ export function List<T>(props: Properties<T>) {
     isLoading.current = false;
   };
 
+  const brief = usePhone() ? props.brief : undefined;
   const body = useRef<HTMLTableSectionElement>(null);
-  const [begin, end, height] = useWindow(body, items.length);
+  const [begin, end, height] = useWindow(body, items.length, !!brief);
   const heading = props.columns.find((column) => column.isTitle) ?? props.columns[0];
   useEffect(() => {
     if (!failure && hasMore && end >= items.length) loadMore();
@@ -142,24 +151,33 @@ export function List<T>(props: Properties<T>) {
               {props.selection && (
                 <Choose item={item} items={items} itemKey={props.itemKey} {...props.selection} />
               )}
-              {props.columns.map((column, index) => (
-                <td
-                  key={index}
-                  class={`${classOf(column)}${column === heading ? " card-title" : ""}`}
-                  data-label={
-                    column !== heading && typeof column.title === "string"
-                      ? column.title
-                      : undefined
-                  }
-                >
-                  {column.cell(item)}
+              {brief ? (
+                <td class="brief">
+                  {brief(item).map((part, index) => (
+                    <div key={index}>{part}</div>
+                  ))}
                 </td>
-              ))}
+              ) : (
+                props.columns.map((column, index) => (
+                  <td
+                    key={index}
+                    class={`${classOf(column)}${column === heading ? " card-title" : ""}`}
+                    data-label={
+                      column !== heading && typeof column.title === "string"
+                        ? column.title
+                        : undefined
+                    }
+                  >
+                    {column.cell(item)}
+                  </td>
+                ))
+              )}
             </tr>
           ))}
           <Spacer height={(items.length - end) * height} />
         </tbody>
       </table>
+      {!first.page && <p class="more">Loading…</p>}
       <Failure error={failure ?? loaded.error} />
       {hasMore && (
         <p class="more">
@@ -248,10 +266,11 @@ function SortMenu<T>({ columns, sorting, onSort }: Properties<T>) {
           (one) => one.field === sorting?.field && one.order === sorting.order,
         )}
         onChange={(event) => {
-          const choice = choices[event.currentTarget.selectedIndex];
+          const choice = choices[Number(event.currentTarget.value)];
           if (choice) onSort({ field: choice.field, order: choice.order });
         }}
       >
+        {!sorting && <option value={-1}>Default</option>}
         {choices.map(({ title, order }, index) => (
           <option key={index} value={index}>
             {title} {order === "ASC" ? arrows.ascending : arrows.descending}
@@ -319,6 +338,7 @@ function Spacer({ height }: { height: number }) {
 function useWindow(
   body: { current: HTMLElement | null },
   length: number,
+  isBrief: boolean,
 ): [number, number, number] {
   const [top, setTop] = useState(0);
   const [height, setHeight] = useState(ROW);
@@ -338,7 +358,7 @@ function useWindow(
       removeEventListener("scroll", update);
       removeEventListener("resize", update);
     };
-  }, [length]);
+  }, [length, isBrief]);
   const seen = Math.ceil(innerHeight / height);
   const begin = Math.max(0, Math.min(top, length) - MARGIN);
   return [begin, Math.min(length, top + seen + 2 * MARGIN), height];

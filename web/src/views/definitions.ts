@@ -15,7 +15,7 @@ export interface Definition {
 }
 
 /** Nobody reads more of them in a list of offers. */
-const LIMIT = 500;
+export const LIMIT = 500;
 
 /** The latest version of each process. */
 export function latest(signal?: AbortSignal): Promise<Definition[]> {

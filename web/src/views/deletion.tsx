@@ -22,8 +22,8 @@ export function DeleteVersion(props: {
   /** The key of the process definition or decision requirements graph. */
   resource: string;
   name: string;
-  /** What its history consists of. */
-  history: string;
+  /** What its history consists of, if it has one. */
+  history?: string;
   /** The page to show afterwards. */
   list: string;
   children: ComponentChildren;
@@ -52,14 +52,16 @@ export function DeleteVersion(props: {
           close={() => setOpen(false)}
         >
           <p>{props.children}</p>
-          <label class="inline">
-            <input
-              type="checkbox"
-              checked={deleteHistory}
-              onChange={(event) => setDeleteHistory(event.currentTarget.checked)}
-            />
-            Also delete its {props.history}
-          </label>
+          {props.history && (
+            <label class="inline">
+              <input
+                type="checkbox"
+                checked={deleteHistory}
+                onChange={(event) => setDeleteHistory(event.currentTarget.checked)}
+              />
+              Also delete its {props.history}
+            </label>
+          )}
         </Dialog>
       )}
     </>

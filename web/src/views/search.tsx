@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { rightsVersion } from "../access/rights.ts";
 import { selectedTenant } from "../access/tenant.ts";
-import { search } from "../api/client.ts";
+import { call, isUnavailable, type Page, search } from "../api/client.ts";
 import type { View } from "../app.tsx";
 import { destination, type Guess, guesses, type Hit, type Item } from "../guess.ts";
 import { useLoaded } from "../live.ts";
@@ -46,7 +46,10 @@ async function look(guess: Guess, signal?: AbortSignal, after?: string): Promise
   const { path, filter } = guess;
   try {
     const page = after ? { after, limit: MORE } : { limit: SHOWN };
-    const found = await search<Item>(path, { filter, page }, signal);
+    const found = await call<Page<Item>>("POST", `${path}/search${guess.parameters ?? ""}`, {
+      body: { filter, page },
+      signal,
+    });
     const { totalItems: total, hasMoreTotalItems: isMore, endCursor } = found.page;
     const hits = (await withInstances(found.items, signal)).map(guess.hit);
     const next = (hits.length === page.limit && endCursor) || undefined;
@@ -54,7 +57,8 @@ async function look(guess: Guess, signal?: AbortSignal, after?: string): Promise
   } catch (error) {
     // One search that is refused does not hide what the others have found.
     if (signal?.aborted || !(error instanceof Error)) throw error;
-    return { guess, hits: [], total: 0, isMore: false, error };
+    const isOmitted = guess.isOptional && !after && isUnavailable(error);
+    return { guess, hits: [], total: 0, isMore: false, ...(!isOmitted && { error }) };
   }
 }
 
@@ -162,7 +166,7 @@ function Nothing({ text }: { text: string }) {
         {typeof fault === "string" && <p>{fault}</p>}
         <p>
           Search for a key, a business id, a value, part of an error message, or the name or id of a
-          process, decision or element. Variables take conditions such as{" "}
+          process, decision, element, job type or message. Variables take conditions such as{" "}
           <code>customer.name=Eva*</code> and <code>amount&gt;5000</code>.
         </p>
       </Empty>

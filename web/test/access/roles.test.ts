@@ -110,7 +110,7 @@ const changes = (page: Page) =>
     .getByRole("button")
     .filter({
       hasText:
-        /^(Retry|Cancel|Migrate|Move|Suspend|Edit|Add|Create|Delete|Remove|Revoke|Start an|Take|Claim|Complete task|Evaluate|Actions)\b/,
+        /^(Retry|Cancel|Migrate|Move|Suspend|Edit|Add|Create|Delete|Remove|Revoke|Start an|Take|Claim|Complete task|Evaluate|Actions|Set|Send)\b/,
     })
     .allInnerTexts();
 
@@ -311,6 +311,10 @@ test("a reader is offered no change, and follows grants and revocations", async 
       ["/instances?process=order", "order-1"],
       ["/processes/order?heat=count", "XML of"],
       ["/decisions/approver", "a manager"],
+      ["/workers?type=pack", "packer"],
+      ["/messages", "No messages yet."],
+      ["/forms/review", "Preview"],
+      ["/variables", "No cluster variables yet."],
       ["/search?q=boxes", "no boxes"],
       ["/backups", "There is no backup yet."],
       ["/identity/authorizations", "* (all)"],

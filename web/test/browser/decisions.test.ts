@@ -19,6 +19,16 @@ test("a decision shows its table, and the rule that matched", async () => {
     await decided.getByRole("link").last().click();
     await rule("small").waitFor();
     await page.getByText("Inputs and result").waitFor();
+    for (const [result, shown] of [
+      ["manager", "No evaluation matches"],
+      ["NOBODY", '"nobody"'],
+    ] as const) {
+      await decided.getByLabel("Result").fill(result);
+      await page.keyboard.press("Enter");
+      await decided.getByText(shown).waitFor();
+    }
+    await decided.getByLabel("State").selectOption("Failed");
+    await decided.getByText("No evaluation matches").waitFor();
   });
 });
 

@@ -44,13 +44,9 @@ test("on a phone, a long list is cards that can be selected", async () => {
       }, oldest);
       await card.getByRole("checkbox").check();
       assert.ok((await page.getByRole("row").count()) < 80);
-      for (const name of [`${id} v1`, `Key ${oldest}`]) {
-        const cell = card.getByRole("cell", { name });
-        assert.ok(
-          await cell.evaluate((box) => box.scrollWidth <= box.clientWidth),
-          `${name} is cut`,
-        );
-      }
+      const row = await card.boundingBox();
+      assert.ok(row && row.height < 70, "a row has more than two lines");
+      await card.getByRole("link", { name: `${id} v1` }).waitFor();
       await page.getByText("1 selected").waitFor();
       await page.getByRole("button", { name: "Actions" }).click();
       const menu = await page.getByRole("group", { name: "Actions" }).boundingBox();

@@ -10,8 +10,9 @@ import { JsonField, type Values } from "../../ui/form.tsx";
 import { Empty, Failure, Title } from "../../ui/parts.tsx";
 import { Time } from "../../ui/time.tsx";
 import { DeleteVersion } from "../deletion.tsx";
+import { Download } from "../download.tsx";
 import type { Definition, Evaluated, Evaluation, Explanation } from "./data.ts";
-import { EvaluatedList } from "./index.tsx";
+import { Evaluations } from "./evaluations.tsx";
 import { exampleInputs } from "./inputs.ts";
 import { Table } from "./table.tsx";
 
@@ -48,7 +49,7 @@ export function Decision({ id, query }: { id: string; query: URLSearchParams }) 
   );
   useEffect(() => setTried(undefined), [key, evaluatedKey]);
   if (versions.error && !versions.data) return <Failure error={versions.error} />;
-  if (!versions.data) return null;
+  if (!versions.data) return <p class="muted">Loading…</p>;
   if (!shown) return <Empty title={`No decision has the ID ${id}.`} />;
   const mayTest = may("DECISION_DEFINITION", "CREATE_DECISION_INSTANCE", id);
   const explanation = evaluated.data ?? tried;
@@ -60,6 +61,7 @@ export function Decision({ id, query }: { id: string; query: URLSearchParams }) 
         actions={
           <>
             <Versions all={all} shown={shown} />
+            <Download name={shown.decisionRequirementsId} extension="dmn" text={xml.data} />
             {may("RESOURCE", "DELETE_DRD", shown.decisionRequirementsId) && (
               <DeleteVersion
                 resource={shown.decisionRequirementsKey}
@@ -77,7 +79,7 @@ export function Decision({ id, query }: { id: string; query: URLSearchParams }) 
       </Title>
       <section class="panel" aria-label="Decision">
         <Failure error={xml.error} />
-        {xml.data && (
+        {!xml.error && (
           <Table
             xml={xml.data}
             decision={id}
@@ -109,10 +111,7 @@ export function Decision({ id, query }: { id: string; query: URLSearchParams }) 
             </div>
           </section>
         )}
-        <EvaluatedList
-          filter={{ decisionDefinitionId: id }}
-          {...(evaluatedKey ? { open: evaluatedKey } : {})}
-        />
+        <Evaluations decision={id} query={query} />
       </div>
     </>
   );
@@ -122,13 +121,15 @@ function Versions({ all, shown }: { all: Definition[]; shown: Definition }) {
   const choose = (event: Event) =>
     refine({ version: (event.currentTarget as HTMLSelectElement).value, evaluated: undefined });
   return (
-    <select aria-label="Version" value={shown.decisionDefinitionKey} onChange={choose}>
-      {all.map((one) => (
-        <option key={one.decisionDefinitionKey} value={one.decisionDefinitionKey}>
-          Version {one.version}
-        </option>
-      ))}
-    </select>
+    <label class="inline">
+      <select aria-label="Version" value={shown.decisionDefinitionKey} onChange={choose}>
+        {all.map((one) => (
+          <option key={one.decisionDefinitionKey} value={one.decisionDefinitionKey}>
+            Version {one.version}
+          </option>
+        ))}
+      </select>
+    </label>
   );
 }
 

@@ -1,7 +1,7 @@
-// The home page: what is stuck and why, then what runs.
+// The home page: activity and backups, what is stuck and why, then what runs.
 
 import { useState } from "preact/hooks";
-import { rights } from "../../access/rights.ts";
+import { isReadOnly, rights } from "../../access/rights.ts";
 import { mayOpen } from "../../access/views.ts";
 import type { Total } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
@@ -16,6 +16,8 @@ import { Activity } from "../charts/activity.tsx";
 import { Causes } from "../incidents/causes.tsx";
 import { causes } from "../incidents/data.ts";
 import { SkippedWorkers } from "../skipped-workers.tsx";
+import { UnattendedJobTypes } from "../workers/unattended.tsx";
+import { BackupSummary } from "./backups.tsx";
 import { type Overview, overview, PAUSE } from "./data.ts";
 
 /** Causes and processes on this page; others have pages of their own. */
@@ -48,6 +50,11 @@ const Home: View = () => {
       </Title>
       <Failure error={stuck.error ?? all.error} />
       <BackupProblems problems={problems} hasLink />
+      <UnattendedJobTypes />
+      <div class="glance">
+        <Activity />
+        {mayOpen("backups") && !isReadOnly() && <BackupSummary />}
+      </div>
       <SkippedWorkers />
       {found > 0 && (
         <section class="panel" aria-label="Causes">
@@ -59,7 +66,6 @@ const Home: View = () => {
           )}
         </section>
       )}
-      <Activity />
       {all.data && <Processes {...all.data} />}
     </>
   );

@@ -2,7 +2,7 @@
 
 import { textOf } from "../../json.ts";
 import type { Field } from "../../table.ts";
-import type { Column } from "../../ui/list.tsx";
+import type { Brief, Column } from "../../ui/list.tsx";
 import { InstanceState } from "../../ui/state.tsx";
 import { duration, Time } from "../../ui/time.tsx";
 import type { Word } from "../../words.ts";
@@ -24,6 +24,26 @@ const stateOf = ({ state, hasIncident }: Instance) => {
 const lasted = ({ startDate, endDate }: Instance) =>
   (endDate ? Date.parse(endDate) : Date.now()) - Date.parse(startDate);
 
+const link = (item: Instance) => (
+  <a href={`/instances/${item.processInstanceKey}`} title={item.processDefinitionId}>
+    {item.processDefinitionName || item.processDefinitionId}
+    <span class="muted"> v{item.processDefinitionVersion}</span>
+  </a>
+);
+
+export const brief = (item: Instance): Brief => [
+  link(item),
+  <InstanceState key="state" {...item} />,
+  [
+    item.businessId || item.processInstanceKey,
+    ...Object.values(item.variables ?? {}),
+    item.error ?? item.elements?.join(", "),
+  ]
+    .filter(Boolean)
+    .join(" · "),
+  <Time key="started" at={item.startDate} />,
+];
+
 /** All columns that have a fixed name. */
 export const columns: readonly Known[] = [
   {
@@ -39,12 +59,7 @@ export const columns: readonly Known[] = [
     title: "Process",
     isTitle: true,
     field: "processDefinitionId",
-    cell: (item) => (
-      <a href={`/instances/${item.processInstanceKey}`} title={item.processDefinitionId}>
-        {item.processDefinitionName || item.processDefinitionId}
-        <span class="muted"> v{item.processDefinitionVersion}</span>
-      </a>
-    ),
+    cell: link,
     value: (item) => item.processDefinitionId,
   },
   {

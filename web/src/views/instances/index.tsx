@@ -16,7 +16,8 @@ import { useDefinitions } from "../definitions.ts";
 import { type Action, Actions } from "../repair/actions.tsx";
 import { RepairDialog } from "../repair/index.tsx";
 import { SetVariable } from "../repair/variable.tsx";
-import { chosen, columnsOf, roomFor, wantedBy } from "./columns.tsx";
+import { Choosers } from "./choosers.tsx";
+import { brief, chosen, columnsOf, roomFor, wantedBy } from "./columns.tsx";
 import { complete, INSTANCES, type Instance } from "./data.ts";
 import { Columns } from "./menu.tsx";
 
@@ -81,6 +82,7 @@ const Instances: View = ({ place }) => {
             example="order, incident or orderId=4711"
           />
         </header>
+        <Choosers words={words} known={known} />
         <HiddenVariables words={words} />
         {mayChange && (
           <header class="tools">
@@ -100,6 +102,7 @@ const Instances: View = ({ place }) => {
           load={load}
           itemKey={(item) => item.processInstanceKey}
           columns={shown}
+          brief={isChosen ? undefined : brief}
           room={isChosen ? roomFor(shown) : undefined}
           sorting={sorting}
           onSort={(next) => refine({ sort: `${next.order === "DESC" ? "-" : ""}${next.field}` })}

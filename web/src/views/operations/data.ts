@@ -12,6 +12,7 @@ import {
   type Retried,
   resultOf,
 } from "../../outcome.ts";
+import type { Change } from "../timers/change.ts";
 
 export interface Operation {
   batchOperationKey: string;
@@ -27,7 +28,11 @@ export interface Operation {
   operationsFailedAgainCount?: number;
   processDefinitionIds?: string[];
   filter?: Record<string, unknown> | null;
-  plan?: { targetProcessDefinitionKey?: string; moveInstructions?: Mapping[] } | null;
+  plan?: {
+    targetProcessDefinitionKey?: string;
+    moveInstructions?: Mapping[];
+    timerUpdate?: Change;
+  } | null;
   errors: { partitionId: number; type: string; message: string }[];
 }
 
@@ -49,6 +54,8 @@ const names: Record<string, [string, string]> = {
   CANCEL_PROCESS_INSTANCE: ["Cancel", "cancelled"],
   MIGRATE_PROCESS_INSTANCE: ["Migrate", "migrated"],
   MODIFY_PROCESS_INSTANCE: ["Move tokens", "moved"],
+  FIRE_TIMER: ["Fire timers", "fired"],
+  RESCHEDULE_TIMER: ["Reschedule timers", "rescheduled"],
   SUSPEND_PROCESS_INSTANCE: ["Suspend", "suspended"],
   RESUME_PROCESS_INSTANCE: ["Resume", "resumed"],
   DELETE_PROCESS_INSTANCE: ["Delete instances", "deleted"],
@@ -57,11 +64,23 @@ const names: Record<string, [string, string]> = {
 
 const inWords = (type: string) => type.charAt(0) + type.slice(1).toLowerCase().replaceAll("_", " ");
 
+/** The API reports timer batches as modifications, since Camunda's clients reject other types. */
+function kindOf({ batchOperationType, plan }: Operation): string {
+  if (!plan?.timerUpdate) return batchOperationType;
+  return "trigger" in plan.timerUpdate ? "FIRE_TIMER" : "RESCHEDULE_TIMER";
+}
+
 /** What an operation does, as people say it. */
-export const nameOf = (type: string) => names[type]?.[0] ?? inWords(type);
+export const nameOf = (of: Operation) => names[kindOf(of)]?.[0] ?? inWords(kindOf(of));
 /** What has happened to its items. */
-export const doneOf = (type: string) => names[type]?.[1] ?? "done";
+export const doneOf = (of: Operation) => names[kindOf(of)]?.[1] ?? "done";
 export const isRetry = (type: string) => type === "RESOLVE_INCIDENT";
+
+/** What its items are. */
+export function itemOf(operation: Operation): string {
+  if (operation.plan?.timerUpdate) return "timer";
+  return isRetry(operation.batchOperationType) ? "incident" : "instance";
+}
 
 /** Items that were rejected, or retried without success. */
 export const failuresOf = (operation: Operation) =>

@@ -58,7 +58,7 @@ function keyCount(condition: unknown): number {
 function conditionsOf(filter: Record<string, unknown>): string[] {
   return Object.entries(filter).flatMap(([field, condition]) => {
     if (condition === null) return [];
-    const selected = field === "processInstanceKey" && keyCount(condition);
+    const selected = ["processInstanceKey", "timerKey"].includes(field) && keyCount(condition);
     if (selected) return `${selected.toLocaleString()} selected by key`;
     if (!Array.isArray(condition) || !condition.every(isObject))
       return comparisons(label(field), condition);

@@ -25,11 +25,9 @@ function textColumn(title: string, value: (item: Operation) => string | null | u
 const columns: (Column<Operation> & Field<Operation>)[] = [
   {
     title: "Operation",
-    width: "130px",
-    cell: (item) => (
-      <a href={`/operations/${item.batchOperationKey}`}>{nameOf(item.batchOperationType)}</a>
-    ),
-    value: (item) => nameOf(item.batchOperationType),
+    width: "160px",
+    cell: (item) => <a href={`/operations/${item.batchOperationKey}`}>{nameOf(item)}</a>,
+    value: (item) => nameOf(item),
   },
   { ...textColumn("Process", (item) => item.processDefinitionIds?.join(", ")), width: "130px" },
   {

@@ -12,12 +12,14 @@ import { type Kind, State } from "../../ui/state.tsx";
 import { useTenantOf } from "../../ui/tenant.tsx";
 import { Ago, Time } from "../../ui/time.tsx";
 import type { Definition } from "../definitions.ts";
+import { describeChange } from "../timers/change.ts";
 import {
   doneOf,
   failuresOf,
   ITEMS,
   type Item,
   isRetry,
+  itemOf,
   nameOf,
   OPERATIONS,
   type Operation,
@@ -40,7 +42,7 @@ export function OneOperation({ of }: { of: string }) {
   const operation = loaded.data;
   useTenantOf(operation?.filter ?? undefined);
   const isUnknown = loaded.error instanceof Problem && loaded.error.status === 404;
-  const title = operation ? nameOf(operation.batchOperationType) : "Operation";
+  const title = operation ? nameOf(operation) : "Operation";
   return (
     <>
       <Title
@@ -105,11 +107,11 @@ function Actions({ operation, reload }: { operation: Operation; reload: () => vo
 
 const results: Record<Result, { kind: Kind; say: (operation: Operation) => string }> = {
   "failed again": { kind: "stuck", say: () => "failed again" },
-  refused: { kind: "stuck", say: ({ batchOperationType }) => `not ${doneOf(batchOperationType)}` },
+  refused: { kind: "stuck", say: (operation) => `not ${doneOf(operation)}` },
   waits: { kind: "waiting", say: () => "waiting for a worker" },
   working: { kind: "running", say: () => "activated by a worker" },
   "went on": { kind: "done", say: () => "continued" },
-  done: { kind: "done", say: ({ batchOperationType }) => doneOf(batchOperationType) },
+  done: { kind: "done", say: doneOf },
   "not known": {
     kind: "ended",
     say: ({ state }) => (state === "CANCELED" ? "not processed" : "pending"),
@@ -132,9 +134,7 @@ function Outcome({ operation }: { operation: Operation }) {
     <section class="panel" aria-labelledby="outcome">
       <header>
         <h2 id="outcome">Results</h2>
-        <span class="muted">
-          {counted(total, isRetry(operation.batchOperationType) ? "incident" : "instance")}
-        </span>
+        <span class="muted">{counted(total, itemOf(operation))}</span>
       </header>
       {!data && <p class="inside muted">Loading…</p>}
       {data && data.groups.length === 0 && <Nothing operation={operation} />}
@@ -161,8 +161,8 @@ function Outcome({ operation }: { operation: Operation }) {
 }
 
 function Nothing({ operation }: { operation: Operation }) {
-  if (operation.state === "CREATED") return <Empty title="Selecting instances…" />;
-  return <Empty title="No instance matched the filter when the operation started." />;
+  if (operation.state === "CREATED") return <Empty title={`Selecting ${itemOf(operation)}s…`} />;
+  return <Empty title={`No ${itemOf(operation)} matched the filter when the operation started.`} />;
 }
 
 /** The parts of all, as large as their numbers. The table has the same in words. */
@@ -216,7 +216,14 @@ function Facts({ operation }: { operation: Operation }) {
         <dd>
           <Description operation={operation} />
         </dd>
-        {operation.plan && <Target {...operation.plan} />}
+        {operation.plan?.timerUpdate ? (
+          <>
+            <dt>Change</dt>
+            <dd>{describeChange(operation.plan.timerUpdate)}</dd>
+          </>
+        ) : (
+          operation.plan && <Target {...operation.plan} />
+        )}
         <dt>Processed</dt>
         <dd>
           <Progress operation={operation} /> · <a href={all}>Show all instances</a>

@@ -1,9 +1,11 @@
 // Does by hand what an element waits for.
 
+import { useState } from "preact/hooks";
 import { mayOnInstances } from "../../access/rights.ts";
 import { call } from "../../api/client.ts";
 import type { Instance, Job, Wait } from "../instance/data.ts";
 import { USER_TASK_JOB } from "../instance/phrases.ts";
+import { TimerDialog, type Verb, verbs } from "../timers/dialog.tsx";
 import { Action } from "./action.tsx";
 import { BroadcastSignal, SendMessage } from "./events.tsx";
 
@@ -16,6 +18,8 @@ export function WaitActions({
   wait: Wait;
   job?: Job | undefined;
 }) {
+  if (wait.details.waitStateType === "TIMER")
+    return <TimerActions instance={instance} wait={wait} />;
   if (instance.state !== "ACTIVE" || !mayOnInstances("UPDATE", instance.processDefinitionId))
     return null;
   const { waitStateType: type, messageName, correlationKey, signalName } = wait.details;
@@ -26,6 +30,32 @@ export function WaitActions({
       <JobActions job={job} />
     ));
   return actions ? <div class="wait-actions">{actions}</div> : null;
+}
+
+function TimerActions({ instance, wait }: { instance: Instance; wait: Wait }) {
+  const [verb, setVerb] = useState<Verb>();
+  if (instance.endDate || !mayOnInstances("MODIFY", instance.processDefinitionId)) return null;
+  const { eventId, dueDate = 0 } = wait.details;
+  const offered = verbs.filter((one) => one !== "Fire" || instance.state === "ACTIVE");
+  return (
+    <div class="wait-actions">
+      {offered.map((one) => (
+        <button key={one} type="button" onClick={() => setVerb(one)}>
+          {one} timer…
+        </button>
+      ))}
+      {verb && (
+        <TimerDialog
+          verb={verb}
+          filter={{
+            elementInstanceKey: wait.elementInstanceKey,
+            ...(eventId ? { elementId: eventId } : { dueDate: new Date(dueDate).toISOString() }),
+          }}
+          close={() => setVerb(undefined)}
+        />
+      )}
+    </div>
+  );
 }
 
 function JobActions({ job }: { job: Job }) {

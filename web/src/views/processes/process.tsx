@@ -11,6 +11,7 @@ import { Head } from "../../ui/head.tsx";
 import { Copy, Empty, Failure, LongText, Title } from "../../ui/parts.tsx";
 import { DeleteVersion } from "../deletion.tsx";
 import { Start } from "../deploy/start.tsx";
+import { Download } from "../download.tsx";
 import { xmlOf } from "../instance/data.ts";
 import { Count, openHeadings, openStates } from "./count.tsx";
 import { type Definition, nameOf, type Running } from "./data.ts";
@@ -100,6 +101,7 @@ function Version({ definition, versions, running, query }: Properties) {
           ))}
         </select>
       </label>
+      <Download name={definition.resourceName} extension="bpmn" text={xml.data} />
       {may("RESOURCE", "DELETE_PROCESS", id) && (
         <DeleteVersion
           resource={key}
