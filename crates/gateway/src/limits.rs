@@ -215,6 +215,9 @@ pub const RELATED_KEYS_MAX: usize = 100_000;
 pub const CAUSE_CHARACTERS_MAX: usize = 2_000;
 /// Examples of causes that are read at once, as their messages may be long.
 pub const EXAMPLES_AT_ONCE: usize = 100;
+/// Causes that one request compares for merging. Each costs the read of a message, and nine bytes in
+/// the console's URL.
+pub const COMPARED_CAUSES_MAX: usize = 2_000;
 /// Most frequent messages that are listed for a cause.
 pub const CAUSE_VARIANTS_MAX: usize = 5;
 /// Incidents of several causes whose variants are counted at once: an index returns no more groups.

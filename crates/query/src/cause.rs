@@ -4,10 +4,15 @@
 //! **Invariant**: the index keeps the number of a cause, so the same type and message always give
 //! the same one.
 
+pub mod similar;
+
 use std::ops::Range;
 
 use crate::Pattern;
 use crate::limits::PATTERN_CHARACTERS_MAX;
+
+/// Separates the numbers of a merged cause. Filters accept such a list wherever they accept a number.
+pub const SEPARATOR: &str = ",";
 
 /// Stands for whatever was taken out.
 const LEFT_OUT: char = '#';

@@ -633,6 +633,7 @@ async fn incidents_are_counted_by_their_cause() {
             "incidentCount": 3,
             "processInstanceCount": 2,
             "firstCreationTime": "2025-01-01T00:00:00.001Z",
+            "firstSeenTime": "2025-01-01T00:00:00.001Z",
             "lastCreationTime": "2025-01-01T00:00:00.005Z",
             "processDefinitionIds": ["order"],
             "elementIds": ["e1", "e4", "e5"],

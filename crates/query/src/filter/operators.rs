@@ -18,7 +18,7 @@ pub fn tests(
     asked: &Json,
     path: &str,
 ) -> Result<Vec<Condition>, RequestError> {
-    let on = |test| Condition::Field(name.to_owned(), test);
+    let on = |test| Condition::Field(name.to_owned(), split_causes(field, test));
     let Json::Object(operators) = asked else {
         return Ok(vec![on(Test::OneOf(vec![value(field, asked, path)?]))]);
     };
@@ -63,6 +63,18 @@ pub fn tests(
         all.push(on(Test::OneOf(Vec::new())));
     }
     Ok(all)
+}
+
+/// A merged cause stands for each of its numbers.
+fn split_causes(field: &Field, test: Test) -> Test {
+    match test {
+        Test::OneOf(causes) if field.name == "cause" => {
+            let causes = causes.iter().filter_map(Value::text);
+            let numbers = causes.flat_map(|cause| cause.split(crate::cause::SEPARATOR));
+            Test::OneOf(numbers.map(Value::from).collect())
+        }
+        test => test,
+    }
 }
 
 /// A filter on a computed field, which has the first value for rows that match `condition` and the

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
-use skep_query::cause::Template;
+use skep_query::cause::{SEPARATOR, Template};
 
 use super::api::{field, text_of};
 
@@ -16,13 +16,15 @@ const MESSAGES_MAX: usize = 1_000;
 pub struct Cause {
     /// Identifies it between two commands.
     pub number: String,
+    /// The numbers that its incidents have: several if their messages differ in one word.
+    pub numbers: BTreeSet<String>,
     /// What kind of error it is.
     pub error_type: String,
     /// What the messages have in common.
     pub message: String,
     /// How many incidents have it.
     pub count: u64,
-    /// When the first of them began.
+    /// When the first of them began, before any failed retries.
     pub since: String,
     /// When the last of them began.
     pub last_seen: String,
@@ -41,6 +43,7 @@ pub struct Subset {
     since: String,
     last_seen: String,
     template: Option<Template>,
+    numbers: BTreeSet<String>,
     messages: BTreeMap<String, u64>,
     processes: BTreeSet<String>,
     elements: BTreeSet<String>,
@@ -60,6 +63,7 @@ impl Subset {
             self.last_seen = time;
         }
         self.count += 1;
+        self.numbers.insert(text_of(incident, "cause"));
         self.template
             .get_or_insert_with(|| Template::new(&message))
             .merge(&message);
@@ -104,12 +108,16 @@ impl Cause {
             let names = item[field].as_array().into_iter().flatten();
             names.filter_map(Value::as_str).map(str::to_owned).collect()
         };
+        let numbers =
+            BTreeSet::from_iter(text_of(item, "cause").split(SEPARATOR).map(str::to_owned));
         Cause {
-            number: text_of(item, "cause"),
+            number: numbers.first().cloned().unwrap_or_default(),
+            numbers,
             error_type: text_of(item, "errorType"),
             message: text_of(item, "message"),
             count: item["incidentCount"].as_u64().unwrap_or_default(),
-            since: text_of(item, "firstCreationTime"),
+            since: field(item, "firstSeenTime")
+                .map_or_else(|| text_of(item, "firstCreationTime"), str::to_owned),
             last_seen: text_of(item, "lastCreationTime"),
             variants: item["variants"].as_array().cloned().unwrap_or_default(),
             process_names: names("processNames"),
@@ -117,6 +125,11 @@ impl Cause {
             processes: names("processDefinitionIds"),
             elements: names("elementIds"),
         }
+    }
+
+    /// Whether this is one of its numbers, or the whole message of a merged cause.
+    pub fn is_named(&self, typed: &str) -> bool {
+        self.numbers.contains(typed) || self.numbers.len() > 1 && self.message == typed
     }
 
     /// Describes only some of its incidents.
@@ -133,7 +146,10 @@ impl Cause {
         self.processes = Vec::from_iter(subset.processes);
         self.elements = Vec::from_iter(subset.elements);
         (self.count, self.since, self.last_seen) = (subset.count, subset.since, subset.last_seen);
-        self.message = subset.template.map(|one| one.text()).unwrap_or_default();
+        // A template cannot blank a word.
+        if subset.numbers.len() == 1 {
+            self.message = subset.template.map(|one| one.text()).unwrap_or_default();
+        }
         let mut messages = Vec::from_iter(subset.messages);
         messages.sort_by_key(|(_, count)| Reverse(*count));
         messages.truncate(self.variants.len());
@@ -155,6 +171,7 @@ impl Cause {
     pub fn to_json(&self) -> Value {
         json!({
             "cause": self.number,
+            "causes": self.numbers,
             "errorType": self.error_type,
             "message": self.message,
             "count": self.count,

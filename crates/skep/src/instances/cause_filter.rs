@@ -19,9 +19,9 @@ const SEARCHED_CHARACTERS_MAX: usize = 64;
 /// The most texts that the broker searches for. It limits the number of conditions.
 const SEARCHED_TEXTS_MAX: usize = 16;
 
-/// Whether this is the number of one of the causes.
-pub fn is_number(causes: &[Cause], typed: &str) -> bool {
-    causes.iter().any(|cause| cause.number == typed)
+/// Whether this names one of the causes as a whole.
+pub fn is_name(causes: &[Cause], typed: &str) -> bool {
+    causes.iter().any(|cause| cause.is_named(typed))
 }
 
 /// The incidents that match `filter` and one of `typed`, if any are given. Narrows `causes` to them.
@@ -31,10 +31,14 @@ pub async fn select(
     typed: &[String],
     causes: &mut Vec<Cause>,
 ) -> Result<Vec<Stuck>, Failure> {
-    let (numbers, texts): (Vec<_>, Vec<_>) = typed
+    let (names, texts): (Vec<_>, Vec<_>) = typed
         .iter()
         .map(String::as_str)
-        .partition(|one| is_number(causes, one));
+        .partition(|one| is_name(causes, one));
+    let named = causes
+        .iter()
+        .filter(|cause| names.iter().any(|name| cause.is_named(name)));
+    let numbers = BTreeSet::from_iter(named.flat_map(|cause| cause.numbers.clone()));
     if texts.is_empty() && !numbers.is_empty() {
         filter["cause"] = json!({"$in": numbers});
     } else if numbers.is_empty()
@@ -46,20 +50,23 @@ pub async fn select(
         *causes = super::incidents::causes(api, &filter).await?;
     }
     // A cause that has appeared meanwhile would be missing from the overview.
-    let known: BTreeSet<&str> = causes.iter().map(|cause| cause.number.as_str()).collect();
+    let known = by_number(causes);
     let (mut incidents, mut subsets) = (Vec::new(), HashMap::<String, Subset>::new());
     let mut unused = BTreeSet::from_iter(texts.iter().copied());
     let take = |page: Vec<Value>| {
         for incident in &page {
             let cause = text_of(incident, "cause");
             let message = field(incident, "errorMessage").unwrap_or_default();
-            let mut is_selected = typed.is_empty() || numbers.contains(&cause.as_str());
+            let mut is_selected = typed.is_empty() || numbers.contains(&cause);
             for text in texts.iter().filter(|text| is_part(text, message)) {
                 unused.remove(text);
                 is_selected = true;
             }
-            if is_selected && known.contains(cause.as_str()) {
-                subsets.entry(cause).or_default().add(incident);
+            if is_selected && let Some(cause) = known.get(&cause) {
+                subsets
+                    .entry(cause.number.clone())
+                    .or_default()
+                    .add(incident);
                 incidents.push(Stuck::new(incident));
             }
         }
@@ -77,6 +84,13 @@ pub async fn select(
         eprintln!("warning: no open incident has the cause '{}'", line(text));
     }
     Ok(incidents)
+}
+
+fn by_number(causes: &[Cause]) -> HashMap<&String, &Cause> {
+    causes
+        .iter()
+        .flat_map(|cause| cause.numbers.iter().map(move |number| (number, cause)))
+        .collect()
 }
 
 /// A filter for at least the incidents whose messages have this part.

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::api::{Api, PAGE, Total, text_of};
 use super::arguments::{IncidentFilter, IncidentsArguments, IncidentsCommand};
 use super::cause::Cause;
-use super::cause_filter::{is_number, select};
+use super::cause_filter::{is_name, select};
 use super::filter::condition;
 use super::retry::retry;
 use super::view::{View, age, headline, listed, short, show};
@@ -25,8 +25,8 @@ pub async fn incidents(arguments: &IncidentsArguments) -> Result<(), Failure> {
     show(&arguments.shown, async || {
         let filter = open(&api, &arguments.filter).await?;
         let (mut causes, typed) = (causes(&api, &filter).await?, &arguments.cause);
-        if typed.iter().all(|typed| is_number(&causes, typed)) {
-            causes.retain(|cause| typed.is_empty() || typed.contains(&cause.number));
+        if typed.iter().all(|typed| is_name(&causes, typed)) {
+            causes.retain(|cause| typed.is_empty() || typed.iter().any(|one| cause.is_named(one)));
         } else {
             select(&api, filter, typed, &mut causes).await?;
         }
@@ -72,7 +72,7 @@ pub async fn causes(api: &Api, filter: &Value) -> Result<Vec<Cause>, Failure> {
         causes.extend(page.iter().map(Cause::new));
         page.len() == PAGE
     };
-    let path = "/incidents/statistics/by-cause";
+    let path = "/incidents/statistics/by-cause?mergeSimilar=true";
     api.each_page(path, filter, take).await?;
     Ok(causes)
 }

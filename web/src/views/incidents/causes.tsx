@@ -17,13 +17,16 @@ import {
 } from "../../words.ts";
 import { Sparkline, useCauseTrends } from "../charts/incidents.tsx";
 import { RepairDialog } from "../repair/index.tsx";
-import { type Cause, typeInWords } from "./data.ts";
+import { type Cause, numbersOf, trendOf, typeInWords } from "./data.ts";
 
 /** Causes with their numbers. `words` is the filter by which they were found, at the time `now`. */
 export function Causes(props: { items: readonly Cause[]; words: readonly Word[]; now?: Date }) {
   const { items, words, now = new Date() } = props;
   const [retried, setRetried] = useState<Cause>();
-  const trends = useCauseTrends(items, incidentFilter(words, now));
+  const numbered = items.flatMap((item) =>
+    numbersOf(item.cause).map((cause) => ({ ...item, cause })),
+  );
+  const trends = useCauseTrends(numbered, incidentFilter(words, now));
   return (
     <>
       <table class="causes cards">
@@ -51,7 +54,7 @@ export function Causes(props: { items: readonly Cause[]; words: readonly Word[];
                 <Variants {...item} />
               </td>
               <td class="minor">
-                <Sparkline trend={trends.get(item.cause)} />
+                <Sparkline trend={trendOf(item.cause, trends)} />
               </td>
               <td class="number" data-label="Instances">
                 <strong>{number(item.processInstanceCount ?? item.incidentCount)}</strong>
@@ -60,7 +63,7 @@ export function Causes(props: { items: readonly Cause[]; words: readonly Word[];
                 )}
               </td>
               <td class="minor">
-                <Ago at={item.firstCreationTime} />
+                <Ago at={item.firstSeenTime ?? item.firstCreationTime} />
               </td>
               <td data-label="Last seen">
                 <Ago at={item.lastCreationTime} />

@@ -75,6 +75,11 @@ const Incidents: View = ({ place }) => {
         </header>
         <HiddenVariables words={words} />
         <Failure error={error} />
+        {data?.isMergeIncomplete && (
+          <p class="inside muted">
+            There are too many causes to merge all similar ones. Narrow the filter.
+          </p>
+        )}
         {data && total > 0 && <Causes items={data.items} words={words} now={now} />}
         {data && total === 0 && (
           <Empty

@@ -3,16 +3,28 @@
 //! **Invariant**: the work of the gateway grows with the causes and the page, not with the
 //! incidents.
 
+mod merge;
 mod messages;
+
+use std::collections::HashMap;
 
 use serde_json::{Map, Value as Json, json};
 use skep_protocol::Feature;
+use skep_query::cause::SEPARATOR;
 use skep_query::limits::NAMES_MAX;
-use skep_query::{Entity, ListRequest, Summarize, Summary, Value, shown_instant};
+use skep_query::{
+    Condition, Entity, ListRequest, Relation, Summarize, Summary, Test, Value, shown_instant,
+};
 
-use super::{Answered, Call, Reply};
+use super::{Answered, Call, Indexes, Reply};
+use crate::rest::problem::Problem;
 use crate::rest::shape::Schemas;
 
+/// The query parameter that merges similar causes. It is off by default, because released clients
+/// compare `cause` with that of an incident.
+pub const MERGE: &str = "mergeSimilar";
+
+const FIRST_SEEN: &str = "firstSeenTime";
 const INCIDENTS: &str = "incidentCount";
 const INSTANCES: &str = "processInstanceCount";
 const FIRST: &str = "firstCreationTime";
@@ -34,24 +46,114 @@ pub async fn get_cause_statistics(call: Call) -> Answered {
     {
         names.extend(["processLabel", "elementLabel"]);
     }
-    let texts = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
-    let asked = Summarize {
-        entity: Entity::Incident.schema().name.to_owned(),
-        condition: condition.clone(),
-        by: texts(&["cause", "errorType"]),
-        time: "creationTime".to_owned(),
-        distinct: "processInstanceKey".to_owned(),
-        names: texts(&names),
+    let mut causes = summarize(
+        &call.indexes,
+        condition.clone(),
+        &["cause", "errorType"],
+        &names,
+    )
+    .await?;
+    let merged = match call.parameter(MERGE).as_deref() {
+        None | Some("false") => merge::Merged::default(),
+        Some("true") => merge::merge(&call.indexes, &mut causes).await?,
+        Some(other) => {
+            let text = format!("Expected {MERGE} to be true or false, but it is '{other}'");
+            return Err(Problem::invalid_argument(text));
+        }
     };
-    let mut causes = call.indexes.summarize(Entity::Incident, asked).await?;
     // The number of a cause breaks ties, so that pages do not overlap.
     causes.sort_by(|a, b| b.count.cmp(&a.count).then_with(|| a.values.cmp(&b.values)));
     let page = request.page(causes.iter().map(row).collect())?;
     let mut page: Json = serde_json::from_str(&page).unwrap_or_default();
-    if let Some(causes) = page["items"].as_array_mut() {
-        messages::add(&call.indexes, &condition, causes).await?;
+    if let Some(causes) = page["items"].as_array_mut().filter(|all| !all.is_empty()) {
+        messages::add(&call.indexes, &condition, causes, &merged.messages).await?;
+        recount_instances(&call.indexes, &condition, causes).await?;
+        backdate_retried(&call.indexes, &condition, causes).await?;
+    }
+    if merged.is_incomplete {
+        page["isMergeIncomplete"] = true.into();
     }
     Ok(Reply::Json(page.to_string()))
+}
+
+async fn summarize(
+    indexes: &Indexes,
+    condition: Condition,
+    by: &[&str],
+    names: &[&str],
+) -> Result<Vec<Summary>, Problem> {
+    let texts = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
+    let asked = Summarize {
+        entity: Entity::Incident.schema().name.to_owned(),
+        condition,
+        by: texts(by),
+        time: "creationTime".to_owned(),
+        distinct: "processInstanceKey".to_owned(),
+        names: texts(names),
+    };
+    indexes.summarize(Entity::Incident, asked).await
+}
+
+/// The numbers of a cause: several if it is merged.
+fn numbers_of(cause: &Json) -> impl Iterator<Item = &str> {
+    cause["cause"].as_str().unwrap_or_default().split(SEPARATOR)
+}
+
+/// Selects the incidents of these causes.
+fn incidents_of(causes: &[Json]) -> Condition {
+    let numbers = causes.iter().flat_map(numbers_of).map(Value::from);
+    Condition::Field("cause".to_owned(), Test::OneOf(numbers.collect()))
+}
+
+/// The sum of a merged cause counts an instance once for each of its messages.
+async fn recount_instances(
+    indexes: &Indexes,
+    filter: &Condition,
+    causes: &mut [Json],
+) -> Result<(), Problem> {
+    for cause in causes
+        .iter_mut()
+        .filter(|cause| numbers_of(cause).count() > 1)
+    {
+        let incidents = incidents_of(std::slice::from_ref(cause)).and(filter.clone());
+        if let Some(all) = summarize(indexes, incidents, &["errorType"], &[])
+            .await?
+            .pop()
+        {
+            cause[INSTANCES] = all.distinct.into();
+        }
+    }
+    Ok(())
+}
+
+/// A failed retry replaces an incident by a new one, so a cause was first seen with the resolved
+/// incidents of the same element instances.
+async fn backdate_retried(
+    indexes: &Indexes,
+    filter: &Condition,
+    causes: &mut [Json],
+) -> Result<(), Problem> {
+    let element = Relation::new(Entity::Incident, "elementInstanceKey", "elementInstanceKey");
+    let retried = Condition::is("state", "RESOLVED")
+        .and(incidents_of(causes))
+        .and(Condition::Related(element, Box::new(filter.clone())));
+    let retried = summarize(indexes, retried, &["cause"], &[]).await?;
+    let first: HashMap<&str, i64> = retried
+        .iter()
+        .filter_map(|one| one.values[0].text().zip(one.first))
+        .collect();
+    for cause in causes {
+        let earliest = numbers_of(cause)
+            .filter_map(|number| first.get(number).copied())
+            .min();
+        // Times have a fixed width, so they compare as text.
+        if let Some(time) = earliest.map(shown_instant)
+            && Some(time.as_str()) < cause[FIRST].as_str()
+        {
+            cause[FIRST_SEEN] = time.into();
+        }
+    }
+    Ok(())
 }
 
 fn row(summary: &Summary) -> Map<String, Json> {
@@ -64,6 +166,7 @@ fn row(summary: &Summary) -> Map<String, Json> {
         INCIDENTS: summary.count,
         INSTANCES: summary.distinct,
         FIRST: moment(summary.first),
+        FIRST_SEEN: moment(summary.first),
         LAST: moment(summary.last),
         "processDefinitionIds": summary.names.first(),
         "elementIds": summary.names.get(1),
@@ -101,6 +204,7 @@ pub fn describe_answer(schemas: &mut Schemas) -> Json {
         INCIDENTS: number,
         INSTANCES: or_null(number.clone()),
         FIRST: moment,
+        FIRST_SEEN: moment,
         LAST: moment,
         "processDefinitionIds": names,
         "elementIds": names,
@@ -113,6 +217,7 @@ pub fn describe_answer(schemas: &mut Schemas) -> Json {
     let item = json!({"type": "object", "properties": properties});
     json!({"type": "object", "required": ["items", "page"], "properties": {
         "items": {"type": "array", "items": item},
+        "isMergeIncomplete": {"type": "boolean"},
         "page": {"type": "object"},
     }})
 }

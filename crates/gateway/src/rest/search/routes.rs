@@ -81,7 +81,7 @@ impl Route {
     fn counts_causes(mut self) -> Route {
         self.request = Box::new(|_| Some((JSON, causes::describe_request())));
         self.answer = Box::new(|schemas| (200, Some((JSON, causes::describe_answer(schemas)))));
-        self
+        self.queried(&[causes::MERGE])
     }
 }
 

@@ -242,3 +242,65 @@ fn a_long_list_of_keys_is_recorded_as_its_length() {
         filter(json!({"$count": 1_000}))
     );
 }
+
+#[test]
+fn messages_that_differ_in_one_word_are_one_cause() {
+    let site = Site::new();
+    let files = ["ann", "eva", "jo b"].map(|name| format!("Cannot read file '{name}.pdf'"));
+    site.stuck("scan", &[&files[0], &files[1], &files[2], "Out of paper"]);
+    let (path, shared) = ("/incidents/statistics/by-cause", "Cannot read file '#.pdf'");
+    assert_eq!(site.post(path, &json!({}))["page"]["totalItems"], 4);
+    let merged = &site.post(&format!("{path}?mergeSimilar=true"), &json!({}))["items"][0];
+    assert_eq!(merged["message"], shared);
+    for count in ["incidentCount", "processInstanceCount", "variantCount"] {
+        assert_eq!(merged[count], 3, "{count}");
+    }
+    let selection = json!({"filter": {"incidentCause": merged["cause"]}});
+    assert_eq!(
+        site.post("/process-instances/search", &selection)["page"]["totalItems"],
+        3
+    );
+    assert_eq!(
+        site.json(&["incidents", "--cause", "eva.pdf"])[0]["message"],
+        files[1]
+    );
+
+    let cause = &site.json(&["incidents", "--cause", shared])[0];
+    let number = cause["cause"].as_str().unwrap();
+    site.prints(
+        &[
+            "incidents",
+            "retry",
+            "--cause",
+            number,
+            "--yes",
+            "--wait=0s",
+        ],
+        "\n3 wait for a worker",
+    );
+    assert_eq!(site.json(&["incidents"]).len(), 1);
+}
+
+#[test]
+fn a_failed_retry_keeps_when_a_cause_was_first_seen() {
+    let site = Site::new();
+    let instance = site.stuck("oven", &["no gas"]).remove(0);
+    let before = site.json(&["incidents"]).remove(0);
+    site.skep(&["incidents", "retry", "--process=work", "--yes", "--wait=0s"]);
+    let asked = json!({"type": "oven", "timeout": 60_000, "maxJobsToActivate": 1});
+    let jobs = site.post("/jobs/activation", &asked);
+    let path = format!(
+        "/jobs/{}/failure",
+        jobs["jobs"][0]["jobKey"].as_str().unwrap()
+    );
+    site.post(&path, &json!({"retries": 0, "errorMessage": "no gas"}));
+    let after = site.json(&["incidents"]).remove(0);
+    assert_eq!(after["since"], before["since"]);
+    assert_ne!(after["lastSeen"], before["lastSeen"]);
+
+    // A later occurrence of a cause that was gone starts anew.
+    site.skep(&["cancel", &instance]);
+    site.stuck("oven", &["no gas"]);
+    let again = site.json(&["incidents"]).remove(0);
+    assert_eq!(again["since"], again["lastSeen"]);
+}

@@ -3,14 +3,14 @@
 //! Messages can be long and all different, so they are counted by their hashes, and few are read.
 
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use axum::http::StatusCode;
 use serde_json::{Value as Json, json};
 use skep_query::cause::{self, Template};
 use skep_query::{Condition, Entity, Group, Test, Value};
 
-use super::{EXAMPLE, INCIDENTS};
+use super::{EXAMPLE, INCIDENTS, incidents_of, numbers_of};
 use crate::limits::{
     CAUSE_CHARACTERS_MAX, CAUSE_REFINEMENTS_MAX, CAUSE_VARIANTS_MAX, EXAMPLES_AT_ONCE,
     VARIANT_INCIDENTS_AT_ONCE,
@@ -22,11 +22,12 @@ use crate::rest::search::row::Row;
 const KEY: &str = "incidentKey";
 const MESSAGE: &str = "errorMessage";
 
-/// Completes the causes of the incidents that match `filter`.
+/// Completes the causes of the incidents that match `filter`. `merged` has the messages of merged ones.
 pub async fn add(
     indexes: &Indexes,
     filter: &Condition,
     mut causes: &mut [Json],
+    merged: &HashMap<String, String>,
 ) -> Result<(), Problem> {
     while !causes.is_empty() {
         let (chunk, rest) = causes.split_at_mut(chunk_length(causes));
@@ -51,7 +52,9 @@ pub async fn add(
             let Some(template) = describe(cause, &variants, &rows) else {
                 continue;
             };
-            let message = if (1..=CAUSE_VARIANTS_MAX).contains(&variants.len()) {
+            let message = if let Some(shared) = merged.get(number_of(cause)) {
+                shared.clone()
+            } else if (1..=CAUSE_VARIANTS_MAX).contains(&variants.len()) {
                 template.text()
             } else {
                 let incidents = filter.clone().and(Condition::is("cause", number_of(cause)));
@@ -81,10 +84,10 @@ fn number_of(cause: &Json) -> &str {
 }
 
 fn variants_of<'g>(cause: &Json, groups: &'g [Group]) -> Vec<&'g Group> {
-    let number = Some(number_of(cause));
+    let numbers: HashSet<_> = numbers_of(cause).map(Some).collect();
     groups
         .iter()
-        .filter(|group| group.values[0].text() == number)
+        .filter(|group| numbers.contains(&group.values[0].text()))
         .collect()
 }
 
@@ -94,8 +97,7 @@ async fn count_variants(
     filter: &Condition,
     causes: &[Json],
 ) -> Result<Vec<Group>, Problem> {
-    let numbers = causes.iter().map(number_of).map(Value::from).collect();
-    let condition = Condition::Field("cause".to_owned(), Test::OneOf(numbers)).and(filter.clone());
+    let condition = incidents_of(causes).and(filter.clone());
     let mut count = counted(Entity::Incident, condition, &["cause", "errorHashCode"]);
     count.highest = Some(KEY.to_owned());
     let mut groups = match indexes.count(Entity::Incident, count).await {
