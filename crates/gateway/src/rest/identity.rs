@@ -5,6 +5,7 @@ mod entities;
 mod explanation;
 mod own;
 mod password;
+mod schemas;
 mod searches;
 
 use std::sync::Arc;
@@ -73,7 +74,7 @@ fn routes_of<B: Body>() -> Vec<Route> {
         Route::new(Method::POST, text!("/{all}"), Rule::All(on, Create), text!("Create {a} {kind}"), entities::create::<B>),
         Route::new(Method::GET, one, Rule::Path(on, Read), text!("Show {a} {kind}"), entities::show::<B>),
         Route::new(Method::DELETE, one, Rule::Path(on, Delete), text!("Delete {a} {kind}"), entities::delete::<B>),
-        Route::new(Method::POST, text!("/{all}/search"), Rule::Filtered(on, Read), text!("Find {kind}s"), move |asked, body| searches::entities(asked, kind, body)),
+        Route::new(Method::POST, text!("/{all}/search"), Rule::Filtered(on, Read), text!("Find {kind}s"), move |asked, body| searches::entities(asked, kind, body)).finds_identities(kind),
         match kind {
             Kind::Authorization => Route::new(Method::PUT, one, Rule::Path(on, Update), "Change an authorization", entities::update_authorization),
             _ => Route::new(Method::PUT, one, Rule::Path(on, Update), text!("Change a {kind}"), entities::update::<B>),
@@ -86,7 +87,7 @@ fn routes_of<B: Body>() -> Vec<Route> {
         routes.extend([
             Route::new(Method::PUT, path, Rule::Path(on, Update), text!("Add a {member} to a {kind}"), change(IdentityIntent::Create)),
             Route::new(Method::DELETE, path, Rule::Path(on, Update), text!("Remove a {member} from a {kind}"), change(IdentityIntent::Delete)),
-            Route::new(Method::POST, text!("{one}/{members}/search"), Rule::Filtered(on, Read), text!("Find the {member}s of a {kind}"), move |asked, body| searches::members(asked, kind, member, body)),
+            Route::new(Method::POST, text!("{one}/{members}/search"), Rule::Filtered(on, Read), text!("Find the {member}s of a {kind}"), move |asked, body| searches::members(asked, kind, member, body)).finds_members(member),
         ]);
     }
     routes
@@ -98,11 +99,11 @@ pub fn routes() -> Vec<Route> {
     let mut routes = vec![
         Route::new(Method::POST, "/setup/user", Rule::Open, "Create the first administrator", entities::set_up),
         Route::new(Method::POST, "/authorizations/explanation", Rule::Authenticated, "Explain why a caller may or may not do something", explanation::explain),
-        Route::new(Method::POST, "/groups/{groupId}/roles/search", Rule::Filtered(ResourceType::Group, Read), "Find the roles of a group", searches::roles_of_group),
+        Route::new(Method::POST, "/groups/{groupId}/roles/search", Rule::Filtered(ResourceType::Group, Read), "Find the roles of a group", searches::roles_of_group).finds_identities(Kind::Role),
         Route::new(Method::GET, "/authentication/me", Rule::Authenticated, "Who the client is", own::me),
         Route::new(Method::GET, "/authentication/me/permissions", Rule::Authenticated, "The client's effective permissions", own::permissions),
         Route::new(Method::PUT, "/authentication/me/password", Rule::Authenticated, "Change the client's own password", password::change),
-        Route::new(Method::POST, "/authentication/me/authorizations/search", Rule::Authenticated, "Find the client's authorizations", searches::own_authorizations),
+        Route::new(Method::POST, "/authentication/me/authorizations/search", Rule::Authenticated, "Find the client's authorizations", searches::own_authorizations).finds_own_authorizations(),
     ];
     routes.extend(routes_of::<UserRequest>());
     routes.extend(routes_of::<GroupRequest>());

@@ -273,3 +273,29 @@ fn a_watched_list_changes_with_the_instances() {
     site.skep(&["cancel", &instance]);
     watched.await_line("TERMINATED");
 }
+
+#[test]
+fn openapi_describes_the_identity_searches() {
+    let site = Site::new();
+    let api: Value =
+        serde_json::from_str(&request(site.port, "GET", "/v2/openapi.json", "").1).unwrap();
+    for (path, field) in [
+        ("/users/search", "email"),
+        ("/roles/{roleId}/clients/search", "clientId"),
+        ("/groups/{groupId}/roles/search", "roleId"),
+        ("/authentication/me/authorizations/search", "ownerId"),
+    ] {
+        let properties =
+            |body: &Value| body["content"]["application/json"]["schema"]["properties"].clone();
+        let operation = &api["paths"][path]["post"];
+        assert!(
+            properties(&operation["requestBody"])["filter"]["properties"][field].is_object(),
+            "{path}"
+        );
+        let item = &properties(&operation["responses"]["200"])["items"]["items"];
+        let item = item["$ref"]
+            .as_str()
+            .map_or(item, |name| api.pointer(&name[1..]).unwrap());
+        assert!(item["properties"][field].is_object(), "{path}");
+    }
+}

@@ -13,7 +13,7 @@ use crate::rest::asked::{Asked, JsonText};
 use crate::rest::problem::Problem;
 
 /// The fields to filter and sort by, with the id first.
-const fn fields(kind: Kind) -> &'static [&'static str] {
+pub const fn fields(kind: Kind) -> &'static [&'static str] {
     match kind {
         Kind::User => &["username", "name", "email"],
         Kind::Client => &["clientId"],

@@ -58,6 +58,12 @@ pub fn entity(schemas: &mut Schemas, of: Entity) -> Value {
 /// A page of entities.
 pub fn page(schemas: &mut Schemas, of: Entity) -> Value {
     let item = entity(schemas, of);
+    let schema = page_of(schemas, &item);
+    named(schemas, name_of(of) + "Page", schema)
+}
+
+/// A page of items with this schema.
+pub fn page_of(schemas: &mut Schemas, item: &Value) -> Value {
     let cursor = json!({"anyOf": [text(), {"type": "null"}]});
     let about = json!({
         "type": "object",
@@ -70,12 +76,11 @@ pub fn page(schemas: &mut Schemas, of: Entity) -> Value {
         },
     });
     let about = named(schemas, "Page".to_owned(), about);
-    let schema = json!({
+    json!({
         "type": "object",
         "required": ["items", "page"],
         "properties": {"items": {"type": "array", "items": item}, "page": about},
-    });
-    named(schemas, name_of(of) + "Page", schema)
+    })
 }
 
 /// The body of a search.
@@ -90,19 +95,23 @@ pub fn request(schemas: &mut Schemas, of: Entity) -> Value {
     let sortable = fields
         .filter(|field| field.sortable)
         .map(|field| field.name);
-    let sortable: Vec<&str> = sortable.collect();
+    let schema = request_of(&filters, &Vec::from_iter(sortable));
+    named(schemas, name_of(of) + "Search", schema)
+}
+
+/// The body of a search with these filters and sort fields.
+pub fn request_of(filters: &Map<String, Value>, sortable: &[&str]) -> Value {
     let order = json!({"type": "string", "enum": ["ASC", "DESC"]});
     let sort = json!({"field": {"type": "string", "enum": sortable}, "order": order});
     let page = json!({
         "from": {"type": "integer"}, "limit": {"type": "integer"}, "after": text(), "before": text(),
     });
-    let schema = json!({
+    json!({
         "type": "object",
         "properties": {
             "filter": {"type": "object", "properties": filters},
             "sort": {"type": "array", "items": {"type": "object", "properties": sort}},
             "page": {"type": "object", "properties": page},
         },
-    });
-    named(schemas, name_of(of) + "Search", schema)
+    })
 }

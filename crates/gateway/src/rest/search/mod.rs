@@ -17,7 +17,7 @@ mod causes;
 mod charts;
 mod decisions;
 mod definitions;
-mod describe;
+pub mod describe;
 mod entities;
 mod instances;
 mod job_statistics;
