@@ -14,6 +14,7 @@ use crate::backup::find::{
 use crate::backup::store::Store;
 use crate::failure::{Code, Failure};
 use crate::instances::{Api, ConsentArguments, RestArguments, is_consented};
+use crate::text::counted;
 use crate::{output, table};
 
 /// Instances of each kind in a preview.
@@ -109,8 +110,12 @@ pub async fn run(
     let inputs = count_inputs(&report, Outcome::Restorable);
     if ready + inputs > 0 && !dry_run {
         let question = match inputs {
-            0 => format!("Bring {ready} instances back?"),
-            _ => format!("Bring {ready} instances and {inputs} inputs back?"),
+            0 => format!("Bring {} back?", counted(ready, "instance")),
+            _ => format!(
+                "Bring {} and {} back?",
+                counted(ready, "instance"),
+                counted(inputs, "input")
+            ),
         };
         if !is_consented(&arguments.consent, &question)? {
             return output::print_line(format_args!("Nothing was changed"));
@@ -193,7 +198,10 @@ fn verdict(report: &Report, running_fails: bool) -> Result<(), Failure> {
         0 => Ok(()),
         _ if report.instances.is_empty() => Err(none_found(report)),
         count => {
-            let text = format!("{count} instances did not come back, for the reasons above");
+            let text = format!(
+                "{} did not come back, for the reasons above",
+                counted(count, "instance")
+            );
             Err(Failure::new(Code::Refused, text))
         }
     }
@@ -238,14 +246,18 @@ fn preview(report: &Report) -> Result<(), Failure> {
     output::print(format_args!("{}", inputs_table(&report.inputs)))?;
     print_warnings(&ready);
     let (can, all) = (ready.len(), report.instances.len() + missing);
-    output::print_line(format_args!("{can} of {all} instances can come back"))
+    output::print_line(format_args!(
+        "{can} of {} can come back",
+        counted(all, "instance")
+    ))
 }
 
 /// The new key of each instance.
 fn outcome(sent: &[&Instance]) -> Result<(), Failure> {
     print_table("IS BACK AS", sent, usize::MAX)?;
     let count = sent.iter().filter(|one| is_accepted(one)).count();
-    output::print_line(format_args!("{count} instances are back"))
+    let verb = if count == 1 { "is" } else { "are" };
+    output::print_line(format_args!("{} {verb} back", counted(count, "instance")))
 }
 
 fn print_table(heading: &str, instances: &[&Instance], limit: usize) -> Result<(), Failure> {

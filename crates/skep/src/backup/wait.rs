@@ -102,11 +102,11 @@ pub async fn until_completed(
         }
         if Instant::now() >= deadline {
             let text = format!(
-                "backup {id} is still {} after {}s: {} of {} partitions are completed. It is still running; wait again with a longer --timeout",
+                "backup {id} is still {} after {}s: {} of {} completed. It is still running; wait again with a longer --timeout",
                 report.state,
                 timeout.as_secs(),
                 report.completed(),
-                report.details.len()
+                crate::text::counted(report.details.len(), "partition")
             );
             return Err(Failure::new(Code::TimedOut, text).into());
         }

@@ -83,8 +83,8 @@ pub fn say(restored: &Restored, config: &BrokerConfig, nonce: &str) {
     }
     if restored.added > 0 {
         warn!(
-            "The backup has {} partitions, and partitionsCount is {}: {} begin without any instances. If that is not what you want, correct partitionsCount on all brokers, empty their data directories, and restore again",
-            config.partitions_count - restored.added,
+            "The backup has {}, and partitionsCount is {}: {} begin without any instances. If that is not what you want, correct partitionsCount on all brokers, empty their data directories, and restore again",
+            crate::text::counted(config.partitions_count - restored.added, "partition"),
             config.partitions_count,
             restored.added,
         );

@@ -427,7 +427,7 @@ fn find_and_restore(root: User, ann: User, south: &str) {
     grant("BACKUP --permission RESTORE");
     ann.gets(REFUSED, restore, "CREATE_PROCESS_INSTANCE");
     grant("PROCESS_DEFINITION --permission CREATE_PROCESS_INSTANCE");
-    ann.gets(0, restore, "1 instances are back");
+    ann.gets(0, restore, "1 instance is back");
     assert!(!root.gets(0, "instances active", "north").contains("south"));
     let end = Instant::now() + TIMEOUT;
     while !root.gets(0, "identity skipped-workers", "").contains("ann") {

@@ -242,7 +242,7 @@ fn each_instance_is_restored_from_just_before_its_end() {
     let called = called["items"][0]["processInstanceKey"].as_str().unwrap();
     let text = place.skep(&["restore", "--instances", called, "--yes"]);
     assert!(
-        text.contains(&caller) && text.contains("1 instances are back"),
+        text.contains(&caller) && text.contains("1 instance is back"),
         "{text}"
     );
     let restore = ["restore", "--instances", "--state", "cancelled", "--yes"];
