@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { backupProblems, type Recovery } from "../src/views/backups/data.ts";
-import { afterKey, extended, type History, layout, pointAt } from "../src/views/backups/history.ts";
+import {
+  afterKey,
+  extended,
+  type History,
+  layout,
+  pointAt,
+  withIdle,
+} from "../src/views/backups/history.ts";
 import { workAtRisk } from "../src/views/backups/status.tsx";
 
 const history: History = {
@@ -83,4 +90,18 @@ test("a damaged backup is named once, with its repair", () => {
   const advice = "If the repair finds no copy, take a new backup and delete the damaged one.";
   assert.deepEqual(backupProblems(status, backups), [problem, advice]);
   assert.deepEqual(backupProblems({ ...status, problem }, backups), [problem, advice]);
+});
+
+test("a timeline is idle only as far as all of its work is archived", () => {
+  const idle = (changed: Partial<Recovery>) =>
+    layout(history, 9000).lanes.flatMap(
+      (lane) =>
+        withIdle(lane, { ...status, timeline: 2, restorePointMs: 7000, ...changed }).idle ?? [],
+    );
+  assert.deepEqual(idle({}), [{ fromMs: 7000, toMs: 9000 }]);
+  assert.deepEqual(idle({ millisecondsBehind: 500 }), [{ fromMs: 7000, toMs: 8500 }]);
+  assert.deepEqual(idle({ millisecondsBehind: 2000 }), []);
+  assert.deepEqual(idle({ millisecondsBehind: null }), []);
+  assert.deepEqual(idle({ continuous: false }), []);
+  assert.deepEqual(idle({ restorable: false }), []);
 });

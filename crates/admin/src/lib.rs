@@ -12,6 +12,7 @@
 
 mod backups;
 mod brokers;
+pub mod checks;
 pub mod conditions;
 pub mod diverged;
 mod error;

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{Reply, RequestError};
 use crate::{
-    backups, brokers, diverged, exporters, instances, members, orders, record, recovery, restores,
-    standby, standby_steps,
+    backups, brokers, checks, diverged, exporters, instances, members, orders, record, recovery,
+    restores, standby, standby_steps,
 };
 
 /// The admin service of a broker, in this process or another.
@@ -116,6 +116,10 @@ operations! {
     Read list_backups(ListBackups { prefix: String }) -> Vec<backups::Backup>;
     /// Deletes a backup, if it exists.
     Write delete_backup(DeleteBackup { id: u64 }) -> ();
+    /// Starts a verification or rehearsal on this broker, which continues after the response.
+    Write start_backup_check(StartBackupCheck { id: u64, kind: checks::Kind }) -> checks::Check;
+    /// Lists this broker's recent verifications and rehearsals, newest first.
+    Read list_backup_checks(ListBackupChecks {}) -> Vec<checks::Check>;
     /// Gets the latest checkpoint and completed backup of each partition.
     Read get_backup_state(GetBackupState {}) -> backups::LatestCheckpoints;
     /// Begins a new generation of backup ids.

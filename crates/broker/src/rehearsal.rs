@@ -28,6 +28,7 @@ use skep_engine::running_instances;
 use skep_engine::tables::clock;
 use skep_management::{Level, LoggerLevels, Loggers, NotSet};
 use skep_partition::Bookkeeping;
+use skep_recovery::checks::{Checks, Rehearsed, Running};
 use skep_recovery::planning::continuation;
 use skep_recovery::restore::{RestoreRequest, WantedPoint, restore};
 use skep_state::Store;
@@ -42,31 +43,6 @@ use crate::broker::Broker;
 
 /// How long the restored broker may take until it leads all partitions.
 const START_TIMEOUT: Duration = Duration::from_secs(10 * 60);
-
-/// The running process instances by the id of their process.
-pub type Running = BTreeMap<String, u64>;
-
-/// A rehearsal that has shown that the backup can be restored.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Rehearsed {
-    /// The backup.
-    pub backup: BackupId,
-    /// When it was begun, in milliseconds since 1970.
-    pub taken_at_ms: u64,
-    /// Up to when the journal continues it; what was done later would be missing. `None` if it does
-    /// not.
-    pub continued_until_ms: Option<u64>,
-    /// Number of partitions.
-    pub partitions: u32,
-    /// The instances that went on.
-    pub running: Running,
-    /// How long the restore took.
-    pub restored_in: Duration,
-    /// How long the broker took until it led all partitions.
-    pub started_in: Duration,
-    /// What the restore leaves out.
-    pub notes: Vec<String>,
-}
 
 /// Why a backup could not be restored, or is not what was expected.
 #[derive(Debug, Error)]
@@ -218,6 +194,14 @@ pub async fn rehearse(
         restored_in,
         started_in,
         notes,
+    })
+}
+
+/// The checks of a running broker, which rehearses in the system's temporary directory.
+pub fn checks(config: &BrokerConfig) -> Checks {
+    Checks::new(config, |config, store, id, progress, cancel| {
+        let parent = std::env::temp_dir();
+        Box::pin(async move { Ok(rehearse(config, store, id, &parent, progress, cancel).await?) })
     })
 }
 

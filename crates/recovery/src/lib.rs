@@ -1,5 +1,6 @@
 //! Rebuilds state from a backup store.
 
+pub mod checks;
 pub mod diverged;
 pub mod drill;
 pub mod identity;

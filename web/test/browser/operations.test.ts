@@ -11,6 +11,12 @@ test("a backup is taken, and tells how to go back to it", async () => {
     await backup.locator("summary").getByText("Complete").waitFor();
     await backup.locator("summary").press("Enter");
     await page.getByText(`skep restore cluster --backupId=${id}`).waitFor();
+    await backup.getByRole("button", { name: "Verify" }).click();
+    await backup.getByText("Verification passed").waitFor();
+    await backup
+      .locator("summary")
+      .getByText(/^verified/)
+      .waitFor();
     await picture(page, "backup");
   });
 });

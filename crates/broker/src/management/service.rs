@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
+use skep_admin::checks::Check;
 use skep_admin::exporters::{BrokerExporters, Directives, ExporterChanged, ExporterReport};
 use skep_admin::members::{ClusterStatus, QuorumRecovery};
 use skep_admin::standby::{ChangeReport, StandbyStatus};
@@ -20,6 +21,7 @@ use skep_gateway::{Purges, change_clock};
 use skep_management::Node as _;
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
 use skep_protocol::{Fence, PartitionId};
+use skep_recovery::checks::Checks;
 use skep_recovery::planning::preview;
 use skep_system::clock::now_ms;
 
@@ -38,6 +40,7 @@ pub struct AdminService {
     generates_backup_ids: bool,
     is_continuous: bool,
     purges: Purges,
+    checks: Checks,
 }
 
 impl AdminService {
@@ -53,6 +56,7 @@ impl AdminService {
             assess_timeout: request_timeout / 3 * 2,
             generates_backup_ids: config.backup.automatic_backups().is_some(),
             is_continuous: config.backup.continuous.is_some(),
+            checks: crate::rehearsal::checks(config),
             purges: Purges {
                 is_test_mode: config.controls_clock,
                 automatic_backups: config.backup.automatic_backups(),
@@ -116,6 +120,16 @@ impl Service for AdminService {
         let deleted = self.node.delete_backup(BackupId(request.id)).await;
         self.node.metrics.kept.note_store_change();
         deleted
+    }
+
+    async fn start_backup_check(&self, request: admin::StartBackupCheck) -> Reply<Check> {
+        let backup = self.get_backup(admin::GetBackup { id: request.id }).await?;
+        let (store, shown) = (self.node.store()?.clone(), self.node.metrics.kept.clone());
+        self.checks.start(store, shown, &backup, request.kind)
+    }
+
+    async fn list_backup_checks(&self, _: admin::ListBackupChecks) -> Reply<Vec<Check>> {
+        Ok(self.checks.list())
     }
 
     async fn get_backup_state(&self, _: admin::GetBackupState) -> Reply<admin::LatestCheckpoints> {

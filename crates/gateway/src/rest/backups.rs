@@ -95,7 +95,7 @@ impl<T: Shape + serde::Serialize> Answer for Accepted<T> {
 }
 
 /// The id in the path: a positive number.
-fn id(asked: &Asked) -> Result<u64, Problem> {
+pub fn id(asked: &Asked) -> Result<u64, Problem> {
     match asked.key()? {
         id @ 1.. => Ok(id.unsigned_abs()),
         id => Err(not_positive(id)),

@@ -8,6 +8,7 @@ mod ad_hoc;
 mod admin;
 mod agents;
 mod asked;
+mod backup_checks;
 mod backup_history;
 mod backups;
 mod batch_dry_runs;

@@ -19,11 +19,11 @@ use super::older::Older;
 use super::problem::Problem;
 use super::shape::Schemas;
 use super::{
-    activation, ad_hoc, agents, backup_history, backups, batches, brokers, clock, cluster,
-    cluster_backups, cluster_variables, conditionals, decisions, documents, elements, expressions,
-    global_listeners, identity, instances, jobs, live, messages, modification, openapi, rebalance,
-    recovery, resources, restoration, restoration_jobs, search, secrets, skipped_workers, standby,
-    usage, user_tasks, whole_cluster,
+    activation, ad_hoc, agents, backup_checks, backup_history, backups, batches, brokers, clock,
+    cluster, cluster_backups, cluster_variables, conditionals, decisions, documents, elements,
+    expressions, global_listeners, identity, instances, jobs, live, messages, modification,
+    openapi, rebalance, recovery, resources, restoration, restoration_jobs, search, secrets,
+    skipped_workers, standby, usage, user_tasks, whole_cluster,
 };
 use crate::access::Rule;
 
@@ -255,6 +255,9 @@ fn commands() -> Vec<Route> {
         Route::new(POST, "/backups/runtime/state/sync", All(R::Backup, P::Read), "Get the backup state, which is always read from the store", backups::state),
         Route::new(GET, "/backups/runtime/{backupId}", All(R::Backup, P::Read), "Get a backup", backups::get),
         Route::new(DELETE, "/backups/runtime/{backupId}", All(R::Backup, P::Delete), "Delete a backup", backups::delete),
+        Route::new(POST, "/backups/runtime/{backupId}/verification", All(R::Backup, P::Create), "Start to verify a backup", backup_checks::verify),
+        Route::new(POST, "/backups/runtime/{backupId}/rehearsal", All(R::Backup, P::Restore), "Start to rehearse the restore of a backup", backup_checks::rehearse),
+        Route::new(GET, "/backups/checks", All(R::Backup, P::Read), "List recent verifications and rehearsals", backup_checks::list),
         Route::new(GET, "/backups/recovery", All(R::Backup, P::Read), "Get the recovery status and the current RPO", backup_history::status),
         Route::new(GET, "/backups/schedule", All(R::Backup, P::Read), "Get the time of the next scheduled backup", backup_history::schedule),
         Route::new(GET, "/backups/timelines", All(R::Backup, P::Read), "Get the timelines, restorable ranges and gaps", backup_history::timelines).queried(&["sinceMs"]),

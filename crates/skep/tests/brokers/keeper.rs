@@ -6,7 +6,7 @@ use std::time::Instant;
 use serde_json::Value;
 
 use crate::common::orders::deploy;
-use crate::common::{PAUSE, Place, TIMEOUT};
+use crate::common::{PAUSE, Place, TIMEOUT, request};
 
 fn completed(place: &Place) -> Vec<u64> {
     let listed = place.skep(&["backup", "list", "--json"]);
@@ -81,5 +81,50 @@ fn backups_are_taken_deleted_and_rehearsed_by_themselves() {
     std::fs::remove_dir_all(chunks).unwrap();
     let (code, told) = place.fails(&rehearse);
     assert!(code >= 10, "the code of a restore: {code} {told}");
+    assert_eq!(std::fs::read_dir(scratch.path()).unwrap().count(), 0);
+}
+
+#[test]
+fn a_broker_verifies_and_rehearses_a_backup_on_request() {
+    let mut place = Place::new(2);
+    let (port, scratch) = (place.serve_rest(), tempfile::tempdir().unwrap());
+    place.set("TMPDIR", scratch.path().to_str().unwrap());
+    let _broker = place.start();
+    deploy(&place);
+    place.skep(&["start", "order", "--count", "3"]);
+    place.take_backup(1);
+    let get = |path: &str| -> Value {
+        serde_json::from_str(&request(port, "GET", &format!("/v2/backups/{path}"), "").1).unwrap()
+    };
+    let start = |id: u64, kind: &str| {
+        request(
+            port,
+            "POST",
+            &format!("/v2/backups/runtime/{id}/{kind}"),
+            "",
+        )
+        .0
+    };
+    let check = |kind: &str, state: &str, detail: &str| {
+        assert_eq!(start(1, kind), 202);
+        until("the check ends", || get("checks")[0]["state"] != "RUNNING");
+        let ended = &get("checks")[0];
+        assert!(
+            ended["state"] == state && ended["detail"].as_str().unwrap().contains(detail),
+            "{ended}"
+        );
+    };
+    assert_eq!(start(2, "verification"), 404);
+    check("verification", "PASSED", "sound");
+    assert_eq!(get("runtime/1")["sound"], true);
+    check("rehearsal", "PASSED", "Running instances: 3.");
+    // The broker still works, and still owns its store.
+    place.skep(&["start", "order"]);
+    place.take_backup(2);
+
+    std::fs::remove_dir_all(place.directory.path().join("backups/chunks")).unwrap();
+    check("rehearsal", "FAILED", "chunk");
+    check("verification", "FAILED", "verify 1 --repair");
+    assert_eq!(get("runtime/1")["sound"], false);
     assert_eq!(std::fs::read_dir(scratch.path()).unwrap().count(), 0);
 }

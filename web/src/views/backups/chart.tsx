@@ -104,6 +104,7 @@ function Drawing({ lane, lanes, axis, point }: Omit<Properties, "choose"> & { la
         <line data-mark="branch" {...along(branchMs, branchMs)} y1={parentY + SNAP} />
       )}
       <line data-mark="period" {...along(lane.fromMs, lane.toMs)} />
+      {lane.idle && <line data-mark="idle" {...along(lane.idle.fromMs, lane.idle.toMs)} />}
       {lane.ranges.map(({ fromMs, toMs }) => (
         <line key={fromMs} data-mark="range" {...along(fromMs, toMs)} />
       ))}
@@ -139,7 +140,8 @@ function Legend() {
     "Abandoned backup": <Marker isAbandoned />,
     "Damaged backup": <Marker isDamaged />,
     Restorable: line("range"),
-    "Idle or not archived": line("period"),
+    "Idle, all work archived": line("idle"),
+    "Nothing archived": line("period"),
     Gap: line("gap"),
     "Damaged archive": line("damaged-range"),
     Branch: line("branch"),

@@ -50,6 +50,16 @@ export function recoveryStatus(signal: AbortSignal): Promise<Recovery> {
   return call("GET", "/backups/recovery", { signal });
 }
 
+/** Sends a command that may need the credentials of an operator. `refused` begins that error. */
+export async function asOperator(path: string, body: object, refused: string): Promise<void> {
+  try {
+    await call("POST", path, { body, staysOnPage: true });
+  } catch (error) {
+    if (!(error instanceof Problem) || error.status !== 401) throw error;
+    throw new Error(`${refused} Operator credentials (those of the management API) are required.`);
+  }
+}
+
 export const repairCommand = (id: string) => `skep backup verify ${id} --repair`;
 
 const IF_UNREPAIRABLE =

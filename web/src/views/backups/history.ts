@@ -48,6 +48,8 @@ export interface Lane extends Timeline, Span {
   backups: Base[];
   ranges: Span[];
   gaps: Gap[];
+  /** The period after the newest restore point in which there was no work to archive. */
+  idle?: Span;
 }
 
 /** A chosen time on a timeline, which may be that of a backup. */
@@ -102,6 +104,15 @@ export function layout(history: History, nowMs: number): { lanes: Lane[]; axis: 
   const toMs = Math.max(nowMs, ...lanes.map((lane) => lane.toMs));
   const fromMs = Math.min(toMs - 1000, ...lanes.map((lane) => lane.fromMs));
   return { lanes, axis: { fromMs, toMs } };
+}
+
+/** Marks the idle end of the current timeline. The store alone cannot tell it from missing work. */
+export function withIdle(lane: Lane, status: Recovery | undefined): Lane {
+  if (!status?.continuous || !status.restorable || status.timeline !== lane.timeline) return lane;
+  if (status.restorePointMs == null || status.millisecondsBehind == null) return lane;
+  const fromMs = Math.max(lane.fromMs, status.restorePointMs);
+  const toMs = lane.toMs - status.millisecondsBehind;
+  return fromMs < toMs ? { ...lane, idle: { fromMs, toMs } } : lane;
 }
 
 /** The point at a time, or the nearest backup within `snapMs`. */

@@ -2,7 +2,7 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { isReadOnly, may } from "../../access/rights.ts";
-import { call, Problem } from "../../api/client.ts";
+import { call } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
 import { moment } from "../../moments.ts";
@@ -12,7 +12,9 @@ import { Head } from "../../ui/head.tsx";
 import { Dialog, Empty, Failure, Title } from "../../ui/parts.tsx";
 import { type Kind, State } from "../../ui/state.tsx";
 import { Ago, Time } from "../../ui/time.tsx";
+import { Checks } from "./checks.tsx";
 import {
+  asOperator,
   type Backup,
   backupProblems,
   listBackups,
@@ -105,6 +107,7 @@ const Backups: View = ({ place }) => {
       {all.length > 0 && (
         <Timelines
           history={history.data && !history.error ? extended(history.data, status) : undefined}
+          status={status}
           error={history.error}
           query={place.query}
         />
@@ -123,6 +126,7 @@ const Backups: View = ({ place }) => {
             backup={backup}
             base={bases.get(backup.backupId)}
             isOpen={chosen === backup.backupId}
+            changed={backups.reload}
           />
         ))}
       </ol>
@@ -137,8 +141,13 @@ const Backups: View = ({ place }) => {
   );
 };
 
-function Entry(props: { backup: Backup; base: Base | undefined; isOpen: boolean }) {
-  const { backup, base, isOpen } = props;
+function Entry(props: {
+  backup: Backup;
+  base: Base | undefined;
+  isOpen: boolean;
+  changed: () => void;
+}) {
+  const { backup, base, isOpen, changed } = props;
   const isDamaged = backup.sound === false || base?.damaged === true;
   const isRestorable = backup.state === "COMPLETED" && !isDamaged;
   const [kind, word]: [Kind, string] = isDamaged
@@ -169,6 +178,9 @@ function Entry(props: { backup: Backup; base: Base | undefined; isOpen: boolean 
         </summary>
         <div class="inside work">
           {backup.failureReason && <Failure error={new Error(backup.failureReason)} />}
+          {backup.state === "COMPLETED" && isOpen && (
+            <Checks id={backup.backupId} isRestorable={isRestorable} changed={changed} />
+          )}
           {(isDamaged || backup.indexDamaged) && (
             <Repair id={backup.backupId} isRestorable={isRestorable} />
           )}
@@ -244,14 +256,7 @@ function took({ createdAt, lastUpdatedAt, state }: Part): string {
 function Take({ last, close, done }: { last: bigint; close: () => void; done: () => void }) {
   const [id, setId] = useState(String(last + 1n));
   const submit = async () => {
-    await call("POST", "/backups/runtime", { body: { backupId: id }, staysOnPage: true }).catch(
-      (error: unknown) => {
-        if (!(error instanceof Problem) || error.status !== 401) throw error;
-        throw new Error(
-          "No backup was taken. Operator credentials (those of the management API) are required.",
-        );
-      },
-    );
+    await asOperator("/backups/runtime", { backupId: id }, "No backup was taken.");
     done();
   };
   return (

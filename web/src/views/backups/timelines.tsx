@@ -6,7 +6,8 @@ import { refine } from "../../router.ts";
 import { Failure } from "../../ui/parts.tsx";
 import { Time } from "../../ui/time.tsx";
 import { Chart } from "./chart.tsx";
-import { type History, iso, type Lane, layout, type Point } from "./history.ts";
+import type { Recovery } from "./data.ts";
+import { type History, iso, type Lane, layout, type Point, withIdle } from "./history.ts";
 import { RestorePreview } from "./preview.tsx";
 
 /** Milliseconds without a key press before a point is previewed, which lists the log archive. */
@@ -34,10 +35,11 @@ function targetOf({ timeline, timeMs, backupId }: Point): Record<string, string>
 
 export function Timelines(props: {
   history: History | undefined;
+  status: Recovery | undefined;
   error: Error | undefined;
   query: URLSearchParams;
 }) {
-  const { history, error, query } = props;
+  const { history, status, error, query } = props;
   const [moving, setMoving] = useState<Point>();
   useEffect(() => {
     if (!moving) return;
@@ -50,6 +52,7 @@ export function Timelines(props: {
   }, [moving]);
   const point = moving ?? pointOf(query);
   const drawn = history && layout(history, Date.now());
+  const lanes = drawn?.lanes.map((lane) => withIdle(lane, status)) ?? [];
   return (
     <section class="panel timelines" aria-labelledby="timelines">
       <header>
@@ -70,8 +73,8 @@ export function Timelines(props: {
       <div class="inside work">
         <Failure error={error} />
         {!drawn && !error && <p class="muted">Reading the backup store…</p>}
-        {drawn && <Chart {...drawn} point={point} choose={setMoving} />}
-        {drawn && <Ranges lanes={drawn.lanes} />}
+        {drawn && <Chart lanes={lanes} axis={drawn.axis} point={point} choose={setMoving} />}
+        {drawn && <Ranges lanes={lanes} />}
         <p id="chart-help" class="muted">
           Click a timeline to preview a restore. Arrow keys move by a second, or by a minute with
           Shift; Page Up and Page Down move between backups.

@@ -1,0 +1,249 @@
+//! Verifies and rehearses backups in the background, because both outlast a request.
+//!
+//! **Invariants**
+//! - One check runs at a time.
+//! - The list is not durable. A verification also records its finding in the store.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::error::Error;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures::future::LocalBoxFuture;
+use skep_admin::checks::{Check, Kind};
+use skep_admin::{Backup, BackupState, Reply, RequestError};
+use skep_backup::history::Search;
+use skep_backup::journal::verify_archive;
+use skep_backup::{
+    BackupError, BackupId, Cancel, Finding, PartitionId, Progress, RetryPolicy, Sample,
+    condemn_damaged, read_backup, recheck_damaged, record_finding, record_shared_damage,
+    verify_backup,
+};
+use skep_backup_service::scheduler::figures::Shown;
+use skep_blob::BlobRef;
+use skep_config::BrokerConfig;
+
+use skep_system::clock::now_ms;
+use tokio::runtime::Handle;
+use tokio::task::spawn_blocking;
+use tracing::{Instrument, info, info_span};
+
+use crate::planning::continuation;
+
+/// Results that a broker remembers.
+const KEPT_MAX: usize = 32;
+/// Chunks that are read at once: few, since the broker also serves clients.
+const READS: usize = 2;
+
+type Outcome<T = String> = Result<T, Box<dyn Error>>;
+
+/// Rehearses a restore. This starts a broker, which only the crate above can do.
+pub type Rehearse = for<'a> fn(
+    &'a BrokerConfig,
+    &'a BlobRef,
+    BackupId,
+    Arc<dyn Progress>,
+    Cancel,
+) -> LocalBoxFuture<'a, Outcome<Rehearsed>>;
+
+/// The running process instances by the id of their process.
+pub type Running = BTreeMap<String, u64>;
+
+/// A rehearsal that has shown that the backup can be restored.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Rehearsed {
+    /// The backup.
+    pub backup: BackupId,
+    /// When it was begun, in milliseconds since 1970.
+    pub taken_at_ms: u64,
+    /// Up to when the journal continues it; what was done later would be missing. `None` if it does
+    /// not.
+    pub continued_until_ms: Option<u64>,
+    /// Number of partitions.
+    pub partitions: u32,
+    /// The instances that went on.
+    pub running: Running,
+    /// How long the restore took.
+    pub restored_in: Duration,
+    /// How long the broker took until it led all partitions.
+    pub started_in: Duration,
+    /// What the restore leaves out.
+    pub notes: Vec<String>,
+}
+
+/// The checks of this broker. Dropping it cancels a rehearsal.
+pub struct Checks {
+    config: Arc<BrokerConfig>,
+    /// Newest first, so only the first can be running.
+    recent: Arc<Mutex<VecDeque<Check>>>,
+    cancel: Cancel,
+    rehearse: Rehearse,
+}
+
+impl Checks {
+    /// Creates an empty list.
+    pub fn new(config: &BrokerConfig, rehearse: Rehearse) -> Checks {
+        Checks {
+            config: Arc::new(config.clone()),
+            recent: Arc::default(),
+            cancel: Cancel::new(),
+            rehearse,
+        }
+    }
+
+    /// The recent checks, newest first.
+    pub fn list(&self) -> Vec<Check> {
+        locked(&self.recent).iter().cloned().collect()
+    }
+
+    /// Starts a check, unless another is running.
+    pub fn start(
+        &self,
+        store: BlobRef,
+        shown: Arc<Shown>,
+        backup: &Backup,
+        kind: Kind,
+    ) -> Reply<Check> {
+        let (id, rehearse) = (completed(backup)?, self.rehearse);
+        let check = self.register(id, kind)?;
+        let (config, cancel) = (Arc::clone(&self.config), self.cancel.clone());
+        // A rehearsal reads whole partitions with blocking calls.
+        let work = spawn_blocking(move || {
+            let work = async {
+                info!("the check of a backup begins");
+                match kind {
+                    Kind::Verification => verification(&store, id).await,
+                    Kind::Rehearsal => rehearse(&config, &store, id, Arc::new(NoProgress), cancel)
+                        .await
+                        .map(|done| findings(&done)),
+                }
+            };
+            let work = work.instrument(info_span!("check", ?kind, backup = id.0));
+            Handle::current()
+                .block_on(work)
+                .map_err(|error| error.to_string())
+        });
+        let recent = Arc::clone(&self.recent);
+        tokio::spawn(async move {
+            let outcome = work.await.unwrap_or_else(|error| Err(error.to_string()));
+            info!(
+                ?kind,
+                backup = id.0,
+                ?outcome,
+                "the check of a backup has ended"
+            );
+            shown.note_store_change();
+            if let Some(running) = locked(&recent).front_mut() {
+                running.outcome = Some(outcome);
+            }
+        });
+        Ok(check)
+    }
+
+    fn register(&self, id: BackupId, kind: Kind) -> Reply<Check> {
+        let mut recent = locked(&self.recent);
+        if let Some(running) = recent.front().filter(|check| check.outcome.is_none()) {
+            return Err(RequestError::Conflict(format!(
+                "Backup {} is being checked. Try again when that has finished",
+                running.backup_id
+            )));
+        }
+        let check = Check {
+            backup_id: id.0,
+            kind,
+            started_ms: now_ms(),
+            outcome: None,
+        };
+        recent.retain(|earlier| (earlier.backup_id, earlier.kind) != (id.0, kind));
+        recent.push_front(check.clone());
+        recent.truncate(KEPT_MAX);
+        Ok(check)
+    }
+}
+
+impl Drop for Checks {
+    fn drop(&mut self) {
+        self.cancel.cancel();
+    }
+}
+
+fn completed(backup: &Backup) -> Reply<BackupId> {
+    let id = backup.backup_id;
+    match backup.state {
+        BackupState::Completed => Ok(BackupId(id)),
+        BackupState::DoesNotExist => Err(RequestError::NotFound(format!(
+            "There is no backup with the id {id}"
+        ))),
+        state => Err(RequestError::Conflict(format!(
+            "Backup {id} is {}. Only a completed backup can be checked",
+            state.as_str()
+        ))),
+    }
+}
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+struct NoProgress;
+
+impl Progress for NoProgress {
+    fn begin(&self, _: PartitionId, _: u64, _: u64) {}
+    fn advance(&self, _: PartitionId, _: u64, _: u64) {}
+}
+
+/// Reads a backup and the log archive after it, and records damage as `skep backup verify` does.
+async fn verification(store: &BlobRef, id: BackupId) -> Outcome {
+    let (blobs, retry) = (&**store, RetryPolicy::default());
+    let report = verify_backup(store, id, Sample::ALL, &NoProgress, READS, &retry).await;
+    if report.is_err()
+        && let Err(BackupError::Damaged { .. }) = read_backup(blobs, id, &retry).await
+    {
+        record_finding(blobs, id, Finding::Unreadable, now_ms(), &retry).await?;
+    }
+    let damages = report?.damages;
+    if record_finding(blobs, id, Finding::Complete(&damages), now_ms(), &retry).await? {
+        recheck_damaged(store, now_ms(), &retry).await?;
+    }
+    if let Some(first) = damages.first() {
+        condemn_damaged(blobs, &damages, &retry).await?;
+        record_shared_damage(blobs, &damages, now_ms(), &retry).await?;
+        let (count, path, kind) = (damages.len(), &first.path, &first.kind);
+        let text = format!(
+            "Damaged objects: {count}; {path} is {kind}. Run 'skep backup verify {id} --repair'."
+        );
+        return Err(text.into());
+    }
+    let plan = continuation(blobs, Search::any(now_ms(), retry), id).await?;
+    let Some(plan) = plan else {
+        return Ok("The backup is sound.".to_owned());
+    };
+    verify_archive(store, &plan.moment, &retry).await?;
+    let verdict = match plan.moment.cut {
+        Some(_) => "The backup and the log archive after it are sound.",
+        None => "The backup is sound.",
+    };
+    Ok(with_notes(
+        verdict,
+        plan.notes.iter().map(|note| &note.text),
+    ))
+}
+
+fn findings(done: &Rehearsed) -> String {
+    // Process ids are left out: the caller may not belong to their tenants.
+    let verdict = format!(
+        "Restored{} in {:.1} s, started in {:.1} s. Running instances: {}.",
+        done.continued_until_ms
+            .map_or("", |_| " with the log archive"),
+        done.restored_in.as_secs_f64(),
+        done.started_in.as_secs_f64(),
+        done.running.values().sum::<u64>(),
+    );
+    with_notes(&verdict, done.notes.iter())
+}
+
+fn with_notes<'a>(verdict: &str, notes: impl Iterator<Item = &'a String>) -> String {
+    notes.fold(verdict.to_owned(), |text, note| {
+        format!("{text} Note: {}.", note.trim_end_matches('.'))
+    })
+}
