@@ -145,7 +145,7 @@ impl World {
 
     fn plan_and_restore(&self, store: &BlobRef, selection: Selection) -> Check<Attempt> {
         let plan = self.runtime.block_on(async {
-            let mut planner = Planner::open(&**store, search()).await?;
+            let mut planner = Planner::open(&**store, search()).await?.rechecking();
             planning::plan(&mut planner, selection.point.into(), selection.timeline).await
         });
         let partitions = plan
