@@ -21,6 +21,7 @@ pub mod instances;
 pub mod members;
 mod operations;
 pub mod orders;
+pub mod pollers;
 pub mod record;
 mod recovery;
 mod restores;

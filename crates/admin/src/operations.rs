@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{Reply, RequestError};
 use crate::{
-    backups, brokers, checks, diverged, exporters, instances, members, orders, record, recovery,
-    restores, standby, standby_steps,
+    backups, brokers, checks, diverged, exporters, instances, members, orders, pollers, record,
+    recovery, restores, standby, standby_steps,
 };
 
 /// The admin service of a broker, in this process or another.
@@ -209,6 +209,10 @@ operations! {
 
     /// Gets the disk usage of this broker and the positions of its replicas.
     Read get_broker(GetBroker {}) -> brokers::BrokerReport;
+    /// Lists the workers that poll this broker's gateway, or a standalone one that reports to it.
+    Read list_pollers(ListPollers {}) -> pollers::PollerReport;
+    /// Replaces the pollers of a standalone gateway. Only such gateways send this.
+    Write report_pollers(ReportPollers { gateway: u32, report: pollers::PollerReport }) -> ();
     /// Gets the status of this broker's replicas, by partition.
     Read get_partitions(GetPartitions {}) -> Vec<(u32, brokers::PartitionReport)>;
     /// Gets the configured distribution of partitions to brokers.

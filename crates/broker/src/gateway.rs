@@ -64,6 +64,8 @@ impl Gateway {
         let observing = skep_cluster::monitor::run(Arc::clone(&router), None);
         servers.push(tokio::spawn(unless(requested(stopped.clone()), observing)));
         let link = crate::operations::link(&router, None, time_limit);
+        let reporting = report_pollers(Arc::clone(&router), Arc::clone(&calls), time_limit);
+        servers.push(tokio::spawn(unless(requested(stopped.clone()), reporting)));
         let exposure = exposure(&config.management);
         let api = Api::of_gateway(
             monitor.report_in(admin),
@@ -128,6 +130,15 @@ impl Gateway {
         }
         info!("the gateway has stopped");
     }
+}
+
+async fn report_pollers(
+    router: Arc<Router>,
+    calls: Arc<skep_gateway::CallStats>,
+    timeout: std::time::Duration,
+) {
+    let admin = |broker| crate::operations::admin_of(&router, broker, timeout);
+    calls.pollers.publish(router.own, &*router, admin).await;
 }
 
 /// The router to the brokers, without any local partitions.

@@ -14,6 +14,7 @@
 mod batches;
 mod definitions;
 mod instances;
+mod messages;
 mod tenants;
 
 use prost::Message;
@@ -33,6 +34,7 @@ const TABLES: &[u8] = &[
     prefix::FORMS,
     prefix::PLAIN_RESOURCES,
     prefix::CLUSTER_VARIABLES,
+    prefix::RETRY_BACKOFFS,
     prefix::MESSAGE_START_EVENTS,
     prefix::GLOBAL_LISTENERS,
     prefix::ELEMENT_INSTANCES,
@@ -45,6 +47,7 @@ const TABLES: &[u8] = &[
     prefix::SIGNAL_SUBSCRIPTIONS,
     prefix::CONDITIONAL_SUBSCRIPTIONS,
     prefix::TIMERS,
+    prefix::MESSAGES,
     prefix::AGENTS,
     prefix::BATCH_OPERATIONS,
     prefix::BATCH_OPERATION_ITEMS,
@@ -53,8 +56,8 @@ const TABLES: &[u8] = &[
 /// Reads what exists, piece by piece.
 #[derive(Debug)]
 pub struct Inventory {
-    /// Number of tables that have been read.
-    tables: usize,
+    /// The current table, and those after it.
+    tables: &'static [u8],
     /// Where the current table goes on.
     from: Vec<u8>,
     /// The process definition of the last element instance.
@@ -63,25 +66,40 @@ pub struct Inventory {
 
 impl Default for Inventory {
     fn default() -> Inventory {
-        Inventory {
-            tables: 0,
-            from: vec![TABLES[0]],
-            definition: None,
-        }
+        Inventory::of(TABLES)
     }
 }
 
 impl Inventory {
+    /// Only what an index of feature level 3 lacks.
+    pub fn of_waits() -> Inventory {
+        Inventory::of(&[
+            prefix::RETRY_BACKOFFS,
+            prefix::JOBS,
+            prefix::INCIDENTS,
+            prefix::TIMERS,
+            prefix::MESSAGES,
+        ])
+    }
+
+    fn of(tables: &'static [u8]) -> Inventory {
+        Inventory {
+            tables,
+            from: vec![tables[0]],
+            definition: None,
+        }
+    }
+
     /// The events of the next piece; `None` at the end. The state must be the same each time.
     ///
     /// # Errors
     /// If the state cannot be read.
     pub fn next(&mut self, state: &dyn Read) -> Result<Option<Vec<Record>>, StateError> {
-        while let Some(&table) = TABLES.get(self.tables) {
+        while let Some(&table) = self.tables.first() {
             let entries = self.entries(state, table)?;
             if entries.is_empty() {
-                self.tables += 1;
-                self.from = TABLES.get(self.tables).copied().into_iter().collect();
+                self.tables = &self.tables[1..];
+                self.from = self.tables.first().copied().into_iter().collect();
                 continue;
             }
             let mut records: Vec<Record> = Vec::with_capacity(entries.len());
@@ -91,7 +109,7 @@ impl Inventory {
                 let told = records.len();
                 self.tell(state, table, &entry, &mut records)?;
                 if let Some(first) = records.get(told) {
-                    match tenants::of(state, &first.value, has_tenants)? {
+                    match tenants::of(state, first, has_tenants)? {
                         Some(tenant) => {
                             for record in &mut records[told..] {
                                 record.tenant.clone_from(&tenant);
@@ -161,6 +179,8 @@ impl Inventory {
             prefix::CONDITIONAL_SUBSCRIPTIONS => instances::condition(entry, records),
             prefix::AGENTS => instances::agent(entry, records),
             prefix::TIMERS => instances::timer(entry, records),
+            prefix::MESSAGES => messages::buffered(state, entry, records),
+            prefix::RETRY_BACKOFFS => definitions::retry_backoff(entry, records),
             prefix::BATCH_OPERATIONS => batches::operation(state, entry, records),
             prefix::BATCH_OPERATION_ITEMS => batches::item(state, entry, records),
             table => unreachable!("table {table} is not part of the inventory"),

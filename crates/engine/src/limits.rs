@@ -279,3 +279,13 @@ pub const SKIPPED_PROCESSES_MAX: usize = 8;
 /// Keys that a partition skips at least after a channel has detected a loss. Twice as many for each
 /// of 63 channels stay below the distance between two key floors.
 pub const KEYS_SKIPPED_AFTER_LOSS: u64 = 1 << 28;
+
+/// Retry back-off policies of a tenant: the list of job types reads all of them.
+pub const RETRY_BACKOFFS_MAX: usize = 1_000;
+
+/// The greatest multiplier of such a policy. A greater one is probably meant as a delay.
+pub const RETRY_MULTIPLIER_MAX: f64 = 100.0;
+
+/// The latest due date of a rescheduled timer: the end of 9998, after which a cycle could not
+/// continue in every time zone.
+pub const DUE_DATE_MAX: i64 = 253_370_764_799_999;

@@ -12,6 +12,7 @@ use skep_protocol::Tenant;
 use tonic::Code;
 
 use crate::limits::RATE_LIMITED_TENANTS_MAX;
+use crate::pollers::Pollers;
 use crate::rest::routes::table;
 use crate::rpc::CALLS;
 use crate::skipped_workers::SkippedWorkers;
@@ -57,6 +58,8 @@ pub struct CallStats {
     requests: Vec<[OnceLock<Box<Histogram>>; STATUSES.len()]>,
     rate_limited: Mutex<BTreeMap<Tenant, u64>>,
     pub(crate) skipped: SkippedWorkers,
+    /// The workers that ask for jobs.
+    pub pollers: Pollers,
 }
 
 impl Default for CallStats {
@@ -66,6 +69,7 @@ impl Default for CallStats {
             requests: (0..=table().len()).map(|_| Default::default()).collect(),
             rate_limited: Mutex::default(),
             skipped: SkippedWorkers::default(),
+            pollers: Pollers::default(),
         }
     }
 }

@@ -34,6 +34,13 @@ pub struct Worker {
 }
 
 impl Worker {
+    /// Its user or client id, if credentials are required.
+    pub fn caller_id(&self) -> Option<&str> {
+        self.caller
+            .principal()
+            .map(|principal| principal.id.as_str())
+    }
+
     /// Whether it lacks the permission for some processes.
     pub fn is_restricted(&self) -> bool {
         *self.scope.processes() != IdSet::All

@@ -335,3 +335,24 @@ pub const REST_CONNECTIONS_MAX: usize = 32_768;
 
 /// Conditions in the metadata of the topology, as JSON. Clients accept 8 KiB of headers.
 pub const CONDITIONS_BYTES_MAX: usize = 4 << 10;
+
+/// Pollers that a gateway remembers, so that their list fits into a message between nodes.
+pub const POLLERS_MAX: usize = 4_096;
+
+/// Characters of a poller's names that are kept, for the same reason.
+pub const POLLER_NAME_CHARS_MAX: usize = 256;
+
+/// How long a poller is listed after its last request.
+pub const POLLER_RETENTION: Duration = Duration::from_hours(1);
+
+/// After this time without a request, a poller counts as gone. Idle clients pause for about 5 s.
+pub const POLLER_ABSENCE: Duration = Duration::from_secs(30);
+
+/// How often a standalone gateway reports its pollers.
+pub const POLLER_REPORT_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Subscriptions that are shown for a message without a receiver.
+pub const NEAR_MATCHES_MAX: usize = 10;
+
+/// Characters of a name or correlation key that are compared for this: the cost is quadratic.
+pub const NEAR_MATCH_CHARS_MAX: usize = 128;

@@ -366,6 +366,7 @@ fn questions(n: i64) -> Vec<(&'static str, Question)> {
                 condition: Condition::everything(),
                 by: vec!["processDefinitionId".to_owned(), "state".to_owned()],
                 highest: None,
+                is_lowest: false,
             }),
         ),
         (
@@ -375,6 +376,7 @@ fn questions(n: i64) -> Vec<(&'static str, Question)> {
                 condition: Condition::is("type", "charge-card"),
                 by: vec!["state".to_owned()],
                 highest: Some("creationTime".to_owned()),
+                is_lowest: false,
             }),
         ),
     ];

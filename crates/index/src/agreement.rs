@@ -10,7 +10,7 @@ use skep_query::{Column, Entity, Kind};
 use crate::{IndexError, Rows};
 
 /// What a partition's state can tell about.
-const ENTITIES: [Entity; 8] = [
+const ENTITIES: [Entity; 10] = [
     Entity::ProcessDefinition,
     Entity::ProcessInstance,
     Entity::ElementInstance,
@@ -19,6 +19,8 @@ const ENTITIES: [Entity; 8] = [
     Entity::Incident,
     Entity::WaitState,
     Entity::MessageSubscription,
+    Entity::Timer,
+    Entity::RetryBackoff,
 ];
 
 /// The first difference between what two indexes say exists now, in words; `None` if they agree.

@@ -32,6 +32,11 @@ pub enum IndexError {
     /// The question takes longer than it may.
     #[error("The search takes too long. Ask for fewer rows, or filter by a key, an id or a state")]
     TooSlow,
+    /// The rows in question are not there yet.
+    #[error(
+        "The index is being upgraded, and does not have all timers, messages and jobs yet. Try again shortly"
+    )]
+    Upgrading,
     /// The index is being closed.
     #[error("the index is being closed")]
     Closed,

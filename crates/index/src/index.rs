@@ -51,6 +51,9 @@ impl Index {
     /// Answers a question, for which it may wait until others are answered, but not longer than
     /// `until`. This takes processor time and reads files.
     pub fn answer(&self, question: &Question, until: Instant) -> Result<Answer, IndexError> {
+        if question.is_about_waits() && self.shared.lock().coverage.lacks_waits {
+            return Err(IndexError::Upgrading);
+        }
         let _turn = self.turns.wait(until)?;
         let snapshot = self.shared.snapshot();
         let answer = snapshot.and_then(|rows| search::answer(&rows, question, until));

@@ -22,6 +22,7 @@ const MASK_BYTES: usize = BLOCK_ROWS / 8;
 const COMPLETE_AFTER: &str = "#complete-after";
 const ESTIMATE: &str = "#estimate";
 const EPOCHS: &str = "#epochs";
+const WAITS: &str = "#waits";
 
 /// A part in a manifest.
 #[derive(Debug, Clone, Default)]
@@ -81,6 +82,7 @@ impl Manifest {
             (COMPLETE_AFTER, self.coverage.complete_after),
             (ESTIMATE, self.coverage.estimate),
         ];
+        coverage.extend((!self.coverage.lacks_waits).then_some((WAITS, None)));
         let epochs = self.coverage.epochs.to_numbers();
         coverage.extend(epochs.into_iter().map(|number| (EPOCHS, Some(number))));
         put_length(&mut body, coverage.len() + Entity::ALL.len());
@@ -175,6 +177,7 @@ impl Manifest {
 fn highest(body: &mut Bytes<'_>, coverage: &mut Coverage) -> Result<Vec<i64>, Broken> {
     let mut highest = vec![NULL; Entity::ALL.len()];
     let in_file = body.list(12, |body| Ok((body.text()?, body.i64()?)))?;
+    coverage.lacks_waits = in_file.iter().all(|(name, _)| *name != WAITS);
     let epochs = in_file.iter().filter(|(name, _)| *name == EPOCHS);
     coverage.epochs = Epochs::from_numbers(&Vec::from_iter(epochs.map(|(_, number)| *number)));
     for (name, key) in in_file {

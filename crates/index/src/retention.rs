@@ -25,7 +25,8 @@ const ROOT: &str = "rootProcessInstanceKey";
 
 /// What does not go with its process instance, with the column that says since when it has ended.
 /// Of decisions, only those outside of a process are meant.
-const WITH_DATE: [(Entity, &str); 5] = [
+const WITH_DATE: [(Entity, &str); 6] = [
+    (Entity::Message, "endDate"),
     (Entity::Tombstone, "timestamp"),
     (Entity::AuditLog, "timestamp"),
     (Entity::BatchOperation, "endDate"),

@@ -8,6 +8,7 @@ use crate::IndexError;
 use crate::memory::{NULL, Table, TextWriter};
 use crate::part::Part;
 use crate::retention::{Dying, dying_with, of_instances};
+use crate::search::Source;
 use crate::snapshot::{LivePart, Snapshot};
 
 /// The rows of one partition, which can be changed.
@@ -210,6 +211,42 @@ impl Rows {
             self.take(entity, key)?;
         }
         Ok(())
+    }
+
+    /// Deletes all rows of an entity, also those that the manifest does not know.
+    pub(crate) fn clear(&mut self, entity: Entity) {
+        let table = &mut self.tables[entity as usize];
+        let keys: Vec<i64> = table.view().rows().map(|cells| cells[0]).collect();
+        for key in keys {
+            table.delete(key);
+        }
+        for live in &mut self.parts {
+            for block in 0..live.part.table(entity).map_or(0, |table| table.blocks()) {
+                let rows = *Source::Block(live, entity, block).live().mask();
+                Arc::make_mut(&mut live.dead)[entity as usize].mark_all(block, &rows);
+            }
+        }
+        self.is_changed = true;
+    }
+
+    /// Reads one text of a row, without copying the row into memory.
+    pub(crate) fn peek(
+        &mut self,
+        entity: Entity,
+        key: i64,
+        column: Column,
+    ) -> Result<Option<String>, IndexError> {
+        for live in &self.parts {
+            if let Some((block, row)) = live.find(entity, key)? {
+                return match live.part.numbers(entity, column, block)?.get(row) {
+                    NULL => Ok(None),
+                    text => live
+                        .part
+                        .text(entity, column, text, |text| Some(text.to_owned())),
+                };
+            }
+        }
+        Ok(self.get(entity, key)?.and_then(|row| row.text(column)))
     }
 
     /// Deletes everything that belongs to an ended process instance, as if it had ended long ago.

@@ -4,7 +4,10 @@ use std::io;
 use std::path::Path;
 
 use skep_exporter::{Election, ExportError, Exported, Exporter, Mark};
-use skep_protocol::{BatchHeader, Intent, LogEntry, Need, PartitionId, Position, RecordType};
+use skep_protocol::{
+    BatchHeader, Intent, LogEntry, Need, PartitionId, Position, Record, RecordType,
+};
+use skep_query::Entity;
 
 use crate::fold::{add_causes, without_cause};
 use crate::limits::COMPLETED_AT_ONCE;
@@ -46,6 +49,48 @@ impl IndexWriter {
             // After a crash the index begins anew, so earlier generations are not needed.
             self.storage.acknowledged(mark)?;
         }
+        Ok(())
+    }
+
+    /// Whether it needs [`IndexWriter::backfill`].
+    pub fn needs_backfill(&self) -> bool {
+        self.storage.shared.lock().coverage.lacks_waits
+    }
+
+    /// Adds the timers, messages and job phases that an earlier release did not index. `inventory`
+    /// yields them from a state that must not be behind the index. It may be ahead: folding the
+    /// records between the two gives the same rows.
+    pub fn backfill(
+        &mut self,
+        partition: PartitionId,
+        timestamp: i64,
+        mut inventory: impl FnMut() -> Result<Option<Vec<Record>>, ExportError>,
+    ) -> Result<(), ExportError> {
+        // Rows from before a downgrade are stale.
+        for entity in Entity::OF_WAITS {
+            self.storage.change(|rows| rows.clear(entity));
+        }
+        while let Some(records) = inventory()? {
+            for record in &records {
+                let position = Position::NONE;
+                let exported = Exported {
+                    partition,
+                    position,
+                    timestamp,
+                    record,
+                };
+                let added = self
+                    .storage
+                    .change(|rows| self.folder.backfill(rows, &exported));
+                self.checked(added)?;
+            }
+            if self.storage.is_full() {
+                self.flush()?;
+            }
+        }
+        let mut state = self.storage.shared.lock();
+        state.coverage.lacks_waits = false;
+        state.rows.set_changed(true);
         Ok(())
     }
 
@@ -115,9 +160,10 @@ impl IndexWriter {
                     source: io::Error::new(io::ErrorKind::InvalidData, what),
                 }
             }
-            IndexError::Refused(_) | IndexError::TooSlow | IndexError::Closed => {
-                ExportError::Log(error.to_string())
-            }
+            IndexError::Refused(_)
+            | IndexError::TooSlow
+            | IndexError::Upgrading
+            | IndexError::Closed => ExportError::Log(error.to_string()),
         })
     }
 }

@@ -85,6 +85,10 @@ pub struct LimitedAdmin {
 impl Admin for LimitedAdmin {
     fn execute(&self, request: Request) -> BoxFuture<'_, Reply<Response>> {
         Box::pin(async move {
+            // Any reader of jobs causes these, and must not use up the operators' rate.
+            if matches!(request, Request::ListPollers(_) | Request::ReportPollers(_)) {
+                return self.admin.execute(request).await;
+            }
             let _permit = self.admission.admit()?;
             within(self.timeout, self.admin.execute(request)).await?
         })

@@ -90,6 +90,8 @@ features! {
     TaggedNodeStatus = V4,
     /// Documents that belong to tenants.
     TenantDocuments = V4,
+    /// Searches for timers, messages and job types; timer updates; retry back-off policies.
+    WaitManagement = V4,
 }
 
 impl FeatureLevel {

@@ -378,6 +378,12 @@ intents! {
         Initialize = 4 "INITIALIZE" command, Replace = 5 "REPLACE" command, Apply = 6 "APPLY" command,
         Fetch = 7 "FETCH" command, Changed = 8 "CHANGED" event, ChangePassword = 9 "CHANGE_PASSWORD" command, Protect = 10 "PROTECT" command,
     }
+    /// An operator's change of a timer. Zeebe has no such value type.
+    TimerUpdate = 250, "TIMER_UPDATE", TimerUpdateIntent { Update = 0 "UPDATE" command, Updated = 1 "UPDATED" event, }
+    /// The retry back-off policy of a job type. Zeebe has no such value type.
+    RetryBackoff = 251, "RETRY_BACKOFF", RetryBackoffIntent {
+        Update = 0 "UPDATE" command, Updated = 1 "UPDATED" event, Delete = 2 "DELETE" command, Deleted = 3 "DELETED" event,
+    }
     /// The deletion of all data, in test mode. Zeebe has no such value type.
     Purge = 253, "PURGE", PurgeIntent {
         Purge = 0 "PURGE" command, Purging = 1 "PURGING" event, Mark = 2 "MARK" command, Continue = 3 "CONTINUE" command,

@@ -45,6 +45,7 @@ const fn level_of_value_type(value_type: ValueType) -> FeatureLevel {
         | V::SecretReference | V::BufferedCommand | V::Resource => FeatureLevel::V2,
         V::Identity | V::User | V::Group | V::Role | V::Tenant | V::MappingRule | V::Authorization
         | V::Document | V::Purge | V::AgentInstance | V::AgentHistory => FeatureLevel::V3,
+        V::TimerUpdate | V::RetryBackoff => Feature::WaitManagement.level(),
     }
 }
 
@@ -68,6 +69,9 @@ fn level_of_fields(value: &RecordValue) -> FeatureLevel {
     match value {
         RecordValue::JobBatch(batch) if !batch.held.is_empty() => FeatureLevel::V4,
         RecordValue::Message(message) if message.is_consumed => FeatureLevel::V4,
+        RecordValue::BatchOperationCreation(creation) if creation.timer_update.is_some() => {
+            Feature::WaitManagement.level()
+        }
         RecordValue::Checkpoint(checkpoint) if checkpoint.generation > 0 => FeatureLevel::V3,
         RecordValue::BatchOperationCreation(creation)
             if !creation.tenant_ids.is_empty() || !creation.permitted_ids.is_empty() =>

@@ -28,6 +28,7 @@ pub const fn read_permission(entity: Entity) -> (ResourceType, Permission, Optio
         | E::Variable
         | E::Incident
         | E::Job
+        | E::Timer
         | E::MessageSubscription
         | E::CorrelatedMessageSubscription
         | E::AgentInstance => (R::ProcessDefinition, P::ReadProcessInstance, PROCESS),
@@ -55,6 +56,8 @@ pub const fn read_permission(entity: Entity) -> (ResourceType, Permission, Optio
             P::Read,
             "decisionRequirementsId",
         ),
+        E::Message => (R::Message, P::Read, "name"),
+        E::RetryBackoff => (R::System, P::ReadJobMetric, "jobType"),
         E::Form => (R::Resource, P::Read, "formId"),
         E::Resource => (R::Resource, P::Read, "resourceId"),
         E::BatchOperation | E::BatchOperationItem => (R::Batch, P::Read, BATCH),

@@ -179,6 +179,18 @@ pub const BATCH_OPERATION_TYPE: &[&str] = &[
 pub const BATCH_OPERATION_ITEM_STATE: &[&str] =
     &["ACTIVE", "CANCELED", "COMPLETED", "FAILED", "SKIPPED"];
 
+/// Why a job has not ended.
+pub const JOB_PHASE: &[&str] = &[
+    "ACTIVATED",
+    "BACKING_OFF",
+    "INCIDENT",
+    "SUSPENDED",
+    "WAITING",
+];
+
+/// State of a published message.
+pub const MESSAGE_STATE: &[&str] = &["BUFFERED", "CORRELATED", "CORRELATING", "EXPIRED"];
+
 /// Who has given a command.
 pub const ACTOR_TYPE: &[&str] = &["ANONYMOUS", "CLIENT", "UNKNOWN", "USER"];
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Condition, HistogramQuery, Histograms, Summarize, Summary, Value};
+use crate::{Condition, Entity, HistogramQuery, Histograms, Summarize, Summary, Value};
 
 /// A question to the index of a partition.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -17,6 +17,28 @@ pub enum Question {
     Summarize(Summarize),
     /// The distribution of timestamps or durations. Nodes of earlier versions refuse it.
     Histogram(HistogramQuery),
+}
+
+impl Question {
+    /// The name of the entity, and the condition on its rows.
+    pub fn subject(&self) -> Option<(&str, &Condition)> {
+        match self {
+            Question::Search(search) => Some((&search.entity, &search.condition)),
+            Question::Count(count) => Some((&count.entity, &count.condition)),
+            Question::Summarize(summary) => Some((&summary.entity, &summary.condition)),
+            Question::Histogram(query) => Some((&query.entity, &query.condition)),
+            Question::Changes(_) => None,
+        }
+    }
+
+    /// Whether it is about timers, messages or job phases, which an index of level 3 lacks.
+    pub fn is_about_waits(&self) -> bool {
+        self.subject()
+            .is_some_and(|(name, condition)| match Entity::of_name(name) {
+                Some(Entity::Job) => condition.names("phase"),
+                entity => entity.is_some_and(|entity| Entity::OF_WAITS.contains(&entity)),
+            })
+    }
 }
 
 /// Asks for rows of an entity.
@@ -62,6 +84,9 @@ pub struct Count {
     /// A field whose highest value in each group is wanted too.
     #[serde(default)]
     pub highest: Option<String>,
+    /// Whether the lowest value of that field is wanted instead. Needs feature level 4.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_lowest: bool,
 }
 
 /// Asks how far the index is, as soon as it is elsewhere.

@@ -406,6 +406,19 @@ impl Service for AdminService {
         Ok(self.node.exporter_control.sync(request.directives).await)
     }
 
+    async fn list_pollers(&self, _: admin::ListPollers) -> Reply<admin::pollers::PollerReport> {
+        Ok(self.node.metrics.calls.pollers.report())
+    }
+
+    async fn report_pollers(&self, request: admin::ReportPollers) -> Reply<()> {
+        self.node
+            .metrics
+            .calls
+            .pollers
+            .receive(request.gateway, request.report);
+        Ok(())
+    }
+
     async fn purge(&self, request: admin::Purge) -> Reply<u64> {
         self.purges.purge(&*self.node.router, request.dry_run).await
     }

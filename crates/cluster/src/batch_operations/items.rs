@@ -1,7 +1,7 @@
 //! What the index is asked for each type of batch operation, and the items in its answer.
 
 use serde_json::Value as Json;
-use skep_gateway::{item_field, items_of};
+use skep_gateway::{item_field, items_of, timer_owner};
 use skep_protocol::values::{BatchOperationCreation, BatchOperationItem};
 use skep_protocol::{Key, Tenant};
 use skep_query::{Entity, Item, Search, Sort, Value};
@@ -52,5 +52,9 @@ pub fn read(creation: &BatchOperationCreation, item: &Item) -> Option<BatchOpera
         root_process_instance_key: key("rootProcessInstanceKey").unwrap_or(0),
         tenant: tenant.stored().to_owned(),
         resource_id: resource_id.unwrap_or_default().to_owned(),
+        owner_key: match creation.timer_update {
+            Some(_) => timer_owner(key)?,
+            None => 0,
+        },
     })
 }

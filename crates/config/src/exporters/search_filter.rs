@@ -22,6 +22,8 @@ const OFF_BY_DEFAULT: &[ValueType] = &[
     ValueType::ProcessInstanceBatch,
     ValueType::ProcessInstanceResult,
     ValueType::Purge,
+    ValueType::RetryBackoff,
+    ValueType::TimerUpdate,
 ];
 
 /// Value types that Optimize reads.

@@ -151,7 +151,7 @@ impl Feeding {
             Some(progress) => (progress, None),
             None => {
                 self.shown.set(None);
-                let (begin, state) = self.freeze()?;
+                let (begin, state) = freeze(&self.inbox, &self.backlog)?;
                 self.pins.release_all();
                 // If an index of the others was damaged, too, it would come again.
                 let may_ask = !(anew && self.is_of_others.load(Ordering::Relaxed));
@@ -195,6 +195,8 @@ impl Feeding {
             pins: Arc::clone(&self.pins),
             is_backed_up: self.is_backed_up,
             checkpoint: None,
+            inbox: self.inbox.clone(),
+            begin,
         };
         let mut worker = Worker::new(
             source,
@@ -270,32 +272,31 @@ impl Feeding {
         let kept = self.log.first()?..=self.log.appended_end()?;
         Ok(Some(progress).filter(|progress| kept.contains(&progress.next)))
     }
+}
 
-    /// Freezes the partition's state, from which the index begins.
-    fn freeze(&self) -> Result<(Progress, View), Fault> {
-        let (tell, told) = sync_channel(1);
-        self.inbox.push(Event::Freeze(Box::new(move |frozen| {
-            // The receiver waits.
-            let _ = tell.send(frozen);
-        })));
-        let frozen = loop {
-            match told.recv_timeout(STOP_INTERVAL) {
-                // A replica that has stopped does not answer.
-                Err(RecvTimeoutError::Timeout)
-                    if !self.backlog.feed.stops_within(Duration::ZERO) => {}
-                told => break told?,
-            }
-        };
-        let FrozenContent { log_id, view } = frozen?;
-        let applied = Bookkeeping::read(&view)?;
-        let begin = Progress {
-            next: next_after(log_id),
-            epoch: applied.epoch(),
-            sequence: applied.sequence(),
-            position: applied.position(),
-        };
-        Ok((begin, view))
-    }
+/// Freezes the partition's state, from which the index begins.
+fn freeze(inbox: &Inbox, backlog: &Backlog) -> Result<(Progress, View), Fault> {
+    let (tell, told) = sync_channel(1);
+    inbox.push(Event::Freeze(Box::new(move |frozen| {
+        // The receiver waits.
+        let _ = tell.send(frozen);
+    })));
+    let frozen = loop {
+        match told.recv_timeout(STOP_INTERVAL) {
+            // A replica that has stopped does not answer.
+            Err(RecvTimeoutError::Timeout) if !backlog.feed.stops_within(Duration::ZERO) => {}
+            told => break told?,
+        }
+    };
+    let FrozenContent { log_id, view } = frozen?;
+    let applied = Bookkeeping::read(&view)?;
+    let begin = Progress {
+        next: next_after(log_id),
+        epoch: applied.epoch(),
+        sequence: applied.sequence(),
+        position: applied.position(),
+    };
+    Ok((begin, view))
 }
 
 /// Writes the index, and begins it with a state if it has nothing yet.
@@ -311,9 +312,34 @@ struct Indexer {
     is_backed_up: bool,
     /// The checkpoint that the log was read up to: the index is written at once, and pinned.
     checkpoint: Option<(CheckpointId, Position)>,
+    inbox: Inbox,
+    /// Where the index continues in the log.
+    begin: Progress,
 }
 
 impl Indexer {
+    /// Completes the index of an earlier release, once the replica has applied as much of the log.
+    fn backfill(&mut self) -> Result<(), ExportError> {
+        let pause = |time| match self.backlog.feed.stops_within(time) {
+            true => Err(ExportError::Log("the broker is stopping".to_owned())),
+            false => Ok(()),
+        };
+        let state = loop {
+            match freeze(&self.inbox, &self.backlog) {
+                Ok((applied, state)) if applied.next >= self.begin.next => break state,
+                Ok(_) => pause(STOP_INTERVAL)?,
+                Err(fault) => return Err(ExportError::Log(fault.reason)),
+            }
+        };
+        let mut inventory = Inventory::of_waits();
+        self.writer.backfill(self.partition, now_ms() as i64, || {
+            pause(Duration::ZERO)?;
+            inventory
+                .next(&state)
+                .map_err(|error| ExportError::Log(error.to_string()))
+        })
+    }
+
     fn seed(&mut self, state: &View) -> Result<(), ExportError> {
         let failed = |error: &dyn std::fmt::Display| ExportError::Log(error.to_string());
         let position = Bookkeeping::read(state).map_err(|error| failed(&error))?;
@@ -359,6 +385,9 @@ impl Exporter for Indexer {
     fn open(&mut self, mark: Option<Mark>) -> Result<(), ExportError> {
         self.checkpoint = None;
         self.writer.open(mark)?;
+        if self.writer.needs_backfill() {
+            self.backfill()?;
+        }
         let Some(state) = self.state.take() else {
             return Ok(());
         };

@@ -13,6 +13,8 @@ use crate::tables::{
 pub(super) enum Object {
     ProcessDefinition(Key),
     ElementInstance(Key),
+    /// An element instance or a process definition.
+    TimerOwner(Key),
     Job(Key),
     Incident(Key),
     UserTask(Key),
@@ -40,6 +42,10 @@ pub(super) fn find(p: &mut Processing, object: Object) -> Result<Option<Found>> 
     match object {
         Object::ProcessDefinition(key) => of_definition(p, key, Kind::Process),
         Object::ElementInstance(key) => of_element(p, key, Kind::Process),
+        Object::TimerOwner(key) => match of_element(p, key, Kind::Process)? {
+            None => of_definition(p, key, Kind::Process),
+            found => Ok(found),
+        },
         Object::Job(key) => match jobs::get(p.txn, key)? {
             Some(stored) => of_definition(p, Key(stored.job.process_definition_key), Kind::Process),
             None => Ok(None),

@@ -101,6 +101,9 @@ pub(super) fn of(command: &Command) -> Rule<'_> {
         Of::AgentInstance(it) if intent != AgentInstanceIntent::Complete.into() => {
             update(it.element_instance_key)
         }
+        Of::TimerUpdate(it) => on(Object::TimerOwner(Key(it.owner_key)), P::ModifyProcessInstance),
+        // Any process may use the job type.
+        Of::RetryBackoff(_) => named(R::ProcessDefinition, P::ModifyProcessInstance, IdSet::WILDCARD),
         Of::Deployment(_) => named(R::Resource, P::Create, IdSet::WILDCARD),
         Of::ResourceDeletion(it) => on(Object::Resource(Key(it.resource_key)), P::Delete),
         Of::Message(it) if intent == MessageIntent::Publish.into() => {

@@ -243,6 +243,7 @@ fn is_repair(command: &Command) -> bool {
             ) | Intent::ProcessInstanceModification(ProcessInstanceModificationIntent::Modify)
                 | Intent::ProcessInstanceMigration(ProcessInstanceMigrationIntent::Migrate)
                 | Intent::Incident(IncidentIntent::Resolve)
+                | Intent::TimerUpdate(_)
                 | Intent::VariableDocument(VariableDocumentIntent::Update)
         ),
     }
@@ -255,7 +256,7 @@ fn item_command(
     item: skep_protocol::Key,
 ) -> std::result::Result<std::result::Result<Command, Rejection>, StateError> {
     Ok(
-        match batch_operation_execution::command_for(p, creation, item)? {
+        match batch_operation_execution::command_for(p, creation, item, Key::NONE)? {
             Ok(command) if banned::is_of_banned(p, &command)? => {
                 Err(Rejection::invalid_state(banned::reason(item.0)))
             }

@@ -3,7 +3,7 @@
 use skep_protocol::{
     ClusterVariableIntent, DecisionIntent, DecisionRequirementsIntent, FormIntent,
     GlobalListenerIntent, Key, MessageStartEventSubscriptionIntent, ProcessIntent, Record,
-    ResourceIntent, values,
+    ResourceIntent, RetryBackoffIntent, values,
 };
 use skep_state::{Read, StateError};
 
@@ -90,5 +90,15 @@ pub(super) fn global_listener(entry: &Entry, records: &mut Vec<Record>) -> Resul
     let listener: values::GlobalListener = entry.decode()?;
     let key = Key(listener.global_listener_key);
     records.push(event(key, GlobalListenerIntent::Created, listener));
+    Ok(())
+}
+
+pub(super) fn retry_backoff(entry: &Entry, records: &mut Vec<Record>) -> Result<(), StateError> {
+    let policy: values::RetryBackoff = entry.decode()?;
+    records.push(event(
+        Key(policy.policy_key),
+        RetryBackoffIntent::Updated,
+        policy,
+    ));
     Ok(())
 }

@@ -1,15 +1,15 @@
 //! Finds the tenant of a stored entity. Only definitions store it.
 
-use skep_protocol::{Key, RecordValue, Tenant};
+use skep_protocol::{Key, Record, RecordValue, Tenant};
 use skep_state::{Read, StateError};
 
-use crate::tables::{element_instances, processes};
+use crate::tables::{element_instances, messages, processes};
 
 /// `None` for the remains of an ended instance, such as a closing subscription: their tenant is
 /// unknown, so nobody may see them.
 pub(super) fn of(
     state: &dyn Read,
-    value: &RecordValue,
+    record: &Record,
     has_tenants: bool,
 ) -> Result<Option<Tenant>, StateError> {
     use RecordValue as Of;
@@ -19,8 +19,10 @@ pub(super) fn of(
         Some(instance) => definition(instance.process_definition_key),
         None => Ok(None),
     };
-    match value {
+    match &record.value {
         Of::ClusterVariable(it) => Ok(Tenant::parse(&it.tenant_id).ok()),
+        Of::RetryBackoff(it) => stored(&it.tenant),
+        Of::Message(it) => messages::tenant(state, record.key, it).map(Some),
         _ if !has_tenants => Ok(Some(Tenant::default())),
         Of::Process(it) => stored(&it.tenant),
         Of::DecisionRequirements(it) => stored(&it.tenant),

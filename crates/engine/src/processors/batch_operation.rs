@@ -79,6 +79,7 @@ fn check(value: &BatchOperationCreation) -> std::result::Result<(), Rejection> {
             "at least one move instruction"
         }
         BatchOperationType::UpdateJob if value.job_changes.is_none() => "a change",
+        BatchOperationType::UpdateTimer if value.timer_update.is_none() => "a change",
         _ => return Ok(()),
     };
     let reason = format!(

@@ -8,7 +8,7 @@ use skep_protocol::values::{self, BatchItemResult, BatchOperationCreation, Batch
 use skep_protocol::{
     Command, HistoryDeletionIntent, IncidentIntent, JobIntent, Key, ProcessInstanceIntent,
     ProcessInstanceMigrationIntent, ProcessInstanceModificationIntent, RecordType, RecordValue,
-    Rejection, Tenant,
+    Rejection, Tenant, TimerUpdateIntent,
 };
 
 use crate::behaviours::{batch_operations as behaviour, instance_tree};
@@ -16,7 +16,7 @@ use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::processors::{
     history_deletion, incident, job, process_instance, process_instance_migration,
-    process_instance_modification,
+    process_instance_modification, timer_update,
 };
 use crate::tables::batch_operations::{self, Phase};
 use crate::tables::element_instances::ElementState;
@@ -70,10 +70,11 @@ fn execute(
         return Ok(Err(Rejection::not_found(reason)));
     };
     p.tenant = Tenant::from_stored(&stored.tenant);
+    let owner = Key(stored.owner_key);
     if let Err(rejection) = check_permission(p, creation, stored)? {
         return Ok(Err(rejection));
     }
-    match command_for(p, creation, item)? {
+    match command_for(p, creation, item, owner)? {
         Ok(command) => evaluate(p, &command),
         Err(rejection) => Ok(Err(rejection)),
     }
@@ -115,11 +116,12 @@ fn check_permission(
     })
 }
 
-/// The item's command, after what has to be done before it.
+/// The item's command, after what has to be done before it. Only a timer has an `owner`.
 pub(crate) fn command_for(
     p: &mut Processing,
     creation: &BatchOperationCreation,
     item: Key,
+    owner: Key,
 ) -> Result<std::result::Result<Command, Rejection>> {
     Ok(Ok(match creation.batch_operation_type() {
         BatchOperationType::CancelProcessInstance => {
@@ -137,6 +139,11 @@ pub(crate) fn command_for(
         BatchOperationType::UpdateJob => {
             let value = creation.job_changes.as_deref().cloned();
             Command::new(item, JobIntent::Update, value.unwrap_or_default())
+        }
+        BatchOperationType::UpdateTimer => {
+            let mut value = creation.timer_update.clone().unwrap_or_default();
+            value.owner_key = owner.0;
+            Command::new(item, TimerUpdateIntent::Update, *value)
         }
         BatchOperationType::ResolveIncident => {
             if let Err(rejection) = renew_retries(p, item)? {
@@ -188,6 +195,7 @@ fn evaluate(p: &mut Processing, command: &Command) -> Result<Executed> {
         RecordValue::ProcessInstance(_) => process_instance::process(p, command)?,
         RecordValue::Incident(_) => incident::process(p, command)?,
         RecordValue::Job(_) => job::process(p, command)?,
+        RecordValue::TimerUpdate(_) => timer_update::process(p, command)?,
         RecordValue::ProcessInstanceMigration(_) => {
             process_instance_migration::process(p, command)?;
         }

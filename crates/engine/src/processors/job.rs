@@ -16,6 +16,7 @@ use crate::json::Document;
 use crate::processing::{Processing, Result};
 use crate::processors::ad_hoc_job;
 use crate::tables::jobs::{self, JobState, StoredJob};
+use crate::tables::retry_backoffs;
 
 use skep_protocol::values::{IncidentErrorType, JobKind};
 
@@ -170,17 +171,17 @@ fn fail(p: &mut Processing, command: &Command, value: &values::Job) -> Result<()
     let Some(document) = document(p, command, &value.variables) else {
         return Ok(());
     };
-    let backs_off = value.retries > 0 && value.retry_back_off > 0;
-    let state = if value.retries > 0 && !backs_off {
-        JobState::Activatable
-    } else {
-        JobState::Failed
+    let retry_back_off = back_off(p, value, &before.job)?;
+    let backs_off = value.retries > 0 && retry_back_off > 0;
+    let state = match value.retries > 0 && !backs_off {
+        true => JobState::Activatable,
+        false => JobState::Failed,
     };
     let job = values::Job {
         retries: value.retries,
-        retry_back_off: value.retry_back_off,
+        retry_back_off,
         recurring_time: if backs_off {
-            p.now().saturating_add(value.retry_back_off)
+            p.now().saturating_add(retry_back_off)
         } else {
             -1
         },
@@ -220,6 +221,17 @@ fn fail(p: &mut Processing, command: &Command, value: &values::Job) -> Result<()
     }
     p.respond(command.key, JobIntent::Failed, failed);
     Ok(())
+}
+
+/// The back-off that a failure names, or else that of the job type's policy.
+fn back_off(p: &Processing, failure: &values::Job, job: &values::Job) -> Result<i64> {
+    if failure.retry_back_off > 0 || failure.retries <= 0 || failure.is_undelivered {
+        return Ok(failure.retry_back_off);
+    }
+    let policy = retry_backoffs::get(p.txn, &p.tenant, &job.job_type)?;
+    Ok(policy.map_or(failure.retry_back_off, |policy| {
+        policy.delay_after(job.retry_back_off)
+    }))
 }
 
 fn throw_error(p: &mut Processing, command: &Command, value: &values::Job) -> Result<()> {

@@ -1,6 +1,6 @@
 //! TIMER: triggers a due timer.
 
-use skep_protocol::{Command, Key, RecordValue, Rejection, TimerIntent};
+use skep_protocol::{Command, Key, RecordValue, Rejection, TimerIntent, values};
 
 use crate::behaviours::events::{self, Trigger};
 use crate::behaviours::{incidents, timer_starts, timers as behaviour};
@@ -21,6 +21,21 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         p.reject(command, Rejection::not_found(reason));
         return Ok(());
     };
+    // The command may have waited in a queue, or for the resumption of its instance.
+    if timer.due_date != value.due_date && timer.due_date > p.now() {
+        let reason = format!(
+            "Expected to trigger timer with key '{}', but it was rescheduled",
+            command.key
+        );
+        p.reject(command, Rejection::invalid_state(reason));
+        return Ok(());
+    }
+    trigger(p, command, timer)
+}
+
+/// Triggers the timer that has the key of the command.
+pub(super) fn trigger(p: &mut Processing, command: &Command, timer: values::Timer) -> Result<()> {
+    let owner = timers::owner(&timer);
     timers::delete(p.txn, command.key, &timer);
     if !Key(timer.element_instance_key).is_some() {
         return timer_starts::trigger(p, command.key, &timer);

@@ -32,6 +32,7 @@ pub const fn is_taken(table: u8) -> bool {
         table,
         prefix::CLOCK
             | prefix::PURGE
+            | prefix::RETRY_BACKOFFS
             | prefix::IDENTITY_HEAD..=prefix::IDENTITY_DELTAS
             | prefix::TENANTS_IN_USE
             | prefix::PROCESSES..=prefix::PROCESS_VERSIONS

@@ -279,6 +279,12 @@ pub(crate) fn is_correlated(
     Ok(mark_of(state, key, bpmn_process_id)?.is_some_and(|mark| !mark.is_waiting))
 }
 
+/// Whether a message was sent to any process.
+pub(crate) fn has_receiver(state: &dyn Read, key: Key) -> Result<bool, StateError> {
+    let marks: Vec<((), Mark)> = super::entries_with_prefix(state, &correlated(key), |_| ())?;
+    Ok(marks.iter().any(|((), mark)| !mark.is_waiting))
+}
+
 /// Whether a message waits until its business id is free on another partition, to start an instance
 /// of a process.
 pub(crate) fn is_waiting(

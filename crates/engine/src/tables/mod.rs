@@ -41,6 +41,7 @@ pub(crate) mod plain_resources;
 pub(crate) mod process_message_subscriptions;
 pub mod processes;
 pub mod purge;
+pub(crate) mod retry_backoffs;
 pub mod returned;
 pub(crate) mod signal_subscriptions;
 pub mod suspensions;
@@ -218,6 +219,8 @@ pub mod prefix {
 
     /// Cluster variables: (tenant or nothing, name).
     pub const CLUSTER_VARIABLES: u8 = 78;
+    /// Retry back-off policies, by tenant and job type.
+    pub const RETRY_BACKOFFS: u8 = 79;
 
     /// Numbers of the channels to and from other partitions.
     pub const CHANNELS: u8 = 80;

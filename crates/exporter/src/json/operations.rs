@@ -2,8 +2,8 @@
 
 use skep_protocol::values::{
     ActivateInstruction, Checkpoint, Clock, MappingInstruction, MoveInstruction,
-    ProcessInstanceMigration, ProcessInstanceModification, Purge, ResourceDeletion,
-    VariableInstruction,
+    ProcessInstanceMigration, ProcessInstanceModification, Purge, ResourceDeletion, RetryBackoff,
+    TimerUpdate, VariableInstruction,
 };
 
 use super::writer::Object;
@@ -132,4 +132,25 @@ pub(super) fn clock(object: &mut Object<'_>, value: &Clock) {
 
 pub(super) fn purge(object: &mut Object<'_>, value: &Purge) {
     object.number("changeId", value.change_id.cast_signed());
+}
+
+pub(super) fn timer_update(object: &mut Object<'_>, value: &TimerUpdate) {
+    let timer = value.timer.clone().unwrap_or_default();
+    object
+        .text("action", value.action().name())
+        .number("millis", value.millis)
+        .optional("previousDueDate", timer.due_date)
+        .optional("processInstanceKey", timer.process_instance_key)
+        .optional("processDefinitionKey", timer.process_definition_key)
+        .text("targetElementId", &timer.target_element_id)
+        .tenant();
+}
+
+pub(super) fn retry_backoff(object: &mut Object<'_>, value: &RetryBackoff) {
+    object
+        .text("jobType", &value.job_type)
+        .number("initialDelay", value.initial_delay)
+        .document("multiplier", &value.multiplier.to_string())
+        .number("maxDelay", value.max_delay)
+        .tenant();
 }

@@ -9,6 +9,7 @@ mod identity;
 mod instances;
 mod listeners;
 mod resources;
+mod waits;
 
 use skep_protocol::values::*;
 use skep_protocol::*;
@@ -89,6 +90,7 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
     };
     all.push((PurgeIntent::Purged.into(), purge.into()));
     all.extend(identity::all());
+    all.extend(waits::all());
     all
 }
 

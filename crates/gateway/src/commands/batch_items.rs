@@ -46,6 +46,7 @@ pub fn items_of(kind: BatchOperationType, filter: Condition) -> Option<(Entity, 
             let has_ended = Condition::Field("endTime".to_owned(), Test::Exists);
             (Entity::Job, filter.and(!has_ended))
         }
+        BatchOperationType::UpdateTimer => (Entity::Timer, filter),
         BatchOperationType::Unspecified => return None,
     })
 }
@@ -72,6 +73,12 @@ pub const fn item_field(kind: BatchOperationType) -> &'static str {
         BatchOperationType::ResolveIncident => "incidentKey",
         BatchOperationType::DeleteDecisionInstance => "decisionEvaluationKey",
         BatchOperationType::UpdateJob => "jobKey",
+        BatchOperationType::UpdateTimer => "timerKey",
         _ => "processInstanceKey",
     }
+}
+
+/// The key under which the engine stores a timer, from the keys in its row.
+pub fn timer_owner(key_of: impl Fn(&str) -> Option<i64>) -> Option<i64> {
+    key_of("elementInstanceKey").or_else(|| key_of("processDefinitionKey"))
 }

@@ -66,6 +66,7 @@ const fn is_distributed(value_type: ValueType) -> bool {
         ValueType::Deployment
             | ValueType::ResourceDeletion
             | ValueType::ClusterVariable
+            | ValueType::RetryBackoff
             | ValueType::GlobalListener
             | ValueType::GlobalListenerBatch
             | ValueType::Identity

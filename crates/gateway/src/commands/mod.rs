@@ -170,7 +170,7 @@ impl Gateway {
     }
 
     /// Sends a command to a partition. Returns the event.
-    async fn on_partition(
+    pub async fn on_partition(
         &self,
         partition: PartitionId,
         command: &Command,

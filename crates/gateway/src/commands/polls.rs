@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use futures::{FutureExt, StreamExt, stream};
 use skep_protocol::values::{ActivatedJob, Job, JobBatch};
-use skep_protocol::{Command, JobIntent, Key, PartitionId};
+use skep_protocol::{Command, Feature, JobIntent, Key, PartitionId};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tracing::{debug, warn};
@@ -28,6 +28,7 @@ use crate::limits::{
     CLIENT_TIMEOUT_MAX, DUPLICATE_RETURN_TIMEOUT_MS, HAND_BACK_PARALLEL_MAX, OVERSIZE_JOB_PAUSE,
     POLL_MARGIN,
 };
+use crate::pollers::PollerId;
 use crate::routing;
 
 /// A job in the form in which a client gets it.
@@ -60,6 +61,16 @@ pub fn activate<J: ClientJob>(
         let (gateway, worker) = (Arc::clone(gateway), worker.clone());
         async move { gateway.scopes.changed(worker, &filter).await.err() }.boxed()
     });
+    let id = PollerId {
+        job_type: &wanted.job_type,
+        worker: &wanted.worker,
+        caller_id: worker.caller_id(),
+        is_stream: false,
+    };
+    // The engine rejects other requests, so their sender never gets a job.
+    let is_valid =
+        wanted.timeout > 0 && wanted.max_jobs_to_activate > 0 && !wanted.job_type.trim().is_empty();
+    let request = is_valid.then(|| gateway.config.calls.pollers.open(id, &worker.scope));
     let (out, messages) = mpsc::channel(1);
     let poll = Poll {
         gateway: Arc::clone(gateway),
@@ -78,6 +89,7 @@ pub fn activate<J: ClientJob>(
     Ok(Deliveries {
         messages,
         outdated,
+        _request: request.flatten(),
         poll: Some(Box::pin(poll.run())),
     })
 }
@@ -341,6 +353,10 @@ pub async fn hand_back(gateway: &Gateway, jobs: Vec<Undelivered>, reason: &str, 
             error_message: reason.to_owned(),
             retry_back_off: pause.as_millis() as i64,
             lease_token: undelivered.lease_token,
+            is_undelivered: gateway
+                .brokers
+                .feature_level()
+                .supports(Feature::WaitManagement),
             ..jobs::job()
         };
         let command = Command::new(Key(undelivered.key), JobIntent::Fail, job);

@@ -9,8 +9,8 @@ use axum::response::Response;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use serde_json::Value as Json;
 use skep_protocol::values::{BatchOperationCreation, BatchOperationType};
-use skep_protocol::{BatchOperationCreationIntent, Command, Key as EntityKey};
-use skep_query::{Condition, Count, Entity, Group, Relation, Value};
+use skep_protocol::{BatchOperationCreationIntent, Command, Key as EntityKey, TimerUpdateIntent};
+use skep_query::{Condition, Count, Entity, Group, Relation, Test, Value};
 
 use super::asked::{Answer, Asked, Json as Object};
 use super::batches::CreatedBatch;
@@ -19,7 +19,7 @@ use super::older::Older;
 use super::problem::Problem;
 use super::shape::{Key, Schemas, Shape, answers};
 use crate::commands::Terms;
-use crate::commands::batch_items::{item_field, items_of};
+use crate::commands::batch_items::{item_field, items_of, timer_owner};
 use crate::limits::{TRIED_AT_ONCE_MAX, TRIED_ITEMS_MAX};
 
 answers! {
@@ -50,8 +50,9 @@ answers! {
     FrequentRejection { title: &'static str, detail: String, count: u64 }
     /// An item of a batch operation.
     TriedItem {
-        /// The process instance or incident.
+        /// The process instance, incident or timer.
         item_key: Key,
+        /// -1 for the timer of a start event.
         process_instance_key: Key,
         process_definition_key: Key,
         preview: CommandPreview,
@@ -104,9 +105,7 @@ pub async fn preview(
     };
     let chosen = choose(asked, (entity, items), kind, &processes).await?;
     let tried = chosen.into_iter().map(|item| {
-        let intent = BatchOperationCreationIntent::Create;
-        let terms = terms.clone();
-        let command = Command::new(EntityKey(item.key.0), intent, creation.clone());
+        let (command, terms) = (item.command(&creation), terms.clone());
         async move {
             let preview = dry_runs::preview(asked, command, terms).await?;
             Ok::<_, Problem>(TriedItem {
@@ -142,6 +141,7 @@ async fn count(
         condition,
         by: by.iter().map(|field| (*field).to_owned()).collect(),
         highest: None,
+        is_lowest: false,
     };
     asked.indexes().count(entity, count).await
 }
@@ -158,11 +158,21 @@ async fn processes_of(
         "processDefinitionVersion",
     ];
     let key = "processInstanceKey";
+    let without_instance = items
+        .clone()
+        .and(!Condition::Field(key.to_owned(), Test::Exists));
     let condition = match entity {
         Entity::ProcessInstance => items,
         _ => Condition::Related(Relation::new(entity, key, key), Box::new(items)),
     };
-    let groups = count(asked, Entity::ProcessInstance, condition, &FIELDS).await?;
+    let mut groups = count(asked, Entity::ProcessInstance, condition, &FIELDS).await?;
+    if entity == Entity::Timer {
+        for start in count(asked, entity, without_instance, &FIELDS).await? {
+            if groups.iter().all(|group| group.values != start.values) {
+                groups.push(Group { count: 0, ..start });
+            }
+        }
+    }
     let number = |group: &Group, field: usize| group.values.get(field).and_then(Value::number);
     let found = groups.iter().map(|group| FoundProcess {
         process_definition_key: Key(number(group, 0).unwrap_or_default()),
@@ -180,6 +190,20 @@ struct Chosen {
     key: Key,
     process_instance: Key,
     definition: Key,
+    /// Only used for a timer.
+    owner: i64,
+}
+
+impl Chosen {
+    /// The command whose dry run shows what the operation does to this item.
+    fn command(&self, creation: &BatchOperationCreation) -> Command {
+        let key = EntityKey(self.key.0);
+        let Some(mut update) = creation.timer_update.clone() else {
+            return Command::new(key, BatchOperationCreationIntent::Create, creation.clone());
+        };
+        update.owner_key = self.owner;
+        Command::new(key, TimerUpdateIntent::Update, *update)
+    }
 }
 
 /// Chooses items of as many versions as possible.
@@ -199,7 +223,8 @@ async fn choose(
         chosen.extend(rows.iter().filter_map(|row| {
             Some(Chosen {
                 key: Key(row.key(item_field(kind))?),
-                process_instance: Key(row.key("processInstanceKey")?),
+                process_instance: Key(row.key("processInstanceKey").unwrap_or(-1)),
+                owner: timer_owner(|field| row.key(field)).unwrap_or_default(),
                 definition,
             })
         }));

@@ -11,7 +11,8 @@ use skep_protocol::values::{
 use skep_protocol::{BatchOperationLifecycleManagementIntent, Tenant};
 use skep_query::{Condition, Entity, Search, SearchRequest};
 
-use self::body::{Filtered, StrayTenant};
+pub use self::body::Filtered;
+use self::body::StrayTenant;
 use super::asked::Asked;
 use super::batch_dry_runs::{self, Begun};
 use super::dry_runs::{DRY_RUN, is_wanted};
@@ -69,7 +70,7 @@ answers! {
 type Created = Result<Begun, Problem>;
 
 /// Creates a batch operation for what the filter finds.
-async fn create(
+pub async fn create(
     asked: &Asked,
     (entity, filter, stray): (Entity, &Document, StrayTenant),
     reference: Option<i64>,

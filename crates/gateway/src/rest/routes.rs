@@ -156,6 +156,8 @@ pub fn table() -> &'static [Route] {
         routes.extend(search::searches());
         routes.extend(identity::routes());
         routes.extend(recovery::routes());
+        routes.extend(super::timers::routes());
+        routes.extend(super::retry_backoffs::routes());
         routes.sort_by_key(|route| (route.path, route.method.to_string()));
         routes
     });

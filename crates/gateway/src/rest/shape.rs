@@ -230,6 +230,7 @@ plain! {
     u16, false, {"type": "integer", "format": "int32"};
     i64, false, {"type": "integer", "format": "int64"};
     u64, false, {"type": "integer", "format": "int64"};
+    f64, false, {"type": "number"};
 }
 
 impl<T: Shape> Shape for Option<T> {

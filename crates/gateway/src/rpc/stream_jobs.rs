@@ -43,6 +43,7 @@ use crate::limits::{
     DUPLICATE_RETURN_TIMEOUT_MS, OVERSIZE_JOB_PAUSE, STREAM_BATCH_JOBS_MAX, STREAM_RETRY_PAUSE,
     STREAM_WAITS_PER_BROKER,
 };
+use crate::pollers::{OpenRequest, PollerId};
 use crate::proto::{ActivatedJob, StreamActivatedJobsRequest};
 use crate::routing;
 
@@ -95,7 +96,14 @@ fn join(
         }
         tokio::spawn(pusher.run(news));
     }
+    let id = PollerId {
+        job_type: &registration.job_type,
+        worker: &registration.worker,
+        caller_id: worker.caller_id(),
+        is_stream: true,
+    };
     PushedJobs {
+        _request: gateway.config.calls.pollers.open(id, &worker.scope),
         gateway: Arc::clone(&gateway),
         jobs: joined.jobs,
         room: joined.room,
@@ -139,6 +147,7 @@ pub struct PushedJobs {
     room: Arc<Notify>,
     /// Replaces this when the caller's scope changes; `None` after the caller was refused.
     successor: Option<BoxFuture<'static, Result<PushedJobs, Failure>>>,
+    _request: Option<OpenRequest>,
 }
 
 impl Stream for PushedJobs {

@@ -27,8 +27,11 @@ mod steps;
 #[path = "../../../engine/tests/conformance/random/workers.rs"]
 mod workers;
 
+mod job_types;
+mod messages;
 mod operations;
 mod oracle;
 mod random;
 mod searches;
+mod timers;
 mod world;

@@ -10,7 +10,7 @@ use skep_engine::tables::batch_operations::uncollected;
 use skep_exporter::Exported;
 use skep_gateway::{
     BrokerError, BrokerInfo, Brokers, GATEWAY_VERSION, Health, JobsAvailable, PartitionInfo,
-    Queries, QueryError, Role, Topology, item_field, items_of,
+    Queries, QueryError, Role, Topology, item_field, items_of, timer_owner,
 };
 use skep_index::{Folder, Settings, Storage};
 use skep_protocol::values::{self, BatchOperationChunk, BatchOperationItem};
@@ -157,7 +157,18 @@ impl World {
         engine.report(job, JobIntent::Fail, failure).unwrap();
     }
 
-    fn call(&self, method: &str, path: &str, body: &str) -> Json {
+    /// Asserts that a request is refused with this status and text.
+    #[track_caller]
+    pub fn refuses(&self, request: &str, body: &str, status: u16, text: &str) {
+        let (method, path) = request.split_once(' ').unwrap();
+        let answer = self.runtime.block_on(self.rest.call(method, path, body));
+        assert!(
+            answer.0 == status && answer.1.contains(text),
+            "{request} {body}: {answer:?}"
+        );
+    }
+
+    pub fn call(&self, method: &str, path: &str, body: &str) -> Json {
         let (status, answer) = self.runtime.block_on(self.rest.call(method, path, body));
         assert!(status < 300, "{path} {body}: {answer}");
         serde_json::from_str(&answer).unwrap_or_default()
@@ -193,10 +204,12 @@ impl World {
         };
         let items = found.items.iter().map(|item| {
             let row: Json = serde_json::from_str(&item.json).unwrap();
+            let optional = |field: &str| row[field].as_str()?.parse().ok();
             BatchOperationItem {
+                owner_key: timer_owner(optional).unwrap_or_default(),
                 item_key: key(&row[item_field(kind)]),
-                process_instance_key: key(&row["processInstanceKey"]),
-                root_process_instance_key: key(&row["rootProcessInstanceKey"]),
+                process_instance_key: optional("processInstanceKey").unwrap_or_default(),
+                root_process_instance_key: optional("rootProcessInstanceKey").unwrap_or_default(),
                 ..Default::default()
             }
         });

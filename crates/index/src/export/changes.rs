@@ -24,6 +24,8 @@ pub struct Coverage {
     pub complete_after: Option<i64>,
     /// The time that stands for unknown dates, if the index began with a state.
     pub estimate: Option<i64>,
+    /// Whether an earlier release wrote it last, so that timers, messages and job phases are missing.
+    pub lacks_waits: bool,
 }
 
 /// All rows as they were at the end of a batch.

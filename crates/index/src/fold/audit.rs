@@ -6,6 +6,8 @@
 //! that were refused since nothing like that exists have no line, and neither have messages and
 //! signals.
 
+mod waits;
+
 use std::borrow::Cow;
 
 use skep_protocol::values::{IdentityEntry, IdentityKind};
@@ -13,7 +15,7 @@ use skep_protocol::{
     BatchOperationLifecycleManagementIntent as Lifecycle, DeploymentIntent, IncidentIntent, Intent,
     JobIntent, Key, Need, ProcessInstanceCreationIntent, ProcessInstanceIntent,
     ProcessInstanceMigrationIntent, ProcessInstanceModificationIntent, Record, RecordType,
-    RecordValue, RejectionType, ResourceDeletionIntent, Tenant, UserTaskIntent,
+    RecordValue, RejectionType, ResourceDeletionIntent, RetryBackoffIntent, Tenant, UserTaskIntent,
     VariableDocumentIntent,
 };
 use skep_query::{
@@ -66,7 +68,9 @@ const fn of_intent(intent: Intent) -> Option<Operation> {
         Intent::ProcessInstance(ProcessInstanceIntent::Resume) => {
             const { resource("RESUME", "PROCESS_INSTANCE") }
         }
-        Intent::ProcessInstanceModification(_) => const { resource("MODIFY", "PROCESS_INSTANCE") },
+        Intent::ProcessInstanceModification(_) | Intent::TimerUpdate(_) => {
+            const { resource("MODIFY", "PROCESS_INSTANCE") }
+        }
         Intent::ProcessInstanceMigration(_) => const { resource("MIGRATE", "PROCESS_INSTANCE") },
         Intent::Incident(IncidentIntent::Resolve) => const { resource("RESOLVE", "INCIDENT") },
         Intent::VariableDocument(_) => const { resource("UPDATE", "VARIABLE") },
@@ -78,6 +82,8 @@ const fn of_intent(intent: Intent) -> Option<Operation> {
             | JobIntent::TimeoutUpdated
             | JobIntent::PriorityUpdated,
         ) => const { resource("UPDATE", "JOB") },
+        Intent::RetryBackoff(RetryBackoffIntent::Updated) => const { resource("UPDATE", "JOB") },
+        Intent::RetryBackoff(RetryBackoffIntent::Deleted) => const { resource("DELETE", "JOB") },
         Intent::Deployment(_) => const { resource("CREATE", "RESOURCE") },
         Intent::ResourceDeletion(
             ResourceDeletionIntent::Delete | ResourceDeletionIntent::Deleted,
@@ -157,7 +163,9 @@ struct About<'a> {
     resource: Option<i64>,
     form: Option<i64>,
     batch_type: Option<i64>,
-    description: &'a str,
+    /// The process definition, if there is no instance.
+    definition: Option<i64>,
+    description: Cow<'a, str>,
 }
 
 /// Adds or changes the line of a record, if it belongs to an audited command.
@@ -203,7 +211,7 @@ pub(super) fn record(fold: &mut Fold) -> Result<()> {
 fn is_of_client(fold: &Fold, record: &Record) -> bool {
     let here = i64::from(fold.exported.partition.0);
     match &record.value {
-        RecordValue::Deployment(_) => record.key.partition() == here,
+        RecordValue::Deployment(_) | RecordValue::RetryBackoff(_) => record.key.partition() == here,
         RecordValue::ResourceDeletion(deletion) => !deletion.is_distributed,
         RecordValue::DecisionEvaluation(evaluation) => evaluation.process_instance_key <= 0,
         RecordValue::ProcessInstance(_) | RecordValue::Incident(_) => false,
@@ -222,7 +230,7 @@ fn add(fold: &mut Fold, line: i64, operation: Operation, result: i64) -> Result<
         Some(key) => Some(fold.instance(key)?),
         None => None,
     };
-    let definition_key = instance.and_then(|instance| instance.definition);
+    let definition_key = instance.map_or(about.definition, |instance| instance.definition);
     let definition = match definition_key {
         Some(key) => Some(fold.definition(key)?),
         None => None,
@@ -262,7 +270,7 @@ fn add(fold: &mut Fold, line: i64, operation: Operation, result: i64) -> Result<
     if let Some(actor) = &record.actor {
         set_actor(&mut row, actor.kind.name(), &actor.id);
     }
-    set_or_clear(&mut row, Column::EntityDescription, about.description);
+    set_or_clear(&mut row, Column::EntityDescription, &about.description);
     set_special(&mut row, about.key, record);
     Ok(())
 }
@@ -343,6 +351,9 @@ fn as_given(operation: Operation, record: &Record) -> Operation {
     const UNASSIGN: i64 = choice(enums::AUDIT_OPERATION_TYPE, "UNASSIGN");
     const DECISION: i64 = choice(enums::AUDIT_ENTITY_TYPE, "DECISION");
     match &record.value {
+        RecordValue::TimerUpdate(update) if waits::is_of_start_event(update) => {
+            const { self::operation("UPDATE", "RESOURCE", "DEPLOYED_RESOURCES") }
+        }
         RecordValue::HistoryDeletion(deletion) if deletion.is_decision => Operation {
             entity: DECISION,
             ..operation
@@ -375,6 +386,9 @@ fn set_special(row: &mut Row<'_>, key: i64, record: &Record) {
                 row.set(Column::RelatedEntityType, USER)
                     .set_text(Column::RelatedEntityKey, &task.assignee);
             }
+        }
+        RecordValue::TimerUpdate(_) => {
+            row.set_text(Column::RelatedEntityKey, &record.key.to_string());
         }
         RecordValue::BatchOperationLifecycleManagement(_) => {
             row.set(Column::BatchOperationKey, key);
@@ -439,7 +453,7 @@ fn about<'r>(fold: &mut Fold<'_, 'r>, record: &'r Record) -> Result<About<'r>> {
             about.deployment = Some(key);
             about.form = value.forms.first().map(|form| form.form_key);
             let first = value.resources.first();
-            about.description = first.map_or("", |resource| &resource.resource_name);
+            about.description = first.map_or("", |it| &it.resource_name).into();
         }
         RecordValue::ResourceDeletion(value) => {
             about.key = value.resource_key;
@@ -455,7 +469,7 @@ fn about<'r>(fold: &mut Fold<'_, 'r>, record: &'r Record) -> Result<About<'r>> {
             about.key = value.resource_key;
             about.process_instance = (!value.is_decision).then_some(value.resource_key);
         }
-        _ => {}
+        _ => waits::describe(fold, record, &mut about)?,
     }
     Ok(about)
 }
@@ -478,7 +492,10 @@ pub(super) fn attribute_to_batch(fold: &mut Fold, item: i64, kind: i64) -> Resul
     for line in (first..end).rev().take(ITEM_RECORDS) {
         if let Some(mut row) = fold.rows.get(Entity::AuditLog, line)? {
             // A rejected command may have no entry.
-            if row.number(Column::EntityKey) == Some(item) {
+            let timer = row
+                .text(Column::RelatedEntityKey)
+                .and_then(|key| key.parse().ok());
+            if row.number(Column::EntityKey) == Some(item) || timer == Some(item) {
                 row.set(Column::BatchOperationKey, operation)
                     .set(Column::BatchOperationType, kind);
             }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use skep_protocol::values::{
     BatchItemResult, BatchOperationChunk, BatchOperationCreation, BatchOperationError,
     BatchOperationExecution, BatchOperationLifecycleManagement, BatchOperationPartitionLifecycle,
-    BatchOperationType, MappingInstruction,
+    BatchOperationType, MappingInstruction, TimerAction,
 };
 use skep_protocol::{
     BatchOperationLifecycleManagementIntent as Lifecycle,
@@ -15,7 +15,7 @@ use skep_protocol::{
 };
 use skep_query::{
     BatchOperationColumn as Column, BatchOperationItemColumn as Item, ElementInstanceColumn,
-    Entity, IncidentColumn, ProcessInstanceColumn, enums,
+    Entity, IncidentColumn, ProcessInstanceColumn, enums, shown_instant,
 };
 
 use super::choices::choice;
@@ -93,6 +93,15 @@ fn plan(value: &BatchOperationCreation) -> Value {
         }),
         BatchOperationType::ModifyProcessInstance => {
             json!({"moveInstructions": pairs(&value.move_instructions)})
+        }
+        BatchOperationType::UpdateTimer => {
+            let update = value.timer_update.clone().unwrap_or_default();
+            let change = match update.action() {
+                TimerAction::Shift => json!({"shift": update.millis}),
+                TimerAction::SetDueDate => json!({"dueDate": shown_instant(update.millis)}),
+                TimerAction::Trigger => json!({"trigger": true}),
+            };
+            json!({"timerUpdate": change})
         }
         _ => Value::Null,
     }

@@ -38,7 +38,12 @@ pub(super) const fn needs(intent: Intent) -> Need {
         | Intent::PriorityUpdated
         | Intent::Completed
         | Intent::Migrated => Need::All,
-        Intent::Canceled | Intent::TimedOut | Intent::Yielded | Intent::Suspended => Need::Header,
+        Intent::Canceled
+        | Intent::TimedOut
+        | Intent::Yielded
+        | Intent::Suspended
+        | Intent::Resumed
+        | Intent::RecurredAfterBackoff => Need::Header,
         _ => Need::Nothing,
     }
 }

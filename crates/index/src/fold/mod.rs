@@ -18,15 +18,20 @@ mod cluster_variables;
 mod decisions;
 mod definitions;
 mod hidden;
+mod hidden_messages;
 mod incidents;
 mod instances;
+mod job_phases;
 mod jobs;
 mod json;
 mod listeners;
+mod messages;
 mod model;
 mod purge;
 mod resources;
+mod retry_backoffs;
 mod subscriptions;
+mod timers;
 mod user_tasks;
 mod variables;
 mod versions;
@@ -46,6 +51,7 @@ use skep_query::{
 use crate::{IndexError, Row, Rows};
 use definitions::{Definition, Definitions};
 use hidden::Hidden;
+use hidden_messages::HiddenMessages;
 pub use incidents::{add_causes, without_cause};
 
 type Result<T> = std::result::Result<T, IndexError>;
@@ -60,6 +66,8 @@ pub struct Folder {
 #[derive(Debug)]
 struct Known {
     hidden: Hidden,
+    /// Read from the definitions when the first message needs it.
+    hidden_messages: Option<HiddenMessages>,
     definitions: Definitions,
     /// Whether decision requirements graphs name a hidden variable.
     graphs: FxHashMap<i64, bool>,
@@ -85,6 +93,7 @@ impl Folder {
         Folder {
             known: Known {
                 hidden: Hidden::new(hidden_variables),
+                hidden_messages: None,
                 definitions: Definitions::default(),
                 graphs: FxHashMap::default(),
                 instance: None,
@@ -96,6 +105,7 @@ impl Folder {
     /// How much of records with this type and intent a folder needs.
     pub fn needs(record_type: RecordType, intent: Intent) -> Need {
         match record_type {
+            _ if messages::needs(record_type, intent) => Need::All,
             RecordType::Event => event_needs(intent),
             RecordType::Command => audit::needs_command(intent),
             RecordType::CommandRejection => audit::needs_rejection(intent),
@@ -117,7 +127,18 @@ impl Folder {
         if is_event {
             event(fold, intent, &exported.record.value)?;
         }
+        wait_record(fold)?;
         audit::record(fold)
+    }
+
+    /// Like [`Folder::seed`], but changes only timers, messages, back-off policies and job phases.
+    pub(crate) fn backfill(&mut self, rows: &mut Rows, exported: &Exported<'_>) -> Result<()> {
+        let known = &mut self.known;
+        wait_record(&mut Fold {
+            rows,
+            known,
+            exported,
+        })
     }
 
     /// Adds something that already exists, as the event of its creation describes it. The time of
@@ -245,6 +266,7 @@ fn event_needs(intent: Intent) -> Need {
         Intent::ProcessInstance(intent) => instances::needs(intent),
         Intent::Job(intent) => jobs::needs(intent),
         Intent::JobBatch(_) => Need::Activation,
+        Intent::Message(_) => Need::Header,
         Intent::Incident(intent) => incidents::needs(intent),
         Intent::Timer(intent) => subscriptions::needs_timer(intent),
         Intent::ProcessMessageSubscription(intent) => subscriptions::needs_message(intent),
@@ -270,6 +292,8 @@ fn event_needs(intent: Intent) -> Need {
         | Intent::AgentInstance(_)
         | Intent::AgentHistory(_)
         | Intent::ClusterVariable(_)
+        | Intent::RetryBackoff(_)
+        | Intent::TimerUpdate(_)
         | Intent::GlobalListener(_) => Need::All,
         other => audit::needs_event(other),
     }
@@ -341,6 +365,20 @@ fn event(fold: &mut Fold, intent: Intent, value: &RecordValue) -> Result<()> {
             agents::history(fold, intent, value)
         }
         _ => batch_event(fold, intent, value),
+    }
+}
+
+/// The folds that a backfill shares. Each tolerates rows that are ahead of its record.
+fn wait_record(fold: &mut Fold) -> Result<()> {
+    let record = fold.exported.record;
+    messages::record(fold)?;
+    match (record.intent, &record.value) {
+        _ if record.record_type != RecordType::Event => Ok(()),
+        (Intent::Timer(intent), RecordValue::Timer(value)) => timers::event(fold, intent, value),
+        (Intent::RetryBackoff(intent), RecordValue::RetryBackoff(value)) => {
+            retry_backoffs::event(fold, intent, value)
+        }
+        _ => job_phases::event(fold),
     }
 }
 

@@ -118,6 +118,24 @@ fn variable_of<'a>(node: Node<'a, '_>) -> Option<(&'a str, &'a str)> {
     Some((owner.attribute("id")?, key))
 }
 
+/// The name of each message of a resource that has a correlation key, with the key's expression.
+pub(super) fn correlation_keys(resource: &str) -> Vec<(String, String)> {
+    let Ok(tree) = skep_xml::tree(resource) else {
+        return Vec::new();
+    };
+    let subscriptions = tree
+        .descendants()
+        .filter(|node| node.has_tag_name((ZEEBE, "subscription")));
+    let pair = |node: Node<'_, '_>| {
+        let message = name(node.parent()?.parent()?)?;
+        Some((
+            message.to_owned(),
+            node.attribute("correlationKey")?.to_owned(),
+        ))
+    };
+    subscriptions.filter_map(pair).collect()
+}
+
 /// Whether an XML resource has a text or name for which this holds.
 pub(super) fn mentions(resource: &str, is_meant: impl Fn(&str) -> bool) -> bool {
     let Ok(tree) = skep_xml::tree(resource) else {

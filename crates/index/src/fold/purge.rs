@@ -18,6 +18,7 @@ pub(super) fn event(fold: &mut Fold, intent: PurgeIntent) -> Result<()> {
     fold.tombstone(None);
     fold.known.definitions = Definitions::default();
     fold.known.graphs.clear();
+    fold.known.hidden_messages = None;
     fold.known.instance = None;
     Ok(())
 }

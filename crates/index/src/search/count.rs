@@ -29,6 +29,30 @@ struct Wanted {
     by: Vec<Column>,
     /// The column of which the highest number is wanted.
     highest: Option<Column>,
+    order: Order,
+}
+
+/// The lowest number is found as the highest of the negated ones.
+#[derive(Clone, Copy)]
+struct Order {
+    is_reversed: bool,
+}
+
+impl Order {
+    /// Its own inverse, which keeps [`NULL`].
+    const fn rank(self, number: i64) -> i64 {
+        if self.is_reversed {
+            number.wrapping_neg()
+        } else {
+            number
+        }
+    }
+
+    /// The highest rank in a block.
+    fn top(self, known: &Known<'_>, column: Column, block: usize) -> i64 {
+        let summary = known.table().summary(column, block);
+        self.rank(summary.min).max(self.rank(summary.max))
+    }
 }
 
 /// What is counted so far.
@@ -50,6 +74,9 @@ pub fn count(scan: &Scan<'_>, node: &Node, count: &Count) -> Result<Vec<Group>, 
     let wanted = Wanted {
         by: by.collect::<Result<_, _>>()?,
         highest: highest.transpose()?,
+        order: Order {
+            is_reversed: count.is_lowest,
+        },
     };
     if let Some(highest) = wanted.highest
         && !schema.field(highest).kind.is_number()
@@ -84,7 +111,7 @@ pub fn count(scan: &Scan<'_>, node: &Node, count: &Count) -> Result<Vec<Group>, 
         let (count, highest) = groups.totals[place];
         let highest = match highest {
             NULL => Value::Null,
-            highest => Value::Number(highest),
+            highest => Value::Number(groups.wanted.order.rank(highest)),
         };
         Group {
             values,
@@ -132,7 +159,7 @@ impl Groups<'_> {
         let mut tallied = Tallied::new(&known, &self.wanted);
         let mut blocks: Vec<usize> = (0..known.table().blocks()).collect();
         if let Some(highest) = self.wanted.highest {
-            blocks.sort_by_key(|block| Reverse(known.table().summary(highest, *block).max));
+            blocks.sort_by_key(|block| Reverse(self.wanted.order.top(&known, highest, *block)));
         }
         let (mut totals, mut dead) = (Totals::default(), Totals::default());
         for block in blocks {
@@ -209,7 +236,7 @@ impl<'a> Tallied<'a> {
         }
         let highest = match self.highest {
             None => NULL,
-            Some(column) => self.known.table().summary(column, block).max,
+            Some(column) => groups.wanted.order.top(self.known, column, block),
         };
         let mut found = Vec::new();
         for (combination, rows) in self.tallies.block(block) {
@@ -256,7 +283,7 @@ impl Wanted {
             .transpose()?;
         let constant_highest = match &highest {
             None => Some(NULL),
-            Some(values) => values.constant(),
+            Some(values) => values.constant().map(|number| self.order.rank(number)),
         };
         let constants = values.iter().map(Values::constant);
         if let (Some(constants), Some(highest)) = (constants.collect(), constant_highest) {
@@ -266,7 +293,7 @@ impl Wanted {
         if all >= MANY
             && let Some(ranges) = Dense::ranges(&values)
         {
-            ranges.add(&values, highest.as_ref(), rows, totals);
+            ranges.add(&values, highest.as_ref(), self.order, rows, totals);
             return check_size(totals.len());
         }
         // Rows that follow one another mostly have the same values.
@@ -282,7 +309,7 @@ impl Wanted {
                 last.extend(values.iter().map(|one| one.get(row)));
             }
             let highest = highest.as_ref().map_or(NULL, |values| values.get(row));
-            add_to(&mut total, (1, highest));
+            add_to(&mut total, (1, self.order.rank(highest)));
         }
         flush(totals, &last, total);
         check_size(totals.len())
@@ -317,6 +344,7 @@ impl Dense {
         &self,
         values: &[Values<'_>],
         highest: Option<&Values<'_>>,
+        order: Order,
         rows: &Selection,
         totals: &mut Totals,
     ) {
@@ -351,7 +379,7 @@ impl Dense {
         let mut groups: Vec<Total> = vec![(0, NULL); self.length];
         for row in rows.rows() {
             let highest = highest.map_or(NULL, |values| values.get(row));
-            add_to(&mut groups[indexes[row] as usize], (1, highest));
+            add_to(&mut groups[indexes[row] as usize], (1, order.rank(highest)));
         }
         for (mut index, total) in groups.into_iter().enumerate() {
             if total.0 == 0 {

@@ -36,13 +36,7 @@ pub fn answer(
     question: &Question,
     until: Instant,
 ) -> Result<Answer, IndexError> {
-    let (name, condition) = match question {
-        Question::Search(search) => (&search.entity, &search.condition),
-        Question::Count(count) => (&count.entity, &count.condition),
-        Question::Changes(_) => return Err(not_about_rows()),
-        Question::Histogram(query) => (&query.entity, &query.condition),
-        Question::Summarize(asked) => (&asked.entity, &asked.condition),
-    };
+    let (name, condition) = question.subject().ok_or_else(not_about_rows)?;
     let entity = condition::entity(name)?;
     let condition = &*ancestors::expand(snapshot, condition, until)?;
     let (scan, node) = Scan::new(snapshot, entity, condition, until)?;

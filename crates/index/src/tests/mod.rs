@@ -60,6 +60,7 @@ fn count(storage: &Storage, entity: Entity, condition: Condition, by: &[&str]) -
         condition,
         by: by.iter().map(|name| (*name).to_owned()).collect(),
         highest: None,
+        is_lowest: false,
     });
     let until = Instant::now() + Duration::from_secs(60);
     match storage.index().answer(&question, until).unwrap() {

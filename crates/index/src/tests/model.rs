@@ -335,6 +335,7 @@ impl Model {
             entity: entity.schema().name.to_owned(),
             by: by.collect(),
             highest: (choices.of(2) == 1).then(|| fields[0].name.to_owned()),
+            is_lowest: choices.of(2) == 1,
             condition: condition(entity, choices, 2),
         };
         let until = Instant::now() + Duration::from_secs(60);
@@ -352,8 +353,10 @@ impl Model {
                 let values = columns.map(|column| row[column.index()].clone());
                 let group = expected.entry(values.collect()).or_insert((0, Value::Null));
                 group.0 += 1;
-                if count.highest.is_some() {
-                    group.1 = group.1.clone().max(row[0].clone());
+                if count.highest.is_some()
+                    && (group.0 == 1 || (row[0] < group.1) == count.is_lowest)
+                {
+                    group.1 = row[0].clone();
                 }
             }
         }

@@ -89,6 +89,20 @@ fn index_of_version_2_can_be_read() {
 }
 
 #[test]
+fn index_of_an_earlier_release_refuses_to_list_timers() {
+    let (_directory, mut storage) = open(2, 4);
+    storage.change(|rows| rows.clear(Entity::Job));
+    let mark = storage.flush().unwrap();
+    storage.open(Some(mark)).unwrap();
+    let all = |entity| ask(&storage, search(entity, Condition::everything()));
+    assert!(matches!(
+        all(Entity::Timer),
+        Err(crate::IndexError::Upgrading)
+    ));
+    assert!(keys(&all(Entity::Job).unwrap()).is_empty());
+}
+
+#[test]
 fn incidents_get_the_number_of_their_cause_later() {
     let directory = tempfile::tempdir().unwrap();
     let mut storage = Storage::new(directory.path(), Settings::default()).unwrap();

@@ -24,6 +24,7 @@ mod steps;
 #[path = "../../../engine/tests/conformance/random/workers.rs"]
 mod workers;
 
+mod backfill;
 mod batches;
 mod costs;
 mod instances;

@@ -35,6 +35,7 @@ impl Class {
             | Intent::Identity(_)
             | Intent::BatchOperationLifecycleManagement(_)
             | Intent::Clock(_)
+            | Intent::RetryBackoff(_)
             | Intent::Purge(_) => Class::Control,
             _ => Class::Finish,
         }

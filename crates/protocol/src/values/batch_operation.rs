@@ -1,6 +1,6 @@
 //! Batch operations: one command for all process instances or incidents that a filter finds.
 
-use super::{Job, MappingInstruction};
+use super::{Job, MappingInstruction, TimerUpdate};
 use crate::Tenant;
 use crate::access::{Forbidden, IdSet, Permission, ResourceType, Rights};
 
@@ -18,6 +18,7 @@ pub enum BatchOperationType {
     SuspendProcessInstance = 7,
     ResumeProcessInstance = 8,
     UpdateJob = 9,
+    UpdateTimer = 10,
 }
 
 impl BatchOperationType {
@@ -28,7 +29,10 @@ impl BatchOperationType {
             BatchOperationType::CancelProcessInstance => "CANCEL_PROCESS_INSTANCE",
             BatchOperationType::ResolveIncident => "RESOLVE_INCIDENT",
             BatchOperationType::MigrateProcessInstance => "MIGRATE_PROCESS_INSTANCE",
-            BatchOperationType::ModifyProcessInstance => "MODIFY_PROCESS_INSTANCE",
+            // Some of Zeebe's clients cannot read a list that contains an unknown type.
+            BatchOperationType::ModifyProcessInstance | BatchOperationType::UpdateTimer => {
+                "MODIFY_PROCESS_INSTANCE"
+            }
             BatchOperationType::DeleteProcessInstance => "DELETE_PROCESS_INSTANCE",
             BatchOperationType::DeleteDecisionInstance => "DELETE_DECISION_INSTANCE",
             BatchOperationType::SuspendProcessInstance => "SUSPEND_PROCESS_INSTANCE",
@@ -47,7 +51,7 @@ impl BatchOperationType {
                 );
             }
             Self::CancelProcessInstance => Permission::CancelProcessInstance,
-            Self::ModifyProcessInstance => Permission::ModifyProcessInstance,
+            Self::ModifyProcessInstance | Self::UpdateTimer => Permission::ModifyProcessInstance,
             Self::DeleteProcessInstance => Permission::DeleteProcessInstance,
             Self::SuspendProcessInstance | Self::ResumeProcessInstance => {
                 Permission::SuspendProcessInstance
@@ -68,7 +72,9 @@ impl BatchOperationType {
             Self::CancelProcessInstance => P::CreateBatchOperationCancelProcessInstance,
             Self::ResolveIncident => P::CreateBatchOperationResolveIncident,
             Self::MigrateProcessInstance => P::CreateBatchOperationMigrateProcessInstance,
-            Self::ModifyProcessInstance => P::CreateBatchOperationModifyProcessInstance,
+            Self::ModifyProcessInstance | Self::UpdateTimer => {
+                P::CreateBatchOperationModifyProcessInstance
+            }
             Self::DeleteProcessInstance => P::CreateBatchOperationDeleteProcessInstance,
             Self::DeleteDecisionInstance => P::CreateBatchOperationDeleteDecisionInstance,
             Self::SuspendProcessInstance | Self::ResumeProcessInstance => {
@@ -124,6 +130,9 @@ pub struct BatchOperationCreation {
     /// The processes or decisions on which the creator has the item permission; empty for all.
     #[prost(string, repeated, tag = "13")]
     pub permitted_ids: Vec<String>,
+    /// For a change of timers: what changes.
+    #[prost(message, optional, boxed, tag = "14")]
+    pub timer_update: Option<Box<TimerUpdate>>,
 }
 
 impl BatchOperationCreation {
@@ -171,6 +180,9 @@ pub struct BatchOperationItem {
     /// The id of its process or decision, if the operation has `permitted_ids`.
     #[prost(string, tag = "5")]
     pub resource_id: String,
+    /// For a timer: its owner, as in [`TimerUpdate`].
+    #[prost(int64, tag = "6")]
+    pub owner_key: i64,
 }
 
 /// How an item of a batch operation has ended.

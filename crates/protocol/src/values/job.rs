@@ -95,6 +95,9 @@ pub struct Job {
     /// Only in CANCELED: whether a migration replaces the job by a user task.
     #[prost(bool, tag = "29")]
     pub is_user_task_migration: bool,
+    /// In a FAIL command: no worker has received the job, so no back-off policy applies.
+    #[prost(bool, tag = "30")]
+    pub is_undelivered: bool,
 }
 
 /// Names of a job's attributes that clients can change.

@@ -25,6 +25,8 @@ mod process_instance;
 mod protection;
 mod purge;
 mod resource;
+mod retry_backoff;
+mod timer_update;
 mod user_task;
 mod variable;
 
@@ -50,6 +52,8 @@ pub use process_instance::*;
 pub use protection::*;
 pub use purge::*;
 pub use resource::*;
+pub use retry_backoff::*;
+pub use timer_update::*;
 pub use user_task::*;
 pub use variable::*;
 
@@ -128,6 +132,7 @@ record_values! {
     BufferedCommand(BufferedCommand), Document(StoredDocument), Purge(Purge),
     ClusterVariable(ClusterVariable), Expression(Expression), SecretReference(SecretReference),
     AsyncRequest(AsyncRequest), GlobalListener(GlobalListener), GlobalListenerBatch(GlobalListenerBatch),
+    TimerUpdate(TimerUpdate), RetryBackoff(RetryBackoff),
     AgentInstance(AgentInstance), AgentHistory(AgentHistory), Identity(Identity);
     User, Group, Role, Tenant, MappingRule, Authorization: Box<IdentityEntry>
 }

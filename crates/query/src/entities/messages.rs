@@ -1,8 +1,8 @@
-//! Subscriptions for messages.
+//! Messages, and subscriptions for them.
 
 use super::entity;
 use crate::Class::{Choice, Key, Ordered, Text};
-use crate::enums::{MESSAGE_SUBSCRIPTION_STATE, MESSAGE_SUBSCRIPTION_TYPE};
+use crate::enums::{MESSAGE_STATE, MESSAGE_SUBSCRIPTION_STATE, MESSAGE_SUBSCRIPTION_TYPE};
 use crate::field::Field;
 
 entity! {
@@ -49,5 +49,21 @@ entity! {
         SubscriptionKey = Field::key("subscriptionKey").by(Key).sorted(),
         TenantId = Field::text("tenantId").by(Text).sorted(),
         BusinessId = Field::text("businessId").or_null().by(Text).sorted(),
+    }
+}
+
+entity! {
+    /// Fields of a published message. It ends when it is correlated or expires.
+    MessageColumn, MESSAGE = Message "messages" {
+        Key = Field::key("messageKey").by(Key).sorted(),
+        Name = Field::text("name").by(Text).sorted(),
+        CorrelationKey = Field::text("correlationKey").or_null().by(Text).sorted(),
+        MessageId = Field::text("messageId").or_null().by(Text).sorted(),
+        BusinessId = Field::text("businessId").or_null().by(Text).sorted(),
+        State = Field::choice("state", MESSAGE_STATE).by(Choice).sorted(),
+        PublicationDate = Field::instant("publicationDate").by(Ordered).sorted(),
+        ExpirationDate = Field::instant("expirationDate").by(Ordered).sorted(),
+        TenantId = Field::text("tenantId").by(Text).sorted(),
+        EndDate = Field::instant("endDate").or_null().hidden(),
     }
 }

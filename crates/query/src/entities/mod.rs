@@ -123,9 +123,18 @@ entities! {
     AgentHistory = agents::AGENT_HISTORY,
     /// Deletions, for exporters. No API shows them.
     Tombstone = operations::TOMBSTONE,
+    /// Pending timers.
+    Timer = work::TIMER,
+    /// Published messages.
+    Message = messages::MESSAGE,
+    /// Retry back-off policies.
+    RetryBackoff = work::RETRY_BACKOFF,
 }
 
 impl Entity {
+    /// The entities that an index of feature level 3 lacks.
+    pub const OF_WAITS: [Entity; 3] = [Entity::Timer, Entity::Message, Entity::RetryBackoff];
+
     /// The column of [`Field::STAMP`], if the entity has one.
     pub fn stamp(self) -> Option<Column> {
         let (last, others) = self.schema().fields.split_last()?;

@@ -4,7 +4,7 @@ use super::entity;
 use crate::Class::{Choice, Key, Ordered, Plain, Text};
 use crate::enums::{
     ELEMENT_TYPE, INCIDENT_ERROR_TYPE, INCIDENT_STATE, JOB_KIND, JOB_LISTENER_EVENT_TYPE,
-    JOB_STATE, USER_TASK_STATE, WAIT_STATE_TYPE,
+    JOB_PHASE, JOB_STATE, USER_TASK_STATE, WAIT_STATE_TYPE,
 };
 use crate::field::Field;
 
@@ -61,6 +61,7 @@ entity! {
         LastUpdateTime = Field::instant("lastUpdateTime").or_null().by(Ordered).sorted(),
         Priority = Field::number("priority").by(Ordered).sorted(),
         BusinessId = Field::text("businessId").or_null(),
+        Phase = Field::choice("phase", JOB_PHASE).or_null().by(Choice).hidden(),
         Stamp = Field::STAMP,
     }
 }
@@ -126,5 +127,33 @@ entity! {
         DefinitionId = Field::text("bpmnProcessId"),
         Type = Field::choice("waitStateType", WAIT_STATE_TYPE).by(Choice).hidden(),
         Details = Field::json("details"),
+    }
+}
+
+entity! {
+    /// Fields of a pending timer. That of a start event has no instance.
+    TimerColumn, TIMER = Timer "timers" {
+        Key = Field::key("timerKey").by(Key).sorted(),
+        DueDate = Field::instant("dueDate").by(Ordered).sorted(),
+        Repetitions = Field::number("repetitions").by(Ordered).sorted(),
+        ElementId = Field::text("elementId").by(Text).sorted(),
+        ElementName = Field::text("elementName").by(Text).sorted(),
+        ElementInstanceKey = Field::key("elementInstanceKey").or_null().by(Key).sorted(),
+        ProcessInstanceKey = Field::key("processInstanceKey").or_null().by(Key).sorted(),
+        RootProcessInstanceKey = Field::key("rootProcessInstanceKey").or_null().by(Key).sorted(),
+        DefinitionId = Field::text("processDefinitionId").by(Text).sorted(),
+        DefinitionKey = Field::key("processDefinitionKey").by(Key).sorted(),
+        DefinitionVersion = Field::number("processDefinitionVersion").by(Ordered).sorted(),
+        TenantId = Field::text("tenantId").by(Text).sorted(),
+    }
+}
+
+entity! {
+    /// Fields of the retry back-off policy of a job type.
+    RetryBackoffColumn, RETRY_BACKOFF = RetryBackoff "retry-backoffs" {
+        Row = Field::key("row").hidden(),
+        JobType = Field::text("jobType").by(Text),
+        TenantId = Field::text("tenantId").by(Text),
+        Policy = Field::json("policy"),
     }
 }

@@ -204,6 +204,7 @@ fn subject(record: &Record, partition: u32) -> Option<(String, bool)> {
         V::Message(value) => (value.name.clone(), true),
         V::Signal(value) if !value.is_distributed => (value.signal_name.clone(), true),
         V::Document(value) => (value.document_id.clone(), true),
+        V::TimerUpdate(_) => (record.key.to_string(), true),
         V::HistoryDeletion(value) => (value.resource_key.to_string(), false),
         // All partitions record the others.
         _ if partition != DEPLOYMENT_PARTITION.0 => return None,
@@ -212,6 +213,7 @@ fn subject(record: &Record, partition: u32) -> Option<(String, bool)> {
         V::Form(value) => (value.form_id.clone(), true),
         V::Resource(value) => (value.resource_id.clone(), true),
         V::ClusterVariable(value) => (value.name.clone(), !value.tenant_id.is_empty()),
+        V::RetryBackoff(value) => (value.job_type.clone(), true),
         V::GlobalListener(value) => (value.id.clone(), false),
         V::BatchOperationCreation(value) => (value.batch_operation_key.to_string(), false),
         V::Purge(value) => (value.change_id.to_string(), false),

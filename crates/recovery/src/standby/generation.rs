@@ -89,8 +89,13 @@ impl Generation {
     pub fn new(
         directory: PathBuf,
         mut state: State,
-        indexes: BTreeMap<u32, FollowedIndex>,
+        mut indexes: BTreeMap<u32, FollowedIndex>,
     ) -> Result<Generation, RestoreError> {
+        for (id, partition) in &state.partitions {
+            if let Some(index) = indexes.get_mut(id) {
+                index.backfill(&partition.overlay);
+            }
+        }
         let writer = Writer {
             indexes,
             has_new_index: false,

@@ -341,6 +341,20 @@ impl FollowedIndex {
         });
     }
 
+    /// Completes the index from the state at its position, if an earlier release wrote it.
+    pub fn backfill(&mut self, state: &dyn Read) {
+        if !self.writer.needs_backfill() {
+            return;
+        }
+        let (partition, mut inventory) = (PartitionId(self.partition), Inventory::of_waits());
+        let next = || {
+            inventory
+                .next(state)
+                .map_err(|error| ExportError::Log(error.to_string()))
+        };
+        self.attempt(|index| Ok(index.writer.backfill(partition, now_ms() as i64, next)?));
+    }
+
     /// Makes all records durable; `None` if the index has failed.
     pub fn flush(&mut self) -> Option<IndexMark> {
         let Mark(generation) = self.attempt(|index| Ok(index.writer.flush()?))?;

@@ -54,6 +54,7 @@ mod more_partitions;
 mod node_security;
 #[cfg(target_os = "linux")]
 mod overload;
+mod pollers;
 mod previous;
 mod purge;
 mod rest;

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::common::{Place, Running, repository};
+use crate::pollers::await_job_types;
 
 fn archives() -> Vec<PathBuf> {
     let directory = repository().join("testdata/previous");
@@ -20,7 +21,8 @@ fn archives() -> Vec<PathBuf> {
 
 /// A place with the data of the earlier build.
 fn place_of(archive: &Path) -> Place {
-    let place = Place::new(2);
+    let mut place = Place::new(2);
+    place.serve_rest();
     let unpacked = Command::new("tar")
         .arg("-xzf")
         .arg(archive)
@@ -33,6 +35,11 @@ fn place_of(archive: &Path) -> Place {
 
 /// Completes all jobs and takes another backup.
 fn goes_on(place: &Place, broker: Running, paid: u32, unpaid: u32) {
+    // The index of an earlier release gets the phases of its jobs from the state.
+    let waiting = await_job_types(place, |types| {
+        types.len() == 2 && types[0]["waiting"] == unpaid && types[1]["waiting"] == paid
+    });
+    assert_eq!(waiting[0]["jobType"], "payment");
     let work = |job_type: &str| place.skep(&["work", job_type, "--idle", "1s"]);
     let shipped = work("shipping");
     assert!(

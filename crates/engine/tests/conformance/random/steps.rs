@@ -6,10 +6,11 @@ use proptest::prelude::*;
 use skep_bpmn::model::{Element, ElementKind, Process};
 use skep_engine::tables::element_instances::StoredElementInstance;
 use skep_engine::tables::prefix;
-use skep_protocol::values::BpmnElementType;
+use skep_protocol::values::{BpmnElementType, TimerAction};
 use skep_protocol::{
     Command, JobIntent, Key, ProcessInstanceMigrationIntent, ProcessInstanceModificationIntent,
-    ProcessIntent, RejectionType, UserTaskIntent, VariableDocumentIntent, values,
+    ProcessIntent, RejectionType, TimerUpdateIntent, UserTaskIntent, VariableDocumentIntent,
+    values,
 };
 use skep_state::KeyReader;
 
@@ -44,6 +45,8 @@ pub enum Step {
     SetLocal(usize),
     /// Let all activated jobs time out.
     TimeOut,
+    /// Fire any timer, or shift it by so many seconds.
+    UpdateTimer(usize, Option<i64>),
     /// Activate any element, terminate any element instance, or both.
     Modify {
         activate: Option<usize>,
@@ -76,6 +79,8 @@ pub fn step() -> impl Strategy<Value = Step> {
         1 => (-1..2).prop_map(|priority| Step::Prioritize { priority }),
         1 => any::<usize>().prop_map(Step::SetLocal),
         1 => Just(Step::TimeOut),
+        2 => (any::<usize>(), proptest::option::of(-1..2_i64))
+            .prop_map(|(which, seconds)| Step::UpdateTimer(which, seconds)),
         1 => any::<usize>().prop_map(Step::Suspend),
         2 => Just(Step::Resume),
         2 => any::<(Option<usize>, Option<usize>)>()
@@ -124,6 +129,7 @@ pub fn apply(harness: &mut Harness, step: &Step, n: i64) {
             }
         }
         Step::TimeOut => harness.advance(60_000),
+        Step::UpdateTimer(which, seconds) => update_timer(harness, *which, *seconds),
         Step::Suspend(which) => {
             let instances = process_instances(harness);
             if let Some(place) = which.checked_rem(instances.len()) {
@@ -145,6 +151,29 @@ pub fn apply(harness: &mut Harness, step: &Step, n: i64) {
         Step::Signal => broadcast(harness, "alarm", "{}").map(drop).unwrap(),
         Step::Message => publish(harness, &format!(r#"{{"n":{n}}}"#)),
         Step::Migrate { events } => migrate_to_other(harness, *events),
+    }
+}
+
+fn update_timer(harness: &mut Harness, which: usize, seconds: Option<i64>) {
+    let timers = harness.content(prefix::TIMERS..=prefix::TIMERS);
+    let Some(place) = which.checked_rem(timers.len()) else {
+        return;
+    };
+    let mut fields = KeyReader::new(&timers[place].0);
+    let update = values::TimerUpdate {
+        owner_key: fields.i64(),
+        action: seconds
+            .map_or(TimerAction::Trigger, |_| TimerAction::Shift)
+            .into(),
+        millis: seconds.unwrap_or_default() * 1_000,
+        timer: None,
+    };
+    if let Err(rejection) = harness.ask(Command::new(
+        Key(fields.i64()),
+        TimerUpdateIntent::Update,
+        update,
+    )) {
+        assert_eq!(rejection.rejection_type, RejectionType::InvalidState);
     }
 }
 

@@ -10,6 +10,7 @@ use skep_system::memory::Reservation;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::failure::Failure;
+use crate::pollers::OpenRequest;
 
 /// Jobs for a client that fit into one message.
 #[derive(Debug)]
@@ -30,6 +31,7 @@ pub struct Deliveries<J> {
     pub(super) poll: Option<BoxFuture<'static, ()>>,
     /// Completes when the caller's scope changes, with a failure if its request is refused now.
     pub(super) outdated: Option<BoxFuture<'static, Option<Failure>>>,
+    pub(super) _request: Option<OpenRequest>,
 }
 
 impl<J> Deliveries<J> {

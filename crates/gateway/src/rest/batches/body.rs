@@ -66,6 +66,7 @@ fn restricts(name: &str, value: &Value) -> bool {
                 Entity::ProcessInstance,
                 Entity::DecisionInstance,
                 Entity::Job,
+                Entity::Timer,
             ];
             entities.into_iter().any(|entity| {
                 entity.schema().column(name).is_some() || SearchRequest::of(entity, &search).is_ok()

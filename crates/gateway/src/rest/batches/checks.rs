@@ -23,6 +23,9 @@ pub async fn check(
         // The feature gate refuses every batch operation.
         return Ok(());
     }
+    if filter.names("phase") {
+        asked.indexes().require_waits()?;
+    }
     let is_mixed = !level.supports(Feature::CheckedBatchOperations);
     refuse_hidden(asked, filter, is_mixed).await?;
     if is_mixed && let Some(reason) = mixed_cluster::obstacle(asked, filter, kind, moves).await? {

@@ -12,7 +12,7 @@ use axum::http::StatusCode;
 use futures::future::try_join_all;
 use skep_protocol::access::{IdSet, Rights};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
-use skep_protocol::{Key, PartitionId};
+use skep_protocol::{Feature, Key, PartitionId};
 use skep_query::{
     Answer, Condition, Count, Entity, Found, Group, Item, Question, Search, Summarize, Summary,
     Test, Value, access,
@@ -21,11 +21,14 @@ use tokio::time::timeout;
 
 use super::row::{Row, Truncation, present};
 use crate::brokers::Brokers;
+use crate::commands::feature_gate;
+use crate::failure::Failure;
 use crate::queries::Queries;
 use crate::rest::problem::Problem;
 
 /// Fields with keys of the partition that has the row.
-const KEYS_OF_ITS_PARTITION: [&str; 11] = [
+const KEYS_OF_ITS_PARTITION: [&str; 12] = [
+    "timerKey",
     "agentInstanceKey",
     "processInstanceKey",
     "rootProcessInstanceKey",
@@ -97,12 +100,25 @@ impl Indexes {
         Ok(all.into_iter().find(of_key))
     }
 
+    /// Fails while a broker may lack timers, messages and job phases in its index.
+    pub fn require_waits(&self) -> Result<(), Failure> {
+        let subject = || "A search for timers, messages or job phases".to_owned();
+        Ok(feature_gate::require(
+            self.brokers.feature_level(),
+            Feature::WaitManagement.level(),
+            subject,
+        )?)
+    }
+
     /// Asks one partition, within the time limit.
     pub async fn ask(
         &self,
         partition: PartitionId,
         question: &Question,
     ) -> Result<Answer, Problem> {
+        if question.is_about_waits() {
+            self.require_waits()?;
+        }
         let time_limit = self.time_limit;
         let restricted = self
             .rights
@@ -283,7 +299,14 @@ impl Indexes {
         for group in all.await?.into_iter().flatten() {
             let known = joined.entry(group.values).or_insert((0, Value::Null));
             known.0 += group.count;
-            if group.highest > known.1 {
+            let is_further = match count.is_lowest {
+                true => {
+                    group.highest != Value::Null
+                        && (known.1 == Value::Null || group.highest < known.1)
+                }
+                false => group.highest > known.1,
+            };
+            if is_further {
                 known.1 = group.highest;
             }
         }
@@ -317,6 +340,7 @@ pub fn counted(entity: Entity, condition: Condition, by: &[&str]) -> Count {
         condition,
         by: by.iter().map(|field| (*field).to_owned()).collect(),
         highest: None,
+        is_lowest: false,
     }
 }
 
@@ -339,6 +363,7 @@ fn is_deployed(entity: Entity) -> bool {
             | Entity::Form
             | Entity::Resource
             | Entity::ClusterVariable
+            | Entity::RetryBackoff
             | Entity::GlobalTaskListener
     )
 }

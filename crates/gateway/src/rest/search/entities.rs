@@ -89,8 +89,10 @@ searches! {
     search_user_tasks = UserTask;
     /// Searches for what element instances wait for.
     search_wait_states = WaitState;
-    /// Searches for subscriptions for messages.
-    search_message_subscriptions = MessageSubscription;
+    /// Searches for published messages.
+    search_messages = Message;
+    /// Searches for pending timers.
+    search_timers = Timer;
     /// Searches for messages that were correlated.
     search_correlated_message_subscriptions = CorrelatedMessageSubscription;
     /// Searches for process definitions.
@@ -118,6 +120,10 @@ searches! {
 }
 
 singles! {
+    /// Gets a published message.
+    get_message = Message;
+    /// Gets a pending timer.
+    get_timer = Timer;
     /// Gets a process instance.
     get_process_instance = ProcessInstance;
     /// Gets an element instance.

@@ -21,10 +21,13 @@ pub mod describe;
 mod entities;
 mod instances;
 mod job_statistics;
+mod job_types;
+mod near_matches;
 mod operations;
 mod routes;
 mod row;
 mod statistics;
+mod subscriptions;
 mod variables;
 
 use axum::body::Bytes;
@@ -48,6 +51,7 @@ pub use instances::*;
 pub use job_statistics::*;
 pub use operations::*;
 pub use routes::searches;
+pub use row::Row;
 pub use statistics::*;
 pub use variables::*;
 

@@ -12,6 +12,7 @@ use super::*;
 use crate::access::Rule;
 use crate::rest::asked::{Asked, JsonText};
 use crate::rest::routes::Route;
+use crate::rest::shape::Shape;
 
 const GET: Method = Method::GET;
 const POST: Method = Method::POST;
@@ -55,6 +56,13 @@ impl Route {
     fn finds(mut self, of: Entity) -> Route {
         self.request = Box::new(move |schemas| Some((JSON, describe::request(schemas, of))));
         self.answer = Box::new(move |schemas| (200, Some((JSON, page(schemas, of)))));
+        self
+    }
+
+    /// Its request and its answer have these types.
+    fn shaped<Q: Shape, A: Shape>(mut self) -> Route {
+        self.request = Box::new(|schemas| Some((JSON, Q::schema(schemas))));
+        self.answer = Box::new(|schemas| (200, Some((JSON, A::schema(schemas)))));
         self
     }
 
@@ -144,7 +152,13 @@ fn work() -> Vec<Route> {
         route(POST, "/user-tasks/{userTaskKey}/audit-logs/search", by_key(UserTask), "Search for the commands about a user task", search_user_task_audit_logs).finds(AuditLog),
         route(POST, "/global-task-listeners/search", filtered(GlobalTaskListener), "Search for listeners of all user tasks", search_global_task_listeners).finds(GlobalTaskListener),
         route(GET, "/global-task-listeners/{id}", by_key(GlobalTaskListener), "Get a listener of all user tasks", get_global_task_listener).gets(GlobalTaskListener),
-        route(POST, "/message-subscriptions/search", filtered(MessageSubscription), "Search for subscriptions for messages", search_message_subscriptions).finds(MessageSubscription),
+        route(POST, "/message-subscriptions/search", filtered(MessageSubscription), "Search for subscriptions for messages", subscriptions::search).finds(MessageSubscription).queried(&["open"]),
+        route(POST, "/messages/search", filtered(Message), "Search for published messages", search_messages).finds(Message),
+        route(GET, "/messages/{messageKey}", by_key(Message), "Get a published message", get_message).gets(Message),
+        Route::new(GET, "/messages/{messageKey}/near-matches", by_key(Message), "List the subscriptions that nearly match a message", near_matches::list),
+        route(POST, "/timers/search", filtered(Timer), "Search for pending timers", search_timers).finds(Timer),
+        route(GET, "/timers/{timerKey}", by_key(Timer), "Get a pending timer", get_timer).gets(Timer),
+        route(POST, "/job-types/search", filtered(Job), "List job types with their backlog, pollers and retry back-off", job_types::search).shaped::<job_types::JobTypeSearch, job_types::JobTypePage>(),
         route(POST, "/correlated-message-subscriptions/search", filtered(CorrelatedMessageSubscription), "Search for messages that were correlated", search_correlated_message_subscriptions).finds(CorrelatedMessageSubscription),
     ]
 }

@@ -10,6 +10,7 @@ use skep_query::{
 
 use super::ask::Indexes;
 use super::ask::counted;
+use super::subscriptions::is_open_subscription;
 use super::{Answered, Call, Reply};
 use crate::rest::problem::Problem;
 
@@ -209,17 +210,6 @@ pub async fn get_version_statistics(call: Call) -> Answered {
     Ok(Reply::Json(
         request.page(running.into_iter().map(row).collect())?,
     ))
-}
-
-/// The state of a subscription names its last event, and does not say whether it is open: a
-/// non-interrupting one stays open after a correlation.
-fn is_open_subscription() -> Condition {
-    let wait = Relation::new(Entity::WaitState, "messageSubscriptionKey", "row");
-    let is_awaited = Box::new(Condition::is("waitStateType", "MESSAGE"));
-    (!Condition::is("messageSubscriptionState", "DELETED")).and(Condition::Any(vec![
-        Condition::is("messageSubscriptionType", "START_EVENT"),
-        Condition::Related(wait, is_awaited),
-    ]))
 }
 
 /// Counts the open subscriptions for messages of each process definition.

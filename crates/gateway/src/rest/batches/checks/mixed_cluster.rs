@@ -78,6 +78,7 @@ fn skipped(kind: Kind, filter: &Condition, items: Condition) -> Option<Condition
         Kind::DeleteProcessInstance
         | Kind::DeleteDecisionInstance
         | Kind::UpdateJob
+        | Kind::UpdateTimer
         | Kind::Unspecified => None,
     }
 }
@@ -108,6 +109,7 @@ async fn ignores_move(
         condition: items,
         by: vec!["processDefinitionKey".to_owned()],
         highest: Some(INSTANCE.to_owned()),
+        is_lowest: false,
     };
     for version in asked
         .indexes()
