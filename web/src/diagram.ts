@@ -6,10 +6,10 @@
 import "bpmn-js/dist/assets/diagram-js.css";
 import "bpmn-js/dist/assets/bpmn-js.css";
 import "./diagram.css";
-import { layoutProcess } from "bpmn-auto-layout";
 import NavigatedViewer from "bpmn-js/lib/NavigatedViewer";
 import { Camera, type Canvas, type Shape } from "./diagram/camera.ts";
-import { type ModelElement, readModel, withFlows } from "./diagram/model.ts";
+import { layout } from "./diagram/layout.ts";
+import { type ModelElement, readModel } from "./diagram/model.ts";
 import { type Kind, shapes } from "./ui/shapes.ts";
 
 export type { ModelElement } from "./diagram/model.ts";
@@ -85,7 +85,7 @@ export async function draw(
   viewer.on("connection.add", removeColours);
   try {
     if (diagram) await viewer.importXML(xml, diagram);
-    else await viewer.importXML(await layoutProcess(await withFlows(xml, process)));
+    else await viewer.importXML(await layout(xml, process));
   } catch (error) {
     viewer.destroy();
     throw error;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readModel, withFlows } from "../src/diagram/model.ts";
+import { layout } from "../src/diagram/layout.ts";
+import { readModel } from "../src/diagram/model.ts";
 
 const file = (content: string) =>
   `<bpmn:definitions xmlns:bpmn="http://www.omg.org/spec/BPMN/20100524/MODEL" id="d" targetNamespace="t"><bpmn:process id="p" name="Order">${content}</bpmn:process></bpmn:definitions>`;
@@ -24,13 +25,6 @@ test("a model is read with what contains what", async () => {
   );
 });
 
-test("a model gets the flows that its elements do not name", async () => {
-  const xml = await withFlows(nested);
-  assert.match(xml, /<bpmn:startEvent id="s">\s*<bpmn:outgoing>f<\/bpmn:outgoing>/);
-  assert.match(xml, /<bpmn:incoming>f<\/bpmn:incoming>/);
-  assert.equal(await withFlows(xml), xml);
-});
-
 test("of several processes in a file, one is read with its diagram", async () => {
   const shape = (id: string) =>
     `<bpmndi:BPMNDiagram id="d-${id}"><bpmndi:BPMNPlane bpmnElement="${id}"><bpmndi:BPMNShape bpmnElement="${id}-s"/></bpmndi:BPMNPlane></bpmndi:BPMNDiagram>`;
@@ -46,6 +40,6 @@ test("of several processes in a file, one is read with its diagram", async () =>
     ["b", "b-s"],
   );
   assert.equal(diagram, "d-b");
-  const plain = await withFlows(`${start}${processes}</bpmn:definitions>`, "b");
-  assert.doesNotMatch(plain, /"a"/);
+  const plain = await layout(`${start}${processes}</bpmn:definitions>`, "b");
+  assert.deepEqual(plain.match(/(?<=bpmnElement=")[^"]+/g), ["b", "b-s"]);
 });

@@ -27,10 +27,6 @@ interface Parsed {
   id?: string;
   name?: string;
   flowElements?: Parsed[];
-  sourceRef?: Parsed;
-  targetRef?: Parsed;
-  incoming?: Parsed[];
-  outgoing?: Parsed[];
   loopCharacteristics?: Parsed;
   extensionElements?: { values?: { inputElement?: string }[] };
   cancelActivity?: boolean;
@@ -104,26 +100,4 @@ function contentOf(element: Parsed): string {
     const ids = others.map((one) => [value.get(one.name)].flat().map((other) => other?.id));
     return { ...value, ids };
   });
-}
-
-/**
- * What bpmn-auto-layout needs to arrange a process: only this one, and each element with the flows
- * that enter and leave it, which models written by programs may lack.
- */
-export async function withFlows(xml: string, process?: string): Promise<string> {
-  const moddle = new BpmnModdle();
-  const { rootElement } = await moddle.fromXML(xml);
-  const definitions = rootElement as Parsed;
-  definitions.rootElements = (definitions.rootElements ?? []).filter(
-    (root) => root.$type !== "bpmn:Process" || isShown(root, process),
-  );
-  const open = [...definitions.rootElements];
-  for (let next = open.pop(); next; next = open.pop()) {
-    open.push(...(next.flowElements ?? []));
-    const { sourceRef, targetRef } = next;
-    if (next.$type !== "bpmn:SequenceFlow" || !sourceRef || !targetRef) continue;
-    sourceRef.outgoing = [...new Set([...(sourceRef.outgoing ?? []), next])];
-    targetRef.incoming = [...new Set([...(targetRef.incoming ?? []), next])];
-  }
-  return (await moddle.toXML(rootElement)).xml;
 }
