@@ -5,12 +5,13 @@ import "@bpmn-io/form-js-viewer/dist/assets/form-js.css";
 import "./form.css";
 import { FilePicker, Form } from "@bpmn-io/form-js-viewer";
 import { adapt, type Component } from "./form/components.ts";
-import { strictDates } from "./form/dates.ts";
+import { DATE_FIELD, strictDates } from "./form/dates.ts";
 import { documentAddress } from "./form/documents.ts";
 import { afterEffects } from "./form/effects.ts";
 import { chainedExpressions } from "./form/expressions.ts";
 import { restoreLongNumbers } from "./form/long-numbers.ts";
 import { INVALID, strictNumbers } from "./form/numbers.ts";
+import { imagePreviews } from "./form/previews.ts";
 import {
   type FieldInstance,
   fieldsOf,
@@ -73,7 +74,6 @@ Object.assign(FilePicker.config, { sanitizeValue: () => null });
 
 /** These fields clear an initial value that is not among their options. */
 const CHOICES = ["select", "radio", "checklist", "taglist"];
-const DATE_FIELD = ".fjs-form-field-datetime";
 /** The longest chain of expressions that a submission waits for. */
 const EFFECT_ROUNDS_MAX = 50;
 /** Above the priority of the listeners of form-js. */
@@ -109,6 +109,7 @@ export async function showForm(container: HTMLElement, options: FormOptions): Pr
   // A hidden file picker keeps its files, as other fields keep their input.
   form.on("conditionChecker.remove", FIRST, (() => false) as never);
   strictNumbers(form);
+  imagePreviews(form);
   // The import is synchronous, so the draft is in place before the first rendering.
   const imported = form.importSchema(schema, { ...placeholders, ...options.data });
   const initial = { ...dataOf(form), ...structuredClone(options.draft?.initial) };

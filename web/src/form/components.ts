@@ -1,4 +1,4 @@
-// Adapts the components of a form to hidden variables and to the console's security policy.
+// Adapts the components of a form to hidden variables.
 
 export interface Component {
   type: string;
@@ -9,7 +9,6 @@ export interface Component {
   disabled?: boolean;
   allowAddRemove?: boolean;
   expression?: string;
-  dataSource?: string;
   valuesKey?: string;
   serializeToString?: boolean;
   subtype?: string;
@@ -34,10 +33,6 @@ export function adapt(original: Component, hidden: readonly string[]): Adapted {
   const all = flatten(schema, []);
   for (const { component, path } of all) {
     if (hidden.includes(path[0] ?? "")) markHidden(component, path.length > 1);
-    if (component.type === "documentPreview" && component.dataSource?.startsWith("=")) {
-      // The policy forbids embedded content. Without a content type, form-js offers a download.
-      component.dataSource = `=for d in (${component.dataSource.slice(1)}\n) return context put(d, "metadata", {fileName: d.metadata.fileName})`;
-    }
   }
   const unbound = hidden.filter((name) => !all.some(({ path }) => path[0] === name));
   return {

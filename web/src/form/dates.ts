@@ -3,6 +3,7 @@
 
 import { Datetime, type Form } from "@bpmn-io/form-js-viewer";
 import type { Component } from "./components.ts";
+import { runEffectsEagerly } from "./eager-effects.ts";
 import { parseDate, parseTime } from "./parse.ts";
 import {
   type FieldInstance,
@@ -21,6 +22,7 @@ interface Calendar {
 
 type Input = HTMLInputElement & { _flatpickr?: Calendar };
 
+export const DATE_FIELD = ".fjs-form-field-datetime";
 /** The intervals that form-js supports, in minutes. */
 const INTERVALS = [1, 5, 10, 15, 30, 60];
 const DEFAULT_INTERVAL = 15;
@@ -67,6 +69,8 @@ export function strictDates(form: Form, listen: Listen): void {
     "datetime",
     Object.assign(render, { config: Datetime.config }),
   );
+  for (const type of ["focus", "blur", "keydown", "mousedown", "click"])
+    listen(type, ({ target }) => (target as Element).closest(DATE_FIELD) && runEffectsEagerly());
   const typedIn = new WeakSet<Input>();
   const inputsOf = ({ id, indexes }: FieldInstance) => {
     const prefix = [`fjs-form-${form._id}-${id}`, ...Object.values(indexes ?? {})].join("_");

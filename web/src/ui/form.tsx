@@ -87,6 +87,7 @@ export function Form(props: {
           These fields depend on hidden variables and will not be set: {shown.uncomputed.join(", ")}
         </p>
       )}
+      {!shown && !error && <p class="task-loading muted">Loading the form…</p>}
       <div ref={box} />
     </>
   );

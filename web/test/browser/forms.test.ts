@@ -46,6 +46,11 @@ const dateAndTime = {
   use24h: true,
 };
 const required = { validate: { required: true } };
+const image = {
+  name: "c.svg",
+  mimeType: "image/svg+xml",
+  buffer: Buffer.from('<svg xmlns="http://www.w3.org/2000/svg" width="900" height="90"/>'),
+};
 const file = (name: string) => ({
   name,
   mimeType: "application/pdf",
@@ -194,10 +199,10 @@ test("files are uploaded, and a failed upload leaves the task open", async () =>
     field("number", "total"),
   ];
   const use = async (page: Page, instance: string) => {
-    await page.locator("input[type=file]").setInputFiles([file('ä "1".pdf'), file("b.pdf")]);
+    await page.locator("input[type=file]").setInputFiles([file('ä "1".pdf'), file("b.pdf"), image]);
     await button(page, "Back to list").click();
     await rows(page).click();
-    await page.getByText("2 files selected").waitFor();
+    await page.getByText("3 files selected").waitFor();
     await page.route("**/v2/documents", (route) => route.abort(), { times: 1 });
     await button(page, "Complete task").click();
     await page.getByText("could not be uploaded").waitFor();
@@ -212,9 +217,14 @@ test("files are uploaded, and a failed upload leaves the task open", async () =>
     assert.equal(scans[0].metadata.contentType, "application/pdf");
     const id = await deployTask([{ type: "documentPreview", dataSource: "=scans" }]);
     await page.goto(`/tasks/${(await taskOf(await start(id, { scans }))).userTaskKey}`);
+    const width = await page
+      .locator(".image-preview img")
+      .evaluate((one: HTMLImageElement) => one.decode().then(() => one.naturalWidth));
+    assert.equal(width, 900);
+    await fitsScreen(page);
     for (const link of [
       button(page, "Download b.pdf"),
-      page.getByRole("link", { name: "b.pdf" }),
+      page.getByRole("link", { name: "b.pdf", exact: true }),
     ]) {
       const [download] = await Promise.all([page.waitForEvent("download"), link.click()]);
       assert.equal(await readFile(await download.path(), "utf8"), "content of b.pdf");
@@ -365,18 +375,41 @@ test("a typed date or time is read exactly or is an error", async () => {
       }
       await picture(page, "form-date");
       await day.fill("2031-12-24");
-      await time.focus();
-      // form-js applies a date in effects over several frames, which overwrite a time set meanwhile.
-      for (let frame = 0; frame < 5; frame++)
-        await page.evaluate(
-          () => new Promise((done) => requestAnimationFrame(() => setTimeout(done))),
-        );
       await time.fill("7 pm");
       await time.blur();
       assert.deepEqual(await sent(page), { at: "2031-12-24T18:00Z" });
     },
     { width: 390, colours: "dark" },
   );
+});
+
+test("a date and a time are kept however quickly they follow each other", async () => {
+  const delays = [0, 1, 2, 3, 4];
+  const each = (value: string) => Object.fromEntries(delays.map((delay) => [`at${delay}`, value]));
+  const components = delays.map((delay) => field("datetime", `at${delay}`, dateAndTime));
+  await withForm(components, each("2030-01-01T09:00+01:00"), async (page) => {
+    await page.waitForFunction(
+      () => document.querySelector<HTMLInputElement>(".flatpickr-input")?.value,
+    );
+    await page.locator(".fjs-form-field-datetime").evaluateAll(async (fields) => {
+      for (const [delay, one] of fields.entries()) {
+        for (const [part, text] of [
+          ["date", "2031-12-24"],
+          ["time", "19:00"],
+        ]) {
+          const input = one.querySelector(`[id$=-${part}]`) as HTMLInputElement;
+          input.focus();
+          input.select();
+          document.execCommand("insertText", false, text);
+          await new Promise((done) => setTimeout(done));
+          input.blur();
+          for (let frame = 0; frame < delay; frame++) await new Promise(requestAnimationFrame);
+          await new Promise((done) => setTimeout(done));
+        }
+      }
+    });
+    assert.deepEqual(await sent(page), each("2031-12-24T19:00+01:00"));
+  });
 });
 
 test("changes of the variables that a form shows or sets are named", async () => {
