@@ -358,7 +358,14 @@ test("a task worker has only an inbox with their own tasks", async () => {
     assert.equal(await rows(page).count(), 1);
     await button(page, "Claim").click();
     await page.locator(".assignee").getByText("Assigned to me").waitFor();
-    assert.equal(await button(page, "Unassign").count(), 0);
+    for (const name of ["Unassign", "Assign", "Edit", "Diagram"])
+      assert.equal(await button(page, name).count(), 0);
+    await page.getByLabel("assignee or variable value").fill("HONE");
+    await page.waitForURL(/q=HONE/);
+    await rows(page).getByText("item: honey").waitFor();
+    await button(page, "History").click();
+    await sees(page, `Assigned to ${clerk} by ${clerk}`);
+    await button(page, "Form").click();
     assert.equal(await page.locator('a[href^="/instances"]').count(), 0);
     assert.equal(await page.getByLabel("item").inputValue(), "honey");
     await checkLayout(page, "inbox");

@@ -125,8 +125,13 @@ test("filters, order and export cover both kinds of tasks", async () => {
     await lists(page, "LN-3", "LN-1");
     assert.deepEqual((await exported(page, /CSV/)).match(/LN-\d+/g), ["LN-3", "LN-1"]);
     await page.getByLabel("Candidate group").fill("");
-    await page.getByLabel("Name, business ID or assignee").fill("ln-2");
+    await page.getByLabel("assignee or variable value").fill("ln-2");
     await lists(page, "LN-24", "LN-2");
+    await page.getByLabel("assignee or variable value").fill("REDI");
+    await lists(page, "LN-3", "LN-1");
+    await rows(page).getByText("group: credit").nth(1).waitFor();
+    await page.getByLabel("Variables to show").fill("due");
+    await rows(page).last().getByText("due: –").waitFor();
   });
 });
 
@@ -149,6 +154,50 @@ test("another user's task is read-only until it is taken over", async () => {
   });
   assert.equal((await taskOf(instance)).assignee, "ann");
   assert.equal((await variablesOf(instance)).note, '"final"');
+});
+
+test("a task is rescheduled and handed over, and shows its history", async () => {
+  const id = await deployTask(note, NATIVE + SCHEDULED);
+  const { userTaskKey } = await taskOf(
+    await start(id, { group: "a", due: "2099-01-02T00:00:00Z" }),
+  );
+  await withPage(`/tasks?process=${id}`, async (page) => {
+    await page.route(
+      "**/form",
+      (route) =>
+        page
+          .getByText("Loading the form…")
+          .waitFor()
+          .then(() => route.continue()),
+      { times: 1 },
+    );
+    await rows(page).click();
+    await page.getByLabel("note").fill("kept");
+    await button(page, "Diagram").click();
+    await page.locator('.is-running[data-element-id="Review"]').waitFor();
+    await button(page, "Form").click();
+    assert.equal(await page.getByLabel("note").inputValue(), "kept");
+    await button(page, "Edit").click();
+    await page.getByLabel("Due date").fill("");
+    await page.getByLabel("Follow-up date").fill("2098-07-01T12:00");
+    await page.getByLabel("Priority, from").fill("0");
+    await button(page, "Save").click();
+    await button(page, "Assign").click();
+    await page.getByLabel("New assignee").fill("eve");
+    await page.keyboard.press("Enter");
+    await page.getByText("Assigned to eve: Review").waitFor();
+    await rows(page).click();
+    await button(page, "History").click();
+    assert.match(
+      await page.getByLabel("History").innerText(),
+      /Created.*Updated.*Assigned to eve/s,
+    );
+  });
+  const task = await api<Record<string, unknown>>("GET", `/user-tasks/${userTaskKey}`);
+  assert.deepEqual(
+    [task.assignee, task.dueDate, task.followUpDate, task.priority],
+    ["eve", null, "2098-07-01T10:00:00.000Z", 0],
+  );
 });
 
 test("a task that was reassigned unnoticed is not completed", async () => {

@@ -50,13 +50,19 @@ export function criteriaOf(query: URLSearchParams, user: string): Criteria {
 
 export const isKey = (text: string) => /^[1-9]\d{0,17}$/.test(text);
 
+/** The pattern of all texts that contain this one. */
+export const containing = (text: string) => `*${text.replace(/[\\*?]/g, "\\$&")}*`;
+
 export function filterOf({ show, user, process, group, text }: Criteria): Record<string, unknown> {
-  const contains = { $ilike: `*${text.replace(/[\\*?]/g, "\\$&")}*` };
+  const contains = { $ilike: containing(text) };
+  const anyVariable = [{ path: "*", value: { $matches: containing(text) } }];
   const alternatives = [
     { name: contains },
     { name: { $exists: false }, elementId: contains },
     { businessId: contains },
     { assignee: contains },
+    { processInstanceVariables: anyVariable },
+    { localVariables: anyVariable },
     ...(isKey(text) ? [{ processInstanceKey: text }, { userTaskKey: text }] : []),
   ];
   return {
@@ -69,7 +75,7 @@ export function filterOf({ show, user, process, group, text }: Criteria): Record
   };
 }
 
-/** `filterOf` for a task that is known to have the right state and process. */
+/** `filterOf` for a task that is known to have the right state and process, without variables. */
 export function matches({ show, user, group, text }: Criteria, task: Task): boolean {
   if (show === "mine" && task.assignee !== user) return false;
   if (show === "free" && task.assignee) return false;

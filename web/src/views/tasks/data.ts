@@ -14,8 +14,18 @@ import {
   versionsOf,
 } from "../../form/sources.ts";
 import type { Variables } from "../../form/values.ts";
-import { type Criteria, comparator, filterOf, isKey, matches, searchesOf } from "./criteria.ts";
+import {
+  type Criteria,
+  comparator,
+  containing,
+  filterOf,
+  isKey,
+  matches,
+  searchesOf,
+} from "./criteria.ts";
 import { JOBS_MAX, jobTask, jobTasks } from "./jobs.ts";
+import type { Changeset } from "./schedule.ts";
+import type { Listed } from "./summary.ts";
 import { isAssignedToOther, type Task } from "./task.ts";
 
 export const TASKS = "/user-tasks";
@@ -34,7 +44,29 @@ export const TOO_MANY_JOBS = `Only ${JOBS_MAX.toLocaleString()} job-based tasks 
 
 async function matchingJobs(criteria: Criteria, signal: AbortSignal) {
   const { tasks, isPartial } = await jobTasks(criteria.show === "done", criteria.process, signal);
-  return { tasks: tasks.filter((task) => matches(criteria, task)), isPartial };
+  const candidates = tasks.filter((task) => matches({ ...criteria, text: "" }, task));
+  const scopesOf = (task: Task) => [task.processInstanceKey, task.elementInstanceKey];
+  const found = await scopesWith(criteria.text, candidates.flatMap(scopesOf), signal);
+  const isMatch = (task: Task) =>
+    matches(criteria, task) || scopesOf(task).some((scope) => found.has(scope));
+  return { tasks: candidates.filter(isMatch), isPartial };
+}
+
+/** Those of `scopes` that have a variable whose value contains a text. */
+async function scopesWith(text: string, scopes: string[], signal: AbortSignal) {
+  const found = new Set<string>();
+  for (let at = 0; text && at < scopes.length; at += KEYS_MAX) {
+    const scopeKey = { $in: scopes.slice(at, at + KEYS_MAX) };
+    const filter = { scopeKey, value: { $matches: containing(text) } };
+    const { items } = await searchUpTo<{ scopeKey: string }>(
+      "/variables/search",
+      { filter },
+      Infinity,
+      signal,
+    );
+    for (const item of items) found.add(item.scopeKey);
+  }
+  return found;
 }
 
 export async function loadInbox(
@@ -138,8 +170,7 @@ export async function loadContent(task: Task, signal: AbortSignal): Promise<Cont
 }
 
 export async function loadVariables(task: Task, signal?: AbortSignal) {
-  const scope = task.isJobBased ? `/element-instances/${task.elementInstanceKey}` : pathOf(task);
-  const variables = await allVariables(`${scope}/effective-variables`, {}, signal);
+  const variables = await allVariables(variablesPath(task), {}, signal);
   const local = variables.filter((one) => one.scopeKey === task.elementInstanceKey);
   return {
     ...formInput(variables),
@@ -148,10 +179,50 @@ export async function loadVariables(task: Task, signal?: AbortSignal) {
   };
 }
 
+/** A row chooses its values among this many variables. */
+const ROW_VARIABLES = 100;
+
+/** The variables that contain the `chosen` paths, or without any the first ones, cut if long. */
+export async function rowVariables(
+  task: Task,
+  chosen: string[],
+  signal: AbortSignal,
+): Promise<Listed[]> {
+  const path = variablesPath(task);
+  const names = chosen.flatMap((one) => [one, one.split(".")[0]]);
+  if (names.length > 0) return allVariables(path, { filter: { name: { $in: names } } }, signal);
+  const query = { sort: [{ field: "name" }], page: { limit: ROW_VARIABLES } };
+  return (await search<Listed>(path, query, signal)).items;
+}
+
+export interface AuditEntry {
+  auditLogKey: string;
+  timestamp: string;
+  operationType: string;
+  result: string;
+  actorId: string | null;
+  /** The new assignee. */
+  relatedEntityKey: string | null;
+}
+
+/** The commands about a task, the oldest first. */
+export async function auditLog(task: Task, signal: AbortSignal): Promise<AuditEntry[]> {
+  if (task.isJobBased) return [];
+  const path = `${pathOf(task)}/audit-logs/search`;
+  return (await searchUpTo<AuditEntry>(path, { sort: [{ field: "timestamp" }] }, Infinity, signal))
+    .items;
+}
+
+const variablesPath = (task: Task) =>
+  `${task.isJobBased ? `/element-instances/${task.elementInstanceKey}` : pathOf(task)}/effective-variables`;
+
 const pathOf = (task: Task) => `${task.isJobBased ? "/jobs" : TASKS}/${task.userTaskKey}`;
 
 export const assign = (task: Task, assignee: string, allowOverride: boolean) =>
   call<void>("POST", `${pathOf(task)}/assignment`, { body: { assignee, allowOverride } });
+
+export const update = (task: Task, changeset: Changeset) =>
+  call<void>("PATCH", pathOf(task), { body: { changeset } });
 
 export const unassign = (task: Task) => call<void>("DELETE", `${pathOf(task)}/assignee`);
 

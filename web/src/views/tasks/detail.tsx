@@ -2,6 +2,7 @@
 
 import type { RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { may } from "../../access/rights.ts";
 import { mayOpenInstance } from "../../access/views.ts";
 import { variablesUsed } from "../../form/components.ts";
 import { afterEffects } from "../../form/effects.ts";
@@ -14,10 +15,13 @@ import { Failure } from "../../ui/parts.tsx";
 import { useTenantOf } from "../../ui/tenant.tsx";
 import { Ago } from "../../ui/time.tsx";
 import { Assignment } from "./assignment.tsx";
+import { Changes } from "./changes.tsx";
 import { type Content, complete, loadContent, loadTask, loadVariables } from "./data.ts";
+import { TaskDiagram } from "./diagram.tsx";
 import { type Draft, discardDraft, draftOf, saveDraft } from "./drafts.ts";
 import { Editor } from "./editor.tsx";
-import { Due, FollowUp, TaskState } from "./labels.tsx";
+import { History } from "./history.tsx";
+import { Due, FollowUp, Loading, TaskState } from "./labels.tsx";
 import { canComplete, caseOf, isEnded, nameOf, processOf, type Task } from "./task.ts";
 import { discardTypeAhead, flushTypeAhead, startTypeAhead } from "./type-ahead.ts";
 
@@ -33,6 +37,7 @@ interface Properties {
   /** Opens another task, or returns to the list. */
   open: (task?: Task) => void;
   onCompleted: (task: Task) => void;
+  onAssigned: (task: Task, assignee: string) => void;
   /** Called when a draft is created or discarded. */
   onDraft: () => void;
 }
@@ -54,6 +59,7 @@ export function Detail(props: Properties) {
   const { taskKey } = props;
   const { data: task, error } = useLoaded((signal) => loadTask(taskKey, signal), [taskKey]);
   useTenantOf(task);
+  const [tab, setTab] = useState<Tab>("Form");
   const panel = useRef<HTMLElement>(null);
   useLayoutEffect(() => focusTask(panel.current), [props.openings]);
   const { before = [], after = [] } = task ? props.around(task) : {};
@@ -66,7 +72,7 @@ export function Detail(props: Properties) {
   };
   const actionOf = ({ key, altKey, ctrlKey, metaKey }: KeyboardEvent) => {
     const find = (selector: string) => panel.current?.querySelector<HTMLElement>(selector);
-    if (find("dialog[open]")) return undefined;
+    if (find("dialog[open], .drawing[data-full]")) return undefined;
     if (key === "Enter" && (ctrlKey || metaKey))
       return () => find(".task-actions .primary")?.click();
     if (key === "ArrowUp" && altKey) return () => previous && open(previous);
@@ -106,10 +112,40 @@ export function Detail(props: Properties) {
           </button>
         </nav>
         {task && <Facts task={task} />}
+        {task && <Tabs task={task} selected={tab} select={setTab} />}
+        {task && <Changes task={task} onAssigned={(name) => props.onAssigned(task, name)} />}
       </header>
       <Failure error={error} />
-      {task && <Work {...props} task={task} panel={panel} />}
+      {!task && !error && <Loading what="the task" />}
+      {task && tab === "Diagram" && <TaskDiagram task={task} />}
+      {task && tab === "History" && <History task={task} />}
+      {task && <Work {...props} task={task} panel={panel} isHidden={tab !== "Form"} />}
     </section>
+  );
+}
+
+const TABS = ["Form", "Diagram", "History"] as const;
+type Tab = (typeof TABS)[number];
+
+function Tabs(props: { task: Task; selected: Tab; select: (tab: Tab) => void }) {
+  const hasDiagram = may(
+    "PROCESS_DEFINITION",
+    "READ_PROCESS_DEFINITION",
+    props.task.processDefinitionId,
+  );
+  return (
+    <div class="choice" role="group" aria-label="Task view">
+      {TABS.filter((tab) => tab !== "Diagram" || hasDiagram).map((tab) => (
+        <button
+          type="button"
+          key={tab}
+          aria-pressed={tab === props.selected}
+          onClick={() => props.select(tab)}
+        >
+          {tab}
+        </button>
+      ))}
+    </div>
   );
 }
 
@@ -138,7 +174,12 @@ function Facts({ task }: { task: Task }) {
   );
 }
 
-type WorkProperties = Properties & { task: Task; panel: RefObject<HTMLElement | null> };
+type WorkProperties = Properties & {
+  task: Task;
+  panel: RefObject<HTMLElement | null>;
+  /** The form stays mounted behind the other tabs, so that it keeps its input. */
+  isHidden: boolean;
+};
 
 function useCompletion(
   props: WorkProperties,
@@ -238,9 +279,15 @@ function Work(props: WorkProperties) {
   };
   return (
     <>
-      <div class="inside work" inert={isBusy && !isReadOnly} onInput={() => setGuarded(false)}>
+      <div
+        class="inside work"
+        hidden={props.isHidden}
+        inert={isBusy && !isReadOnly}
+        onInput={() => setGuarded(false)}
+      >
         <Assignment task={task} user={user} isReadOnly={isReadOnly} onClaimed={onClaimed} />
         <Failure error={loading.error} />
+        {!content && !loading.error && <Loading what="the form" />}
         {loading.error && (
           <button type="button" onClick={loading.reload}>
             Retry
@@ -256,7 +303,7 @@ function Work(props: WorkProperties) {
       </div>
       <footer>
         <Failure error={error} />
-        {content && !isReadOnly && (
+        {content && !isReadOnly && !props.isHidden && (
           <p class="finish task-actions">
             <button
               type="button"

@@ -10,7 +10,8 @@ import { processOf, type Task } from "./task.ts";
 /** Milliseconds without a keystroke before a typed filter applies. */
 const DEBOUNCE = 250;
 
-export function Filters({ criteria, tasks }: { criteria: Criteria; tasks: Task[] }) {
+export function Filters(props: { criteria: Criteria; tasks: Task[]; variables: string }) {
+  const { criteria, tasks } = props;
   const { data: definitions = [] } = useLoaded(latest, [], { live: false });
   const processes = new Map<string, string>(
     criteria.process ? [[criteria.process, criteria.process]] : [],
@@ -38,7 +39,7 @@ export function Filters({ criteria, tasks }: { criteria: Criteria; tasks: Task[]
           </button>
         ))}
       </div>
-      <TextFilter name="q" label="Name, business ID or assignee" value={criteria.text} />
+      <TextFilter name="q" label="Name, ID, assignee or variable value" value={criteria.text} />
       <select
         aria-label="Process"
         value={criteria.process}
@@ -52,6 +53,7 @@ export function Filters({ criteria, tasks }: { criteria: Criteria; tasks: Task[]
         ))}
       </select>
       <TextFilter name="group" label="Candidate group" value={criteria.group} list="task-groups" />
+      <TextFilter name="variables" label="Variables to show" value={props.variables} />
       <datalist id="task-groups">
         {[...groups].sort().map((group) => (
           <option key={group} value={group} />

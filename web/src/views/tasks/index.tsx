@@ -12,6 +12,7 @@ import { type Criteria, comparator, criteriaOf, filterOf } from "./criteria.ts";
 import { exportPage, loadInbox, TASKS, TOO_MANY_JOBS } from "./data.ts";
 import { Detail } from "./detail.tsx";
 import { Filters, Sorting } from "./filters.tsx";
+import { Loading } from "./labels.tsx";
 import { TaskList } from "./list.tsx";
 import { StartProcess } from "./start.tsx";
 import { canComplete, caseOf, fields, nameOf, type Task } from "./task.ts";
@@ -98,7 +99,16 @@ const Inbox: View = ({ place }) => {
       after: others.filter((other) => compare(other, task) > 0),
     };
   };
+  const [status, setStatus] = useState("");
+  const report = (what: string, task: Task) =>
+    setStatus(`${what}: ${nameOf(task)}, ${caseOf(task)}`);
+  const handOver = (task: Task, assignee: string) => {
+    report(`Assigned to ${assignee}`, task);
+    // The user may no longer be permitted to read the task.
+    if (assignee !== user.name) open();
+  };
   const advance = (task: Task) => {
+    report("Completed", task);
     const { before, after } = around(task);
     const next = [...after, ...before].find((other) => canComplete(other, user.name));
     setCompleted([{ ...task, at: performance.now() }, ...completed.slice(0, PAGE)]);
@@ -131,9 +141,9 @@ const Inbox: View = ({ place }) => {
       >
         Tasks
       </Title>
-      <Filters criteria={criteria} tasks={tasks} />
+      <Filters criteria={criteria} tasks={tasks} variables={place.query.get("variables") ?? ""} />
       <p class="task-status" role="status">
-        {completed[0] && `Completed: ${nameOf(completed[0])}, ${caseOf(completed[0])}`}
+        {status}
       </p>
       <section class="panel task-list" aria-label="Inbox" tabIndex={-1} ref={list}>
         <header>
@@ -150,6 +160,7 @@ const Inbox: View = ({ place }) => {
           />
         </header>
         <Failure error={error} />
+        {!inbox && !error && <Loading what="tasks" />}
         {inbox?.isPartial && <p class="notice">{TOO_MANY_JOBS}</p>}
         {inbox && tasks.length === 0 && <NoTasks criteria={criteria} />}
         <TaskList
@@ -171,6 +182,7 @@ const Inbox: View = ({ place }) => {
           around={around}
           open={open}
           onCompleted={advance}
+          onAssigned={handOver}
           onDraft={() => redraw({})}
         />
       ) : (

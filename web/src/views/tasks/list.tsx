@@ -6,6 +6,7 @@ import { State } from "../../ui/state.tsx";
 import { Ago } from "../../ui/time.tsx";
 import { draftOf } from "./drafts.ts";
 import { Due, FollowUp, TaskState } from "./labels.tsx";
+import { RowVariables } from "./row-variables.tsx";
 import { caseOf, DEFAULT_PRIORITY, isEnded, nameOf, processOf, type Task } from "./task.ts";
 
 const STEPS: Record<string, number> = {
@@ -65,7 +66,7 @@ export function TaskList(props: {
               aria-current={task.userTaskKey === selected ? "true" : undefined}
               onClick={props.onOpen}
             >
-              <Row task={task} />
+              <Row task={task} query={props.query} />
             </a>
           </li>
         ))}
@@ -81,7 +82,7 @@ export function TaskList(props: {
   );
 }
 
-function Row({ task }: { task: Task }) {
+function Row({ task, query }: { task: Task; query: URLSearchParams }) {
   return (
     <>
       <span class="task-line">
@@ -90,6 +91,7 @@ function Row({ task }: { task: Task }) {
         <TaskState task={task} />
         <span class={task.businessId ? undefined : "key"}>{caseOf(task)}</span>
       </span>
+      <RowVariables task={task} query={query} />
       <span class="task-line muted">
         <span>{processOf(task)}</span>
         <span>{task.assignee ?? "Unassigned"}</span>
