@@ -45,10 +45,19 @@ test("an instance shows what it waits for and what it has done", async () => {
 
 test("diagram and list choose the same element", async () => {
   await deploy({ "chosen.bpmn": process("chosen", ["chosen-a", "chosen-b"]) });
-  const instance = await start("chosen");
+  const instance = await start(
+    "chosen",
+    Object.fromEntries(Array.from({ length: 30 }, (_, at) => [`v${at + 10}`, at])),
+  );
   await withPage(`/instances/${instance}`, async (page) => {
     await drawn(page);
+    const history = () => page.getByRole("heading", { name: "Instance history" }).boundingBox();
+    const last = page.getByRole("button", { name: "v39", exact: true });
+    await last.scrollIntoViewIfNeeded();
+    assert.equal(await page.evaluate(() => scrollY), 0);
+    assert.ok(((await history())?.y ?? 0) > 300, "only the variables have scrolled");
     await shape(page, "chosen-a").click();
+    await page.waitForFunction(() => document.querySelector(".pane:last-child")?.scrollTop === 0);
     const pick = page.locator("button.pick", { hasText: "chosen-a" });
     await page.locator(".row[data-selected]", { hasText: "chosen-a" }).waitFor();
     assert.equal(await pick.getAttribute("aria-pressed"), "true");

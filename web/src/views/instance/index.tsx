@@ -1,6 +1,6 @@
 // One instance: where it is, what it waits for, what has gone wrong, and how to fix it.
 
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { may, mayOnInstances } from "../../access/rights.ts";
 import { call } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
@@ -85,6 +85,14 @@ function Shown({ instance, place }: { instance: Data; place: Place }) {
   const select = (element: string | undefined, at?: string) => refine({ element, at });
   const [picked, setPicked] = useState<string>();
   const close = () => setOpen(undefined);
+  // The form for a move and an element's properties appear at the top of panes that may be scrolled.
+  const panes = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    panes.current?.firstElementChild?.scrollTo(0, 0);
+  }, [open === "move"]);
+  useEffect(() => {
+    panes.current?.lastElementChild?.scrollTo(0, 0);
+  }, [selected]);
   return (
     <>
       <Head instance={instance} open={setOpen} />
@@ -114,7 +122,7 @@ function Shown({ instance, place }: { instance: Data; place: Place }) {
         <Failure error={xml.error ?? overview.error} />
       </section>
       {instance.state === "ACTIVE" && <SkippedWorkers process={instance.processDefinitionId} />}
-      <div class="panes">
+      <div class="panes instance-panes" ref={panes}>
         <div class="pane">
           {open === "move" && counts && (
             <Move instance={key} model={model} counts={counts} picked={picked} close={close} />
