@@ -138,7 +138,7 @@ const Audit: View = () => (
             brief={(entry) => [
               <Operation key="operation" entry={entry} />,
               rejection(entry),
-              `${actorOf(entry)} · ${objectOf(entry)}`,
+              [entry.actorId, objectOf(entry)].filter(Boolean).join(" · "),
               time(entry),
             ]}
             empty={

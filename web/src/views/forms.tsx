@@ -3,9 +3,9 @@
 import { useMemo, useRef } from "preact/hooks";
 import { may } from "../access/rights.ts";
 import { mayOpen } from "../access/views.ts";
-import { search } from "../api/client.ts";
+import type { Page } from "../api/client.ts";
 import type { View } from "../app.tsx";
-import { containing } from "../criteria.ts";
+import { containing, type Filter } from "../criteria.ts";
 import { searchUpTo } from "../form/sources.ts";
 import { useLoaded } from "../live.ts";
 import { address, refine } from "../router.ts";
@@ -26,9 +26,19 @@ interface Deployed {
 const criteria = [containing("q", "Form ID", "formId")];
 const link = ({ formId }: Deployed) => <a href={address(["forms", formId])}>{formId}</a>;
 
+/** Each form comes with its whole schema, so the list is refreshed rarely. */
+const REFRESH = { pause: 10_000 };
+
+/** In alphabetical order, whatever the letter case. */
+async function latestForms(filter: Filter, signal: AbortSignal): Promise<Page<Deployed>> {
+  const query = { filter: { ...filter, isLatestVersion: true } };
+  const { items, page } = await searchUpTo<Deployed>("/forms/search", query, Infinity, signal);
+  items.sort((one, other) => one.formId.localeCompare(other.formId));
+  return { items, page: { ...page, endCursor: null } };
+}
+
 const Forms: View = ({ place: { path, query } }) => {
   if (path[1]) return <OneForm key={path[1]} id={path[1]} version={query.get("version")} />;
-  const sort = [{ field: "formId" }];
   return (
     <>
       <Title>Forms</Title>
@@ -38,13 +48,8 @@ const Forms: View = ({ place: { path, query } }) => {
             <List<Deployed>
               name="Forms"
               inputs={[filter]}
-              load={(page, signal) =>
-                search(
-                  "/forms",
-                  { filter: { ...filter, isLatestVersion: true }, sort, page },
-                  signal,
-                )
-              }
+              refresh={REFRESH}
+              load={(_, signal) => latestForms(filter, signal)}
               itemKey={(item) => item.formKey}
               columns={[
                 { title: "Form", cell: link },
