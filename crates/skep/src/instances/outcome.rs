@@ -5,7 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use skep_query::cause::common;
+use skep_query::cause::{common, similar};
 use tokio::time::{Instant, sleep_until};
 
 use super::api::{Api, KEYS, field, text_of};
@@ -91,7 +91,14 @@ fn by_cause(messages: &BTreeMap<String, usize>) -> impl Iterator<Item = (String,
             .and_modify(|merged| *merged = (common(message), merged.1 + count))
             .or_insert_with(|| (message.clone(), *count));
     }
-    causes.into_values()
+    let groups = similar::group(&Vec::from_iter(causes.keys().map(String::as_str)));
+    let mut causes = Vec::from_iter(causes.into_values().map(Some));
+    for group in groups {
+        let members = group.members.iter().filter_map(|at| causes[*at].take());
+        let count = members.map(|(_, count)| count).sum();
+        causes[group.members[0]] = Some((group.text, count));
+    }
+    causes.into_iter().flatten()
 }
 
 /// Where an element instance is now.
@@ -205,6 +212,13 @@ mod tests {
             1 was not retried: no\\nleader\n";
         assert_eq!(outcome.to_string(), expected);
         assert_eq!(outcome.failures(), 2);
+    }
+
+    #[test]
+    fn failures_that_differ_in_one_word_are_merged() {
+        let messages = ["no file a.pdf", "no file b.pdf"].map(|text| (text.to_owned(), 2));
+        let causes: Vec<_> = by_cause(&messages.into()).collect();
+        assert_eq!(causes, [("no file #.pdf".into(), 4)]);
     }
 
     #[test]
