@@ -16,9 +16,9 @@ use crate::exporters::ExportersArguments;
 use crate::identity::IdentityCommand;
 use crate::init::InitArguments;
 use crate::instances::{
-    ChangeArguments, DeleteCommand, IncidentsArguments, InstanceArguments, InstancesArguments,
-    JobsArguments, MigrateArguments, ProcessesArguments, SetArguments, TasksArguments,
-    VariablesArguments,
+    BackoffCommand, ChangeArguments, DeleteCommand, IncidentsArguments, InstanceArguments,
+    InstancesArguments, JobsArguments, MessagesArguments, MigrateArguments, ProcessesArguments,
+    SetArguments, TasksArguments, TimersCommand, VariablesArguments, WorkersArguments,
 };
 use crate::restore::{RestoreArguments, RestoreChoice, restore_choice};
 use crate::standby::StandbyArguments;
@@ -91,7 +91,7 @@ pub enum Command {
     /// Work on jobs of a type until stopped: complete them, or run a command for each.
     #[command(after_help = WORK_HELP)]
     Work(WorkArguments),
-    /// Publish a message.
+    /// Publish a message, and report its receivers or the subscriptions that nearly match.
     #[command(
         after_help = "Example:\n  skep publish paid --correlation-key 4711 --variables '{\"amount\": 12}'"
     )]
@@ -119,6 +119,16 @@ pub enum Command {
     Incidents(IncidentsArguments),
     /// List jobs, the newest first.
     Jobs(JobsArguments),
+    /// Show the backlog and the workers of each job type, those without a worker first.
+    Workers(WorkersArguments),
+    /// List, set or remove the retry back-off of job types.
+    #[command(subcommand)]
+    Backoff(BackoffCommand),
+    /// List published messages, the newest first, or show what became of one.
+    Messages(MessagesArguments),
+    /// List, fire or reschedule timers.
+    #[command(subcommand, after_help = TIMERS_HELP)]
+    Timers(TimersCommand),
     /// List the variables of an instance.
     Variables(VariablesArguments),
     /// Cancel instances.
@@ -175,6 +185,12 @@ Examples:
   skep feel 'sum(items.price)' --instance 2251799813685249
 
 The result is printed as JSON. Warnings explain why a part of it is null.";
+
+const TIMERS_HELP: &str = "\
+Examples:
+  skep timers list --process order
+  skep timers fire 2251799813685260
+  skep timers reschedule --process order --element remind --by 3d --dry-run";
 
 const MIGRATE_HELP: &str = "\
 Examples:

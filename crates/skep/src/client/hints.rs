@@ -6,17 +6,20 @@ use std::cmp::Reverse;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::address::address_of;
 use super::arguments::{HintArguments, PublishArguments, StartArguments, WorkArguments};
 use crate::cli::GatewayArguments;
 use crate::failure::Failure;
-use crate::instances::{Api, ConnectionArguments, Found, PAGE, hidden, text_of};
+use crate::instances::{Api, ConnectionArguments, Found, PAGE, delivery, hidden, text_of};
 use crate::{text, variables};
 
 /// How long a suggestion may delay a command.
 pub const TIMEOUT: Duration = Duration::from_secs(5);
+/// A message usually reaches an instance on another partition within milliseconds.
+const CORRELATION_TIMEOUT: Duration = Duration::from_secs(2);
+const CORRELATION_INTERVAL: Duration = Duration::from_millis(20);
 /// Names that are compared; each takes a search.
 const NAMES_MAX: usize = 100;
 /// Names that are listed.
@@ -171,47 +174,20 @@ pub async fn no_jobs(arguments: &WorkArguments) -> Option<String> {
     timeout(TIMEOUT, search).await.ok()?
 }
 
-/// Explains why a message will find no receiver now.
-pub async fn no_receiver(arguments: &PublishArguments) -> Option<String> {
-    const STATE: &str = "messageSubscriptionState";
-    /// Stands for a key that is computed from a hidden variable, and may be the given one.
-    const HIDDEN: &str = "***";
+/// Says what became of a published message.
+pub async fn message_delivery(arguments: &PublishArguments, key: i64) -> Option<String> {
     let search = async {
-        // That of a start event or a non-interrupting event stays open when it is CORRELATED.
-        let filter = json!({"tenantId": arguments.tenant.id, STATE: {"$neq": "DELETED"}});
-        let mut open = Rows {
-            api: &connect(&arguments.hints, &arguments.gateway).await?,
-            path: "/message-subscriptions/search",
-            filter,
-        };
-        let (name, kept) = (&arguments.name, arguments.ttl);
-        let kept = format!("It is buffered for {kept:?}.");
-        if !open.has("messageName", name).await? {
-            let names = open.others("messageName", name, NAMES_MAX).await?;
-            let similar = suggestion(name, &names);
-            return Some(format!(
-                "no subscription with this name was found. {kept}{similar}"
-            ));
+        let api = connect(&arguments.hints, &arguments.gateway).await?;
+        let (path, deadline) = (
+            format!("/messages/{key}"),
+            Instant::now() + CORRELATION_TIMEOUT,
+        );
+        let mut message = api.get(&path).await.ok()?;
+        while message["state"] == "CORRELATING" && Instant::now() < deadline {
+            sleep(CORRELATION_INTERVAL).await;
+            message = api.get(&path).await.ok()?;
         }
-        open.filter["messageName"] = json!(name);
-        let key = arguments.correlation_key.as_deref().unwrap_or_default();
-        if open.has("messageSubscriptionType", "START_EVENT").await?
-            || open.has("correlationKey", key).await?
-        {
-            return None;
-        }
-        open.filter[STATE] = json!({"$in": ["CREATED", "MIGRATED"]});
-        if open.has("correlationKey", HIDDEN).await? {
-            return None;
-        }
-        let keys = open.others("correlationKey", key, LISTED_MAX).await?;
-        let awaited = match keys.is_empty() {
-            true => String::new(),
-            false => format!(" Some awaited keys: {}", text::line(&keys.join(", "))),
-        };
-        Some(format!(
-            "no subscription with this correlation key was found. {kept}{awaited}"
-        ))
+        Some(delivery(&api, message, LISTED_MAX as u32).await.ok()?.text)
     };
     timeout(TIMEOUT, search).await.ok()?
 }

@@ -23,12 +23,7 @@ pub async fn publish(arguments: &PublishArguments) -> Result<(), Failure> {
         tenant_id: arguments.tenant.id.clone(),
     };
     let mut gateway = connect(&arguments.gateway).await?;
-    // Afterwards, the subscription that got the message would be gone.
-    let hint = hints::no_receiver(arguments).await;
     let answer = gateway.publish_message(request).await.map_err(refused)?;
-    if let Some(hint) = hint {
-        eprintln!("note: {hint}");
-    }
     let (name, key) = (text::line(&arguments.name), answer.into_inner().key);
     let correlation = match &arguments.correlation_key {
         Some(key) => format!("with correlation key {}", text::line(key)),
@@ -36,7 +31,12 @@ pub async fn publish(arguments: &PublishArguments) -> Result<(), Failure> {
     };
     output::print_line(format_args!(
         "Published message {name} (key {key}) {correlation}"
-    ))
+    ))?;
+    // Scripts read the single line of standard output.
+    if let Some(delivery) = hints::message_delivery(arguments, key).await {
+        eprint!("{delivery}");
+    }
+    Ok(())
 }
 
 /// Broadcasts a signal. It is sent once, since a retry could trigger its events twice.

@@ -36,6 +36,9 @@ pub struct Api {
 pub struct Found {
     /// The items as they were answered.
     pub items: Vec<Value>,
+    /// Why the items may be incomplete.
+    #[serde(default)]
+    pub warnings: Vec<String>,
     page: Page,
 }
 

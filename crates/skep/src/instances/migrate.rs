@@ -96,7 +96,7 @@ fn conflict(detail: String) -> Refusal {
 }
 
 /// A dry run answers a rejection with status 200.
-fn verdict(answer: &[u8]) -> Result<(), Refusal> {
+pub fn verdict(answer: &[u8]) -> Result<(), Refusal> {
     let preview: Value = serde_json::from_slice(answer).unwrap_or_default();
     match preview["rejection"]["detail"].as_str() {
         Some(detail) => Err(conflict(rejection_reason(detail).to_owned())),

@@ -10,6 +10,8 @@
 
 mod api;
 mod arguments;
+mod backoff;
+mod batch;
 mod cause;
 mod cause_filter;
 mod change;
@@ -19,6 +21,7 @@ mod filter;
 pub mod hidden;
 mod incidents;
 mod lists;
+mod messages;
 mod migrate;
 mod outcome;
 mod processes;
@@ -26,10 +29,13 @@ mod retry;
 mod selection;
 mod set;
 mod tasks;
+mod timers;
 mod tree;
 mod view;
+mod wait_hints;
 mod waits;
 mod words;
+mod workers;
 
 pub use api::{Api, Found, PAGE, text_of};
 pub use arguments::key;
@@ -38,15 +44,19 @@ pub use arguments::{
     InstancesArguments, JobsArguments, LimitArguments, RestArguments, SetArguments, State,
     VariablesArguments,
 };
+pub use backoff::{BackoffCommand, backoff};
 pub use change::{cancel, resume, suspend};
 pub use consent::given as is_consented;
 pub use delete::{DeleteCommand, delete};
 pub use filter::{Since, since};
 pub use incidents::incidents;
 pub use lists::{instances, jobs, variables};
+pub use messages::{MessagesArguments, delivery, messages};
 pub use migrate::{MigrateArguments, migrate};
 pub use processes::{ProcessesArguments, processes};
 pub use set::set;
 pub use tasks::{TasksArguments, tasks};
+pub use timers::{TimersCommand, timers};
 pub use tree::instance;
 pub use view::listed;
+pub use workers::{WorkersArguments, workers};

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::api::{Api, INSTANCES, field, text_of};
 use super::arguments::InstanceArguments;
 use super::view::{View, headline, show};
+use super::wait_hints::WaitHints;
 use super::waits;
 use crate::failure::Failure;
 use crate::text::line;
@@ -48,15 +49,17 @@ pub async fn instance(arguments: &InstanceArguments) -> Result<(), Failure> {
             is_whole: arguments.all || is_ended,
             left: ELEMENTS_MAX,
             text: String::new(),
+            hints: WaitHints::default(),
         };
         let json = tree.instance(instance, "", 0).await?;
         if tree.left == 0 {
             tree.text
                 .push_str("\nThere are more elements than are shown.\n");
         }
+        let hints = tree.hints.text(&api, &json["tenantId"]).await;
         Ok(View {
             json,
-            text: tree.text,
+            text: tree.text + &hints,
         })
     })
     .await
@@ -70,6 +73,7 @@ struct Tree<'a> {
     /// How many more elements may be shown.
     left: usize,
     text: String,
+    hints: WaitHints,
 }
 
 /// What is known about the elements of an instance, by their keys.
@@ -222,6 +226,7 @@ impl Tree<'_> {
                 continue;
             }
             _ = writeln!(self.text, "{indent}{}", waits::described(wait, jobs));
+            self.hints.add(wait);
         }
         element["waitStates"] = waits.iter().map(|wait| wait["details"].clone()).collect();
         element["incidents"] = json!(incidents);

@@ -6,6 +6,7 @@ mod development;
 mod lifecycle;
 mod loans;
 mod selections;
+mod waits;
 
 use crate::common::{Place, Running, SKEP, repository, request};
 use serde_json::{Value, json};
@@ -175,7 +176,7 @@ fn instance_shows_what_the_process_itself_waits_for() {
     let heard = site.start("heard", json!({}));
     let tree = site.skep(&["instance", &heard]);
     assert!(
-        tree.ends_with("\n  waits for a worker of type ear (3 retries left)\n"),
+        tree.contains("\n  waits for a worker of type ear (3 retries left)\n\nhint: "),
         "{tree}"
     );
 }

@@ -1,4 +1,4 @@
-//! The commands for developing a process: deploy, start, work, publish, feel and evaluate.
+//! The commands for developing a process: deploy, start, work, feel and evaluate.
 
 use serde_json::json;
 
@@ -6,7 +6,7 @@ use super::Site;
 use crate::common::{Place, Running, SKEP};
 
 impl Site {
-    fn has(&self, arguments: &[&str], expected: &[&str]) {
+    pub(super) fn has(&self, arguments: &[&str], expected: &[&str]) {
         let text = self.skep(arguments);
         assert!(
             expected.iter().all(|part| text.contains(part)),
@@ -166,7 +166,10 @@ fn jobs_are_failed_or_throw_errors() {
             .contains("; 1 BPMN error")
     );
     site.skep(&["work", "k", "--max", "1", "--throw", "EXPIRED"]);
-    site.has(&["incidents"], &["DECLINED", "EXPIRED"]);
+    site.has(
+        &["incidents", "--cause", "error event"],
+        &["DECLINED", "EXPIRED"],
+    );
     site.skep(&[
         "work",
         "k",
@@ -202,19 +205,6 @@ fn commands_run_in_parallel_and_finish_after_an_interrupt() {
     worker.await_line("Completed 2 jobs");
     assert_eq!(worker.ended(), Some(0));
     site.has(&["jobs", "k"], &["WAITING"]);
-}
-
-#[test]
-fn message_without_a_receiver_names_what_is_awaited() {
-    let site = Site::new();
-    site.start("payment", json!({"order": "A-1"}));
-    let publish = |name, key| ["publish", name, "--correlation-key", key];
-    site.has(
-        &publish("payd", "A-1"),
-        &["Did you mean 'paid'?", "Published"],
-    );
-    site.has(&publish("paid", "A1"), &["Some awaited keys: A-1"]);
-    assert!(!site.skep(&publish("paid", "A-1")).contains("note"));
 }
 
 #[test]
