@@ -31,9 +31,10 @@ use skep_data_dir::DataDir;
 use skep_gateway::CallStats;
 use skep_governor::{Commands, Governed};
 use skep_log::{LogOptions, LogStatus, LogStore, RealFiles};
-use skep_management::{Api, Loggers};
+use skep_management::Api;
 use skep_partition::Event;
 use skep_partition::thread::ReplicaThread;
+use skep_recovery::checks::Checks;
 use skep_recovery::drill;
 use skep_recovery::identity::Keeper;
 use skep_store::{StoreOptions, WriteBack};
@@ -109,6 +110,7 @@ impl Broker {
     pub(crate) async fn start(
         config: BrokerConfig,
         environment: &Environment,
+        checks: Checks,
     ) -> Result<Broker, BrokerError> {
         let network = &environment.network;
         let keeper = keeper_settings(&config)?;
@@ -145,7 +147,7 @@ impl Broker {
             record,
         };
         let node = managed(&shared, store, &keeper, &metrics, &identity);
-        let (management, monitor) = management_api(&config, &node, environment.loggers.clone());
+        let (management, monitor) = management_api(&config, &node, environment, checks);
         node.site.check_start().await?;
         let (replicas, waiting) = start_replicas(&shared, receivers).await;
         let disk_watch = start_disk_watch(&config, &data, &log, &router.local)?;
@@ -396,12 +398,14 @@ fn managed(
 fn management_api(
     config: &BrokerConfig,
     node: &Arc<ManagedNode>,
-    loggers: Arc<dyn Loggers>,
+    environment: &Environment,
+    checks: Checks,
 ) -> (Arc<Api>, Arc<ProtectionMonitor>) {
     let monitor = ProtectionMonitor::new(&node.router, config.checks);
     let exposure = exposure(&config.management);
     let time_limit = request_timeout(config);
-    let admin = Arc::new(AdminService::new(node, config, time_limit));
+    let admin = Arc::new(AdminService::new(node, config, time_limit, checks));
+    let loggers = environment.loggers.clone();
     let node = monitor.report_in(node.clone());
     let api = Api::of_broker(node, admin, loggers, &exposure, time_limit);
     (Arc::new(api), monitor)

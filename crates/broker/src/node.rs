@@ -65,8 +65,9 @@ impl Node {
             ));
         }
         check_primary(&config).await.map_err(BrokerError::from)?;
+        let checks = crate::rehearsal::checks(&config);
         Ok(Node::Primary(
-            Box::pin(Broker::start(config, environment)).await?,
+            Box::pin(Broker::start(config, environment, checks)).await?,
         ))
     }
 

@@ -170,7 +170,8 @@ pub async fn rehearse(
         expected.push(compare(&scratch.0, manifest, until_ms.is_some(), &cancel).await?);
     }
     let begun = Instant::now();
-    let broker = Broker::start(config, &Environment::system(Arc::new(NoLoggers))).await?;
+    let checks = checks(&config);
+    let broker = Broker::start(config, &Environment::system(Arc::new(NoLoggers)), checks).await?;
     let started = timeout(START_TIMEOUT, broker.settled()).await;
     let started_in = begun.elapsed();
     let checked = match started {

@@ -16,14 +16,15 @@ use skep_backup::history::Search;
 use skep_backup::journal::verify_archive;
 use skep_backup::{
     BackupError, BackupId, Cancel, Finding, PartitionId, Progress, RetryPolicy, Sample,
-    condemn_damaged, read_backup, recheck_damaged, record_finding, record_shared_damage,
-    verify_backup,
+    condemn_damaged, find_restorable, read_backup, recheck_damaged, record_finding,
+    record_shared_damage, verify_backup,
 };
 use skep_backup_service::scheduler::figures::Shown;
 use skep_blob::BlobRef;
 use skep_config::BrokerConfig;
-
 use skep_system::clock::now_ms;
+use skep_system::disk;
+use skep_system::memory::{BUDGET_BYTES_MIN, Budget};
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 use tracing::{Instrument, info, info_span};
@@ -34,6 +35,8 @@ use crate::planning::continuation;
 const KEPT_MAX: usize = 32;
 /// Chunks that are read at once: few, since the broker also serves clients.
 const READS: usize = 2;
+/// A rehearsal gets one in so many parts of the broker's memory and of the spare disk space.
+const REHEARSAL_PARTS: u64 = 4;
 
 type Outcome<T = String> = Result<T, Box<dyn Error>>;
 
@@ -113,9 +116,12 @@ impl Checks {
                 info!("the check of a backup begins");
                 match kind {
                     Kind::Verification => verification(&store, id).await,
-                    Kind::Rehearsal => rehearse(&config, &store, id, Arc::new(NoProgress), cancel)
-                        .await
-                        .map(|done| findings(&done)),
+                    Kind::Rehearsal => {
+                        let config = rehearsal_config(&config, &store, id).await?;
+                        let done =
+                            rehearse(&config, &store, id, Arc::new(NoProgress), cancel).await?;
+                        Ok(findings(&done))
+                    }
                 }
             };
             let work = work.instrument(info_span!("check", ?kind, backup = id.0));
@@ -165,6 +171,44 @@ impl Drop for Checks {
     fn drop(&mut self) {
         self.cancel.cancel();
     }
+}
+
+/// The configuration for a rehearsal, unless it could exhaust the resources of the serving broker.
+async fn rehearsal_config(
+    config: &BrokerConfig,
+    store: &BlobRef,
+    id: BackupId,
+) -> Outcome<BrokerConfig> {
+    let (count, retry) = (config.partitions_count, RetryPolicy::default());
+    let backup = find_restorable(&**store, id, count, u32::MAX, now_ms(), &retry).await?;
+    let sizes = backup.cluster.partitions.iter();
+    let bytes = sizes
+        .map(|it| it.raw_bytes + it.index_bytes.unwrap_or(0))
+        .sum();
+    let free = disk::space(&std::env::temp_dir()).map_or(0, |space| space.free);
+    require_capacity(
+        id,
+        bytes,
+        config.memory,
+        free.saturating_sub(config.data.free_space_bytes),
+    )?;
+    Ok(BrokerConfig {
+        memory: Budget(BUDGET_BYTES_MIN.max(config.memory.0 / REHEARSAL_PARTS)),
+        ..config.clone()
+    })
+}
+
+fn require_capacity(id: BackupId, bytes: u64, memory: Budget, spare_disk: u64) -> Outcome<()> {
+    let limit = memory.0.min(spare_disk) / REHEARSAL_PARTS;
+    if bytes < limit {
+        return Ok(());
+    }
+    let text = format!(
+        "The rehearsal was not started: backup {id} has {} MiB, but the broker's memory budget and its TMPDIR allow {} MiB. Run 'skep backup rehearse {id}' on another machine.",
+        bytes.div_ceil(1 << 20),
+        limit >> 20
+    );
+    Err(text.into())
 }
 
 fn completed(backup: &Backup) -> Reply<BackupId> {
@@ -246,4 +290,16 @@ fn with_notes<'a>(verdict: &str, notes: impl Iterator<Item = &'a String>) -> Str
     notes.fold(verdict.to_owned(), |text, note| {
         format!("{text} Note: {}.", note.trim_end_matches('.'))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rehearsal_needs_spare_memory_and_disk_space() {
+        let fits = |memory, disk| require_capacity(BackupId(1), 100, Budget(memory), disk).is_ok();
+        assert!(fits(500, 500));
+        assert!(!fits(300, 500) && !fits(500, 300));
+    }
 }

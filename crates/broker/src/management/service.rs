@@ -49,6 +49,7 @@ impl AdminService {
         node: &Arc<ManagedNode>,
         config: &BrokerConfig,
         request_timeout: Duration,
+        checks: Checks,
     ) -> AdminService {
         AdminService {
             node: Arc::clone(node),
@@ -56,7 +57,7 @@ impl AdminService {
             assess_timeout: request_timeout / 3 * 2,
             generates_backup_ids: config.backup.automatic_backups().is_some(),
             is_continuous: config.backup.continuous.is_some(),
-            checks: crate::rehearsal::checks(config),
+            checks,
             purges: Purges {
                 is_test_mode: config.controls_clock,
                 automatic_backups: config.backup.automatic_backups(),
