@@ -95,7 +95,12 @@ impl SearchRequest {
 
     /// The latest versions sort by two fields only.
     fn check_latest(&self) -> Result<(), RequestError> {
-        const SORTED_BY: [&str; 3] = ["processDefinitionId", "decisionDefinitionId", "tenantId"];
+        const SORTED_BY: [&str; 4] = [
+            "processDefinitionId",
+            "decisionDefinitionId",
+            "formId",
+            "tenantId",
+        ];
         let mut sort = self.order.sort.iter();
         if let Some(other) = sort.find(|sort| !SORTED_BY.contains(&sort.field.as_str())) {
             return Err(RequestError::Invalid(format!(

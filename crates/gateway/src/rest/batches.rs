@@ -113,11 +113,13 @@ pub async fn create(
 fn stored_filter(search: &Search, filter: &Document) -> String {
     let (mut stored, text) = (json!(search), filter.text());
     let mut filter: Value = serde_json::from_str(&text).unwrap_or_default();
-    if text.len() > STORED_FILTER_BYTES_MAX
-        && let Some(Value::Object(operators)) = filter.get_mut("processInstanceKey")
-        && let Some(Value::Array(keys)) = operators.remove("$in")
-    {
-        operators.insert("$count".to_owned(), keys.len().into());
+    for field in ["processInstanceKey", "timerKey"] {
+        if text.len() > STORED_FILTER_BYTES_MAX
+            && let Some(Value::Object(operators)) = filter.get_mut(field)
+            && let Some(Value::Array(keys)) = operators.remove("$in")
+        {
+            operators.insert("$count".to_owned(), keys.len().into());
+        }
     }
     if filter.to_string().len() <= STORED_FILTER_BYTES_MAX {
         stored["filter"] = filter;

@@ -51,6 +51,8 @@ fn rescheduled_timer_keeps_its_key_and_fires_once() {
     assert_eq!(world.engine().count("p COMPLETED"), 1);
     world.engine().assert_clean();
     world.refuses(&format!("POST {path}/trigger"), "", 404, "may have fired");
+    let of_process = json!({"processDefinitionId": "p"});
+    assert_eq!(world.list("/audit-logs/search", &of_process).len(), 3);
     let filter = json!({"entityDescription": {"$like": "Timer 'wait' rescheduled*"}});
     let entries = world.list("/audit-logs/search", &filter);
     assert_rows(

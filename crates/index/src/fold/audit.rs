@@ -163,7 +163,7 @@ struct About<'a> {
     resource: Option<i64>,
     form: Option<i64>,
     batch_type: Option<i64>,
-    /// The process definition, if there is no instance.
+    /// The process definition, if no instance has a row yet.
     definition: Option<i64>,
     description: Cow<'a, str>,
 }
@@ -230,7 +230,7 @@ fn add(fold: &mut Fold, line: i64, operation: Operation, result: i64) -> Result<
         Some(key) => Some(fold.instance(key)?),
         None => None,
     };
-    let definition_key = instance.map_or(about.definition, |instance| instance.definition);
+    let definition_key = instance.and_then(|it| it.definition).or(about.definition);
     let definition = match definition_key {
         Some(key) => Some(fold.definition(key)?),
         None => None,
@@ -422,6 +422,7 @@ fn about<'r>(fold: &mut Fold<'_, 'r>, record: &'r Record) -> Result<About<'r>> {
     match &record.value {
         RecordValue::ProcessInstanceCreation(value) => {
             about.key = value.process_instance_key;
+            about.definition = Some(value.process_definition_key);
             about.process_instance = Some(about.key);
         }
         RecordValue::ProcessInstance(_)

@@ -22,7 +22,7 @@ entity! {
         DecisionType = Field::choice("decisionDefinitionType", DECISION_DEFINITION_TYPE).by(Choice).sorted(),
         RootDecisionKey = Field::key("rootDecisionDefinitionKey").by(Key).sorted(),
         RequirementsKey = Field::key("decisionRequirementsKey").by(Key).hidden(),
-        Result = Field::text("result"),
+        Result = Field::text("result").by(Text),
         DefinitionKey = Field::key("processDefinitionKey").by(Key).sorted(),
         ProcessInstanceKey = Field::key("processInstanceKey").by(Key).sorted(),
         RootProcessInstanceKey = Field::key("rootProcessInstanceKey").or_null().by(Key),

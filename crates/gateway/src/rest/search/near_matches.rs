@@ -154,7 +154,20 @@ fn normalized(text: &str) -> String {
 }
 
 fn distance(a: &str, b: &str) -> f64 {
-    1.0 - strsim::normalized_damerau_levenshtein(&normalized(a), &normalized(b))
+    let (a, b) = (normalized(a), normalized(b));
+    let edits = 1.0 - strsim::normalized_damerau_levenshtein(&a, &b);
+    // A missing prefix or suffix is one mistake, however long it is.
+    let is_word_of = |word: &str, text: &str| {
+        !word.is_empty()
+            && text
+                .split(|letter: char| !letter.is_alphanumeric())
+                .any(|it| it == word)
+    };
+    if is_word_of(&a, &b) || is_word_of(&b, &a) {
+        edits / 10.0
+    } else {
+        edits
+    }
 }
 
 /// The keys that may have been meant: in another notation, without a prefix or suffix, or with one
