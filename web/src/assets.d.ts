@@ -16,11 +16,6 @@ declare module "*.form" {
   export default text;
 }
 
-declare module "bpmn-auto-layout" {
-  /** Adds to a process where its elements are drawn. */
-  export function layoutProcess(xml: string): Promise<string>;
-}
-
 declare module "bpmn-moddle" {
   export class BpmnModdle {
     fromXML(xml: string): Promise<{ rootElement: object; warnings: { message: string }[] }>;
