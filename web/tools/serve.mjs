@@ -56,7 +56,8 @@ async function fileAt(path) {
 }
 
 function pass(asked, answer) {
-  const headers = { ...asked.headers, host: broker.host };
+  // The broker compares Origin with Host, so both stay as the browser sent them.
+  const { headers } = asked;
   const passed = request(new URL(asked.url, broker), { method: asked.method, headers }, (given) => {
     answer.writeHead(given.statusCode, given.headers);
     given.pipe(answer);

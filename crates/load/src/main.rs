@@ -39,6 +39,7 @@ mod stolen;
 mod table;
 mod throughput;
 mod traffic;
+mod waits;
 mod window;
 
 use std::path::PathBuf;
@@ -73,6 +74,7 @@ Examples:
   skep-load beside                             how long commands take beside backups and compaction
   skep-load beside --s3                        the same with encrypted backups to S3 over TLS
   skep-load journal --instances 600000         the continuous backup, and the restore of its log
+  skep-load waits                              searches for job types, messages and timers in a million instances
   skep-load startup                            time from start to ready, memory of an idle broker
   skep-load throughput --brokers 3             the same with three replicas of every partition
   skep-load failover --brokers 3               a leader is killed: time until its partition accepts commands
@@ -109,6 +111,8 @@ enum Command {
     /// Very large requests and processes: what each item costs, and how long other clients of the
     /// same partition wait.
     Large(LargeArguments),
+    /// CPU time of the searches for job types, messages and timers, while many instances wait.
+    Waits(waits::Arguments),
     /// Time from start to ready and memory, without load.
     Startup(BrokerArguments),
     /// A broker has lost its data, or was away: time until it has caught up, and what that costs the
@@ -463,6 +467,7 @@ impl Command {
             | Command::Failover(FailoverArguments { broker, .. })
             | Command::Standby(StandbyArguments { broker, .. })
             | Command::Exporters(ExportersArguments { broker, .. })
+            | Command::Waits(waits::Arguments { broker, .. })
             | Command::Startup(broker) => broker.clone(),
             Command::Large(arguments) => arguments.broker(),
         }
@@ -507,6 +512,7 @@ fn run(command: Command) -> Result<String, Failure> {
             Command::Beside(arguments) => beside::measure(&arguments).await.map(report),
             Command::Journal(arguments) => journal::measure(&arguments).await.map(report),
             Command::Shapes(arguments) => shapes::measure(&arguments).await.map(report),
+            Command::Waits(arguments) => waits::measure(&arguments).await.map(report),
             Command::Startup(arguments) => startup::measure(&arguments).await.map(report),
             Command::Standby(arguments) => standby::measure(&arguments).await.map(report),
             Command::Large(arguments) => large::measure(&arguments).await.map(report),

@@ -126,6 +126,11 @@ impl Rest {
         self.in_turn(Method::PUT, path, String::new()).await
     }
 
+    /// Sends a GET request.
+    pub async fn get(&self, path: &str) -> Result<Bytes, Status> {
+        self.in_turn(Method::GET, path, String::new()).await
+    }
+
     async fn in_turn(&self, method: Method, path: &str, body: String) -> Result<Bytes, Status> {
         let place = self.calls.acquire().await;
         let _place = place.map_err(|_| Status::cancelled("the run has ended"))?;

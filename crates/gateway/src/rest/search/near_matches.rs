@@ -9,7 +9,6 @@ use futures::future::try_join_all;
 use serde_json::json;
 use skep_query::{Condition, Entity, Pattern, Test, Value};
 
-use super::subscriptions::is_open_subscription;
 use super::{Indexes, Row, counted};
 use crate::limits::{NEAR_MATCH_CHARS_MAX, NEAR_MATCHES_MAX};
 use crate::rest::asked::{Asked, Json};
@@ -68,8 +67,8 @@ pub async fn list(asked: Asked, (): ()) -> Result<Json<NearMatches>, Problem> {
     let found: BTreeMap<i64, Row> = found
         .filter_map(|row| Some((row.key(SUBSCRIPTION)?, row)))
         .collect();
-    let open = one_of(SUBSCRIPTION, found.keys().copied()).and(is_open_subscription());
-    let open = values_of(&indexes, ENTITY, open, SUBSCRIPTION).await?;
+    let awaited = one_of("row", found.keys().copied());
+    let awaited = values_of(&indexes, Entity::WaitState, awaited, "row").await?;
     let (correlations, of_message) = (
         Entity::CorrelatedMessageSubscription,
         Condition::is("messageKey", key),
@@ -78,7 +77,7 @@ pub async fn list(asked: Asked, (): ()) -> Result<Json<NearMatches>, Problem> {
     let served = values_of(&indexes, correlations, of_message, "processDefinitionId").await?;
     let mut ranked = Vec::new();
     for (key, row) in found {
-        let is_open = open.contains(&key.into());
+        let is_open = is_start_event(&row) || awaited.contains(&key.into());
         let differences = differences(&message, &row, is_open);
         if (is_open || differences.len() == 1)
             && !served.contains(&text(&row, "processDefinitionId").into())
@@ -110,8 +109,14 @@ async fn values_of(
 
 /// Conditions for the subscriptions that share the name or the key.
 fn candidates(message: &Row) -> Vec<Condition> {
-    // Unlike a test for open subscriptions, this needs no join. It omits non-interrupting ones that
-    // have had a message.
+    // An exact test for open subscriptions would join all wait states. One that has had a message
+    // is still open if it does not interrupt.
+    let may_wait = || {
+        one_of(
+            "messageSubscriptionState",
+            ["CREATED", "MIGRATED", "CORRELATED"],
+        )
+    };
     let waits = || one_of("messageSubscriptionState", ["CREATED", "MIGRATED"]);
     let same_name = || Condition::is("messageName", text(message, "name"));
     let key = text(message, KEY);
@@ -125,8 +130,9 @@ fn candidates(message: &Row) -> Vec<Condition> {
         );
         all.extend([
             same_key().and(same_name()),
-            same_key().and(is_open_subscription()),
-            variants.and(same_name()).and(is_open_subscription()),
+            same_key().and(waits()),
+            same_key().and(may_wait()),
+            variants.and(same_name()).and(may_wait()),
             containing.and(same_name()).and(waits()),
         ]);
     }
