@@ -79,7 +79,8 @@ pub struct Checks {
     config: Arc<BrokerConfig>,
     /// Newest first, so only the first can be running.
     recent: Arc<Mutex<VecDeque<Check>>>,
-    cancel: Cancel,
+    /// That of the latest check. Each needs its own, because a restore that fails sets it.
+    cancel: Mutex<Cancel>,
     rehearse: Rehearse,
 }
 
@@ -89,7 +90,7 @@ impl Checks {
         Checks {
             config: Arc::new(config.clone()),
             recent: Arc::default(),
-            cancel: Cancel::new(),
+            cancel: Mutex::default(),
             rehearse,
         }
     }
@@ -109,7 +110,8 @@ impl Checks {
     ) -> Reply<Check> {
         let (id, rehearse) = (completed(backup)?, self.rehearse);
         let check = self.register(id, kind)?;
-        let (config, cancel) = (Arc::clone(&self.config), self.cancel.clone());
+        let (config, cancel) = (Arc::clone(&self.config), Cancel::new());
+        *locked(&self.cancel) = cancel.clone();
         // A rehearsal reads whole partitions with blocking calls.
         let work = spawn_blocking(move || {
             let work = async {
@@ -118,6 +120,8 @@ impl Checks {
                     Kind::Verification => verification(&store, id).await,
                     Kind::Rehearsal => {
                         let config = rehearsal_config(&config, &store, id).await?;
+                        // A restore records no damage, and tolerates that of an index.
+                        verification(&store, id).await?;
                         let done =
                             rehearse(&config, &store, id, Arc::new(NoProgress), cancel).await?;
                         Ok(findings(&done))
@@ -169,7 +173,7 @@ impl Checks {
 
 impl Drop for Checks {
     fn drop(&mut self) {
-        self.cancel.cancel();
+        locked(&self.cancel).cancel();
     }
 }
 

@@ -122,9 +122,11 @@ fn a_broker_verifies_and_rehearses_a_backup_on_request() {
     place.skep(&["start", "order"]);
     place.take_backup(2);
 
-    std::fs::remove_dir_all(place.directory.path().join("backups/chunks")).unwrap();
-    check("rehearsal", "FAILED", "chunk");
-    check("verification", "FAILED", "verify 1 --repair");
+    let [chunks, moved] = ["backups/chunks", "moved"].map(|name| place.directory.path().join(name));
+    std::fs::rename(&chunks, &moved).unwrap();
+    check("rehearsal", "FAILED", "verify 1 --repair");
     assert_eq!(get("runtime/1")["sound"], false);
+    std::fs::rename(&moved, &chunks).unwrap();
+    check("rehearsal", "PASSED", "Running instances: 3.");
     assert_eq!(std::fs::read_dir(scratch.path()).unwrap().count(), 0);
 }
