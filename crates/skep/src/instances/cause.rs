@@ -110,8 +110,17 @@ impl Cause {
         };
         let numbers =
             BTreeSet::from_iter(text_of(item, "cause").split(SEPARATOR).map(str::to_owned));
+        // A merged cause has a number of its own, so that none of its members selects the others.
+        let number = match numbers.len() {
+            1 => text_of(item, "cause"),
+            _ => {
+                let identity = ["errorType", "message", "processDefinitionIds", "elementIds"]
+                    .map(|name| &item[name]);
+                skep_query::cause::number(&json!(identity).to_string(), "")
+            }
+        };
         Cause {
-            number: numbers.first().cloned().unwrap_or_default(),
+            number,
             numbers,
             error_type: text_of(item, "errorType"),
             message: text_of(item, "message"),
@@ -127,9 +136,9 @@ impl Cause {
         }
     }
 
-    /// Whether this is one of its numbers, or the whole message of a merged cause.
+    /// Whether this is its number, or the whole message of a merged cause.
     pub fn is_named(&self, typed: &str) -> bool {
-        self.numbers.contains(typed) || self.numbers.len() > 1 && self.message == typed
+        self.number == typed || self.numbers.len() > 1 && self.message == typed
     }
 
     /// Describes only some of its incidents.
@@ -147,7 +156,8 @@ impl Cause {
         self.elements = Vec::from_iter(subset.elements);
         (self.count, self.since, self.last_seen) = (subset.count, subset.since, subset.last_seen);
         // A template cannot blank a word.
-        if subset.numbers.len() == 1 {
+        if let (1, Some(number)) = (subset.numbers.len(), subset.numbers.first()) {
+            self.number.clone_from(number);
             self.message = subset.template.map(|one| one.text()).unwrap_or_default();
         }
         let mut messages = Vec::from_iter(subset.messages);

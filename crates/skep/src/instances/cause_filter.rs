@@ -31,14 +31,16 @@ pub async fn select(
     typed: &[String],
     causes: &mut Vec<Cause>,
 ) -> Result<Vec<Stuck>, Failure> {
+    let is_member = |typed: &str| causes.iter().any(|cause| cause.numbers.contains(typed));
     let (names, texts): (Vec<_>, Vec<_>) = typed
         .iter()
         .map(String::as_str)
-        .partition(|one| is_name(causes, one));
+        .partition(|one| is_name(causes, one) || is_member(one));
     let named = causes
         .iter()
         .filter(|cause| names.iter().any(|name| cause.is_named(name)));
-    let numbers = BTreeSet::from_iter(named.flat_map(|cause| cause.numbers.clone()));
+    let mut numbers = BTreeSet::from_iter(named.flat_map(|cause| cause.numbers.clone()));
+    numbers.extend(typed.iter().filter(|one| is_member(one)).cloned());
     if texts.is_empty() && !numbers.is_empty() {
         filter["cause"] = json!({"$in": numbers});
     } else if numbers.is_empty()

@@ -266,6 +266,8 @@ fn messages_that_differ_in_one_word_are_one_cause() {
     );
 
     let cause = &site.json(&["incidents", "--cause", shared])[0];
+    let member = cause["causes"][0].as_str().unwrap();
+    assert_eq!(site.json(&["incidents", "--cause", member])[0]["count"], 1);
     let number = cause["cause"].as_str().unwrap();
     site.prints(
         &[
