@@ -7,6 +7,9 @@ use std::sync::LazyLock;
 use skep_index::export::EXPORTED;
 use skep_query::{Column, Entity, Field, Kind};
 
+/// Fields of search results that version 1 of the schema lacks.
+const WITHOUT_COLUMN: [&str; 1] = ["backoffEndTime"];
+
 /// Fields that are exported although search results leave them out.
 const UNLISTED: [&str; 9] = [
     "row",
@@ -42,6 +45,7 @@ impl Table {
     fn new(entity: Entity) -> Table {
         let fields = (0..).zip(entity.schema().fields);
         let fields = fields.filter(|(_, field)| field.answered || UNLISTED.contains(&field.name));
+        let fields = fields.filter(|(_, field)| !WITHOUT_COLUMN.contains(&field.name));
         let columns = fields.map(|(index, field)| TableColumn {
             name: snake_case(if field.name == "row" {
                 "rowKey"

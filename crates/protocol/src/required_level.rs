@@ -69,7 +69,11 @@ fn level_of_fields(value: &RecordValue) -> FeatureLevel {
     match value {
         RecordValue::JobBatch(batch) if !batch.held.is_empty() => FeatureLevel::V4,
         RecordValue::Message(message) if message.is_consumed => FeatureLevel::V4,
-        RecordValue::BatchOperationCreation(creation) if creation.timer_update.is_some() => {
+        RecordValue::Job(job) if job.skips_back_off() => Feature::WaitManagement.level(),
+        RecordValue::BatchOperationCreation(creation)
+            if creation.timer_update.is_some()
+                || creation.job_changes.iter().any(|job| job.skips_back_off()) =>
+        {
             Feature::WaitManagement.level()
         }
         RecordValue::Checkpoint(checkpoint) if checkpoint.generation > 0 => FeatureLevel::V3,

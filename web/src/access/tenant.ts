@@ -40,6 +40,7 @@ const NAMED = [
   "/process-instances",
   "/decision-definitions/evaluation",
   "/expression/evaluation",
+  "/conditionals/evaluation",
   "/messages/correlation",
   "/signals/broadcast",
 ];

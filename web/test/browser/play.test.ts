@@ -121,3 +121,21 @@ test("an ended instance, a process and a decision are found and deleted", async 
     }
   });
 });
+
+test("timer and conditional start events start an instance by hand", async () => {
+  const id = newId();
+  await deployModel(
+    id,
+    '<startEvent id="tick"><timerEventDefinition><timeDate>2099-01-01T00:00:00Z</timeDate></timerEventDefinition></startEvent>',
+    '<startEvent id="when"><conditionalEventDefinition><condition>=hot</condition></conditionalEventDefinition></startEvent>',
+  );
+  await withPage(`/processes/${id}?start=1`, async (page) => {
+    await button(page, "Fire timer…").click();
+    await button(page, "Fire timer").click();
+    await page.getByText("The timer started an instance.").waitFor();
+    await button(page, "Evaluate condition…").click();
+    await page.getByRole("dialog").getByLabel("Variables, as JSON").fill('{"hot": true}');
+    await button(page, "Evaluate condition").click();
+    await page.waitForURL(/instances/);
+  });
+});

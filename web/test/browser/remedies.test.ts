@@ -30,6 +30,11 @@ test("a job type without a worker is named, found, and gets a back-off", async (
     await button(page, "Remove…").click();
     await button(page, "Remove back-off").click();
     await page.getByText("Off", { exact: true }).waitFor();
+    await page.goto(`/instances/${key}`);
+    await page.locator(".why", { hasText: "backs off until" }).waitFor();
+    await button(page, "Skip back-off…").click();
+    await button(page, "Skip back-off").click();
+    await button(page, "Complete job…").waitFor();
   });
 });
 

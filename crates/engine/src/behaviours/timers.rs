@@ -198,6 +198,7 @@ pub(crate) fn set(p: &mut Processing, timer: values::Timer, schedule: Schedule) 
     let timer = values::Timer {
         due_date: schedule.due_date,
         repetitions: schedule.repetitions,
+        planned_date: None,
         ..timer
     };
     let key = p.next_key()?;
@@ -271,7 +272,8 @@ fn schedule_next(
         Cycle::INFINITE => Cycle::INFINITE,
         repetitions => repetitions - 1,
     };
-    let due_date = cycle(source, value)?.next_due(timer.due_date, now, zone);
+    let planned = timer.planned_date.unwrap_or(timer.due_date);
+    let due_date = cycle(source, value)?.next_due(planned, now, zone);
     Ok(due_date.map(|due_date| Schedule {
         due_date,
         repetitions,

@@ -40,6 +40,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     };
     let after = values::Timer {
         due_date,
+        planned_date: before.planned_date.or(Some(before.due_date)),
         ..before.clone()
     };
     timers::delete(p.txn, key, &before);

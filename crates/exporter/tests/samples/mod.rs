@@ -172,6 +172,7 @@ fn messages() -> Vec<(Intent, RecordValue)> {
         due_date: 1_795_527_464_123,
         target_element_id: text("later"),
         repetitions: 3,
+        planned_date: None,
     };
     let correlation = MessageCorrelation {
         name: text("paid"),

@@ -13,6 +13,7 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         due_date: 5_000,
         target_element_id: text("remind"),
         repetitions: 1,
+        planned_date: None,
     };
     let update = TimerUpdate {
         owner_key: 3,

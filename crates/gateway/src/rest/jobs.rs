@@ -86,6 +86,8 @@ requests! {
         timeout: Option<i64>,
         /// Jobs with a higher priority are handed out first.
         priority: Option<i32>,
+        /// Ends its retry back-off now. Camunda does not have this.
+        skip_backoff: bool,
     }
 }
 
@@ -182,6 +184,7 @@ pub fn changed(changes: JobChanges) -> Result<Job, Problem> {
         (job_attributes::RETRIES, changes.retries.is_some()),
         (job_attributes::TIMEOUT, changes.timeout.is_some()),
         (job_attributes::PRIORITY, changes.priority.is_some()),
+        (job_attributes::RECURRING_TIME, changes.skip_backoff),
     ];
     let changed = given.into_iter().filter(|(_, is_given)| *is_given);
     let changed: Vec<String> = changed.map(|(name, _)| name.to_owned()).collect();

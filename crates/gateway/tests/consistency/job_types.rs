@@ -7,7 +7,7 @@ use skep_query::shown_instant;
 
 use crate::harness::START;
 use crate::helpers::{resume, suspend, values_of};
-use crate::world::{World, assert_rows};
+use crate::world::{World, assert_rows, key};
 
 const POLICY: &str = "/job-types/work/retry-backoff";
 
@@ -137,4 +137,31 @@ fn invalid_policies_are_refused() {
     }
     world.refuses(&format!("DELETE {POLICY}"), "", 404, "it has none");
     assert!(job_types(&world).is_empty());
+}
+
+#[test]
+fn back_off_shows_its_end_and_can_be_skipped() {
+    let world = world();
+    world.engine().create("p", "{}");
+    fail(&world, with_back_off(5_000));
+    let jobs = || world.list("/jobs/search", &json!({}));
+    assert_eq!(jobs()[0]["backoffEndTime"], shown_instant(START + 5_000));
+    let (path, skip) = (
+        format!("/jobs/{}", key(&jobs()[0]["jobKey"])),
+        r#"{"changeset": {"skipBackoff": true}}"#,
+    );
+    world.call("PATCH", &path, skip);
+    world.refuses(&format!("PATCH {path}"), skip, 409, "not backing off");
+    assert!(jobs()[0]["backoffEndTime"].is_null());
+    assert_eq!(
+        world
+            .list(
+                "/audit-logs/search",
+                &json!({"entityDescription": "Retry back-off skipped"})
+            )
+            .len(),
+        1
+    );
+    world.engine().work("work", "{}");
+    world.engine().assert_clean();
 }

@@ -97,6 +97,7 @@ fn nearest_subscription_is_found_among_many() {
         ("paid", "box-47 ", "correlationKey"),
         ("paid", "Box-74", "correlationKey"),
         ("paid", "47", "correlationKey"),
+        ("paid", "Bx-47", "correlationKey"),
     ] {
         let nearest = &near_matches(&world, &publish(&world, name, key, 0))[0];
         assert_eq!(nearest["subscription"]["correlationKey"], "Box-47", "{key}");

@@ -159,5 +159,21 @@ fn batch_changes_the_timers_that_the_search_finds() {
         ["p COMPLETED", "q COMPLETED"].map(|it| world.engine().count(it)),
         [1, 1]
     );
-    assert_eq!(due_after_start(&world), [11_000, 9_500]);
+    assert_eq!(due_after_start(&world), [11_000, 10_000]);
+}
+
+#[test]
+fn occurrence_that_was_brought_forward_is_not_repeated() {
+    let daily = ProcessBuilder::new("q").timer_start("tick", "timeCycle", "0 0 9 * * *");
+    let world = World::new(&[daily.end().xml()]);
+    let (planned, path) = (
+        due_after_start(&world)[0],
+        format!("/timers/{}", key(&timers(&world)[0]["timerKey"])),
+    );
+    for _ in 0..2 {
+        world.call("PATCH", &path, r#"{"shift": -1000}"#);
+    }
+    world.engine().advance(planned - 2_000);
+    assert_eq!(world.engine().count("q COMPLETED"), 1);
+    assert_eq!(due_after_start(&world), [planned + 86_400_000]);
 }

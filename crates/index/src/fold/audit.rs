@@ -76,6 +76,7 @@ const fn of_intent(intent: Intent) -> Option<Operation> {
         Intent::VariableDocument(_) => const { resource("UPDATE", "VARIABLE") },
         Intent::Job(
             JobIntent::Update
+            | JobIntent::Updated
             | JobIntent::UpdateRetries
             | JobIntent::RetriesUpdated
             | JobIntent::UpdateTimeout
@@ -212,6 +213,8 @@ fn is_of_client(fold: &Fold, record: &Record) -> bool {
     let here = i64::from(fold.exported.partition.0);
     match &record.value {
         RecordValue::Deployment(_) | RecordValue::RetryBackoff(_) => record.key.partition() == here,
+        // The other changes of an update have events of their own.
+        RecordValue::Job(job) if record.intent == JobIntent::Updated.into() => job.skips_back_off(),
         RecordValue::ResourceDeletion(deletion) => !deletion.is_distributed,
         RecordValue::DecisionEvaluation(evaluation) => evaluation.process_instance_key <= 0,
         RecordValue::ProcessInstance(_) | RecordValue::Incident(_) => false,
@@ -444,6 +447,9 @@ fn about<'r>(fold: &mut Fold<'_, 'r>, record: &'r Record) -> Result<About<'r>> {
             about.process_instance = Some(value.process_instance_key);
             about.element_instance = Some(value.element_instance_key);
             about.job = Some(key);
+            if record.intent == JobIntent::Updated.into() {
+                about.description = "Retry back-off skipped".into();
+            }
         }
         RecordValue::UserTask(value) => {
             about.form = Some(value.form_key);

@@ -21,7 +21,9 @@ pub(super) fn event(fold: &mut Fold) -> Result<()> {
         (Intent::Job(intent), RecordValue::Job(job)) => {
             use JobIntent as I;
             let phase = match intent {
-                I::Failed if job.recurring_time >= 0 => BACKING_OFF,
+                I::Failed if job.recurring_time >= 0 => {
+                    return set(fold, key, BACKING_OFF, job.recurring_time);
+                }
                 I::Created
                 | I::Failed
                 | I::TimedOut
@@ -32,16 +34,16 @@ pub(super) fn event(fold: &mut Fold) -> Result<()> {
                 I::Completed | I::Canceled | I::ErrorThrown => NULL,
                 _ => return Ok(()),
             };
-            set(fold, key, phase)
+            set(fold, key, phase, NULL)
         }
         (_, RecordValue::JobBatch(batch)) => batch
             .jobs
             .iter()
-            .try_for_each(|job| set(fold, job.key, ACTIVATED)),
+            .try_for_each(|job| set(fold, job.key, ACTIVATED, NULL)),
         (Intent::Incident(IncidentIntent::Created), RecordValue::Incident(incident))
             if incident.job_key > 0 =>
         {
-            set(fold, incident.job_key, INCIDENT)
+            set(fold, incident.job_key, INCIDENT, NULL)
         }
         (Intent::Incident(IncidentIntent::Resolved), _) => incident_resolved(fold, key),
         _ => Ok(()),
@@ -60,9 +62,10 @@ fn incident_resolved(fold: &mut Fold, key: i64) -> Result<()> {
     Ok(())
 }
 
-fn set(fold: &mut Fold, job: i64, phase: i64) -> Result<()> {
+fn set(fold: &mut Fold, job: i64, phase: i64, backoff_end: i64) -> Result<()> {
     if let Some(mut row) = fold.rows.get(Entity::Job, job)? {
-        row.set(Column::Phase, phase);
+        row.set(Column::Phase, phase)
+            .set(Column::BackoffEndTime, backoff_end);
     }
     Ok(())
 }

@@ -36,6 +36,7 @@ pub(super) const fn needs(intent: Intent) -> Need {
         | Intent::RetriesUpdated
         | Intent::TimeoutUpdated
         | Intent::PriorityUpdated
+        | Intent::Updated
         | Intent::Completed
         | Intent::Migrated => Need::All,
         Intent::Canceled

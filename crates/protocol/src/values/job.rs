@@ -108,6 +108,8 @@ pub mod job_attributes {
     pub const TIMEOUT: &str = "timeout";
     /// How soon it is handed out.
     pub const PRIORITY: &str = "priority";
+    /// The end of its back-off, which becomes the present.
+    pub const RECURRING_TIME: &str = "recurringTime";
 }
 
 /// What the worker of a task listener or of an ad-hoc sub-process has decided.
@@ -311,4 +313,13 @@ pub struct ActivatedJob {
     /// 0 from a broker of a version that does not find it.
     #[prost(int64, tag = "3")]
     pub root_process_instance_key: i64,
+}
+
+impl Job {
+    /// Whether this update ends the job's back-off.
+    pub fn skips_back_off(&self) -> bool {
+        self.changed_attributes
+            .iter()
+            .any(|name| name == job_attributes::RECURRING_TIME)
+    }
 }

@@ -259,4 +259,7 @@ pub struct Timer {
     /// Remaining repetitions, including the next one; -1 for no limit.
     #[prost(sint32, tag = "6")]
     pub repetitions: i32,
+    /// Its due date before it was first rescheduled, from which a cycle continues.
+    #[prost(sint64, optional, tag = "7")]
+    pub planned_date: Option<i64>,
 }

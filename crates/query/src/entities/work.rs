@@ -61,6 +61,7 @@ entity! {
         LastUpdateTime = Field::instant("lastUpdateTime").or_null().by(Ordered).sorted(),
         Priority = Field::number("priority").by(Ordered).sorted(),
         BusinessId = Field::text("businessId").or_null(),
+        BackoffEndTime = Field::instant("backoffEndTime").or_null(),
         Phase = Field::choice("phase", JOB_PHASE).or_null().by(Choice).hidden(),
         Stamp = Field::STAMP,
     }

@@ -9,6 +9,7 @@ use serde_json::{Number, Value, json};
 
 use super::api::{Api, PAGE, Total, text_of};
 use super::arguments::{ConnectionArguments, RestArguments, ShownArguments};
+use super::batch::Batch;
 use super::view::{View, listed, show};
 use super::workers::JOB_TYPES;
 use crate::cli::{duration, tenant};
@@ -32,6 +33,8 @@ pub enum BackoffCommand {
     Set(Policy),
     /// Retry failed jobs at once again
     Unset(JobType),
+    /// End the back-off of the jobs that are backing off now
+    Skip(JobType),
 }
 
 /// A job type of a tenant.
@@ -64,13 +67,27 @@ pub struct Policy {
 }
 
 impl JobType {
+    fn tenant(&self) -> &str {
+        self.tenant
+            .as_deref()
+            .unwrap_or(skep_protocol::Tenant::DEFAULT_ID)
+    }
+
+    async fn skip(&self) -> Result<(), Failure> {
+        let filter = json!({"type": self.name, "tenantId": self.tenant(), "phase": "BACKING_OFF"});
+        let batch = Batch {
+            path: "/jobs/batch-update",
+            body: json!({"filter": filter, "changeset": {"skipBackoff": true}}),
+            verb: "End the back-off of",
+            done: "Ended the back-off of",
+            noun: "job",
+        };
+        batch.execute(&Api::unscoped(&self.connection).await?).await
+    }
+
     async fn send(&self, method: Method, body: &Value) -> Result<Value, Failure> {
-        let mut path = format!("/job-types/{}/retry-backoff", segment(&self.name));
-        path.extend(
-            self.tenant
-                .iter()
-                .map(|id| format!("?tenantId={}", segment(id))),
-        );
+        let (name, tenant) = (segment(&self.name), segment(self.tenant()));
+        let path = format!("/job-types/{name}/retry-backoff?tenantId={tenant}");
         let api = Api::unscoped(&self.connection).await?;
         let answer = api.command(method, &path, body).await??;
         Ok(serde_json::from_slice(&answer).unwrap_or_default())
@@ -85,10 +102,11 @@ pub async fn backoff(command: &BackoffCommand) -> Result<(), Failure> {
             show(shown, async || list(&api).await).await
         }
         BackoffCommand::Set(policy) => set(policy).await,
+        BackoffCommand::Skip(job_type) => job_type.skip().await,
         BackoffCommand::Unset(job_type) => {
             job_type.send(Method::DELETE, &Value::Null).await?;
             output::print_line(format_args!(
-                "Removed the back-off of job type {}",
+                "Removed the back-off of job type {}; 'skep backoff skip' ends current delays",
                 line(&job_type.name)
             ))
         }
@@ -96,6 +114,11 @@ pub async fn backoff(command: &BackoffCommand) -> Result<(), Failure> {
 }
 
 async fn set(policy: &Policy) -> Result<(), Failure> {
+    if policy.job_type.name.contains(['*', '?']) {
+        eprintln!(
+            "warning: * and ? are no wildcards here; the back-off applies only to a job type with exactly this name"
+        );
+    }
     // The broker refuses a delay that is too long.
     let millis = |delay: Duration| i64::try_from(delay.as_millis()).unwrap_or(i64::MAX);
     let body = json!({

@@ -59,6 +59,11 @@ impl Batch {
         if count > 1 && !consent::given(consent, &format!("{} {items}?", self.verb))? {
             return output::print_line(format_args!("Nothing was changed"));
         }
+        self.execute(api).await
+    }
+
+    /// Runs it without a preview.
+    pub async fn execute(&self, api: &Api) -> Result<(), Failure> {
         let key = text_of(&api.post(self.path, &self.body).await?, "batchOperationKey");
         eprintln!(
             "started batch operation {}; it continues if this command ends",

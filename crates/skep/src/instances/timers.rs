@@ -188,6 +188,15 @@ async fn change(selection: &Selection, changeset: Option<Value>) -> Result<(), F
         return Err(Failure::new(Code::Usage, text));
     }
     let (filter, noun) = (selection.filter.to_json(&selection.rest), "timer");
+    let mut starts = json!({"filter": filter, "page": {"limit": 1}});
+    starts["filter"]["elementInstanceKey"] = json!({"$exists": false});
+    let starts = api.search("/timers/search", &starts).await?.total();
+    if starts.count > 0 {
+        eprintln!(
+            "note: this includes {}; use --element to select other timers",
+            crate::text::counted(starts, "start event")
+        );
+    }
     let batch = match changeset {
         None => Batch {
             path: "/timers/batch-trigger",

@@ -113,6 +113,10 @@ fn awaited_job(job: &Value) -> String {
             text("worker"),
             line(deadline)
         ),
+        None if job["backoffEndTime"].is_string() => format!(
+            "the retry back-off of type {job_type} to end at {}",
+            text("backoffEndTime")
+        ),
         None => format!("a worker of type {job_type}"),
     };
     let noun = if job["retries"] == 1 {

@@ -37,7 +37,7 @@ export function Start({ definition, process }: Properties) {
     <div class="work">
       {(!data || triggered.length < data.length) && <PlainStart {...{ definition, process }} />}
       {triggered.map((event) => (
-        <StartByEvent key={event.id} event={event} />
+        <StartByEvent key={event.id} {...{ event, process, definition }} />
       ))}
     </div>
   );

@@ -57,6 +57,8 @@ export interface Job {
   kind: string;
   retries: number;
   hasFailedWithRetriesLeft: boolean;
+  /** Absent in earlier releases. */
+  backoffEndTime?: string | null;
   errorCode: string | null;
   errorMessage: string | null;
   deadline: string | null;

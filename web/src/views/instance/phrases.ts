@@ -114,6 +114,8 @@ function awaitedJob(job: Job, now: number): Part[] {
     return [...worker, " has job ", { name: job.type }, " until ", { at: job.deadline }, ...end];
   }
   if (job.retries <= 0) return ["job ", { name: job.type }, " has no retries left", ...failed];
+  if (job.backoffEndTime)
+    return ["job ", { name: job.type }, " backs off until ", { at: job.backoffEndTime }, ...end];
   // A worker that asks gets the job, so nobody has asked since the job last changed.
   const since = job.deadline ?? job.lastUpdateTime ?? job.creationTime;
   const idle = since ? now - Date.parse(since) : 0;

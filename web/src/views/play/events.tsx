@@ -1,9 +1,11 @@
-// Sends the message or signal that an event waits for.
+// Supplies the trigger that an event waits for.
 
 import { useState } from "preact/hooks";
+import { mayOnInstances } from "../../access/rights.ts";
 import { mayOpen } from "../../access/views.ts";
 import { call } from "../../api/client.ts";
 import { address, go } from "../../router.ts";
+import { TimerDialog } from "../timers/dialog.tsx";
 import { Action } from "./action.tsx";
 import type { StartEvent } from "./model.ts";
 
@@ -54,10 +56,27 @@ export function BroadcastSignal(props: { name: string | undefined; onSent?: () =
 }
 
 /** A start event with a trigger. */
-export function StartByEvent({ event: { name, trigger, subject } }: { event: StartEvent }) {
+export function StartByEvent(props: { event: StartEvent; process: string; definition: string }) {
+  const {
+    event: { id, name, trigger, subject },
+    process,
+    definition,
+  } = props;
+  const [isFiring, setFiring] = useState(false);
   const [status, setStatus] = useState("");
   const open = (key: string) =>
     mayOpen("instances") ? go(address(["instances", key])) : setStatus(`Instance ${key} got it.`);
+  const evaluate = async (input: object) => {
+    const {
+      processInstances: [started],
+    } = await call<{ processInstances: { processInstanceKey: string }[] }>(
+      "POST",
+      "/conditionals/evaluation",
+      { body: { ...input, processDefinitionKey: definition } },
+    );
+    if (!started) throw new Error("No condition is true with these variables.");
+    open(started.processInstanceKey);
+  };
   // The value of an expression is not known here.
   const constant = subject.startsWith("=") ? undefined : subject;
   return (
@@ -69,6 +88,24 @@ export function StartByEvent({ event: { name, trigger, subject } }: { event: Sta
       {trigger === "message" && <SendMessage name={constant} onSent={open} />}
       {trigger === "signal" && (
         <BroadcastSignal name={constant} onSent={() => setStatus("The signal was broadcast.")} />
+      )}
+      {trigger === "conditional" && (
+        <Action label="Evaluate condition" send={evaluate}>
+          Each start event of this version starts an instance if its condition is true.
+        </Action>
+      )}
+      {trigger === "timer" && mayOnInstances("MODIFY", process) && (
+        <button type="button" onClick={() => setFiring(true)}>
+          Fire timer…
+        </button>
+      )}
+      {isFiring && (
+        <TimerDialog
+          verb="Fire"
+          filter={{ processDefinitionKey: definition, elementId: id }}
+          close={() => setFiring(false)}
+          onDone={() => setStatus("The timer started an instance.")}
+        />
       )}
       {status && <span role="status">{status}</span>}
     </div>

@@ -3,6 +3,7 @@
 import { useState } from "preact/hooks";
 import { mayOnInstances } from "../../access/rights.ts";
 import { call } from "../../api/client.ts";
+import { Dialog } from "../../ui/parts.tsx";
 import type { Instance, Job, Wait } from "../instance/data.ts";
 import { USER_TASK_JOB } from "../instance/phrases.ts";
 import { TimerDialog, type Verb, verbs } from "../timers/dialog.tsx";
@@ -26,9 +27,11 @@ export function WaitActions({
   const actions =
     (type === "MESSAGE" && <SendMessage name={messageName} correlationKey={correlationKey} />) ||
     (type === "SIGNAL" && <BroadcastSignal name={signalName} />) ||
-    (type === "JOB" && job && job.retries > 0 && job.type !== USER_TASK_JOB && (
-      <JobActions job={job} />
-    ));
+    (type === "JOB" &&
+      job &&
+      job.retries > 0 &&
+      job.type !== USER_TASK_JOB &&
+      (job.backoffEndTime ? <SkipBackoff job={job} /> : <JobActions job={job} />));
   return actions ? <div class="wait-actions">{actions}</div> : null;
 }
 
@@ -55,6 +58,30 @@ function TimerActions({ instance, wait }: { instance: Instance; wait: Wait }) {
         />
       )}
     </div>
+  );
+}
+
+function SkipBackoff({ job }: { job: Job }) {
+  const [isOpen, setOpen] = useState(false);
+  const submit = async () => {
+    await call("PATCH", `/jobs/${job.jobKey}`, { body: { changeset: { skipBackoff: true } } });
+  };
+  return (
+    <>
+      <button type="button" onClick={() => setOpen(true)}>
+        Skip back-off…
+      </button>
+      {isOpen && (
+        <Dialog
+          title="Skip back-off"
+          action="Skip back-off"
+          submit={submit}
+          close={() => setOpen(false)}
+        >
+          <p>A worker can activate the job at once.</p>
+        </Dialog>
+      )}
+    </>
   );
 }
 

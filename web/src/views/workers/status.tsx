@@ -9,6 +9,7 @@ export function Status({ of }: { of: JobType }) {
   if (of.jobType === USER_TASK_JOB) return <State kind="waiting">User tasks</State>;
   if (of.activated > 0) return <State kind="running">Working</State>;
   if (of.pollers.some((one) => one.openRequests > 0)) return <State kind="done">Connected</State>;
+  if (of.backingOff > 0) return <State kind="waiting">Backing off</State>;
   return of.waiting > 0 ? <State kind="waiting">Waiting</State> : <State kind="ended">Idle</State>;
 }
 

@@ -17,6 +17,7 @@ pub(super) fn process(p: &mut Processing, command: &Command, value: &values::Job
         job_attributes::RETRIES,
         job_attributes::TIMEOUT,
         job_attributes::PRIORITY,
+        job_attributes::RECURRING_TIME,
     ];
     if changes.is_empty() || changes.iter().any(|changed| !known.contains(&&**changed)) {
         let reason = format!("{lead}, but only [{}] can change", known.join(", "));
@@ -49,6 +50,16 @@ pub(super) fn process(p: &mut Processing, command: &Command, value: &values::Job
     if has(job_attributes::PRIORITY) {
         after.job.priority = value.priority;
         events.push((JobIntent::PriorityUpdated, after.job.clone()));
+    }
+    if value.skips_back_off() {
+        if before.state() != JobState::Failed || before.job.recurring_time < 0 {
+            let reason = format!("{lead}, but it is not backing off. Omit skipBackoff");
+            p.reject(command, Rejection::invalid_state(reason));
+            return Ok(());
+        }
+        events.push((JobIntent::RecurredAfterBackoff, after.job.clone()));
+        after.state = JobState::Activatable.into();
+        after.job.recurring_time = -1;
     }
     behaviour::change(p, command.key, &before, &after);
     for (intent, job) in events {

@@ -128,12 +128,17 @@ fn candidates(message: &Row) -> Vec<Condition> {
             KEY.to_owned(),
             Test::ILike(Pattern::containing(&normalized(key))),
         );
+        // A typo in the first half leaves the second, which usually tells keys apart.
+        let half = key.chars().count() / 2;
+        let tail: String = key.chars().skip(half).take(NEAR_MATCH_CHARS_MAX).collect();
+        let with_tail = Condition::Field(KEY.to_owned(), Test::Like(Pattern::containing(&tail)));
         all.extend([
             same_key().and(same_name()),
             same_key().and(waits()),
             same_key().and(may_wait()),
             variants.and(same_name()).and(may_wait()),
             containing.and(same_name()).and(waits()),
+            with_tail.and(same_name()).and(waits()),
         ]);
     }
     all

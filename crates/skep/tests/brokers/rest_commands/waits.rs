@@ -71,6 +71,8 @@ fn a_back_off_delays_retries_until_it_is_removed() {
     site.prints(&words("backoff list"), "No job type");
     fail_one();
     assert_eq!(site.json(&["workers"])[0]["waiting"], 1);
+    site.prints(&words("backoff skip a/b"), "of 1 job");
+    assert_eq!(site.json(&["workers"])[0]["waiting"], 2);
 }
 
 #[test]
