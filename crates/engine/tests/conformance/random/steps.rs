@@ -308,7 +308,10 @@ pub fn publish(harness: &mut Harness, variables: &str) {
 
 /// Gives all failed jobs retries, and resolves all incidents.
 pub fn resolve_all(harness: &mut Harness) {
-    for (incident, value) in harness.incidents() {
+    // A restored instance keeps the order of its keys, but not that of its records.
+    let mut incidents = harness.incidents();
+    incidents.sort_by_key(|(key, _)| key.0);
+    for (incident, value) in incidents {
         if value.job_key > 0 {
             let retries = values::Job {
                 retries: 1,
