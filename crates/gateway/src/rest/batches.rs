@@ -87,7 +87,7 @@ pub async fn create(
             stray.refuse()?;
         }
     }
-    checks::check(asked, &search.condition, kind, &rest.move_instructions).await?;
+    checks::check(asked, &search.condition, &rest).await?;
     if is_wanted(&asked.query, &[DRY_RUN])? {
         let preview = batch_dry_runs::preview(asked, search.condition, kind, rest, terms).await?;
         return Ok(Begun::Tried(preview));

@@ -177,3 +177,26 @@ fn occurrence_that_was_brought_forward_is_not_repeated() {
     assert_eq!(world.engine().count("q COMPLETED"), 1);
     assert_eq!(due_after_start(&world), [planned + 86_400_000]);
 }
+
+#[test]
+fn batch_does_not_fire_competing_timers() {
+    let process = ProcessBuilder::new("p")
+        .start()
+        .service_task("task", "work")
+        .timer_boundary("late", "task", "timeDuration", "P20D")
+        .timer_boundary("middle", "task", "timeDuration", "P15D")
+        .timer_boundary("early", "task", "timeDuration", "P10D");
+    let (world, ..) = started(&process);
+    for pair in [["late", "middle"], ["late", "early"], ["middle", "early"]] {
+        let request = json!({"filter": {"elementId": {"$in": pair}}}).to_string();
+        for query in ["", "?dryRun=true"] {
+            let route = format!("POST /timers/batch-trigger{query}");
+            world.refuses(&route, &request, 400, "one event at a time");
+        }
+    }
+    world.batch(
+        "/timers/batch-trigger",
+        &json!({"filter": {"elementId": "early"}}),
+    );
+    assert_eq!(world.engine().count("early COMPLETED"), 1);
+}

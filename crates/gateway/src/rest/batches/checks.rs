@@ -1,10 +1,11 @@
 //! Refuses a batch operation that would report success with a wrong result.
 
+mod competing_timers;
 mod mixed_cluster;
 
 use axum::http::StatusCode;
 use skep_protocol::Feature;
-use skep_protocol::values::{BatchOperationType, MappingInstruction};
+use skep_protocol::values::{BatchOperationCreation, TimerAction};
 use skep_query::json::HIDDEN_VALUE;
 use skep_query::{Condition, Entity, Pattern, Test};
 
@@ -15,9 +16,9 @@ use crate::rest::problem::Problem;
 pub async fn check(
     asked: &Asked,
     filter: &Condition,
-    kind: BatchOperationType,
-    moves: &[MappingInstruction],
+    creation: &BatchOperationCreation,
 ) -> Result<(), Problem> {
+    let (kind, moves) = (creation.batch_operation_type(), &creation.move_instructions);
     let level = asked.gateway.brokers.supported_level();
     if !level.supports(Feature::BatchOperations) {
         // The feature gate refuses every batch operation.
@@ -25,6 +26,11 @@ pub async fn check(
     }
     if filter.names("phase") {
         asked.indexes().require_waits()?;
+    }
+    if let Some(update) = &creation.timer_update
+        && update.action() == TimerAction::Trigger
+    {
+        competing_timers::refuse(&asked.indexes(), filter).await?;
     }
     let is_mixed = !level.supports(Feature::CheckedBatchOperations);
     refuse_hidden(asked, filter, is_mixed).await?;
