@@ -86,6 +86,38 @@ test("a gateway shows the values that it read, and expressions the latest ones",
   });
 });
 
+test("a gateway in a loop does not attribute flows or values to the wrong pass", async () => {
+  const id = newId();
+  await deployModel(
+    id,
+    '<exclusiveGateway id="fork" default="fork_end"/><endEvent id="end"/>',
+    '<scriptTask id="add"><extensionElements><zeebe:script expression="=x + 1" resultVariable="x"/></extensionElements></scriptTask>',
+    '<sequenceFlow id="again" sourceRef="fork" targetRef="add"><conditionExpression>=2 > x</conditionExpression></sequenceFlow>',
+    chain("start", "fork", "end"),
+    chain("add", "fork"),
+  );
+  await withPage(`/instances/${await start(id, { x: 0 })}?element=fork`, async (page) => {
+    const properties = page.getByRole("region", { name: "Properties" });
+    await properties.getByText("Taken in at least one pass").nth(1).waitFor();
+    await properties.getByText("Unknown: it changed several times").waitFor();
+  });
+});
+
+test("a message that reaches another instance says so", async () => {
+  const id = newId();
+  await deploy({
+    "twins.bpmn": events(id).replace('<messageEventDefinition messageRef="opening"/>', ""),
+  });
+  const keys = [await start(id, { order: "A-1" }), await start(id, { order: "A-2" })];
+  await withPage(`/instances/${keys[1]}`, async (page) => {
+    await button(page, "Send message…").click();
+    await page.getByRole("dialog").getByLabel("Correlation key").fill("A-1");
+    await button(page, "Send message").click();
+    await page.getByText(`Another instance received the message: ${keys[0]}`).waitFor();
+  });
+  for (const key of keys) await api("POST", `/process-instances/${key}/cancellation`, {});
+});
+
 test("an expression is evaluated with typed variables, and explains a null", () =>
   withPage("/expressions", async (page) => {
     await page.getByLabel("Variables, as JSON").fill('{"a": 20}');

@@ -42,6 +42,26 @@ export function SendMessage(props: {
   );
 }
 
+/** Another instance of the process may wait for the same name and key, and get the message. */
+export function SendAwaitedMessage(props: {
+  instance: string;
+  name: string | undefined;
+  correlationKey: string | null | undefined;
+}) {
+  const [receiver, setReceiver] = useState<string>();
+  return (
+    <>
+      <SendMessage name={props.name} correlationKey={props.correlationKey} onSent={setReceiver} />
+      {receiver && receiver !== props.instance && (
+        <span role="status">
+          Another instance received the message:{" "}
+          <a href={address(["instances", receiver])}>{receiver}</a>
+        </span>
+      )}
+    </>
+  );
+}
+
 export function BroadcastSignal(props: { name: string | undefined; onSent?: () => void }) {
   return (
     <Action

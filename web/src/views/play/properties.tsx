@@ -51,14 +51,34 @@ export function ElementProperties({
             </Fragment>
           ))}
         </dl>
-        {branches.length > 0 && <Conditions branches={branches} taken={run?.taken ?? []} />}
+        {branches.length > 0 && <Conditions id={id} branches={branches} run={run} />}
         {branches.length > 0 && run && <Readings id={id} branches={branches} run={run} />}
       </div>
     </section>
   );
 }
 
-function Conditions({ branches, taken }: { branches: Branch[]; taken: string[] }) {
+function Conditions({
+  id,
+  branches,
+  run,
+}: {
+  id: string;
+  branches: Branch[];
+  run: Run | undefined;
+}) {
+  const taken = branches.filter((branch) => run?.taken.includes(branch.id)).map(({ id }) => id);
+  // The index does not record which pass through the gateway took a flow.
+  const { data: mark } = useLoaded(
+    async (signal) => {
+      if (taken.length === 0) return undefined;
+      const filter = { processInstanceKey: run?.instance, elementId: id };
+      const passes = await search("/element-instances", { filter, page: { limit: 2 } }, signal);
+      return passes.items.length > 1 ? "Taken in at least one pass" : "Taken";
+    },
+    [run?.instance, id, taken.length],
+    { pause: 1000 },
+  );
   return (
     <div>
       <h3>Conditions</h3>
@@ -66,7 +86,7 @@ function Conditions({ branches, taken }: { branches: Branch[]; taken: string[] }
         {branches.map(({ id, label, condition, isDefault }) => (
           <li key={id}>
             {label} {isDefault && <span class="muted">(default) </span>}
-            {taken.includes(id) && <State kind="done">Taken</State>}
+            {mark && taken.includes(id) && <State kind="done">{mark}</State>}
             {condition && <code>{condition}</code>}
           </li>
         ))}
@@ -113,11 +133,15 @@ function Readings({ id, branches, run }: { id: string; branches: Branch[]; run: 
         )}
       </h3>
       <dl class="facts">
-        {readings.map(({ name, value, before }) => (
+        {readings.map(({ name, value, before, isAmbiguous }) => (
           <Fragment key={name}>
             <dt>{name}</dt>
             <dd>
-              <code>{value ?? "null"}</code>
+              {isAmbiguous ? (
+                "Unknown: it changed several times in this millisecond"
+              ) : (
+                <code>{value ?? "null"}</code>
+              )}
               {value === undefined && <span class="muted"> (set later)</span>}
               {before && (
                 <span class="muted"> (changed from {before} in the same millisecond)</span>

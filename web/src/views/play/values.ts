@@ -26,6 +26,8 @@ export interface Reading {
   value: string | undefined;
   /** Its value before a change in the same millisecond, which may have come after the gateway. */
   before?: string | undefined;
+  /** It changed more than once in that millisecond, as in a loop without a wait. */
+  isAmbiguous?: boolean;
 }
 
 type Stored = Pick<Variable, "value" | "isHidden" | "isTruncated"> & { setAt?: string | null };
@@ -57,11 +59,13 @@ export async function readingsOf(
     const query = {
       filter,
       sort: [{ field: "setAt", order: "DESC" as const }],
-      page: { limit: 2 },
+      page: { limit: 3 },
     };
     const age = (one: Stored) => Date.parse(decided) - Date.parse(one.setAt ?? decided);
     const earlier = (await search<Stored>("/variable-values", query, signal)).items;
-    const [last, previous] = [variable, ...earlier].filter((one) => age(one) >= 0);
+    const [last, previous, third] = [variable, ...earlier].filter((one) => age(one) >= 0);
+    if (last && previous && third && age(previous) === 0)
+      return { name, value: shown(last), isAmbiguous: true };
     const before = last && previous && age(last) === 0 ? shown(previous) : undefined;
     return { name, value: last && shown(last), before };
   };

@@ -8,7 +8,7 @@ import type { Instance, Job, Wait } from "../instance/data.ts";
 import { USER_TASK_JOB } from "../instance/phrases.ts";
 import { TimerDialog, type Verb, verbs } from "../timers/dialog.tsx";
 import { Action } from "./action.tsx";
-import { BroadcastSignal, SendMessage } from "./events.tsx";
+import { BroadcastSignal, SendAwaitedMessage } from "./events.tsx";
 
 export function WaitActions({
   instance,
@@ -25,7 +25,13 @@ export function WaitActions({
     return null;
   const { waitStateType: type, messageName, correlationKey, signalName } = wait.details;
   const actions =
-    (type === "MESSAGE" && <SendMessage name={messageName} correlationKey={correlationKey} />) ||
+    (type === "MESSAGE" && (
+      <SendAwaitedMessage
+        instance={instance.processInstanceKey}
+        name={messageName}
+        correlationKey={correlationKey}
+      />
+    )) ||
     (type === "SIGNAL" && <BroadcastSignal name={signalName} />) ||
     (type === "JOB" &&
       job &&
