@@ -145,7 +145,11 @@ impl World {
 
     fn plan_and_restore(&self, store: &BlobRef, selection: Selection) -> Check<Attempt> {
         let plan = self.runtime.block_on(async {
-            let mut planner = Planner::open(&**store, search()).await?.rechecking();
+            let mut planner = Planner::open(&**store, search()).await?;
+            // A restore always rechecks, which would hide a backup that is wrongly recorded as damaged.
+            if self.faults.damage {
+                planner = planner.rechecking();
+            }
             planning::plan(&mut planner, selection.point.into(), selection.timeline).await
         });
         let partitions = plan
