@@ -53,10 +53,10 @@ export function SendAwaitedMessage(props: {
     <>
       <SendMessage name={props.name} correlationKey={props.correlationKey} onSent={setReceiver} />
       {receiver && receiver !== props.instance && (
-        <span role="status">
+        <p role="status">
           Another instance received the message:{" "}
           <a href={address(["instances", receiver])}>{receiver}</a>
-        </span>
+        </p>
       )}
     </>
   );
