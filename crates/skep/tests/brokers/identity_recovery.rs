@@ -440,7 +440,7 @@ fn find_and_restore(root: User, ann: User, south: &str) {
     assert!(
         place
             .skep(&own.split(' ').collect::<Vec<_>>())
-            .contains("1 of 1 instances")
+            .contains("1 of 1 instance")
     );
     root.gets(
         0,

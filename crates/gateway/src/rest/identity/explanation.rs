@@ -230,7 +230,14 @@ mod tests {
     fn what_a_route_needs_on_the_wildcard_is_explained_for_the_wildcard() {
         for route in crate::rest::routes::table() {
             if let Rule::All(on, permission) = route.rule {
-                assert!(needs_wildcard(on, permission), "{}", route.name());
+                // A job type spans all processes. Other routes need its permission on one process.
+                let is_job_type = route.name().contains("/job-types/");
+                assert_eq!(
+                    needs_wildcard(on, permission),
+                    !is_job_type,
+                    "{}",
+                    route.name()
+                );
             }
         }
         assert!(needs_wildcard(ResourceType::Resource, Permission::Create));
