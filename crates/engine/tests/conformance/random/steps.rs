@@ -108,7 +108,8 @@ pub fn apply(harness: &mut Harness, step: &Step, n: i64) {
                 ..Default::default()
             };
             let created = harness.events(JobIntent::Created);
-            let created: Vec<Key> = created.iter().map(|record| record.key).collect();
+            let mut created: Vec<Key> = created.iter().map(|record| record.key).collect();
+            created.sort_by_key(|key| key.0);
             // Later ones may have ended.
             let update = |job: &Key| harness.report(*job, JobIntent::Update, value.clone());
             created.iter().rev().map(update).find(Result::is_ok);
