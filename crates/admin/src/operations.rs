@@ -215,8 +215,19 @@ operations! {
     Write report_pollers(ReportPollers { gateway: u32, report: pollers::PollerReport }) -> ();
     /// Gets the status of this broker's replicas, by partition.
     Read get_partitions(GetPartitions {}) -> Vec<(u32, brokers::PartitionReport)>;
-    /// Gets the configured distribution of partitions to brokers.
+    /// Gets the placement of replicas on brokers.
     Read get_cluster(GetCluster {}) -> Vec<brokers::ClusterBroker>;
+    /// Gets the layout, with the running and the recent changes.
+    Read get_cluster_state(GetClusterState {}) -> crate::scaling::ClusterState;
+    /// Plans a change of the layout and starts it. It continues after the response.
+    Write change_cluster(ChangeCluster {
+        goal: crate::scaling::Goal,
+        dry_run: bool,
+        /// Whether to remove brokers even without a quorum.
+        force: bool,
+    }) -> crate::scaling::Plan;
+    /// Ends the running change as soon as possible. Finished steps are not undone.
+    Write cancel_cluster_change(CancelClusterChange { id: u64 }) -> crate::scaling::ClusterState;
     /// Gets this broker's copy of the cluster record.
     Read get_cluster_record(GetClusterRecord {}) -> record::RecordStatus;
     /// Gets the brokers with their votes.

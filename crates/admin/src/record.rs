@@ -5,6 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::exporters::Directives;
+pub use crate::layout::Routing;
+use crate::layout::{Layout, Learner};
+use crate::scaling::{Change, FinishedChange};
 
 /// One version of the facts that hold for a whole cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,8 +23,17 @@ pub struct ClusterRecord {
     pub nonce: u32,
     /// The brokers, by node id.
     pub members: BTreeMap<u32, Member>,
-    /// The brokers with a replica, by partition.
-    pub placement: BTreeMap<u32, BTreeSet<u32>>,
+    /// The version of the layout, which consists of the members and the next four fields.
+    #[serde(default)]
+    pub layout_version: u64,
+    /// The number of replicas that plans give each partition.
+    #[serde(default)]
+    pub replication_factor: u32,
+    /// The voters of each partition, the preferred leader first.
+    pub placement: BTreeMap<u32, Vec<u32>>,
+    /// The replica that is catching up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub learner: Option<Learner>,
     /// How requests are spread over the partitions.
     pub routing: Routing,
     /// The timeline in which the cluster's log began.
@@ -32,9 +44,43 @@ pub struct ClusterRecord {
     pub led_partitions: BTreeSet<u32>,
     /// The settings of operators.
     pub switches: Switches,
+    /// The change of the layout that is in progress.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<Change>,
+    /// The most recent changes that have ended, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub finished_changes: Vec<FinishedChange>,
 }
 
 impl ClusterRecord {
+    /// The recorded layout.
+    pub fn layout(&self) -> Layout {
+        let replicas = self.placement.get(&1).map_or(1, Vec::len) as u32;
+        let or = |value: u32, default: u32| if value == 0 { default } else { value };
+        Layout {
+            version: self.layout_version,
+            brokers: self.members.keys().copied().collect(),
+            replication_factor: or(self.replication_factor, replicas),
+            placement: self.placement.clone(),
+            learner: self.learner,
+            routing: Routing {
+                active_partitions: or(self.routing.active_partitions, self.routing.partition_count),
+                ..self.routing
+            },
+        }
+    }
+
+    /// Replaces the layout. A new member has no directory yet.
+    pub fn set_layout(&mut self, layout: Layout) {
+        self.members.retain(|node, _| layout.brokers.contains(node));
+        for node in layout.brokers {
+            self.members.entry(node).or_default();
+        }
+        self.layout_version = layout.version;
+        self.replication_factor = layout.replication_factor;
+        (self.placement, self.learner) = (layout.placement, layout.learner);
+        self.routing = layout.routing;
+    }
     /// The members that vote on the next version, with their directory ids.
     pub fn voters(&self) -> impl Iterator<Item = (u32, &str)> {
         let members = self.members.iter();
@@ -52,16 +98,9 @@ impl ClusterRecord {
 pub struct Member {
     /// The id of its data directory; `None` until one is admitted.
     pub directory: Option<String>,
-}
-
-/// How requests are spread over the partitions.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Routing {
-    /// The number of partitions.
-    pub partition_count: u32,
-    /// How many of them receive messages.
-    pub message_partitions: u32,
+    /// The zone that it names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
 }
 
 /// The name of a timeline.

@@ -147,7 +147,7 @@ impl Journals {
         let control = Arc::<Control>::default();
         let notified = Arc::clone(&control);
         let listener = Box::new(move |_, length| notified.count(length));
-        let lag = Lag::new(config.partitions_count, config.controls_clock);
+        let lag = Lag::new(config.partitions_count(), config.controls_clock);
         self.running().push(Running {
             partition,
             log: Log(subscribers.subscribe(Retention::Bytes(held), listener)),
@@ -312,8 +312,8 @@ fn held_bytes_max(config: &BrokerConfig) -> u64 {
             0
         }
     };
-    let distribution = &config.cluster.distribution;
-    let here = (1..=config.partitions_count)
+    let distribution = &config.cluster.layout();
+    let here = (1..=config.partitions_count())
         .filter(|partition| distribution.replicas(*partition).contains(&config.node_id));
     let here = here.count().max(1) as u64;
     (disk / PART_OF_DISK / here).clamp(HELD_BYTES_MIN, HELD_BYTES_MAX)

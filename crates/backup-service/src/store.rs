@@ -85,9 +85,9 @@ pub async fn open_configured_store(
     {
         return Err(refused(store, reason));
     }
-    let cluster = (config.cluster_name.as_str(), config.cluster.size);
+    let cluster = (config.cluster_name.as_str(), config.cluster.size());
     let mut owned = OwnedStore::new(Arc::clone(&opened), cluster, data, &found);
-    owned.can_rejoin = config.cluster.replication_factor > 2;
+    owned.can_rejoin = config.cluster.layout().replication_factor > 2;
     let owned = Arc::new(owned.of_broker(config.node_id));
     Ok(Some(StoreOfBroker {
         blobs: Arc::new(GuardedStore::new(opened, owned.clone())),

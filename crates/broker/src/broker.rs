@@ -124,7 +124,11 @@ impl Broker {
         let metrics = Metrics::new(&certificates);
         let internal = cluster::listen_to_nodes(&config, network.clone()).await?;
         let (router, receivers) = cluster::make_router(&config, data.message_partitions());
-        router.local.node.clock.set_pending(config.cluster.size > 1);
+        router
+            .local
+            .node
+            .clock
+            .set_pending(config.cluster.size() > 1);
         open_indexes(&config, &router.local)?;
         let identity = in_place::identity::open(&config, &router)?;
         let record = crate::record::open(&config, &data, &router, &exporters)?;
@@ -490,7 +494,7 @@ fn open_log(config: &BrokerConfig, data: &DataDir) -> Result<LogStore, BrokerErr
     };
     let (log, report) = LogStore::open(Arc::new(RealFiles), &data.log(), options)?;
     // Otherwise the feature level decides.
-    if config.cluster.size == 1 {
+    if config.cluster.size() == 1 {
         log.allow_large_entries();
     }
     debug!(
@@ -549,7 +553,7 @@ fn backup_settings(
         store: store.blobs.clone(),
         owned: Some(Arc::clone(&store.owned)),
         cluster_id: config.cluster_name.clone(),
-        partition_count: config.partitions_count,
+        partition_count: config.partitions_count(),
         message_partitions: data.message_partitions(),
         node_id: config.node_id,
         limits: config.backup.upload,

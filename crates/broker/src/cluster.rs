@@ -10,7 +10,7 @@ use skep_cluster::peers::{NodeHandler, tell_status};
 use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
 use skep_cluster::topology::ClusterView;
-use skep_config::{BrokerConfig, ClusterConfig, InternalConfig};
+use skep_config::{BrokerConfig, InternalConfig};
 use skep_consumers::exporters::Exporters;
 use skep_management::Api;
 use skep_partition::admission::NodeResources;
@@ -33,15 +33,11 @@ pub fn network_name(config: &BrokerConfig) -> String {
 }
 
 fn shape(config: &BrokerConfig) -> Shape {
-    let ClusterConfig {
-        size,
-        replication_factor,
-        ..
-    } = config.cluster;
+    let layout = config.cluster.layout();
     Shape {
-        cluster_size: size,
-        partitions: config.partitions_count,
-        replication_factor,
+        cluster_size: layout.size(),
+        partitions: layout.partition_count(),
+        replication_factor: layout.replication_factor,
     }
 }
 
@@ -53,8 +49,8 @@ pub fn make_router(
     message_partitions: Option<u32>,
 ) -> (Arc<Router>, Vec<Receiver>) {
     let own = NodeId(config.node_id);
-    let keeps = |partition: &u32| config.cluster.distribution.keeps(own.0, *partition);
-    let ids: Vec<PartitionId> = (1..=config.partitions_count)
+    let keeps = |partition: &u32| config.cluster.layout().keeps(own.0, *partition);
+    let ids: Vec<PartitionId> = (1..=config.partitions_count())
         .filter(keeps)
         .map(PartitionId)
         .collect();
@@ -74,7 +70,7 @@ pub fn make_router(
         .zip(inboxes)
         .map(|(id, inbox)| Partition::new(id, inbox))
         .collect();
-    let partitions = Partitions::new(Arc::clone(&view), config.partitions_count, all);
+    let partitions = Partitions::new(Arc::clone(&view), config.partitions_count(), all);
     let router = Router::new(own, LocalPartitions::new(partitions, limits.node));
     (Arc::new(router), receivers)
 }

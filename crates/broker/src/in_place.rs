@@ -27,7 +27,7 @@ const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
 pub fn start(config: &BrokerConfig, router: &Arc<Router>, identity: &Arc<Keeper>) -> Arc<InPlace> {
     let host = Host {
         id: config.node_id,
-        cluster_size: config.cluster.size,
+        cluster_size: config.cluster.size(),
         // Several releases have the same version.
         release: format!("{VERSION} at feature level {}", FeatureLevel::LATEST.0),
         clock: Arc::new(SystemClock),

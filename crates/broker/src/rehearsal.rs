@@ -22,7 +22,7 @@ use skep_backup::{
 };
 use skep_backup_service::content::SnapshotContent;
 use skep_blob::BlobRef;
-use skep_config::{BrokerConfig, Distribution};
+use skep_config::{BrokerConfig, Layout};
 use skep_data_dir::partition_directory;
 use skep_engine::running_instances;
 use skep_engine::tables::clock;
@@ -142,7 +142,7 @@ pub async fn rehearse(
     progress: Arc<dyn Progress>,
     cancel: Cancel,
 ) -> Result<Rehearsed, RehearsalError> {
-    let (count, retry) = (config.partitions_count, RetryPolicy::default());
+    let (count, retry) = (config.partitions_count(), RetryPolicy::default());
     let version = Bookkeeping::VERSION;
     let found = find_restorable(&**store, backup, count, version, now_ms(), &retry).await?;
     let continued = continuation(&**store, Search::any(now_ms(), retry), backup).await?;
@@ -209,11 +209,11 @@ pub fn checks(config: &BrokerConfig) -> Checks {
 /// The configuration of a broker that has everything in a directory and reaches nobody.
 fn alone(config: &BrokerConfig, partitions: u32, directory: &Path) -> BrokerConfig {
     let mut config = config.clone();
-    config.partitions_count = partitions;
     config.node_id = 0;
-    config.cluster.size = 1;
-    config.cluster.replication_factor = 1;
-    config.cluster.distribution = Distribution::round_robin(config.partitions_count, 1, 1);
+    config.cluster.configured = Layout::round_robin(partitions, 1, 1);
+    config
+        .cluster
+        .detach_layout(config.cluster.configured.clone());
     config.cluster.internal = None;
     config.data.directory = directory.to_owned();
     config.controls_clock = true;

@@ -215,7 +215,7 @@ fn connect_to_node(
 }
 
 fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
-    let all = shared.config.partitions_count;
+    let all = shared.config.partitions_count();
     let (memory, here) = (shared.config.memory, shared.config.local_partitions());
     let continuous = journal_of(shared).map(|(continuous, _)| continuous);
     ReplicaConfig {
@@ -248,7 +248,7 @@ fn note_end(
     id: PartitionId,
 ) -> impl FnOnce(Result<(), ReplicaError>) + Send + use<> {
     let local = Arc::clone(&shared.router.local);
-    let has_others = shared.config.cluster.distribution.replicas(id.0).len() > 1;
+    let has_others = shared.config.cluster.replicas(id.0).len() > 1;
     move |result| {
         if let Err(error) = result {
             if has_others && matches!(error, ReplicaError::State(StateError::Corrupt { .. })) {
@@ -271,7 +271,7 @@ fn journal_of(shared: &Shared) -> Option<(ContinuousConfig, BackupSettings)> {
 
 /// The logs of the partition's other replicas.
 fn other_logs(shared: &Shared, partition: PartitionId) -> Vec<Arc<dyn OtherReplica>> {
-    let nodes = shared.config.cluster.distribution.replicas(partition.0);
+    let nodes = shared.config.cluster.replicas(partition.0);
     let others = nodes.iter().filter(|node| **node != shared.config.node_id);
     let logs = others.map(|node| RemoteLog {
         partition,
@@ -285,7 +285,7 @@ fn other_logs(shared: &Shared, partition: PartitionId) -> Vec<Arc<dyn OtherRepli
 
 /// The indexes of the partition's other replicas, if it has any.
 fn other_indexes(shared: &Shared, partition: PartitionId) -> Option<Arc<dyn OtherIndexes>> {
-    let nodes = shared.config.cluster.distribution.replicas(partition.0);
+    let nodes = shared.config.cluster.replicas(partition.0);
     let own = shared.config.node_id;
     let others = nodes.iter().filter(|node| **node != own);
     let others: Vec<Arc<dyn Leader>> = others
@@ -310,7 +310,7 @@ fn take_part_in_backups(
     if partition.backups.set(Arc::clone(&parts)).is_err() {
         unreachable!("a replica is started once");
     }
-    let nodes = shared.config.cluster.distribution.replicas(partition.id.0);
+    let nodes = shared.config.cluster.replicas(partition.id.0);
     let nodes = nodes.iter().map(|node| NodeId(*node)).collect();
     PartitionBackups::new(settings, Arc::clone(&shared.router), nodes, parts)
 }
@@ -321,7 +321,7 @@ async fn open_store(
     ownership: &Ownership,
     id: PartitionId,
 ) -> Result<(Arc<PartitionStore>, LocalPosition), PartitionError> {
-    let replicas = shared.config.cluster.distribution.replicas(id.0).len();
+    let replicas = shared.config.cluster.replicas(id.0).len();
     let (data, options) = (shared.data.clone(), shared.store_options.clone());
     let opening = move || match replicas {
         1 => Ok(PartitionStore::open(&data.partition(id.0), &options)?),
@@ -445,7 +445,7 @@ async fn open_raft(
     applied: LocalPosition,
     events: Arc<dyn ConsensusEvents>,
 ) -> Result<RaftNode, PartitionError> {
-    let members = shared.config.cluster.distribution.replicas(id.0);
+    let members = shared.config.cluster.replicas(id.0);
     let members = members.iter().map(|node| u64::from(*node)).collect();
     let elections = &shared.config.cluster.elections;
     let log = shared.backups.as_ref().and_then(BackupSettings::key);

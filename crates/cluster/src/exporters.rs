@@ -177,7 +177,7 @@ impl ExporterControl {
                 return Err(RequestError::Failed("The change is in effect, but no broker could store it yet, so a restart may undo it; see the broker's log".to_owned()));
             }
         }
-        let brokers = 0..self.config.cluster.size;
+        let brokers = 0..self.config.cluster.size();
         Ok(ExporterChanged {
             exporter_id: id,
             change_id,
@@ -263,7 +263,7 @@ impl ExporterControl {
             }
         }
         reports.extend(self.local());
-        let mut exporters = combine(reports, self.config.partitions_count);
+        let mut exporters = combine(reports, self.config.partitions_count());
         for report in &mut exporters {
             self.complete_replay(report);
         }
@@ -287,7 +287,7 @@ impl ExporterControl {
             .iter()
             .filter_map(|one| one.replay.as_ref());
         let done = parts.filter(|part| part.id == replay.id && part.done);
-        if done.count() == self.config.partitions_count as usize {
+        if done.count() == self.config.partitions_count() as usize {
             replay.state = ReplayState::Completed;
             let directive = Directive {
                 replay: Some(*replay),

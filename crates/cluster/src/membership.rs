@@ -347,15 +347,15 @@ impl Membership {
         self.poll().await;
         let (reports, view) = (self.reports(), &self.router.view);
         let select = |holds: &dyn Fn(u32) -> bool| {
-            (1..=self.config.partitions_count)
+            (1..=self.config.partitions_count())
                 .filter(|id| holds(*id))
                 .collect()
         };
         let writing = self.writing(self.reports());
-        let all = (0..self.config.cluster.size).map(|broker| MemberStatus {
+        let all = (0..self.config.cluster.size()).map(|broker| MemberStatus {
             broker_id: broker,
             connected: reports.contains_key(&broker),
-            replicas: select(&|id| self.config.cluster.distribution.keeps(broker, id)),
+            replicas: select(&|id| self.config.cluster.layout().keeps(broker, id)),
             votes: select(&|id| reports.get(&broker).is_some_and(|it| it.votes_in(id))),
             leads: select(&|id| view.leader(PartitionId(id)) == Some(NodeId(broker))),
             safe_to_stop: quorum::stop_obstacles(&self.config, &writing, broker).is_empty(),

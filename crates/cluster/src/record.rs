@@ -19,7 +19,7 @@ use skep_consumers::exporters::Exporters;
 use skep_data_dir::{DataDir, is_rollback_expected};
 use skep_protocol::{Feature, FeatureLevel, NodeId, PartitionId};
 use skep_record::limits::RETRY_PAUSE;
-use skep_record::{ClusterRecord, Identity, Member, RecordStatus, Register, Routing, Timeline};
+use skep_record::{ClusterRecord, Identity, RecordStatus, Register, Timeline};
 use skep_system::clock::process_nonce;
 use skep_system::shutdown::unless;
 use skep_transport::STANDBY_INCARNATION;
@@ -58,7 +58,7 @@ impl RecordService {
         let own = Identity {
             node: config.node_id,
             directory: ownership.as_ref().map(|it| it.directories().0),
-            cluster_size: config.cluster.size,
+            cluster_size: config.cluster.size(),
         };
         let storage = Storage {
             directory: data.path().to_owned(),
@@ -178,20 +178,16 @@ impl RecordService {
 }
 
 fn configured(config: &BrokerConfig, data: &DataDir) -> ClusterRecord {
-    let (cluster, partition_count) = (&config.cluster, config.partitions_count);
-    let replicas = |id| cluster.distribution.replicas(id).iter().copied().collect();
-    ClusterRecord {
-        members: (0..cluster.size)
-            .map(|node| (node, Member::default()))
-            .collect(),
-        placement: (1..=partition_count).map(|id| (id, replicas(id))).collect(),
-        routing: Routing {
-            partition_count,
-            message_partitions: data.message_partitions().unwrap_or(partition_count),
-        },
+    let mut layout = (*config.cluster.layout()).clone();
+    layout.routing.message_partitions = data
+        .message_partitions()
+        .unwrap_or(layout.partition_count());
+    let mut record = ClusterRecord {
         feature_level: Feature::ClusterRecord.level().0,
         ..ClusterRecord::default()
-    }
+    };
+    record.set_layout(layout);
+    record
 }
 
 /// Why a broker must not run the partitions that it was configured for.
@@ -207,10 +203,11 @@ fn conflict(record: &ClusterRecord, configured: &ClusterRecord, node: u32) -> Op
             "the cluster record routes messages to {recorded} partitions, but this broker's data to {own}. Move its data directory aside, and restore it like those of the others"
         ));
     }
-    let none = BTreeSet::new();
+    let none = Vec::new();
     record.placement.iter().find_map(|(id, recorded)| {
         let own = configured.placement.get(id).unwrap_or(&none);
-        (own != recorded && (own | recorded).contains(&node)).then(|| format!(
+        let [own, recorded] = [own, recorded].map(BTreeSet::from_iter);
+        (own != recorded && (&own | &recorded).contains(&node)).then(|| format!(
             "the cluster record places partition {id} on the brokers {recorded:?}, but this broker's configuration on {own:?}. Configure the recorded placement, which GET /actuator/cluster/record shows; a restore or a switchover can change it"
         ))
     })

@@ -102,11 +102,11 @@ pub enum Verdict {
 }
 
 /// A partition without any data on this broker.
-pub struct Missing<'a> {
+pub struct Missing {
     /// The partition.
     pub partition: u32,
     /// The brokers with replicas of the partition.
-    pub replicas: &'a [u32],
+    pub replicas: Vec<u32>,
     /// This broker.
     pub own: u32,
     /// Number of brokers.
@@ -115,7 +115,7 @@ pub struct Missing<'a> {
     pub led: bool,
 }
 
-impl Missing<'_> {
+impl Missing {
     /// Decides by the answers; `most_are_enough` if not all of them are awaited any more.
     pub fn judge(&self, heard: &Heard, most_are_enough: bool) -> Verdict {
         let answers = || {
@@ -174,10 +174,10 @@ impl Missing<'_> {
 mod tests {
     use super::*;
 
-    fn missing(replicas: &[u32]) -> Missing<'_> {
+    fn missing(replicas: &[u32]) -> Missing {
         Missing {
             partition: 2,
-            replicas,
+            replicas: replicas.to_vec(),
             own: 1,
             cluster_size: 3,
             led: false,

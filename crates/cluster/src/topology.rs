@@ -8,8 +8,6 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
-use skep_admin::{ClusterBroker, ClusterPartition};
-use skep_config::ClusterConfig;
 use skep_gateway::{BrokerInfo, Health, JobsAvailable, Leader, PartitionInfo, Role, Topology};
 use skep_protocol::node_message::{NodeStatus, ReplicaRole, ReplicaStatus, SiteRole};
 use skep_protocol::{Epoch, FeatureLevel, FeatureStatus, NodeId, PartitionId};
@@ -496,27 +494,6 @@ impl Known {
         .with_message_partitions(told.max().unwrap_or(0))
         .with_site(self.site)
     }
-}
-
-/// The configured distribution of partitions to brokers.
-pub fn configured_brokers(cluster: &ClusterConfig, partitions: u32) -> Vec<ClusterBroker> {
-    let of = |node: u32| {
-        let kept = (1..=partitions).filter_map(|id| {
-            let replicas = cluster.distribution.replicas(id);
-            let place = replicas.iter().position(|replica| *replica == node)?;
-            Some(ClusterPartition {
-                id,
-                state: "ACTIVE".to_owned(),
-                priority: (replicas.len() - place) as u32,
-            })
-        });
-        ClusterBroker {
-            id: node,
-            state: "ACTIVE".to_owned(),
-            partitions: kept.collect(),
-        }
-    };
-    (0..cluster.size).map(of).collect()
 }
 
 /// The leader of each partition.

@@ -19,8 +19,6 @@ use crate::{
 pub struct BrokerConfig {
     /// Id of this broker.
     pub node_id: u32,
-    /// Number of partitions.
-    pub partitions_count: u32,
     /// The cluster that it belongs to.
     pub cluster: ClusterConfig,
     /// Name of the cluster.
@@ -133,7 +131,7 @@ impl BrokerConfig {
     pub fn from_source(source: &Source) -> Result<BrokerConfig, ConfigError> {
         let source = &source.of_program("broker")?;
         source.check_protection()?;
-        let (cluster, node_id, partitions_count) = ClusterConfig::from_source(source)?;
+        let (cluster, node_id) = ClusterConfig::from_source(source)?;
         let directory: PathBuf = source.text("zeebe.broker.data.directory")?.into();
         let index = IndexConfig::from_source(source, &directory)?;
         let mut gateway = gateway(source)?;
@@ -152,7 +150,6 @@ impl BrokerConfig {
         let below = "zeebe.broker.gateway";
         let config = BrokerConfig {
             node_id,
-            partitions_count,
             cluster,
             cluster_name: source.text("zeebe.broker.cluster.clusterName")?,
             advertised_host: source.text("zeebe.broker.network.advertisedHost")?,
@@ -196,10 +193,18 @@ impl BrokerConfig {
         })
     }
 
+    /// The present number of partitions.
+    pub fn partitions_count(&self) -> u32 {
+        self.cluster.layout().partition_count()
+    }
+
     /// The number of partitions with a replica on this broker, but at least one.
     pub fn local_partitions(&self) -> usize {
-        let is_here = |id: &u32| self.cluster.distribution.keeps(self.node_id, *id);
-        (1..=self.partitions_count).filter(is_here).count().max(1)
+        self.cluster
+            .layout()
+            .partitions_of(self.node_id)
+            .len()
+            .max(1)
     }
 
     /// Removes everything by which a broker writes outside of its data directory. The settings of

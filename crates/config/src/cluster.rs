@@ -1,22 +1,23 @@
 //! The cluster: its size, the distribution of partitions, and the network between the brokers.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::http::address;
-use crate::partitioning::{Distribution, distribution};
+use crate::layout::{CurrentLayout, Layout};
+use crate::partitioning::distribution;
 use crate::tls::{TlsConfig, TlsKeys};
 use crate::{ConfigError, Source, units};
 
 /// The cluster that a broker belongs to.
 #[derive(Debug, Clone)]
 pub struct ClusterConfig {
-    /// Number of brokers, whose ids start at 0.
-    pub size: u32,
-    /// Replicas of each partition.
-    pub replication_factor: u32,
-    /// Which brokers replicate which partitions.
-    pub distribution: Distribution,
+    /// The layout with which a new or restored cluster starts.
+    pub configured: Layout,
+    layout: CurrentLayout,
+    /// The failure domain of this broker, over which plans spread the replicas.
+    pub zone: Option<String>,
     /// The network between nodes; `None` if this is the only one.
     pub internal: Option<InternalConfig>,
     /// Log entries to keep for a replica that is behind, unless they take too much space.
@@ -52,11 +53,9 @@ pub struct InternalConfig {
     pub tls: Option<TlsConfig>,
 }
 
-/// Larger clusters have not been tested.
-const CLUSTER_SIZE_MAX: u64 = 64;
-/// Each partition has its own thread; more than this many are better distributed to another
-/// cluster.
-pub const PARTITIONS_MAX: u64 = 64;
+const CLUSTER_SIZE_MAX: u64 = skep_admin::layout::BROKERS_MAX as u64;
+/// The greatest number of partitions.
+pub const PARTITIONS_MAX: u64 = skep_admin::layout::PARTITIONS_MAX as u64;
 const HEARTBEAT_MIN: Duration = Duration::from_millis(10);
 const HEARTBEAT_MAX: Duration = Duration::from_secs(10);
 /// A leader's lease lasts for half of the timeout after the followers have answered.
@@ -70,8 +69,33 @@ const FACTOR: &str = "zeebe.broker.cluster.replicationFactor";
 const CONTACTS: &str = "zeebe.broker.cluster.initialContactPoints";
 
 impl ClusterConfig {
-    /// Reads and checks the settings. Also returns the broker's id and the number of partitions.
-    pub(crate) fn from_source(source: &Source) -> Result<(ClusterConfig, u32, u32), ConfigError> {
+    /// The layout in effect, which changes while the broker runs.
+    pub fn layout(&self) -> Arc<Layout> {
+        self.layout.get()
+    }
+
+    /// Puts a layout into effect, in all clones of this configuration.
+    pub fn set_layout(&self, layout: Layout) {
+        self.layout.set(layout);
+    }
+
+    /// Gives this configuration a layout of its own, which its earlier clones do not share.
+    pub fn detach_layout(&mut self, layout: Layout) {
+        self.layout = CurrentLayout::new(layout);
+    }
+
+    /// The present number of brokers.
+    pub fn size(&self) -> u32 {
+        self.layout().size()
+    }
+
+    /// The present voters of a partition, the preferred leader first.
+    pub fn replicas(&self, partition: u32) -> Vec<u32> {
+        self.layout().replicas(partition).to_vec()
+    }
+
+    /// Reads and checks the settings. Also returns the broker's id.
+    pub(crate) fn from_source(source: &Source) -> Result<(ClusterConfig, u32), ConfigError> {
         let size = source.number(SIZE, 1, CLUSTER_SIZE_MAX)? as u32;
         let replication_factor = source.number(FACTOR, 1, CLUSTER_SIZE_MAX)? as u32;
         if replication_factor > size {
@@ -83,17 +107,17 @@ impl ClusterConfig {
         let node_id = node_id(source, size)?;
         let partitions_key = "zeebe.broker.cluster.partitionsCount";
         let partitions = source.number(partitions_key, 1, PARTITIONS_MAX)? as u32;
-        let distribution = distribution(source, partitions, size, replication_factor)?;
+        let configured = distribution(source, partitions, size, replication_factor)?;
         let cluster = ClusterConfig {
-            size,
-            replication_factor,
-            distribution,
+            layout: CurrentLayout::new(configured.clone()),
+            configured,
+            zone: source.optional_text("zeebe.broker.cluster.zone")?,
             internal: internal(source, size)?,
             kept_entries_max: kept_entries_max(source)?,
             elections: elections(source)?,
             max_feature_level: max_feature_level(source)?,
         };
-        Ok((cluster, node_id, partitions))
+        Ok((cluster, node_id))
     }
 }
 

@@ -70,6 +70,7 @@ const AS_IN_THE_MANUAL: [(&str, &str); 2] = [
 const OF_BROKERS: &[(&str, &str)] = &[
     ("cluster.nodeId", "camunda.cluster.nodeId"),
     ("cluster.clusterSize", "camunda.cluster.size"),
+    ("cluster.zone", "camunda.cluster.zone"),
     ("cluster.partitionsCount", "camunda.cluster.partitionCount"),
     (
         "cluster.replicationFactor",

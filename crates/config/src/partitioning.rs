@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
+use crate::Layout;
 use crate::documents::yaml;
 use crate::names::{relaxed, variable_of};
 use crate::{ConfigError, Source, units};
@@ -16,49 +17,16 @@ use crate::{ConfigError, Source, units};
 const SCHEME: &str = "zeebe.broker.experimental.partitioning.scheme";
 const FIXED: &str = "zeebe.broker.experimental.partitioning.fixed";
 
-/// The brokers of each partition's replicas.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Distribution(Vec<Vec<u32>>);
-
-impl Distribution {
-    /// Zeebe's distribution: each partition has its replicas on consecutive brokers, and starts one
-    /// broker after the previous partition.
-    pub fn round_robin(partitions: u32, size: u32, replication_factor: u32) -> Distribution {
-        let replicas = |partition: u32| {
-            let node = |step: u32| (partition + step) % size;
-            (0..replication_factor).map(node).collect()
-        };
-        Distribution((0..partitions).map(replicas).collect())
-    }
-
-    /// The brokers of a partition, the preferred leader first; none for a partition that does not
-    /// exist.
-    pub fn replicas(&self, partition: u32) -> &[u32] {
-        let index = (partition as usize).checked_sub(1);
-        let found = index.and_then(|index| self.0.get(index));
-        found.map_or(&[], Vec::as_slice)
-    }
-
-    /// Whether a broker has a replica of a partition.
-    pub fn keeps(&self, node: u32, partition: u32) -> bool {
-        self.replicas(partition).contains(&node)
-    }
-}
-
 /// The configured distribution.
 pub(crate) fn distribution(
     source: &Source,
     partitions: u32,
     size: u32,
     replication_factor: u32,
-) -> Result<Distribution, ConfigError> {
+) -> Result<Layout, ConfigError> {
     let scheme = source.text(SCHEME)?;
     match relaxed(&scheme).as_str() {
-        "roundrobin" => Ok(Distribution::round_robin(
-            partitions,
-            size,
-            replication_factor,
-        )),
+        "roundrobin" => Ok(Layout::round_robin(partitions, size, replication_factor)),
         "fixed" => fixed(source, partitions, size, replication_factor),
         _ => Err(source.wrong(SCHEME, &scheme, "ROUND_ROBIN or FIXED")),
     }
@@ -70,7 +38,7 @@ fn fixed(
     partitions: u32,
     size: u32,
     replication_factor: u32,
-) -> Result<Distribution, ConfigError> {
+) -> Result<Layout, ConfigError> {
     let wrong = |what: &str| wrong(source, (partitions, replication_factor), what);
     let entries = match entries_by_index(source)? {
         Some(entries) => entries,
@@ -116,7 +84,7 @@ fn fixed(
             return Err(wrong(&format!("partition {partition} has other nodes")));
         }
     }
-    Ok(Distribution(all))
+    Ok(Layout::configured(size, replication_factor, all))
 }
 
 fn field<'a>(entry: &'a Value, name: &str) -> Option<&'a Value> {

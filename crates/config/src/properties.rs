@@ -144,6 +144,11 @@ const BEFORE_BACKUPS: &[Property] = &[
         "Highest feature level that the cluster may rise to, at least 2. Set it to the current level before an upgrade to keep a rollback possible. By default the level rises when all brokers are upgraded. docs/guides/upgrade.md explains it.",
     ),
     key(
+        "zeebe.broker.cluster.zone",
+        "",
+        "This broker's failure domain, such as an availability zone. A change of the cluster spreads each partition's replicas over the zones.",
+    ),
+    key(
         "zeebe.broker.cluster.clusterName",
         "zeebe-cluster",
         "Name of the cluster, the same on all brokers. Backups contain it. Clusters that share a bucket need different base paths.",

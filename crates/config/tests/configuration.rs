@@ -51,7 +51,7 @@ fn the_environment_overrides_the_file_and_names_are_relaxed() {
     };
     assert_eq!(s3.bucket_name, "two");
     assert_eq!(s3.api_call_timeout, Duration::from_secs(180));
-    assert_eq!(config(yaml, &[]).unwrap().partitions_count, 3);
+    assert_eq!(config(yaml, &[]).unwrap().partitions_count(), 3);
 }
 
 #[test]
@@ -200,9 +200,9 @@ const THREE: [(&str, &str); 5] = [
 #[test]
 fn partitions_are_spread_as_zeebe_spreads_them() {
     let cluster = config("", &THREE).unwrap().cluster;
-    let replicas = [1, 2, 3, 4, 5].map(|partition| cluster.distribution.replicas(partition));
+    let replicas = [1, 2, 3, 4, 5].map(|partition| cluster.replicas(partition));
     assert_eq!(replicas, [&[0, 1][..], &[1, 2], &[2, 0], &[0, 1], &[]]);
-    assert!(cluster.distribution.keeps(2, 3) && !cluster.distribution.keeps(2, 1));
+    assert!(cluster.layout().keeps(2, 3) && !cluster.layout().keeps(2, 1));
 }
 
 #[test]
@@ -266,7 +266,7 @@ fn partitions_may_be_placed_one_by_one() {
     };
     let first = "{partitionId: 1, nodes: [{nodeId: 0, priority: 1}, {nodeId: 2, priority: 2}]}";
     let list = format!("[{first}, {{partition-id: 2, nodes: [{{nodeId: 2}}, {{nodeId: 1}}]}}]");
-    let distribution = placed(&list).unwrap().cluster.distribution;
+    let distribution = placed(&list).unwrap().cluster.layout();
     assert_eq!(distribution.replicas(1), [2, 0]);
     assert_eq!(distribution.replicas(2), [1, 2]);
     for (rest, reason) in [
@@ -307,7 +307,7 @@ fn partitions_are_placed_one_by_one_by_the_environment_as_well() {
         environment[2].1 = "2";
         environment.push(scheme);
         environment.extend(variables.iter().map(|(name, value)| (&**name, &**value)));
-        config("", &environment).map(|config| config.cluster.distribution)
+        config("", &environment).map(|config| config.cluster.layout())
     };
     let one = "{partitionId: 1, nodes: [{nodeId: 0, priority: 1}, {nodeId: 2, priority: 2}]}";
     let two = "{partitionId: 2, nodes: [{nodeId: 2}, {nodeId: 1}]}";

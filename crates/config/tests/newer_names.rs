@@ -60,5 +60,5 @@ fn newer_names_are_read_in_the_environment_too() {
     let given = source("", &environment);
     assert_eq!(given.warnings(), [""; 0]);
     let broker = BrokerConfig::from_source(&given).unwrap();
-    assert_eq!(broker.partitions_count, 4);
+    assert_eq!(broker.partitions_count(), 4);
 }

@@ -106,15 +106,15 @@ fn documents_count_by_their_profiles_and_later_ones_win() {
         ),
     ] {
         let config = config(DOCUMENTS, environment).unwrap();
-        let found = (config.partitions_count, config.cluster_name.as_str());
+        let found = (config.partitions_count(), config.cluster_name.as_str());
         assert_eq!(found, (partitions, name), "{environment:?}");
     }
     let by_file = format!("spring.profiles.active: prod\n---{DOCUMENTS}");
-    assert_eq!(config(&by_file, &[]).unwrap().partitions_count, 3);
+    assert_eq!(config(&by_file, &[]).unwrap().partitions_count(), 3);
     assert_eq!(
         config(&by_file, &[(profiles, "dev")])
             .unwrap()
-            .partitions_count,
+            .partitions_count(),
         1
     );
     let gateway = GatewayConfig::from_source(&source(DOCUMENTS, &[]).unwrap()).unwrap();
@@ -161,7 +161,7 @@ zeebe.broker:
     fixed[0].nodes[0].nodeId: 1
 ";
     let config = config(yaml, &[]).unwrap();
-    assert_eq!(config.cluster.distribution.replicas(1), [1]);
+    assert_eq!(config.cluster.replicas(1), [1]);
     assert!(source(yaml, &[]).unwrap().warnings().is_empty());
 }
 
@@ -196,7 +196,7 @@ fn variables_are_read_in_all_spellings_of_spring() {
         "zeebe.broker.cluster.partitions-count",
     ] {
         assert_eq!(
-            config("", &[(name, "3")]).unwrap().partitions_count,
+            config("", &[(name, "3")]).unwrap().partitions_count(),
             3,
             "{name}"
         );
@@ -286,7 +286,7 @@ fn typed_settings_accept_the_notations_of_yaml() {
     args: {{directory: a, maxFiles: {number}, flushInterval: {number}, maxFileSize: 100_000}}"
         );
         let config = config(&yaml, &[]).unwrap();
-        assert_eq!((config.partitions_count, &config.index), (16, &None));
+        assert_eq!((config.partitions_count(), &config.index), (16, &None));
         let file = config.exporters[0].file().unwrap();
         assert_eq!(
             (file.files_max, file.flush_interval.as_millis()),

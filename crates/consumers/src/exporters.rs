@@ -152,9 +152,9 @@ impl Exporters {
         timeline: Arc<Mutex<TimelineName>>,
         store: Option<Arc<OwnedStore>>,
     ) -> Result<Exporters, StartError> {
-        let replicas =
-            u64::from(config.partitions_count) * u64::from(config.cluster.replication_factor);
-        let here = replicas.div_ceil(u64::from(config.cluster.size)).max(1);
+        let replicas = u64::from(config.partitions_count())
+            * u64::from(config.cluster.layout().replication_factor);
+        let here = replicas.div_ceil(u64::from(config.cluster.size())).max(1);
         let disk =
             disk_bytes(data.path()).map_err(StartError::system("measure the disk".to_owned()))?;
         let share = held_bytes_max(disk / here);
@@ -163,7 +163,7 @@ impl Exporters {
         Ok(Exporters {
             contests: configured.iter().map(contest).collect(),
             configured,
-            partition_count: config.partitions_count,
+            partition_count: config.partitions_count(),
             has_index: config.index.is_some(),
             store,
             identity: Identity::read(config, data),
@@ -176,7 +176,7 @@ impl Exporters {
             when_behind: config.exporting.when_behind,
             running: Mutex::default(),
             timeline,
-            take_turns: config.cluster.replication_factor > 1,
+            take_turns: config.cluster.layout().replication_factor > 1,
         })
     }
 

@@ -128,7 +128,7 @@ impl Indexes {
                 clock,
                 ..Settings::configured(config, index)
             },
-            holds: (0..config.partitions_count)
+            holds: (0..config.partitions_count())
                 .map(|_| initial_hold(config))
                 .collect(),
             held_bytes_max: held_bytes_max(log_disk),

@@ -44,7 +44,7 @@ struct Found {
 /// configuration. A broker of a larger cluster starts in any case and informs the others.
 pub fn open_owned(config: &BrokerConfig) -> Result<DataDir, OpenError> {
     let data = DataDir::open(&config.data.directory)?;
-    if config.cluster.size == 1 {
+    if config.cluster.size() == 1 {
         Ownership::establish(&data, config)?;
     }
     Ok(data)
@@ -58,8 +58,7 @@ impl Ownership {
     pub fn establish(data: &DataDir, config: &BrokerConfig) -> Result<Ownership, OwnerError> {
         let wanted = configured(config);
         let found = look(data, &wanted)?;
-        let is_alone =
-            |partition: &u32| config.cluster.distribution.replicas(*partition).len() == 1;
+        let is_alone = |partition: &u32| config.cluster.replicas(*partition).len() == 1;
         if let Some(difference) = difference(&found, &wanted, is_alone) {
             return Err(OwnerError::Differs {
                 directory: data.path().to_owned(),
@@ -100,7 +99,7 @@ impl Ownership {
     /// The owner of a directory that gets all its data from the other brokers.
     pub fn of_empty_replica(config: &BrokerConfig) -> Owner {
         Owner {
-            led: (1..=config.partitions_count).collect(),
+            led: (1..=config.partitions_count()).collect(),
             directory: format!("{:016x}", process_nonce()),
             ..configured(config)
         }
@@ -228,14 +227,14 @@ impl Ownership {
 /// The owner according to the configuration.
 fn configured(config: &BrokerConfig) -> Owner {
     let cluster = &config.cluster;
-    let keeps = |partition: &u32| cluster.distribution.keeps(config.node_id, *partition);
+    let keeps = |partition: &u32| cluster.layout().keeps(config.node_id, *partition);
     Owner {
         cluster: config.cluster_name.clone(),
         node_id: config.node_id,
-        cluster_size: cluster.size,
-        partitions_count: config.partitions_count,
-        replication_factor: cluster.replication_factor,
-        kept: (1..=config.partitions_count).filter(keeps).collect(),
+        cluster_size: cluster.size(),
+        partitions_count: config.partitions_count(),
+        replication_factor: cluster.layout().replication_factor,
+        kept: (1..=config.partitions_count()).filter(keeps).collect(),
         begun: BTreeSet::new(),
         led: BTreeSet::new(),
         empty_start: EmptyStart::No,

@@ -66,6 +66,8 @@ features! {
 
     /// The cluster record.
     ClusterRecord = V4,
+    /// Changes of the brokers, replicas and partitions of a running cluster.
+    ClusterScaling = V4,
     /// Channels between partitions that detect a loss, and continue after it.
     ChannelResync = V4,
     /// Requests that set a partition's time back to that of the brokers.

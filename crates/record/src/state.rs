@@ -170,7 +170,7 @@ impl State {
     /// Records the directories of the present members, and the pending switches.
     pub fn admit(&self, record: &mut ClusterRecord) {
         for (node, id) in self.present() {
-            if let Some(Member { directory }) = record.members.get_mut(&node) {
+            if let Some(Member { directory, .. }) = record.members.get_mut(&node) {
                 *directory = Some(id.to_owned());
             }
         }

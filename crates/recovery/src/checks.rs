@@ -183,7 +183,7 @@ async fn rehearsal_config(
     store: &BlobRef,
     id: BackupId,
 ) -> Outcome<BrokerConfig> {
-    let (count, retry) = (config.partitions_count, RetryPolicy::default());
+    let (count, retry) = (config.partitions_count(), RetryPolicy::default());
     let backup = find_restorable(&**store, id, count, u32::MAX, now_ms(), &retry).await?;
     let sizes = backup.cluster.partitions.iter();
     let bytes = sizes

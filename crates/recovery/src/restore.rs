@@ -262,7 +262,7 @@ fn would_do(directory: &Path, found: &Found) -> Result<Outcome, RestoreError> {
 /// number is configured.
 pub(crate) fn is_kept(config: &BrokerConfig, partition: PartitionId) -> bool {
     let cluster = &config.cluster;
-    cluster.size == 1 || cluster.distribution.keeps(config.node_id, partition.0)
+    cluster.size() == 1 || cluster.layout().keeps(config.node_id, partition.0)
 }
 
 async fn find(
@@ -270,10 +270,10 @@ async fn find(
     store: &BlobRef,
     wanted: &RestoreRequest,
 ) -> Result<Found, RestoreError> {
-    let configured = config.partitions_count;
+    let configured = config.partitions_count();
     let mut found = match find_with(store, wanted, configured).await {
         Err(RestoreError::PartitionCount { found, .. })
-            if !config.backup.validate_config && config.cluster.size == 1 =>
+            if !config.backup.validate_config && config.cluster.size() == 1 =>
         {
             tracing::warn!(
                 configured,

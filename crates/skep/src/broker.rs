@@ -86,7 +86,7 @@ pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(
     }
     let configuration = configuration::of_broker(config.config.as_deref())?.with_drill(drill);
     let first = match asked {
-        Asked::RestoreIfEmpty if configuration.read.cluster.size > 1 => {
+        Asked::RestoreIfEmpty if configuration.read.cluster.size() > 1 => {
             let text = "ZEEBE_RESTORE=if-empty is for a single broker: one of several that has lost its disk would go back alone. Start the cluster without it, and run 'skep restore --cluster'";
             return Err(Failure::new(Code::Usage, text));
         }
@@ -213,7 +213,7 @@ async fn restore_first(
 
 fn announce_standby(config: &BrokerConfig, listening: Listening, format: LogFormat) {
     let management = listening.management;
-    info!(role = "standby", %management, partitions = config.partitions_count, "the broker is running");
+    info!(role = "standby", %management, partitions = config.partitions_count(), "the broker is running");
     if format == LogFormat::Text {
         let _ = writeln!(
             io::stdout(),
@@ -244,7 +244,7 @@ fn announce(config: &BrokerConfig, listening: Listening, format: LogFormat) {
     let gateway = listening
         .gateway
         .map_or_else(|| "none".to_owned(), |address| address.to_string());
-    info!(gateway, management = %listening.management, partitions = config.partitions_count, "the broker is running");
+    info!(gateway, management = %listening.management, partitions = config.partitions_count(), "the broker is running");
     if format == LogFormat::Text {
         // As for the log, the broker continues if the output cannot be written.
         let _ = io::stdout().write_all(welcome(config, listening, &program()).as_bytes());

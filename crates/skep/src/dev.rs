@@ -162,7 +162,7 @@ fn test_presets() -> Vec<Preset> {
 /// Disconnects a test broker from everything outside its temporary folder.
 fn isolate(configuration: &mut Configuration<BrokerConfig>, folder: &Path) -> Result<(), Failure> {
     let config = &mut configuration.read;
-    if config.cluster.size > 1 {
+    if config.cluster.size() > 1 {
         let text = "--test runs a single broker, but zeebe.broker.cluster.clusterSize is above 1";
         return Err(Failure::new(Code::Usage, text));
     }

@@ -82,7 +82,7 @@ fn own_or_of_developer(
     }
     let folder = dev::FOLDER;
     let of_dev = configuration::of_developer(file, &dev::storage_presets(folder.as_ref()))?;
-    if of_dev.read.data.directory != dev::data_directory() || of_dev.read.cluster.size > 1 {
+    if of_dev.read.data.directory != dev::data_directory() || of_dev.read.cluster.size() > 1 {
         return Ok(own);
     }
     eprintln!("note: no backup store is configured; using the folder of 'skep dev', {folder}");

@@ -63,6 +63,7 @@ const WITHIN_A_LEVEL: &[(&str, &str)] = &[
     ("auth", "rate"),
     ("auth", "identity"),
     ("auth", "protocol"),
+    ("config", "admin"),
     ("config", "blob"),
     ("config", "identity"),
     ("config", "protocol"),

@@ -108,7 +108,7 @@ pub async fn clean_store(
         return Err(RetentionError::NoRule);
     }
     let (store, retry) = (&**store, RetryPolicy::default());
-    let backups = list_backups(store, config.partitions_count, now_ms, &retry).await?;
+    let backups = list_backups(store, config.partitions_count(), now_ms, &retry).await?;
     let scheduled = list_scheduled(store, &retry).await?;
     let all: Vec<&BackupStatus> = backups.iter().collect();
     let decided = decide(store, &settings, (&all, &scheduled), now_ms).await?;

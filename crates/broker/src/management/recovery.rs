@@ -142,7 +142,7 @@ pub async fn archive_the_rest(node: &ManagedNode) {
         None => Scope::Broker,
     };
     // The drain logs its own failure.
-    if drain(&node.router, &node.cluster.distribution, scope)
+    if drain(&node.router, &node.cluster.layout(), scope)
         .await
         .is_ok()
         && node.site.superseded().now_or_never().is_none()

@@ -7,6 +7,7 @@ use futures::future::{join, join_all};
 use skep_admin::checks::Check;
 use skep_admin::exporters::{BrokerExporters, Directives, ExporterChanged, ExporterReport};
 use skep_admin::members::{ClusterStatus, QuorumRecovery};
+use skep_admin::scaling::{ClusterState, Plan};
 use skep_admin::standby::{ChangeReport, StandbyStatus};
 use skep_admin::{self as admin, ClockChange, ClusterBroker, Reply, RequestError, Service};
 use skep_backup::BackupId;
@@ -15,7 +16,6 @@ use skep_backup_service::operations;
 use skep_backup_service::scheduler::requests::report_schedule;
 use skep_cluster::drain::coordinator::flush;
 use skep_cluster::router;
-use skep_cluster::topology::configured_brokers;
 use skep_config::BrokerConfig;
 use skep_gateway::{Purges, change_clock};
 use skep_management::Node as _;
@@ -80,7 +80,8 @@ impl AdminService {
             && self.is_continuous
             && !node.membership.awaits_decision()
         {
-            let flushing = flush(&node.router, &node.cluster.distribution, Fence::default());
+            let layout = node.cluster.layout();
+            let flushing = flush(&node.router, &layout, Fence::default());
             let _ = tokio::time::timeout(FLUSH_TIMEOUT, flushing).await;
         }
     }
@@ -340,10 +341,22 @@ impl Service for AdminService {
     }
 
     async fn get_cluster(&self, _: admin::GetCluster) -> Reply<Vec<ClusterBroker>> {
-        Ok(configured_brokers(
-            &self.node.cluster,
-            self.node.partitions.count(),
-        ))
+        Ok(self.node.cluster.layout().describe())
+    }
+
+    async fn get_cluster_state(&self, _: admin::GetClusterState) -> Reply<ClusterState> {
+        Ok(ClusterState {
+            layout: (*self.node.cluster.layout()).clone(),
+            ..ClusterState::default()
+        })
+    }
+
+    async fn change_cluster(&self, _: admin::ChangeCluster) -> Reply<Plan> {
+        Err(RequestError::Unsupported)
+    }
+
+    async fn cancel_cluster_change(&self, _: admin::CancelClusterChange) -> Reply<ClusterState> {
+        Err(RequestError::Unsupported)
     }
 
     async fn get_cluster_status(&self, _: admin::GetClusterStatus) -> Reply<ClusterStatus> {

@@ -184,9 +184,9 @@ impl PrimarySite {
                 .problems
                 .push(format!("This site is fenced. {NO_ARCHIVE}"));
         }
-        let mut partitions = 1..=self.member.config.partitions_count;
+        let mut partitions = 1..=self.member.config.partitions_count();
         if let Some(id) = partitions.find(|id| router.view.leader(PartitionId(*id)).is_none()) {
-            let brokers = self.member.config.cluster.distribution.replicas(id);
+            let brokers = self.member.config.cluster.replicas(id);
             status.problems.push(format!("Partition {id} has no leader yet. If that lasts, check that brokers {brokers:?} are running"));
         }
         status
@@ -194,7 +194,7 @@ impl PrimarySite {
             .extend(self.member.owned.as_deref().and_then(OwnedStore::problem));
         status.broker_id = router.own.0;
         status.active = self.is_active()
-            && router.view.led().len() as u32 == self.member.config.partitions_count;
+            && router.view.led().len() as u32 == self.member.config.partitions_count();
         status
     }
 
@@ -218,7 +218,7 @@ impl PrimarySite {
         let mut report = self.watch()?.rejoin(force)?;
         if force && !self.has_forwarded_rejoin.swap(true, Ordering::Relaxed) {
             let router = &self.member.router;
-            let others = (0..self.member.config.cluster.size).map(NodeId);
+            let others = (0..self.member.config.cluster.size()).map(NodeId);
             let told = others.filter(|node| *node != router.own).map(|node| async move {
                 let error = admin_of(router, node, REPORT_TIMEOUT).call(Rejoin { force }).await.err()?;
                 Some(format!("Broker {node} has not confirmed the request ({error}). Repeat it there if that broker stays fenced"))
@@ -295,7 +295,7 @@ impl Primary for Member {
     }
 
     fn idle_cut(&self) -> BoxFuture<'_, Option<CutId>> {
-        Box::pin(idle_cut(&self.router, &self.config.cluster.distribution))
+        Box::pin(async { idle_cut(&self.router, &self.config.cluster.layout()).await })
     }
 
     fn prepare(&self) -> BoxFuture<'_, Result<(), String>> {
@@ -318,7 +318,7 @@ impl Primary for Member {
             if fence < SUPERSEDED {
                 self.check_no_restore().await?;
             }
-            let cut = flush(&self.router, &self.config.cluster.distribution, fence).await;
+            let cut = flush(&self.router, &self.config.cluster.layout(), fence).await;
             cut.map_err(|error| error.to_string())
         })
     }
@@ -326,7 +326,7 @@ impl Primary for Member {
     fn exported(&self) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async {
             for id in
-                (1..=self.config.partitions_count).filter(|_| !self.config.exporters.is_empty())
+                (1..=self.config.partitions_count()).filter(|_| !self.config.exporters.is_empty())
             {
                 let report = self.report_of_leader(PartitionId(id)).await;
                 let report = report.filter(|report| report.processed_position.is_some());

@@ -129,13 +129,13 @@ impl With {
         }
     }
 
-    fn missing(&self, id: PartitionId) -> Missing<'_> {
+    fn missing(&self, id: PartitionId) -> Missing {
         let cluster = &self.shared.config.cluster;
         Missing {
             partition: id.0,
-            replicas: cluster.distribution.replicas(id.0),
+            replicas: cluster.replicas(id.0),
             own: self.shared.config.node_id,
-            cluster_size: cluster.size,
+            cluster_size: cluster.size(),
             led: self.ownership.led().contains(&id.0),
         }
     }

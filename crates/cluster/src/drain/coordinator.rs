@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use prost::Message as _;
-use skep_config::Distribution;
+use skep_config::Layout;
 use skep_protocol::{CutId, Feature, Fence, NodeId};
 use thiserror::Error;
 use tokio::time::{Instant, sleep, timeout};
@@ -69,10 +69,10 @@ pub fn announce(router: &Router) {
 /// The broker must stop afterwards: it no longer takes part in consensus.
 pub async fn drain(
     router: &Router,
-    distribution: &Distribution,
+    layout: &Layout,
     scope: Scope,
 ) -> Result<Option<CutId>, DrainError> {
-    let result = async { Drain::new(router, distribution, scope)?.run().await }.await;
+    let result = async { Drain::new(router, layout, scope)?.run().await }.await;
     match &result {
         Ok(_) => info!("all partitions have archived the final cut"),
         Err(reason) => error!(
@@ -85,12 +85,8 @@ pub async fn drain(
 
 /// Archives the work acknowledged so far without stopping, and returns a cut after it that all
 /// partitions have archived. If `fence` is on, every partition has applied it before that cut.
-pub async fn flush(
-    router: &Router,
-    distribution: &Distribution,
-    fence: Fence,
-) -> Result<CutId, DrainError> {
-    let mut drain = Drain::new(router, distribution, Scope::Nobody)?;
+pub async fn flush(router: &Router, layout: &Layout, fence: Fence) -> Result<CutId, DrainError> {
+    let mut drain = Drain::new(router, layout, Scope::Nobody)?;
     drain.request.fence = Some(fence);
     let needed = drain.archive().await?;
     // The id of a cut is its time, and the needed one may be as old as the last work.
@@ -99,8 +95,8 @@ pub async fn flush(
 }
 
 /// The latest cut, if all partitions have archived it and have done no work since.
-pub async fn idle_cut(router: &Router, distribution: &Distribution) -> Option<CutId> {
-    let mut drain = Drain::new(router, distribution, Scope::Nobody).ok()?;
+pub async fn idle_cut(router: &Router, layout: &Layout) -> Option<CutId> {
+    let mut drain = Drain::new(router, layout, Scope::Nobody).ok()?;
     drain.request.fence = Some(Fence::default());
     drain.send().await;
     let leaders = drain.leaders().ok()?;
@@ -137,7 +133,7 @@ async fn ask_others(router: &Router, request: &Request) -> Vec<(u32, Option<Answ
 
 struct Drain<'a> {
     router: &'a Router,
-    distribution: &'a Distribution,
+    layout: &'a Layout,
     scope: Scope,
     begun: Instant,
     /// Whether all partitions of this broker are paused.
@@ -148,18 +144,14 @@ struct Drain<'a> {
 }
 
 impl<'a> Drain<'a> {
-    fn new(
-        router: &'a Router,
-        distribution: &'a Distribution,
-        scope: Scope,
-    ) -> Result<Drain<'a>, DrainError> {
+    fn new(router: &'a Router, layout: &'a Layout, scope: Scope) -> Result<Drain<'a>, DrainError> {
         let is_alone = router.nodes.brokers().is_empty();
         if !is_alone && !router.view.feature_level().supports(Feature::SiteFence) {
             return Err(DrainError::FeatureLevel);
         }
         Ok(Drain {
             router,
-            distribution,
+            layout,
             scope,
             begun: Instant::now(),
             is_closed: false,
@@ -251,7 +243,7 @@ impl<'a> Drain<'a> {
 
     /// Whether most replicas of a partition are on connected brokers whose phase `counts`.
     fn has_quorum(&self, partition: u32, counts: fn(Option<Phase>) -> bool) -> bool {
-        let replicas = self.distribution.replicas(partition);
+        let replicas = self.layout.replicas(partition);
         let connected = replicas.iter().filter_map(|node| self.answers.get(node));
         let counted = connected.filter(|answer| counts(answer.as_ref().map(Answer::phase)));
         counted.count() > replicas.len() / 2

@@ -6,15 +6,15 @@ use skep_config::BrokerConfig;
 use super::report::{Content, Replica, Reports};
 
 /// A partition and the brokers that keep it.
-pub(super) struct Group<'a> {
+pub(super) struct Group {
     pub id: u32,
-    pub brokers: &'a [u32],
+    pub brokers: Vec<u32>,
 }
 
-pub(super) fn groups(config: &BrokerConfig) -> impl Iterator<Item = Group<'_>> {
-    (1..=config.partitions_count).map(|id| Group {
+pub(super) fn groups(config: &BrokerConfig) -> impl Iterator<Item = Group> {
+    (1..=config.partitions_count()).map(|id| Group {
         id,
-        brokers: config.cluster.distribution.replicas(id),
+        brokers: config.cluster.replicas(id),
     })
 }
 
@@ -25,7 +25,7 @@ pub(super) fn stop_obstacles(config: &BrokerConfig, reports: &Reports, broker: u
         .collect()
 }
 
-impl Group<'_> {
+impl Group {
     pub fn quorum(&self) -> usize {
         self.brokers.len() / 2 + 1
     }

@@ -141,7 +141,7 @@ impl Membership {
             let mut replicas = reports.values().filter_map(|it| it.replicas.get(&id));
             replicas.any(|one| one.content() != Content::Empty)
         };
-        let all = 1..=self.config.partitions_count;
+        let all = 1..=self.config.partitions_count();
         let lost = Vec::from_iter(all.filter(|id| !has_data(*id)));
         (!lost.is_empty()).then(|| format!(
             "No running broker has data of partitions {lost:?}, so they stay unavailable. Put their volumes back, or restore a backup on all brokers"
@@ -149,7 +149,7 @@ impl Membership {
     }
 
     fn refusal(&self, losses: &[LostQuorum], reports: &Reports, force: bool) -> Option<String> {
-        if self.router.view.led().len() as u32 == self.config.partitions_count {
+        if self.router.view.led().len() as u32 == self.config.partitions_count() {
             return Some("No recovery is needed: every partition has a leader".to_owned());
         }
         if let Some((broker, _)) = reports.iter().find(|(_, it)| it.is_partial) {
@@ -185,7 +185,7 @@ impl Membership {
             return Some(format!("{text}. To recover only the others, add --force"));
         }
         losses.iter().find_map(|LostQuorum { partition_id, absent, .. }| {
-            let replicas = self.config.cluster.distribution.replicas(*partition_id).len();
+            let replicas = self.config.cluster.replicas(*partition_id).len();
             let hint = match absent.len() {
                 0 => return None,
                 count if count * 2 >= replicas => "",

@@ -78,7 +78,7 @@ impl Situation<'_> {
 
     fn is_replaced_by(&self, group: &Reports) -> bool {
         let (own, config) = (&self.own, self.config);
-        if own.has_leader || group.len() <= config.cluster.size as usize / 2 {
+        if own.has_leader || group.len() <= config.cluster.size() as usize / 2 {
             return false;
         }
         match group.values().any(|it| it.is_standby) {

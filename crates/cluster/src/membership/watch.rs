@@ -94,14 +94,14 @@ impl Membership {
         let reports = self.reports();
         let votes = |broker, id| {
             reports
-                .get(broker)
+                .get(&broker)
                 .is_none_or(|it: &Report| it.is_standby || it.votes_in(id))
         };
         let is_alone = self.state().strangers().next().is_none();
         is_alone
             && reports.len() > self.connected().len()
             && groups(&self.config)
-                .all(|group| group.brokers.iter().all(|one| votes(one, group.id)))
+                .all(|group| group.brokers.iter().all(|one| votes(*one, group.id)))
     }
 
     fn situation(&self, own: Report) -> Situation<'_> {
@@ -190,7 +190,7 @@ impl Membership {
             .filter(|(_, it)| it.incarnation != switch.incarnation.0);
         census.undecided.extend(others.map(|(broker, _)| broker));
         census.verdict(
-            self.config.cluster.size,
+            self.config.cluster.size(),
             switch.decided_by,
             self.started.elapsed() >= ALL_TIMEOUT,
         )

@@ -59,9 +59,9 @@ pub(super) async fn watch(router: &Router, config: &BrokerConfig) {
         well_since: Instant::now(),
         relapses: 0,
     };
-    let mut records = Vec::from_iter((0..config.cluster.size).map(record));
+    let mut records = Vec::from_iter((0..config.cluster.size()).map(record));
     let mut due: BTreeMap<PartitionId, (Reason, Instant)> = BTreeMap::new();
-    if config.cluster.replication_factor == 1 {
+    if config.cluster.layout().replication_factor == 1 {
         return;
     }
     loop {
@@ -108,8 +108,9 @@ fn plan<'a>(
     (0..)
         .zip(&mut *records)
         .for_each(|(node, record)| record.observe(vitals.get(&NodeId(node))));
-    let mut leaders =
-        Vec::from_iter((1..=config.partitions_count).map(|id| router.view.leader(PartitionId(id))));
+    let mut leaders = Vec::from_iter(
+        (1..=config.partitions_count()).map(|id| router.view.leader(PartitionId(id))),
+    );
     let mut moves = Vec::new();
     // A stop and a switchover depend on the leaders that they have found.
     let is_free = local.gate.phase() == Phase::Running && !local.fence.get().is_on();
@@ -121,10 +122,7 @@ fn plan<'a>(
         let Some(raft) = partition.raft.get().filter(|raft| raft.is_leader()) else {
             continue;
         };
-        let (replicas, current) = (
-            config.cluster.distribution.replicas(partition.id.0),
-            raft.successors(),
-        );
+        let (replicas, current) = (&config.cluster.replicas(partition.id.0), raft.successors());
         let candidates = replicas.iter().filter_map(|&node| {
             let vitals = vitals.get(&NodeId(node))?;
             Some(Candidate {

@@ -18,7 +18,6 @@ use skep_system::clock::now_ms;
 use skep_system::disk::space;
 
 use super::node::Standby;
-use crate::topology::configured_brokers;
 
 const REFUSAL: &str =
     "This cluster is a standby, and only its primary offers this operation. Ask the active site";
@@ -60,9 +59,7 @@ impl Standby {
                 let partitions = self.data.partitions().into_iter();
                 Response::GetPartitions(partitions.map(|id| (id, self.partition(id))).collect())
             }
-            Request::GetCluster(_) => {
-                Response::GetCluster(configured_brokers(&config.cluster, config.partitions_count))
-            }
+            Request::GetCluster(_) => Response::GetCluster(config.cluster.layout().describe()),
             Request::GetClock(_) => Response::GetClock(now_ms() as i64),
             Request::GetPurgeStatus(_) => Response::GetPurgeStatus(None),
             Request::ListPrevious(_) => Response::ListPrevious(Vec::new()),
@@ -106,7 +103,7 @@ impl Standby {
     }
 
     async fn answer_from_store(&self, request: Request) -> Reply<Response> {
-        let (store, count, now) = (&**self.store()?, self.config.partitions_count, now_ms());
+        let (store, count, now) = (&**self.store()?, self.config.partitions_count(), now_ms());
         let search = Search {
             partition_count: count,
             state_version_max: Bookkeeping::VERSION,

@@ -44,7 +44,7 @@ impl Standby {
             StandbyData::open(config, store.clone(), keeper.zone.clone())
         })?;
         let settings = Settings {
-            partition_count: config.partitions_count,
+            partition_count: config.partitions_count(),
             state_version_max: Bookkeeping::VERSION,
             delay: config.standby.delay,
             token: data.token(),
@@ -52,13 +52,13 @@ impl Standby {
         let clock = Arc::new(SystemClock);
         let follower = Follower::new(store.clone(), data.clone(), clock.clone(), settings);
         first_look(async { Ok(follower.open().await?) }, has_data).await?;
-        let partitions = 1..=config.partitions_count;
+        let partitions = 1..=config.partitions_count();
         let options = SiteOptions {
             cluster: line(&config.cluster_name),
             place: place(&config.data.directory),
             token: data.token(),
             replicas: partitions
-                .map(|id| config.cluster.distribution.replicas(id).to_vec())
+                .map(|id| config.cluster.replicas(id).to_vec())
                 .collect(),
             delay: config.standby.delay,
             lease: config.standby.lease,

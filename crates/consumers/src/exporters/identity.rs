@@ -27,7 +27,7 @@ impl Identity {
         let keys = activation.timelines.keys().chain([&activation.token]);
         data.restored().is_none().then(|| Identity {
             timelines: keys.map(id).collect(),
-            unique: (config.cluster.size == 1).then(|| id(&activation.token)),
+            unique: (config.cluster.size() == 1).then(|| id(&activation.token)),
         })
     }
 }

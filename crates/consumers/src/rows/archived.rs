@@ -47,7 +47,7 @@ pub fn open(config: &BrokerConfig, seen: &Seen) -> Option<Box<dyn Archive>> {
             seen: seen.clone(),
             directory: index.directory.join(crate::index::TEMPORARY),
             settings: Settings::configured(config, index),
-            partitions: config.partitions_count,
+            partitions: config.partitions_count(),
             reserved_bytes: config.data.free_space_bytes,
         },
         catching_up: None,

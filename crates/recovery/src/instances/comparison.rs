@@ -121,7 +121,7 @@ pub(super) fn compare(
     let added = current.origin.as_ref().map_or(0, |it| it.partition_count);
     let count = partitions
         .max(added)
-        .max(run.restorer.config.partitions_count);
+        .max(run.restorer.config.partitions_count());
     let successors = history.ancestry(current).filter(|one| one.number > number);
     let mut since = successors.last().unwrap_or(current).began_ms.cast_signed();
     let mut work = SideWork::default();

@@ -82,7 +82,7 @@ impl Restorer {
     ) -> Result<T, PastError> {
         let (restorer, runtime) = (self.clone(), Handle::current());
         let cancel = CancelOnDrop(Cancel::new());
-        let partitions = self.config.partitions_count;
+        let partitions = self.config.partitions_count();
         let mut reader = Reader::new(
             Arc::clone(&self.store),
             partitions,

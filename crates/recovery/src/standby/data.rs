@@ -109,7 +109,7 @@ impl StandbyData {
 
     /// The partitions of this broker.
     pub fn partitions(&self) -> Vec<u32> {
-        let all = 1..=self.config.partitions_count;
+        let all = 1..=self.config.partitions_count();
         all.filter(|id| is_kept(&self.config, PartitionId(*id)))
             .collect()
     }
@@ -183,7 +183,7 @@ impl StandbyData {
     }
 
     pub(super) fn check_count(&self, cursor: &Cursor) -> Result<(), RestoreError> {
-        let (expected, found) = (self.config.partitions_count, cursor.partition_count);
+        let (expected, found) = (self.config.partitions_count(), cursor.partition_count);
         match found > expected {
             true => Err(RestoreError::PartitionCount { expected, found }),
             false => Ok(()),

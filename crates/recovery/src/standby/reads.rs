@@ -35,7 +35,7 @@ impl StandbyData {
     /// Number of partitions that messages are spread over, if the cluster has more.
     pub fn message_partitions(&self) -> Option<u32> {
         let spread = self.current().state().head.as_ref()?.message_partitions;
-        (spread < self.config.partitions_count).then_some(spread)
+        (spread < self.config.partitions_count()).then_some(spread)
     }
 
     /// The feature level of a partition.
@@ -136,7 +136,7 @@ impl StandbyData {
         let config = &self.config;
         Engine::new(EngineConfig {
             partition: skep_protocol::PartitionId(id),
-            partition_count: config.partitions_count,
+            partition_count: config.partitions_count(),
             message_partitions: head.message_partitions,
             time_zone: self.time_zone.clone(),
             controls_clock: config.controls_clock,

@@ -39,7 +39,7 @@ impl StandbyData {
             base.partition_count, cursor.partition_count,
             "no route adds partitions"
         );
-        let manifests = kept_manifests(&self.config, &moment.base, self.config.partitions_count);
+        let manifests = kept_manifests(&self.config, &moment.base, self.config.partitions_count());
         let is_kept = |id| manifests.iter().any(|one| one.identity.partition == id);
         let kept = base
             .partitions

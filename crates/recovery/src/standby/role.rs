@@ -138,7 +138,7 @@ pub fn adopt(config: &BrokerConfig, adoption: Adoption) -> Result<(), RestoreErr
     let record = StandbyRecord {
         adopted: Some(Adopted {
             handover: adoption.handover,
-            partition_count: config.partitions_count,
+            partition_count: config.partitions_count(),
             marker,
         }),
         change: Some(RoleChange::Adopt {
@@ -163,7 +163,7 @@ pub(super) fn lock(config: &BrokerConfig) -> Result<Hold, RestoreError> {
 /// See [`StandbyRecord::shape`].
 pub(super) fn shape(config: &BrokerConfig) -> String {
     let cluster = &config.cluster;
-    let replicas = (1..=config.partitions_count).map(|one| cluster.distribution.replicas(one));
+    let replicas = (1..=config.partitions_count()).map(|one| cluster.replicas(one));
     let replicas: Vec<_> = replicas.collect();
-    format!("{}/{} {replicas:?}", config.node_id, cluster.size)
+    format!("{}/{} {replicas:?}", config.node_id, cluster.size())
 }

@@ -48,7 +48,7 @@ impl StandbyData {
                 backup_id: cursor.base,
                 cut: cursor.cut,
                 from: Some(cursor.log),
-                partition_count: self.config.partitions_count,
+                partition_count: self.config.partitions_count(),
             }),
             incarnation: Some(incarnation.clone()),
             // As in a promotion, rights that were revoked after this point stay revoked.
@@ -110,7 +110,7 @@ impl StandbyData {
     }
 
     fn origin_of<'a>(&self, timeline: &'a Timeline) -> Result<&'a Origin, RestoreError> {
-        let (number, configured) = (timeline.number, self.config.partitions_count);
+        let (number, configured) = (timeline.number, self.config.partitions_count());
         match &timeline.origin {
             Some(origin) if origin.partition_count == configured => Ok(origin),
             Some(Origin {

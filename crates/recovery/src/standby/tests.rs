@@ -86,7 +86,7 @@ impl Site {
     async fn loaded(&self, config: &BrokerConfig, batch: u64) -> Arc<StandbyData> {
         let data = self.open(config);
         assert!(
-            go(&data, &origin(7, batch, config.partitions_count))
+            go(&data, &origin(7, batch, config.partitions_count()))
                 .await
                 .unwrap()
         );
@@ -150,7 +150,7 @@ fn without_base(mut all: Vec<Pairs>) -> Vec<Pairs> {
 
 async fn go(data: &Arc<StandbyData>, origin: &Origin) -> Result<bool, RestoreError> {
     let settings = Settings {
-        partition_count: data.config.partitions_count,
+        partition_count: data.config.partitions_count(),
         state_version_max: Bookkeeping::VERSION,
         delay: Duration::ZERO,
         token: data.token(),
@@ -189,7 +189,7 @@ fn store_of(config: &BrokerConfig, id: u32) -> PartitionStore {
 
 /// All pairs of a primary's stores, and their metadata under the empty key.
 fn stored(config: &BrokerConfig) -> Vec<Pairs> {
-    let all = (1..=config.partitions_count).map(|id| {
+    let all = (1..=config.partitions_count()).map(|id| {
         let store = store_of(config, id);
         let mut pairs = pairs(&store);
         pairs.insert(Vec::new(), store.meta().unwrap().unwrap().to_vec());

@@ -117,5 +117,5 @@ fn own_address(url: &str, config: &BrokerConfig) -> Option<String> {
         .and_then(|gateway| gateway.rest.as_ref());
     let is_own = port == config.management.address.port()
         || rest.is_some_and(|rest| rest.address.port() == port);
-    (is_local && is_own && config.cluster.size == 1).then(|| format!("{host}:{port}"))
+    (is_local && is_own && config.cluster.size() == 1).then(|| format!("{host}:{port}"))
 }

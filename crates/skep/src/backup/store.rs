@@ -110,7 +110,13 @@ impl Store {
 
     pub async fn list(&self) -> Result<Vec<Report>, Failure> {
         let retry = RetryPolicy::default();
-        let all = list_backups(&*self.blobs, self.config.partitions_count, now_ms(), &retry).await;
+        let all = list_backups(
+            &*self.blobs,
+            self.config.partitions_count(),
+            now_ms(),
+            &retry,
+        )
+        .await;
         let all = all.map_err(failure)?;
         if all.is_empty() {
             let sealed = refuse_if_sealed(&*self.blobs).await;
@@ -168,7 +174,7 @@ impl Store {
         let status = read_status(
             &*self.blobs,
             id,
-            self.config.partitions_count,
+            self.config.partitions_count(),
             now_ms(),
             &retry,
         )

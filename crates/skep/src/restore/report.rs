@@ -84,12 +84,12 @@ pub fn say(restored: &Restored, config: &BrokerConfig, nonce: &str) {
     if restored.added > 0 {
         warn!(
             "The backup has {}, and partitionsCount is {}: {} begin without any instances. If that is not what you want, correct partitionsCount on all brokers, empty their data directories, and restore again",
-            crate::text::counted(config.partitions_count - restored.added, "partition"),
-            config.partitions_count,
+            crate::text::counted(config.partitions_count() - restored.added, "partition"),
+            config.partitions_count(),
             restored.added,
         );
     }
-    if restored.place.is_some() && config.cluster.size > 1 {
+    if restored.place.is_some() && config.cluster.size() > 1 {
         info!(
             "All brokers need the same state. On the others: skep restore {}{}",
             exactly(restored, nonce),

@@ -1,0 +1,24 @@
+//! The layout in effect. It begins as the configured one, and then follows the cluster record.
+
+use std::sync::{Arc, PoisonError, RwLock};
+
+pub use skep_admin::layout::Layout;
+
+/// The layout in effect. Clones of a configuration share it.
+#[derive(Debug, Clone)]
+pub(crate) struct CurrentLayout(Arc<RwLock<Arc<Layout>>>);
+
+impl CurrentLayout {
+    pub fn new(layout: Layout) -> CurrentLayout {
+        CurrentLayout(Arc::new(RwLock::new(Arc::new(layout))))
+    }
+
+    pub fn get(&self) -> Arc<Layout> {
+        // The value is always replaced as a whole.
+        Arc::clone(&self.0.read().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    pub fn set(&self, layout: Layout) {
+        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(layout);
+    }
+}
