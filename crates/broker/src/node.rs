@@ -49,6 +49,9 @@ impl Node {
         {
             configured.replace_backend(store);
         }
+        let stored = skep_data_dir::read_layout(&config.data.directory)?;
+        let layout = stored.unwrap_or_else(|| config.cluster.configured.clone());
+        config.cluster.detach_layout(layout);
         skep_recovery::drill::prepare(&config)
             .await
             .map_err(BrokerError::from)?;

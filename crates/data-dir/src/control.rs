@@ -15,7 +15,7 @@ use std::time::UNIX_EPOCH;
 use serde::{Deserialize, Serialize};
 use skep_backup::document::{self, DocumentError, Format};
 use skep_backup::{RestoreError, StoreOwner};
-use skep_config::BrokerConfig;
+use skep_config::{BrokerConfig, Layout};
 use skep_protocol::{Feature, FeatureLevel};
 use skep_record::Switches;
 
@@ -53,6 +53,9 @@ pub(crate) struct Control {
     /// The switches of the cluster record, which outlive all generations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switches: Option<Switches>,
+    /// The layout, if it is not the configured one. It outlives all generations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub layout: Option<Layout>,
 }
 
 /// Selects a section.
@@ -200,6 +203,25 @@ pub fn write_switches(directory: &Path, switches: Option<Switches>) -> Result<()
         return Ok(());
     }
     control.switches = switches;
+    control.write(directory)
+}
+
+/// The stored layout; `None` if the configuration describes the cluster.
+pub fn read_layout(directory: &Path) -> Result<Option<Layout>, RestoreError> {
+    match directory.is_dir() {
+        true => Ok(Control::read(directory)?.layout),
+        false => Ok(None),
+    }
+}
+
+/// Replaces or removes it durably.
+pub fn write_layout(directory: &Path, layout: Option<&Layout>) -> Result<(), RestoreError> {
+    let _lock = lock(directory)?;
+    let mut control = Control::read(directory)?;
+    if control.layout.as_ref() == layout {
+        return Ok(());
+    }
+    control.layout = layout.cloned();
     control.write(directory)
 }
 
