@@ -180,7 +180,7 @@ impl BrokerError {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Topology {
     brokers: Vec<BrokerInfo>,
-    cluster_size: u32,
+    members: Vec<u32>,
     replication_factor: u32,
     leaders: Vec<Leader>,
     leader_nodes: Vec<NodeId>,
@@ -266,7 +266,7 @@ impl Topology {
                 .filter(|node| leaders.contains(&Leader::Known(*node)))
                 .collect(),
             brokers,
-            cluster_size,
+            members: (0..cluster_size).collect(),
             replication_factor,
             leaders,
             message_partitions: 0,
@@ -280,6 +280,11 @@ impl Topology {
             message_partitions,
             ..self
         }
+    }
+
+    /// The same with these node ids as members, instead of `0..cluster_size`.
+    pub fn with_members(self, members: Vec<u32>) -> Topology {
+        Topology { members, ..self }
     }
 
     /// The same for a site with this role.
@@ -337,14 +342,19 @@ impl Topology {
         }
     }
 
-    /// The known brokers.
+    /// The known brokers. They may include running brokers that are no members.
     pub fn brokers(&self) -> &[BrokerInfo] {
         &self.brokers
     }
 
-    /// Configured number of brokers.
+    /// The node ids of the members, running or not. They may have gaps.
+    pub fn members(&self) -> &[u32] {
+        &self.members
+    }
+
+    /// Number of members.
     pub fn cluster_size(&self) -> u32 {
-        self.cluster_size
+        self.members.len() as u32
     }
 
     /// Number of partitions; 0 while nothing is known.

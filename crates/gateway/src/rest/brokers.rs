@@ -158,7 +158,7 @@ pub async fn list(asked: Asked, (): ()) -> Result<Json<BrokerList>, Problem> {
     let mut items: BTreeMap<u32, BrokerNumbers> = known
         .map(|(broker, told)| (broker.node.0, numbers(broker, told, &committed)))
         .collect();
-    for node in 0..topology.cluster_size() {
+    for &node in topology.members() {
         items.entry(node).or_insert_with(|| missing(node));
     }
     let items = items.into_values().collect();
@@ -202,17 +202,17 @@ pub async fn acknowledge_gaps(asked: Asked, request: GapAcknowledgement) -> Resu
 
 /// Gets the exporting status. Every broker has its own, so all have to answer.
 pub async fn exporting(asked: Asked, (): ()) -> Result<Json<ExportingStatus>, Problem> {
-    let brokers = 0..asked.gateway.brokers.topology().cluster_size().max(1);
-    let reports = join_all(brokers.map(|broker| ask(&asked, NodeId(broker)))).await;
+    let brokers = members(&asked);
+    let reports = join_all(brokers.iter().map(|&broker| ask(&asked, NodeId(broker)))).await;
     let mut status = String::new();
-    for (broker, report) in reports.into_iter().enumerate() {
+    for (broker, report) in brokers.into_iter().zip(reports) {
         let own =
             report.and_then(|report| report.exporting.ok_or_else(|| EARLIER_RELEASE.to_owned()));
         let own = own.map_err(|reason| {
             let detail = format!("The exporting status of broker {broker} is unknown. {reason}");
             Problem::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", detail)
         })?;
-        status = if broker == 0 || own == status {
+        status = if status.is_empty() || own == status {
             own
         } else {
             "MIXED".to_owned()
@@ -253,9 +253,10 @@ async fn change_exporting(asked: &Asked, change: ExportingChange) -> Result<(), 
                 Problem::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", reason)
             });
     }
-    let brokers = 0..asked.gateway.brokers.topology().cluster_size().max(1);
-    let calls = brokers.map(|id| call_on(asked, Some(NodeId(id)), ChangeExporting { change }));
-    for (broker, result) in join_all(calls).await.into_iter().enumerate() {
+    let brokers = members(asked);
+    let send = |&id: &u32| call_on(asked, Some(NodeId(id)), ChangeExporting { change });
+    let results = join_all(brokers.iter().map(send)).await;
+    for (broker, result) in brokers.into_iter().zip(results) {
         result.map_err(|problem| {
             let (_, _, reason) = problem.parts();
             let detail = format!("Broker {broker} did not confirm the change, but others may have applied it; repeat the request. {reason}");
@@ -263,6 +264,14 @@ async fn change_exporting(asked: &Asked, change: ExportingChange) -> Result<(), 
         })?;
     }
     Ok(())
+}
+
+/// The members, or broker 0 while none is known, so that asking all of them fails.
+fn members(asked: &Asked) -> Vec<u32> {
+    match asked.gateway.brokers.topology().members() {
+        [] => vec![0],
+        members => members.to_vec(),
+    }
 }
 
 async fn ask(asked: &Asked, broker: NodeId) -> Told {

@@ -195,8 +195,8 @@ async fn pollers(asked: &Asked) -> (BTreeMap<String, Vec<Poller>>, Vec<String>) 
             call_on(asked, Some(NodeId(id)), ListPollers {}),
         )
     };
-    let reports = join_all((0..topology.cluster_size()).map(ask)).await;
-    for (broker, report) in reports.into_iter().enumerate() {
+    let reports = join_all(topology.members().iter().copied().map(ask)).await;
+    for (broker, report) in topology.members().iter().zip(reports) {
         let Ok(Ok(report)) = report else {
             warnings.push(format!(
                 "Broker {broker} did not answer, so its pollers are missing."
