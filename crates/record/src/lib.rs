@@ -7,9 +7,10 @@
 //! - Connected brokers converge on one version, even after volumes were rolled back.
 //! - Without a change or a new connection, nothing is sent or written.
 //!
-//! **Absent on purpose**: files, sockets and the meaning of the facts; see [`Host`].
+//! **Absent on purpose**: files, sockets and the execution of changes; see [`Host`].
 
 mod acceptor;
+pub mod changes;
 pub mod limits;
 mod message;
 mod register;

@@ -22,3 +22,6 @@ pub const ATTEMPTS_MAX: u32 = 8;
 pub const ACKNOWLEDGED_GAPS_MAX: usize = 64;
 
 const _: () = assert!(STORE_TIMEOUT.as_millis() < REQUEST_TIMEOUT.as_millis());
+
+/// Ended changes that the record lists. It is sent with every message between brokers.
+pub const FINISHED_CHANGES_MAX: usize = 16;

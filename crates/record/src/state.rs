@@ -1,6 +1,6 @@
 //! A broker's state and its view of the other brokers, with the rules that follow from them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::acceptor::{Acceptor, Position, Step, Vote};
 use crate::message::Summary;
@@ -13,8 +13,8 @@ pub struct Identity {
     pub node: u32,
     /// The id of its data directory; `None` if the directory is another broker's.
     pub directory: Option<String>,
-    /// The configured number of brokers, whose majority chooses the first version.
-    pub cluster_size: u32,
+    /// The brokers whose majority chooses the first version.
+    pub first_members: BTreeSet<u32>,
 }
 
 /// The state that a broker stores.
@@ -108,12 +108,19 @@ impl State {
     fn is_voter(&self, node: u32, directory: &str) -> bool {
         match self.record() {
             Some(record) => record.is_voter(node, directory),
-            None => node < self.own.cluster_size,
+            None => self.is_member(node),
+        }
+    }
+
+    pub fn is_member(&self, node: u32) -> bool {
+        match self.record() {
+            Some(record) => record.members.contains_key(&node),
+            None => self.own.first_members.contains(&node),
         }
     }
 
     fn voter_count(&self) -> usize {
-        let configured = self.own.cluster_size as usize;
+        let configured = self.own.first_members.len();
         self.record().map_or(configured, |it| it.voters().count())
     }
 
@@ -121,13 +128,19 @@ impl State {
         self.voter_count() / 2 + 1
     }
 
-    /// This broker and the connected ones of its cluster, with their directories.
+    /// The members among [`State::connected`].
     pub fn present(&self) -> impl Iterator<Item = (u32, &str)> {
+        self.connected().filter(|(node, _)| self.is_member(*node))
+    }
+
+    /// This broker and the connected ones of its cluster, with their directories.
+    fn connected(&self) -> impl Iterator<Item = (u32, &str)> {
         let peers = self.peers.iter().filter_map(|(node, peer)| {
             let summary = peer.summary.as_ref().filter(|it| !self.is_foreign(it))?;
             Some((*node, summary.directory.as_deref()?))
         });
-        peers.chain(self.own.directory.as_deref().map(|id| (self.own.node, id)))
+        let own = self.own.directory.as_deref().map(|id| (self.own.node, id));
+peers.chain(own)
     }
 
     pub fn present_voters(&self) -> impl Iterator<Item = u32> {
@@ -169,7 +182,7 @@ impl State {
 
     /// Records the directories of the present members, and the pending switches.
     pub fn admit(&self, record: &mut ClusterRecord) {
-        for (node, id) in self.present() {
+        for (node, id) in self.connected() {
             if let Some(Member { directory, .. }) = record.members.get_mut(&node) {
                 *directory = Some(id.to_owned());
             }

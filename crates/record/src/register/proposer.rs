@@ -9,7 +9,7 @@ use crate::acceptor::{Ballot, Proposal, Step, Vote};
 use crate::limits::{ATTEMPTS_MAX, BACKOFF};
 use crate::message::Summary;
 use crate::state::State;
-use crate::{ClusterRecord, Member, Request};
+use crate::{ClusterRecord, Request};
 
 /// Why a change is not confirmed. Another broker may still complete it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -48,7 +48,9 @@ impl Register {
         let next = |state: &State| {
             let mut record = state.record()?.clone();
             edit(&mut record);
-            Some(record)
+// A new member votes from its first version on.
+state.admit(&mut record);
+Some(record)
         };
         self.propose(next).await?.ok_or(ChangeError::NoRecord)
     }
@@ -87,14 +89,20 @@ impl Register {
     /// Continues from this broker's copy without a quorum. The connected brokers become the voters.
     /// The new epoch supersedes any version that the others have chosen meanwhile.
     pub async fn force(&self) -> Result<(), ChangeError> {
+        self.force_change(|_| {}).await
+    }
+
+    /// The same, with an edit.
+    pub async fn force_change(&self, edit: impl FnOnce(&mut ClusterRecord)) -> Result<(), ChangeError> {
         let mut forced = Err(ChangeError::NoRecord);
         self.update(|state| {
             let Some(mut record) = state.record().cloned() else {
                 return;
             };
-            for member in record.members.values_mut() {
-                *member = Member::default();
-            }
+            edit(&mut record);
+for member in record.members.values_mut() {
+ member.directory = None;
+ }
             state.admit(&mut record);
             forced = self.successor(state, record).map(|mut record| {
                 record.epoch = record.epoch.saturating_add(1);

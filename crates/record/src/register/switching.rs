@@ -112,7 +112,7 @@ fn confirmation(state: &State, wanted: &Switches) -> Result<(), ChangeError> {
     let silent = state
         .peers
         .iter()
-        .filter(|(_, peer)| !peer.is_legacy && peer.summary.is_none());
+        .filter(|(node, peer)| state.is_member(**node) && !peer.is_legacy && peer.summary.is_none());
     let connected = silent
         .map(|(node, _)| *node)
         .chain(state.present().map(|(node, _)| node));
