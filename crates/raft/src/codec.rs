@@ -12,6 +12,9 @@ use crate::types::{Entry, LogId, Membership, Proposal, Vote, log_id, payload_byt
 const VERSION: u8 = 1;
 /// The version used if the member has lost its log.
 const VERSION_WITH_LOSS: u8 = 2;
+/// The version used for more memberships than the earlier ones have.
+const VERSION_WITH_CHANGES: u8 = 3;
+const MEMBERSHIPS_OF_VERSION_2: usize = 2;
 const HEADER: usize = 10;
 /// Bytes that an entry has in addition to the proposal.
 pub(crate) const ENTRY_OVERHEAD: usize = HEADER;
@@ -19,7 +22,7 @@ pub(crate) const ENTRY_OVERHEAD: usize = HEADER;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum CodecError {
     #[error(
-        "consensus data has format version {0}, this release reads versions 1 and 2; use the release that wrote it"
+        "consensus data has format version {0}, this release reads versions 1 to 3; use the release that wrote it"
     )]
     Version(u8),
     #[error("consensus data has unknown kind {0}; use the release that wrote it")]
@@ -97,7 +100,7 @@ pub(crate) struct Meta {
     pub lost: bool,
     /// The last entry before the loss, if the member remembers everything else that it promised.
     pub had: Option<LogId>,
-    /// Ascending; at most two.
+    /// Ascending by index (`memberships.rs`).
     pub memberships: Vec<(LogId, Membership)>,
     /// An entry that is known to be committed. Earlier releases ignore it.
     pub committed: Option<LogId>,
@@ -114,12 +117,13 @@ const FLAGS_OF_VERSION_1: u8 = HAS_VOTE | VOTE_COMMITTED | HAS_PURGED | NON_VOTI
 impl Meta {
     pub fn encode(&self) -> Bytes {
         let mut out = BytesMut::new();
-        // Without a loss, the metadata stay readable for every release.
-        out.put_u8(if self.lost {
-            VERSION_WITH_LOSS
-        } else {
-            VERSION
-        });
+        // Without a loss or a change, the metadata stay readable for every release.
+        let version = match self.memberships.len() {
+            count if count > MEMBERSHIPS_OF_VERSION_2 => VERSION_WITH_CHANGES,
+            _ if self.lost => VERSION_WITH_LOSS,
+            _ => VERSION,
+        };
+        out.put_u8(version);
         let mut flags = 0;
         if self.lost {
             flags |= LOST | if self.had.is_some() { HAS_HAD } else { 0 };
@@ -144,8 +148,10 @@ impl Meta {
         if let Some(had) = self.had.as_ref().filter(|_| self.lost) {
             put_log_id(&mut out, had);
         }
-        let count = u8::try_from(self.memberships.len()).expect("at most two memberships");
-        out.put_u8(count);
+        match version {
+            VERSION_WITH_CHANGES => put_count(&mut out, self.memberships.len()),
+            _ => out.put_u8(self.memberships.len() as u8),
+        }
         for (id, membership) in &self.memberships {
             put_log_id(&mut out, id);
             let mut bytes = BytesMut::new();
@@ -160,9 +166,10 @@ impl Meta {
     }
 
     pub fn decode(mut bytes: Bytes) -> Result<Self, CodecError> {
-        let known = match take_u8(&mut bytes)? {
+        let version = take_u8(&mut bytes)?;
+        let known = match version {
             VERSION => FLAGS_OF_VERSION_1,
-            VERSION_WITH_LOSS => FLAGS_OF_VERSION_1 | LOST | HAS_HAD,
+            VERSION_WITH_LOSS | VERSION_WITH_CHANGES => FLAGS_OF_VERSION_1 | LOST | HAS_HAD,
             other => return Err(CodecError::Version(other)),
         };
         let flags = take_u8(&mut bytes)?;
@@ -188,7 +195,11 @@ impl Meta {
         if flags & HAS_HAD != 0 {
             meta.had = Some(take_log_id(&mut bytes)?);
         }
-        for _ in 0..take_u8(&mut bytes)? {
+        let count = match version {
+            VERSION_WITH_CHANGES => take_count(&mut bytes)?,
+            _ => usize::from(take_u8(&mut bytes)?),
+        };
+        for _ in 0..count {
             let id = take_log_id(&mut bytes)?;
             let length = take_count(&mut bytes)?;
             if bytes.len() < length {
@@ -213,7 +224,7 @@ pub(crate) fn put_count(out: &mut BytesMut, count: usize) {
     out.put_u32_le(u32::try_from(count).expect("far fewer than four thousand million nodes"));
 }
 
-fn put_membership(out: &mut BytesMut, membership: &Membership) {
+pub(crate) fn put_membership(out: &mut BytesMut, membership: &Membership) {
     let configs = membership.get_joint_config();
     out.put_u8(u8::try_from(configs.len()).expect("at most two configurations"));
     for voters in configs {
@@ -225,7 +236,7 @@ fn put_membership(out: &mut BytesMut, membership: &Membership) {
     nodes.iter().for_each(|node| out.put_u64_le(*node));
 }
 
-fn take_membership(bytes: &mut Bytes) -> Result<Membership, CodecError> {
+pub(crate) fn take_membership(bytes: &mut Bytes) -> Result<Membership, CodecError> {
     let mut configs = Vec::new();
     for _ in 0..take_u8(bytes)? {
         configs.push(take_nodes(bytes)?);
@@ -324,6 +335,20 @@ mod tests {
             assert_eq!(Meta::decode(meta.encode()), Ok(meta));
         }
         assert_eq!(Meta::decode(Meta::default().encode()), Ok(Meta::default()));
+    }
+
+    #[test]
+    fn a_blob_holds_any_number_of_memberships() {
+        for (count, version) in [(2, 1), (3, 3), (300, 3)] {
+            let memberships = (0..count).map(|index| (log_id(index, 1), membership()));
+            let meta = Meta {
+                memberships: memberships.collect(),
+                committed: Some(log_id(400, 1)),
+                ..Meta::default()
+            };
+            assert_eq!(meta.encode()[0], version);
+            assert_eq!(Meta::decode(meta.encode()), Ok(meta));
+        }
     }
 
     #[test]

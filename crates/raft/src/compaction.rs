@@ -68,8 +68,8 @@ struct Sizes {
 impl Kept {
     /// A group with one member keeps nothing for others. With more members, everything is kept
     /// until their progress is known.
-    pub fn new(members: usize, (bytes_max, entries_max): (u64, u64)) -> Self {
-        let from = if members > 1 { 0 } else { u64::MAX };
+    pub fn new(is_alone: bool, (bytes_max, entries_max): (u64, u64)) -> Self {
+        let from = if is_alone { u64::MAX } else { 0 };
         Self {
             from: AtomicU64::new(from),
             sizes: Mutex::default(),
@@ -85,6 +85,11 @@ impl Kept {
 
     pub fn set_from(&self, index: u64) {
         self.from.store(index, Ordering::Release);
+    }
+
+    /// Follows a change of the membership: the first other member may need any entry.
+    pub fn set_alone(&self, is_alone: bool) {
+        self.set_from(if is_alone { u64::MAX } else { 0 });
     }
 
     fn holds(&self) -> MutexGuard<'_, BTreeMap<u64, Hold>> {
@@ -200,7 +205,7 @@ mod tests {
 
     #[test]
     fn more_of_the_log_is_kept_for_a_member_during_catch_up() {
-        let kept = Kept::new(3, (KEPT_BYTES_MAX, 10_000));
+        let kept = Kept::new(false, (KEPT_BYTES_MAX, 10_000));
         kept.set_from(500);
         let count = |indexes: std::ops::Range<u64>| {
             indexes.for_each(|index| kept.count(index, STEP_BYTES));
@@ -223,7 +228,7 @@ mod tests {
 
     #[test]
     fn entries_may_be_bounded_too() {
-        let kept = Kept::new(3, (KEPT_BYTES_MAX, 10));
+        let kept = Kept::new(false, (KEPT_BYTES_MAX, 10));
         (0..100).for_each(|index| kept.count(index, 1));
         assert_eq!(kept.unneeded_before(), 90);
     }
@@ -231,7 +236,7 @@ mod tests {
     #[test]
     fn entries_are_kept_for_members_that_lack_them_up_to_the_bound() {
         let bounds = (KEPT_BYTES_MAX, u64::MAX);
-        let kept = Kept::new(3, bounds);
+        let kept = Kept::new(false, bounds);
         assert_eq!(kept.unneeded_before(), 0);
         for index in 0..600 {
             kept.count(index, STEP_BYTES);
@@ -240,6 +245,6 @@ mod tests {
         assert_eq!(kept.unneeded_before(), 88);
         kept.set_from(500);
         assert_eq!(kept.unneeded_before(), 500);
-        assert_eq!(Kept::new(1, bounds).unneeded_before(), u64::MAX);
+        assert_eq!(Kept::new(true, bounds).unneeded_before(), u64::MAX);
     }
 }

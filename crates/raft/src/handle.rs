@@ -18,20 +18,15 @@ use crate::compaction::Kept;
 use crate::divergence::contradicts;
 use crate::incoming::{self, Incoming, Member};
 use crate::leadership::LeaderSeen;
+use crate::limits::{LOOK_EVERY, NEARLY_ALL};
 use crate::node::RaftError;
 use crate::peers::RaftPeers;
-use crate::rpc::{self, Account, Appended, AskVote, Request, Taken};
+use crate::roster::Roster;
+use crate::rpc::{self, Account, Append, Appended, AskVote, Request, Taken};
 use crate::state_machine::StateMachine;
 use crate::stats::RaftStats;
 use crate::types::{LogId, TypeConfig, Vote, vote};
 use crate::voting_rights::{ProofOf, Unfollowed, VotingRights, is_rollback_ignored};
-
-/// The preferred member becomes the leader when it lacks at most this many entries, which it
-/// receives within a moment.
-const NEARLY_ALL: u64 = 1_000;
-
-/// How often a leader looks whether the preferred member has caught up.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 const IS_NON_VOTING: &str =
     "it started without data, and does not vote until it has caught up with a leader";
@@ -50,7 +45,7 @@ pub enum MemberRole {
     Candidate,
     /// The member follows a leader or waits for one.
     Follower,
-    /// The member does not know the membership yet.
+    /// The member is no voter, or does not know the membership yet.
     Learner,
 }
 
@@ -86,8 +81,7 @@ pub struct RaftHandle {
     pub(crate) raft: Raft<TypeConfig, StateMachine>,
     pub(crate) node_id: u64,
     pub(crate) group: u32,
-    /// All members, the preferred leader first.
-    pub(crate) members: Arc<[u64]>,
+    pub(crate) roster: Arc<Roster>,
     pub(crate) kept: Arc<Kept>,
     pub(crate) hurried: Arc<Hurried>,
     pub(crate) voting_rights: Arc<VotingRights>,
@@ -98,6 +92,8 @@ pub struct RaftHandle {
     pub(crate) seen: watch::Receiver<LeaderSeen>,
     /// A member counts as reachable if it has answered within this time.
     pub(crate) lease: Duration,
+    /// An answer of this age is late.
+    pub(crate) late: Duration,
     pub(crate) first_term: u64,
     /// Whether it has started as a voter on copied files.
     pub(crate) is_copy: bool,
@@ -116,7 +112,7 @@ impl RaftHandle {
     }
 
     async fn check_and_serve(&self, from: u64, request: Bytes) -> Result<Bytes, RaftError> {
-        if !self.members.contains(&from) || from == self.node_id {
+        if !self.roster.knows(from) || from == self.node_id {
             return Err(RaftError::Refused(format!(
                 "node {from} is not another member of this partition"
             )));
@@ -133,24 +129,14 @@ impl RaftHandle {
     async fn serve(&self, from: u64, request: Request) -> Result<Bytes, RaftError> {
         let refused = |error: String| RaftError::Refused(error);
         match request {
-            Request::Append { append, keep_from } => {
+            Request::Append {
+                append,
+                keep_from,
+                is_changed,
+            } => {
                 check_sender(from, &append.vote)?;
-                if let Some(later) = self.later_than(&append.vote)? {
-                    return Ok(rpc::encode_appended(&Appended::HigherVote(later)));
-                }
-                let ids = append.entries.iter().map(|entry| entry.log_id);
-                self.check_history(&append.vote, append.prev_log_id.into_iter().chain(ids))?;
-                let (proof, committed) = (ProofOf::of(&append), append.leader_commit);
-                let appended = self.raft.append_entries(append).await;
-                let appended = appended.map_err(|error| refused(error.to_string()))?;
-                if appended.is_success() {
-                    self.stats.heard();
-                    self.voting_rights.hear_leader(committed);
-                    self.kept.set_from(keep_from);
-                    if self.voting_rights.may_be_promoted_after(&proof) {
-                        self.voting_rights.promote().await;
-                    }
-                }
+                let proof = ProofOf::of(&append, is_changed);
+                let appended = self.append(append, keep_from, &proof).await?;
                 Ok(rpc::encode_appended(&appended))
             }
             Request::Vote(ask) => {
@@ -185,19 +171,48 @@ impl RaftHandle {
                 let member = Member {
                     group: self.group,
                     raft: &self.raft,
-                    membership: incoming::membership_of(&self.members),
+                    membership: incoming::membership_of(&offered, &self.voting_rights.store),
                     peers: &self.peers,
                 };
                 let taken = self.incoming.take(member, from, offered).await;
                 Ok(rpc::encode_taken(&taken))
             }
             Request::Survey => Ok(rpc::encode_account(&self.account())),
+            Request::Restate => self
+                .restate_membership()
+                .await
+                .map(|()| rpc::encode_restate()),
             Request::History => {
                 let has = self.voting_rights.has_history_with(from);
                 let has = has.map_err(|error| refused(error.to_string()))?;
                 Ok(rpc::encode_history(has))
             }
         }
+    }
+
+    async fn append(
+        &self,
+        append: Append,
+        keep_from: u64,
+        proof: &ProofOf,
+    ) -> Result<Appended, RaftError> {
+        if let Some(later) = self.later_than(&append.vote)? {
+            return Ok(Appended::HigherVote(later));
+        }
+        let ids = append.entries.iter().map(|entry| entry.log_id);
+        self.check_history(&append.vote, append.prev_log_id.into_iter().chain(ids))?;
+        let committed = append.leader_commit;
+        let appended = self.raft.append_entries(append).await;
+        let appended = appended.map_err(|error| RaftError::Refused(error.to_string()))?;
+        if appended.is_success() {
+            self.stats.heard();
+            self.voting_rights.hear_leader(committed);
+            self.kept.set_from(keep_from);
+            if self.voting_rights.may_be_promoted_after(proof) {
+                self.voting_rights.promote().await;
+            }
+        }
+        Ok(appended)
     }
 
     fn account(&self) -> Account {
@@ -207,7 +222,8 @@ impl RaftHandle {
             last: store.last().ok().flatten(),
             committed: store.committed(),
             first_term: self.first_term,
-            votes: rights.is_surveyed() && !self.is_non_voting(),
+            // A learner says so too, when it is fit to become a voter.
+            votes: rights.is_surveyed() && !rights.is_non_voting() && !self.has_diverged(),
             is_newly_restored: store.is_newly_restored(),
             is_established: rights.has_followed() || self.stats.has_led(),
             has_leader: self.is_leader() || self.stats.has_heard_within(self.lease),
@@ -278,15 +294,18 @@ impl RaftHandle {
         Err(RaftError::Refused(IS_NON_VOTING.to_owned()))
     }
 
-    /// Whether this member may have forgotten its promises: it neither votes nor becomes a
-    /// candidate until it has caught up with a leader.
+    /// Whether this member is a learner, or may have forgotten its promises: it then neither votes
+    /// nor becomes a candidate until it has caught up with a leader.
     pub fn is_non_voting(&self) -> bool {
-        self.voting_rights.is_non_voting() || self.has_diverged()
+        let is_learner = !self.roster.voters().contains(&self.node_id);
+        is_learner || self.voting_rights.is_non_voting() || self.has_diverged()
     }
 
     /// Whether there are other members that could lead.
     pub fn has_others(&self) -> bool {
-        self.members.len() > 1
+        let is_other = |voter: &u64| *voter != self.node_id;
+        // The log of a member that catches up may be at a time when it was alone.
+        self.roster.voters().iter().any(is_other) || self.voting_rights.is_non_voting()
     }
 
     /// Whether this member is the leader and can propose.
@@ -327,7 +346,7 @@ impl RaftHandle {
         }
     }
 
-    /// The other members that have answered recently, each with the last entry that it has.
+    /// The other voters that have answered recently, each with the last entry that it has.
     fn reachable(&self) -> Vec<(u64, Option<Index>)> {
         let answered: Vec<u64> = {
             let watched = self.raft.metrics();
@@ -338,7 +357,8 @@ impl RaftHandle {
             lately.map(|(node, _)| *node).collect()
         };
         let mut matched = self.metrics().matched;
-        matched.retain(|(node, _)| answered.contains(node));
+        let voters = self.roster.voters();
+        matched.retain(|(node, _)| answered.contains(node) && voters.contains(node));
         matched
     }
 
@@ -361,8 +381,8 @@ impl RaftHandle {
         if !self.is_leader() {
             return Err(RaftError::NotLeader);
         }
-        if !self.members.contains(&to) {
-            return Err(RaftError::Refused(format!("node {to} is not a member")));
+        if !self.roster.voters().contains(&to) {
+            return Err(RaftError::Refused(format!("node {to} is not a voter")));
         }
         let _hurry = self.hurried.begin();
         let mut seen = self.leader();
@@ -383,7 +403,7 @@ impl RaftHandle {
     /// # Errors
     /// If no other member can be reached, or none has taken over in time.
     pub async fn hand_over(&self, time_limit: Duration) -> Result<(), RaftError> {
-        if !self.is_leader() || self.members.len() == 1 {
+        if !self.is_leader() || !self.has_others() {
             return Ok(());
         }
         let best = self
@@ -398,7 +418,7 @@ impl RaftHandle {
         }
     }
 
-    /// For a leader: the other members that can be reached and have nearly all entries.
+    /// For a leader: the other voters that can be reached and have nearly all entries.
     pub fn successors(&self) -> Vec<u64> {
         #[cfg(feature = "testkit")]
         if crate::testkit::faults().leader_stays {
@@ -418,9 +438,13 @@ impl RaftHandle {
     /// # Errors
     /// As for [`RaftHandle::transfer_leadership`].
     pub async fn rebalance(&self, time_limit: Duration) -> Result<Rebalanced, RaftError> {
-        let preferred = self.members[0];
+        let preferred = self.roster.preferred().unwrap_or(self.node_id);
         if !self.is_leader() || preferred == self.node_id {
             return Ok(Rebalanced::NotNeeded);
+        }
+        if !self.roster.voters().contains(&preferred) {
+            let reason = format!("node {preferred} is not a voter");
+            return Ok(Rebalanced::NotPossible(reason));
         }
         let lacks = || {
             let mut reachable = self.reachable().into_iter();

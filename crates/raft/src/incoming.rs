@@ -9,6 +9,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
+use crate::log_store::LogStore;
 use crate::peers::RaftPeers;
 use crate::rpc::{Offered, Taken};
 use crate::state_machine::StateMachine;
@@ -183,9 +184,11 @@ async fn install(raft: &Node, vote: Vote, snapshot: Snapshot) -> Taken {
     }
 }
 
-/// The members never change: they are in the first entry of the log.
-pub(crate) fn membership_of(members: &[u64]) -> StoredMembership {
-    let voters = members.iter().copied().collect();
-    let membership = crate::types::Membership::new_with_defaults(vec![voters], []);
-    StoredMembership::new(Some(log_id(0, 0)), membership)
+/// The membership at the end of an offered snapshot. If it has never changed, it is that of the
+/// first entry.
+pub(crate) fn membership_of(offered: &Offered, store: &LogStore) -> StoredMembership {
+    match &offered.membership {
+        Some(membership) => StoredMembership::new(Some(offered.last), membership.clone()),
+        None => store.membership_at(Some(&log_id(0, 0))),
+    }
 }

@@ -4,6 +4,8 @@
 //! Here it counts as leader only while a quorum has answered within its lease. So an isolated
 //! leader gives up what is in flight, and a newly elected one is notified when it can propose. A
 //! leader that keeps losing its lease steps down, and ends its term if nobody takes over.
+//!
+//! The only voter needs no lease, and a member that is alone needs no timers either.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,11 +16,14 @@ use openraft::{Instant, Raft, ServerState};
 use skep_partition::consensus::{ConsensusEvent, ConsensusEvents};
 use tokio::sync::watch;
 
+use crate::compaction::Kept;
+use crate::handle::RaftHandle;
+use crate::memberships::{is_only_member, is_only_voter};
 use crate::startup::ask_for_nobody;
 use crate::state_machine::StateMachine;
 use crate::stats::RaftStats;
 use crate::step_down::{Answers, Bounds, StepDown};
-use crate::types::TypeConfig;
+use crate::types::{LogId, TypeConfig};
 
 type Watched<T> = openraft::type_config::alias::WatchReceiverOf<TypeConfig, T>;
 
@@ -42,45 +47,75 @@ pub(crate) struct Watch {
     stats: Arc<RaftStats>,
     seen: watch::Sender<LeaderSeen>,
     group: u32,
-    /// `None` for a group with one member.
-    bounds: Option<Bounds>,
+    kept: Arc<Kept>,
+    bounds: Bounds,
+    /// The id of the membership that was last seen.
+    membership: Option<LogId>,
+    /// Whether the group has neither another voter nor a learner.
+    is_alone: bool,
 }
 
 impl Watch {
     pub fn new(
-        raft: &Raft<TypeConfig, StateMachine>,
-        own: u64,
+        member: &RaftHandle,
         events: Arc<dyn ConsensusEvents>,
-        (leads, stats): (Arc<AtomicBool>, Arc<RaftStats>),
         seen: watch::Sender<LeaderSeen>,
-        group: u32,
-        bounds: Option<Bounds>,
+        bounds: Bounds,
     ) -> Self {
         Self {
-            raft: raft.clone(),
-            own,
-            server: raft.server_metrics(),
-            all: raft.metrics(),
+            raft: member.raft.clone(),
+            own: member.node_id,
+            server: member.raft.server_metrics(),
+            all: member.raft.metrics(),
             events,
-            leads,
-            stats,
+            leads: Arc::clone(&member.leads),
+            stats: Arc::clone(&member.stats),
             seen,
-            group,
+            group: member.group,
+            kept: Arc::clone(&member.kept),
             bounds,
+            membership: None,
+            is_alone: member.roster.is_alone(),
+        }
+    }
+
+    /// Adapts statistics, retention and timers to the membership.
+    fn follow_membership(&mut self, is_elected: bool) {
+        let latest = Arc::clone(&self.server.borrow_watched().membership_config);
+        if latest.log_id().is_some() && *latest.log_id() != self.membership {
+            self.membership = *latest.log_id();
+            let membership = latest.membership();
+            self.stats
+                .set_members(membership.voter_ids().chain(membership.learner_ids()));
+            if is_only_member(membership, self.own) != self.is_alone {
+                self.is_alone = !self.is_alone;
+                // A follower may be replaying an old membership, and its leader says what to keep.
+                self.kept.set_alone(self.is_alone && is_elected);
+            }
+        }
+        if !self.is_alone || is_elected || self.stats.has_led() {
+            self.raft
+                .runtime_config()
+                .tick(!(self.is_alone && is_elected));
         }
     }
 
     /// How fast a quorum answers.
     fn answers(&self) -> Answers {
-        let Some(bounds) = self.bounds else {
+        if self.is_alone {
             return Answers::InTime;
-        };
+        }
         #[cfg(feature = "testkit")]
         if crate::testkit::faults().lease_ignored {
             return Answers::InTime;
         }
         let now = self.all.borrow_watched();
-        bounds.judge(now.last_quorum_acked.as_ref().map(|acked| acked.elapsed()))
+        // From the same metrics as the answers, or a change could look like a lapse.
+        if is_only_voter(now.membership_config.membership(), self.own) {
+            return Answers::InTime;
+        }
+        self.bounds
+            .judge(now.last_quorum_acked.as_ref().map(|acked| acked.elapsed()))
     }
 
     fn tell(&self, before: Option<u64>, now: Option<u64>) {
@@ -97,16 +132,17 @@ impl Watch {
     /// Runs until the member ends.
     pub async fn run(mut self) {
         let mut leading: Option<u64> = None;
-        let mut step_down = self.bounds.map(StepDown::new);
+        let mut step_down = StepDown::new(self.bounds);
         loop {
             let elected = self.elected();
+            self.follow_membership(elected.is_some());
             let answers = self.answers();
             let now = elected.filter(|_| answers != Answers::Missing);
             if now != leading {
                 self.tell(leading, now);
                 leading = now;
             }
-            if let (Some(term), Some(step_down)) = (elected, &mut step_down) {
+            if let Some(term) = elected {
                 let now = tokio::time::Instant::now();
                 if step_down.must_step_down(term, answers, now) {
                     self.give_way(term).await;
@@ -139,13 +175,14 @@ impl Watch {
         }
     }
 
-    /// Transfers the leadership to the member with the most complete log. Even if that member is
+    /// Transfers the leadership to the voter with the most complete log. Even if that voter is
     /// not notified, this one sends no more heartbeats, so that another can be elected.
     async fn give_way(&self, term: u64) {
         let best = {
             let now = self.all.borrow_watched();
             let others = now.replication.iter().flatten();
-            let others = others.filter(|(node, _)| **node != self.own);
+            let is_voter = |node: u64| now.membership_config.voter_ids().any(|it| it == node);
+            let others = others.filter(|(node, _)| **node != self.own && is_voter(**node));
             let best = others.max_by_key(|(_, matched)| matched.as_ref().map(|id| id.index));
             best.map(|(node, _)| *node)
         };
@@ -172,9 +209,8 @@ impl Watch {
             "ends its term without a successor"
         );
         // The answer needs the disk, which may be stalled. A refusal leads to another attempt.
-        let limit = self.bounds.map(|bounds| bounds.look_every);
         let ended = self.raft.vote(ask_for_nobody(term + 1));
-        let _ = tokio::time::timeout(limit.unwrap_or_default(), ended).await;
+        let _ = tokio::time::timeout(self.bounds.look_every, ended).await;
     }
 
     /// The term in which openraft regards this member as the leader.
@@ -191,7 +227,7 @@ impl Watch {
             return elected;
         }
         self.seen.send_replace(seen);
-        if self.bounds.is_some() && before.leader != seen.leader {
+        if !self.is_alone && before.leader != seen.leader {
             let (group, term) = (self.group, seen.term);
             match seen.leader {
                 Some(leader) => tracing::info!(group, term, leader, "has a leader"),
@@ -203,9 +239,9 @@ impl Watch {
 
     /// Waits until there may be a change to report. An error means the end of consensus.
     async fn wait(&mut self, elected: bool, leads: bool) -> Result<(), ()> {
-        let Some(bounds) = self.bounds.filter(|_| elected) else {
+        if self.is_alone || !elected {
             return self.server.changed().await.map_err(drop);
-        };
+        }
         tokio::select! {
             // The fixed order makes simulations repeatable.
             biased;
@@ -213,7 +249,7 @@ impl Watch {
             // Only this shows the first answer of a quorum. Later answers arrive all the time, and
             // only their absence matters.
             changed = self.all.changed(), if !leads => changed.map_err(drop),
-            () = tokio::time::sleep(bounds.look_every) => Ok(()),
+            () = tokio::time::sleep(self.bounds.look_every) => Ok(()),
         }
     }
 }

@@ -21,9 +21,10 @@
 //! - A member that may have forgotten its promises neither votes nor becomes a candidate
 //!   (`voting_rights.rs`).
 //! - An entry that is known to be committed is never overwritten (`divergence.rs`).
+//! - A new member is a learner until it has caught up (`reconfiguration.rs`).
 //!
 //! Deliberately absent: connections between nodes and the transfer of content ([`RaftPeers`]), and
-//! changes of the membership.
+//! the decision which nodes should be members.
 
 mod backlog;
 mod catch_up;
@@ -34,13 +35,16 @@ mod conformance;
 mod content;
 mod damaged;
 mod divergence;
+mod force;
 mod handle;
 mod heartbeats;
 mod incoming;
 mod initialized;
 mod inline;
 mod leadership;
+mod limits;
 mod log_store;
+mod memberships;
 mod network;
 mod node;
 mod peers;
@@ -48,7 +52,9 @@ mod piggyback;
 mod pipeline;
 mod quorum_loss;
 mod reader;
+mod reconfiguration;
 mod refusal;
+mod roster;
 mod rpc;
 mod runtime;
 mod startup;
@@ -72,5 +78,6 @@ pub use node::{RaftError, RaftNode, RaftOptions};
 pub use peers::{Alone, PeerError, RaftPeers};
 pub use quorum_loss::{EntryId, Standing};
 pub use reader::LogReader;
+pub use reconfiguration::{Members, Reconfiguration};
 pub use stats::{RaftStats, SentTo};
 pub use subscription::{Retention, Subscribers, Subscription};

@@ -24,7 +24,8 @@ use crate::catch_up::CatchUp;
 use crate::codec::{self, Meta};
 use crate::damaged::Memory;
 use crate::inline::run_woken;
-use crate::types::{Entry, LogId, Membership, StoredMembership, TypeConfig, Vote, log_id, term_of};
+use crate::memberships::of_voters;
+use crate::types::{Entry, LogId, Membership, TypeConfig, Vote, log_id, term_of};
 
 /// Entries are read in batches of about this size, so that replaying a long log needs little
 /// memory.
@@ -118,7 +119,7 @@ impl LogStore {
         self.flushed.end();
     }
 
-    fn meta(&self) -> MutexGuard<'_, Meta> {
+    pub fn meta(&self) -> MutexGuard<'_, Meta> {
         self.meta.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -235,7 +236,7 @@ impl LogStore {
     }
 
     /// Changes the metadata and waits until they are durable.
-    async fn save(&self, change: impl FnOnce(&mut Meta)) -> Result<(), io::Error> {
+    pub async fn save(&self, change: impl FnOnce(&mut Meta)) -> Result<(), io::Error> {
         let (sender, receiver) = oneshot::channel();
         self.queue(change, Box::new(move |result| drop(sender.send(result))));
         written(receiver).await
@@ -243,7 +244,7 @@ impl LogStore {
 
     /// Changes and queues the metadata under one lock: several tasks do this, and an older version
     /// that is queued later would undo a change.
-    fn queue(&self, change: impl FnOnce(&mut Meta), done: skep_log::OnDurable) {
+    pub fn queue(&self, change: impl FnOnce(&mut Meta), done: skep_log::OnDurable) {
         let mut meta = self.meta();
         change(&mut meta);
         self.log.save_meta(meta.encode(), done);
@@ -267,7 +268,7 @@ impl LogStore {
     /// Starts a new log after the last entry of the replica's content: the log is lost, the content
     /// is not.
     pub async fn form_after(&self, members: &BTreeSet<u64>, id: LogId) -> Result<(), io::Error> {
-        let membership = Membership::new_with_defaults(vec![members.clone()], []);
+        let membership = of_voters(members);
         self.save(|meta| {
             meta.purged = Some(id);
             meta.memberships = vec![(log_id(0, 0), membership)];
@@ -277,42 +278,28 @@ impl LogStore {
         Ok(())
     }
 
-    /// The membership that applies at `applied`.
-    pub fn membership_at(&self, applied: Option<&LogId>) -> StoredMembership {
-        let meta = self.meta();
-        let known = meta.memberships.iter().rev();
-        let found = known.clone().find(|(id, _)| Some(id) <= applied);
-        match found {
-            Some((id, membership)) => StoredMembership::new(Some(*id), membership.clone()),
-            None => StoredMembership::default(),
-        }
-    }
-
-    /// Writes the first entry of every member's log, which contains the membership. It is the same
-    /// on all members, so none of them needs to receive it from another one. Returns when the entry
-    /// is durable.
+    /// Writes the first entry of every member's log, which contains the membership. No member
+    /// receives it from another one: it is the same on all that start a group, and later ones
+    /// replace it by the changes that follow. Returns when the entry is durable.
     pub async fn form(&self, members: &BTreeSet<u64>) -> Result<(), io::Error> {
-        let membership = Membership::new_with_defaults(vec![members.clone()], []);
-        let id = log_id(0, 0);
-        if self.meta().memberships.is_empty() {
+        let (id, membership) = (log_id(0, 0), of_voters(members));
+        if *self.membership().membership() != membership {
             self.note_membership(id, &membership);
         }
+        self.write_membership(id, membership).await
+    }
+
+    /// Appends a membership that is already noted, and waits until it is durable.
+    pub async fn write_membership(&self, id: LogId, membership: Membership) -> io::Result<()> {
         let entry = Entry {
             log_id: id,
             payload: EntryPayload::Membership(membership),
         };
-        let frames = vec![(0, codec::encode_entry(&entry))];
+        let frames = vec![(id.index, codec::encode_entry(&entry))];
         let (sender, receiver) = oneshot::channel();
         let done = Box::new(move |result| drop(sender.send(result)));
         self.log.append(frames, done);
         written(receiver).await
-    }
-
-    /// The voters according to the log, if it contains a membership.
-    pub fn voters(&self) -> Option<BTreeSet<u64>> {
-        let meta = self.meta();
-        let (_, membership) = meta.memberships.last()?;
-        Some(membership.voter_ids().collect())
     }
 
     /// The log id of the entry at `index`, if the log still has it.
@@ -352,17 +339,6 @@ impl LogStore {
                 Err(io_error(error))
             }
         }
-    }
-
-    /// Keeps the latest membership and the one before it, because the latest may still be undone.
-    fn note_membership(&self, id: LogId, membership: &Membership) {
-        let note = |meta: &mut Meta| {
-            meta.memberships.push((id, membership.clone()));
-            if meta.memberships.len() > 2 {
-                meta.memberships.remove(0);
-            }
-        };
-        self.queue(note, Box::new(|_| {}));
     }
 
     pub fn last(&self) -> Result<Option<LogId>, io::Error> {
@@ -552,6 +528,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn truncate_after(&mut self, last_log_id: Option<LogId>) -> Result<(), io::Error> {
         let from = last_log_id.map_or(0, |id| id.index + 1);
+        // Everything appended later becomes durable after this, so there is no need to wait here.
+        self.log.truncate_from(from, Box::new(|_| {}));
         {
             let mut meta = self.meta();
             let before = meta.memberships.len();
@@ -560,13 +538,15 @@ impl RaftLogStorage<TypeConfig> for LogStore {
                 self.log.save_meta(meta.encode(), Box::new(|_| {}));
             }
         }
-        // Everything appended later becomes durable after this, so there is no need to wait here.
-        self.log.truncate_from(from, Box::new(|_| {}));
         self.taken()
     }
 
     async fn purge(&mut self, id: LogId) -> Result<(), io::Error> {
-        self.queue(|meta| meta.purged = Some(id), Box::new(|_| {}));
+        let note = |meta: &mut Meta| {
+            meta.purged = Some(id);
+            meta.forget_purged_memberships();
+        };
+        self.queue(note, Box::new(|_| {}));
         self.log.purge_before(id.index + 1);
         Ok(())
     }

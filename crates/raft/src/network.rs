@@ -20,6 +20,7 @@ use crate::compaction::Kept;
 use crate::content::Fetched;
 use crate::heartbeats::Heartbeats;
 use crate::log_store::LogStore;
+use crate::memberships::is_changed;
 use crate::peers::{PeerError, RaftPeers};
 use crate::piggyback::Piggybacking;
 use crate::pipeline::Pipeline;
@@ -98,7 +99,9 @@ impl Peer {
         &self,
         append: &Append,
     ) -> impl Future<Output = Result<Appended, CallError>> + use<> {
-        let request = rpc::encode_append(append, self.network.kept.from());
+        let last = append.entries.last().map(|entry| entry.log_id);
+        let is_changed = (self.network.store).has_changed_by(last.or(append.prev_log_id));
+        let request = rpc::encode_append(append, self.network.kept.from(), is_changed);
         let (stats, target) = (Arc::clone(&self.network.stats), self.target);
         let entries = append.entries.len();
         if entries > 0 {
@@ -144,10 +147,17 @@ impl Peer {
         let _hold = network.kept.hold(self.target, from);
         let offer = network.peers.offer(network.group).await;
         let offer = offer.map_err(NotCaughtUp::Offer)?;
+        let last = log_id(offer.index.0, offer.term);
+        let membership = network.store.membership_at(Some(&last));
+        if membership.log_id().is_none() {
+            let reason = "its state ends before its log begins";
+            return Err(NotCaughtUp::Offer(reason.to_owned()));
+        }
         let offered = rpc::encode_offer(&Offered {
             vote,
-            last: log_id(offer.index.0, offer.term),
+            last,
             ticket: offer.ticket.clone(),
+            membership: is_changed(&membership).then(|| membership.membership().clone()),
         });
         let mut heard = Instant::now();
         loop {

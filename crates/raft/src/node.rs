@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -22,19 +22,22 @@ use crate::catch_up::CatchUp;
 use crate::codec::ENTRY_OVERHEAD;
 use crate::compaction::{KEPT_BYTES_MAX, Kept};
 use crate::damaged::open_log;
+use crate::force::force_voters;
 use crate::handle::{RaftHandle, RaftMetrics};
 use crate::initialized::InitializedMarker;
 use crate::inline::run_woken;
 use crate::leadership::{LeaderSeen, Watch};
 use crate::log_store::LogStore;
+use crate::memberships::{is_changed, is_only_voter};
 use crate::network::Network;
 use crate::peers::RaftPeers;
 use crate::reader::LogReader;
 use crate::refusal::TellRefusal;
+use crate::roster::Roster;
 use crate::state_machine::{Parts, Progress, StateMachine};
 use crate::stats::RaftStats;
 use crate::step_down::Bounds;
-use crate::types::{Proposal, TypeConfig, log_id};
+use crate::types::{LogId, Proposal, TypeConfig, log_id};
 use crate::voting_rights::{VotingRights, form};
 use crate::{divergence, startup, timing};
 
@@ -46,8 +49,13 @@ const COMPACT_BYTES: u64 = 64 << 20;
 #[derive(Debug, Clone)]
 pub struct RaftOptions {
     pub node_id: u64,
-    /// All voters, the preferred leader first. The membership never changes.
+    /// The voters according to the cluster record, the preferred leader first. They form an empty
+    /// log and order the elections; once there is a log, its membership counts. A node that is not
+    /// among them joins as a learner.
     pub members: Vec<u64>,
+    /// Replaces the voters without a quorum, and makes this member stand for election. It must be
+    /// one of them, and have the best log of them: what it lacks is lost.
+    pub forced_voters: Option<Vec<u64>>,
     /// Index and term of the last entry in the replica's store; later entries are delivered. `None`
     /// for an empty store. If there is no log, term 0 marks content that comes from a restore.
     pub applied: Option<(Index, u64)>,
@@ -81,6 +89,7 @@ impl RaftOptions {
         Self {
             node_id,
             members,
+            forced_voters: None,
             applied: None,
             has_history: false,
             kept_bytes_max: KEPT_BYTES_MAX,
@@ -100,26 +109,72 @@ impl RaftOptions {
         self.members.iter().copied().collect()
     }
 
-    /// The position of this member in the order of preference.
+    /// Whether the record names no voter but this member.
+    pub(crate) fn is_only_voter(&self) -> bool {
+        self.members == [self.node_id]
+    }
+
+    pub(crate) fn applied_id(&self) -> Option<LogId> {
+        self.applied.map(|(index, term)| log_id(index.0, term))
+    }
+
+    /// The position of this member in the order of preference; a learner comes last.
     fn place(&self) -> Result<usize, RaftError> {
         let (members, node) = (&self.members, self.node_id);
-        let distinct: BTreeSet<&u64> = members.iter().collect();
-        let place = members.iter().position(|member| *member == node);
-        match place {
-            Some(place) if distinct.len() == members.len() => Ok(place),
-            _ => Err(RaftError::Options(format!(
-                "members are {members:?}; node {node} must be one of them, and each may be listed only once"
-            ))),
+        if members.is_empty() || self.voters().len() != members.len() {
+            return Err(RaftError::Options(format!(
+                "members are {members:?}; there must be one, and each may be listed only once"
+            )));
         }
+        if let Some(forced) = self.forced_voters.as_ref().filter(|it| !it.contains(&node)) {
+            return Err(RaftError::Options(format!(
+                "the forced voters are {forced:?}; node {node} must be one of them"
+            )));
+        }
+        let place = members.iter().position(|member| *member == node);
+        Ok(place.unwrap_or(members.len()))
+    }
+
+    /// Opens the log, and forms it if it is empty.
+    async fn open_store(
+        &self,
+        log: &GroupLog,
+        note: &dyn InitializedMarker,
+    ) -> Result<LogStore, String> {
+        let text = |error: std::io::Error| error.to_string();
+        let may_start_over = !self.is_only_voter() && self.forced_voters.is_none();
+        let store = open_log(log, may_start_over).await.map_err(text)?;
+        let checked = store.forget_unwritten_memberships(self.applied_id());
+        checked.await.map_err(text)?;
+        if let Some(forced) = &self.forced_voters {
+            let voters = forced.iter().copied().collect();
+            force_voters(&store, self, &voters).await.map_err(text)?;
+        }
+        form(&store, self, note).await?;
+        Ok(store)
+    }
+
+    /// Whether the member stands for election without asking anybody.
+    fn stands_at_once(&self, store: &LogStore) -> bool {
+        let is_only_voter = is_only_voter(store.membership().membership(), self.node_id);
+        self.forced_voters.is_some() || is_only_voter && !store.is_non_voting()
+    }
+
+    /// The only voter has every committed entry. If the record names a voter that its log has never
+    /// had, the log is a copy from before the group grew, and must not lead a second history.
+    fn check_members(&self, store: &LogStore) -> Result<(), RaftError> {
+        let is_known = self.members.iter().all(|voter| store.was_voter(*voter));
+        if is_known || self.forced_voters.is_some() || !self.stands_at_once(store) {
+            return Ok(());
+        }
+        let (node, members) = (self.node_id, &self.members);
+        Err(RaftError::Options(format!(
+            "the log says that node {node} is the only voter, the cluster says that the voters are {members:?}; if the data directory is an old copy, start the broker with an empty one, or else set the cluster's size and the replication factor to those with which it was created"
+        )))
     }
 
     fn voting_rights(&self, store: &LogStore) -> Arc<VotingRights> {
         VotingRights::new(store.clone(), self.election_timeout * 3, self.has_history)
-    }
-
-    fn kept(&self) -> Kept {
-        let bounds = (self.kept_bytes_max, self.kept_entries_max);
-        Kept::new(self.members.len(), bounds)
     }
 
     fn network(
@@ -138,19 +193,18 @@ impl RaftOptions {
         }
     }
 
-    fn bounds(&self, lease: Duration) -> Option<Bounds> {
-        (self.members.len() > 1).then_some(Bounds {
+    fn bounds(&self, lease: Duration) -> Bounds {
+        Bounds {
             lease,
             // The latest heartbeat may still be unanswered, so the answer to the one before must
             // not count as late.
             late: (self.election_timeout / 4).max(self.heartbeat * 7 / 4),
             look_every: self.heartbeat,
-        })
+        }
     }
 
-    fn config(&self, group: u32, place: usize) -> Result<Config, RaftError> {
-        let members = self.members.len();
-        timing::config(group, members, place, self.heartbeat, self.election_timeout)
+    fn config(&self, group: u32, place: usize, several: bool) -> Result<Config, RaftError> {
+        timing::config(group, several, place, self.heartbeat, self.election_timeout)
             .validate()
             .map_err(|error| RaftError::Options(error.to_string()))
     }
@@ -215,16 +269,8 @@ impl RaftNode {
         let place = options.place()?;
         let group = log.id().0;
         let start = |message: String| RaftError::Start { group, message };
-        let opened = open_log(&log, options.members.len() > 1).await;
-        let store = opened.map_err(|e| start(e.to_string()))?;
-        let formed = form(&store, &options, note).await;
-        formed.map_err(start)?;
-        if let Some(voters) = store.voters() {
-            check_members(&voters, &options.voters()).map_err(RaftError::Options)?;
-        }
-        if options.members.len() > 1 {
-            store.mark_committed(options.applied.map(|(index, term)| log_id(index.0, term)));
-        }
+        let store = options.open_store(&log, note).await.map_err(start)?;
+        options.check_members(&store)?;
         let mut node = Self::start(&options, place, log, store, events, peers).await?;
         node.begin(options, place)
             .await
@@ -240,12 +286,18 @@ impl RaftNode {
         events: Arc<dyn ConsensusEvents>,
         peers: Arc<dyn RaftPeers>,
     ) -> Result<Self, RaftError> {
-        let group = log.id().0;
-        let (id, config) = (options.node_id, Arc::new(options.config(group, place)?));
-        let lease = Duration::from_millis(config.election_timeout_max);
-        let applied = options.applied.map(|(index, term)| log_id(index.0, term));
+        let (group, id, applied) = (log.id().0, options.node_id, options.applied_id());
+        let roster = Arc::new(Roster::new(id, &options.members, store.clone()));
+        let is_alone = roster.is_alone();
+        if !is_alone {
+            store.mark_committed(applied);
+        }
+        let several = !is_alone || is_changed(&store.membership());
+        let config = Arc::new(options.config(group, place, several)?);
+        let bounds = options.bounds(Duration::from_millis(config.election_timeout_max));
         let progress = Arc::new(Progress::new(applied.as_ref()));
-        let kept = Arc::new(options.kept());
+        let most = (options.kept_bytes_max, options.kept_entries_max);
+        let kept = Arc::new(Kept::new(is_alone, most));
         let backlog = Arc::new(Backlog::new(options.backlog_bytes_max));
         let machine = StateMachine::new(Parts {
             log: store.clone(),
@@ -254,7 +306,6 @@ impl RaftNode {
             progress: Arc::clone(&progress),
             kept: Arc::clone(&kept),
             backlog: Arc::clone(&backlog),
-            members: options.members.iter().copied().collect(),
         });
         let stats = Arc::new(RaftStats::new(options.node_id, &options.members));
         let network = options.network(group, &store, (&peers, &kept, &stats));
@@ -266,16 +317,6 @@ impl RaftNode {
             message: error.to_string(),
         })?;
         let (seen, seen_by_others) = watch::channel(LeaderSeen::default());
-        let leads = Arc::new(AtomicBool::new(false));
-        let watch = Watch::new(
-            &raft,
-            id,
-            Arc::clone(&events),
-            (Arc::clone(&leads), Arc::clone(&stats)),
-            seen,
-            group,
-            options.bounds(lease),
-        );
         let handle = RaftHandle {
             raft,
             node_id: id,
@@ -283,16 +324,18 @@ impl RaftNode {
             voting_rights: options.voting_rights(&store),
             incoming: Arc::default(),
             peers,
-            members: options.members.clone().into(),
+            roster,
             kept,
             hurried,
-            leads,
+            leads: Arc::default(),
             stats,
             seen: seen_by_others,
             first_term: options.first_term,
-            is_copy: options.is_copy && options.members.len() > 1 && !store.is_non_voting(),
-            lease,
+            is_copy: options.is_copy && !options.stands_at_once(&store) && !store.is_non_voting(),
+            lease: bounds.lease,
+            late: bounds.late,
         };
+        let watch = Watch::new(&handle, Arc::clone(&events), seen, bounds);
         Ok(Self {
             handle,
             log,
@@ -308,13 +351,18 @@ impl RaftNode {
         })
     }
 
-    /// A single member elects itself immediately.
+    /// The only voter elects itself immediately, and a forced one tries to.
     async fn begin(&mut self, options: RaftOptions, place: usize) -> Result<(), Fatal<TypeConfig>> {
-        if !self.handle.has_others() {
-            return self.handle.raft.trigger().elect(false).await;
+        let marking = divergence::save_commit_marks(self.store.clone());
+        if options.stands_at_once(&self.store) {
+            let member = &self.handle;
+            member.voting_rights.end_survey();
+            member.raft.runtime_config().elect(true);
+            member.raft.trigger().elect(member.has_others()).await?;
+            self.waiting = Some(tokio::spawn(marking));
+            return Ok(());
         }
         let starting = startup::run(self.handle.clone(), options, place);
-        let marking = divergence::save_commit_marks(self.store.clone());
         self.waiting = Some(tokio::spawn(
             futures::future::join(starting, marking).map(drop),
         ));
@@ -485,15 +533,4 @@ fn compact_entries() -> u64 {
         return entries;
     }
     COMPACT_ENTRIES
-}
-
-/// The membership never changes, so a log with other members belongs to another cluster, or the
-/// configuration is wrong.
-pub(crate) fn check_members(found: &BTreeSet<u64>, expected: &BTreeSet<u64>) -> Result<(), String> {
-    if found == expected {
-        return Ok(());
-    }
-    Err(format!(
-        "the log says that the members are {found:?}, the configuration says {expected:?}; set the cluster's size and the replication factor to those with which it was created"
-    ))
 }

@@ -10,7 +10,7 @@ use openraft::raft::{
 };
 
 use crate::codec::{self, CodecError, take_u8, take_u64};
-use crate::types::{Entry, LogId, TypeConfig, Vote, log_id, vote};
+use crate::types::{Entry, LogId, Membership, TypeConfig, Vote, log_id, vote};
 
 const VERSION: u8 = 1;
 /// All indexes are below this, so that none can overflow.
@@ -43,6 +43,8 @@ pub(crate) enum Request {
         append: Append,
         /// All members keep the entries from this index on, since some member may need them.
         keep_from: u64,
+        /// Whether the membership has changed up to the last of these entries.
+        is_changed: bool,
     },
     Vote(AskVote),
     PreVote(AskVote),
@@ -53,6 +55,8 @@ pub(crate) enum Request {
     History,
     /// Asks for the member's [`Account`].
     Survey,
+    /// Asks the leader to append the membership again.
+    Restate,
 }
 
 /// What a member tells another one that starts.
@@ -78,6 +82,8 @@ pub(crate) struct Offered {
     pub last: LogId,
     /// Identifies the snapshot when it is fetched.
     pub ticket: Bytes,
+    /// The membership at the last entry, unless it has never changed.
+    pub membership: Option<Membership>,
 }
 
 /// A member's answer to an offered snapshot.
@@ -100,11 +106,15 @@ const TRANSFER: u8 = 4;
 const OFFER: u8 = 5;
 const HISTORY: u8 = 6;
 const SURVEY: u8 = 7;
+const RESTATE: u8 = 8;
+
+/// Ends a request with entries if the membership has changed.
+const CHANGED: u8 = 1;
 
 /// Maximum size of a ticket or a reason.
 const TEXT_BYTES_MAX: usize = 4 << 10;
 
-pub(crate) fn encode_append(append: &Append, keep_from: u64) -> Bytes {
+pub(crate) fn encode_append(append: &Append, keep_from: u64, is_changed: bool) -> Bytes {
     let entries = &append.entries;
     let size_of = |entry| 4 + codec::ENTRY_OVERHEAD + crate::types::payload_bytes(entry);
     let size: usize = entries.iter().map(size_of).sum();
@@ -116,6 +126,9 @@ pub(crate) fn encode_append(append: &Append, keep_from: u64) -> Bytes {
     codec::put_count(&mut out, entries.len());
     for entry in entries {
         codec::put_counted_entry(&mut out, entry);
+    }
+    if is_changed {
+        out.put_u8(CHANGED);
     }
     out.freeze()
 }
@@ -149,11 +162,19 @@ pub(crate) fn encode_offer(offered: &Offered) -> Bytes {
     put_vote(&mut out, &offered.vote);
     codec::put_log_id(&mut out, &offered.last);
     put_text(&mut out, &offered.ticket);
+    if let Some(membership) = &offered.membership {
+        codec::put_membership(&mut out, membership);
+    }
     out.freeze()
 }
 
 pub(crate) fn encode_history_question() -> Bytes {
     begin(HISTORY, 2).freeze()
+}
+
+/// The request and its answer.
+pub(crate) fn encode_restate() -> Bytes {
+    begin(RESTATE, 2).freeze()
 }
 
 pub(crate) fn decode_request(mut bytes: Bytes) -> Result<Request, RpcError> {
@@ -170,6 +191,7 @@ pub(crate) fn decode_request(mut bytes: Bytes) -> Result<Request, RpcError> {
         OFFER => Request::Offer(take_offer(&mut bytes)?),
         HISTORY => Request::History,
         SURVEY => Request::Survey,
+        RESTATE => Request::Restate,
         other => return Err(RpcError::Kind(other)),
     };
     no_more(&bytes)?;
@@ -185,7 +207,17 @@ fn take_offer(bytes: &mut Bytes) -> Result<Offered, RpcError> {
         ));
     }
     let ticket = take_text(bytes)?;
-    Ok(Offered { vote, last, ticket })
+    let membership = bytes.has_remaining().then(|| codec::take_membership(bytes));
+    let membership = membership.transpose()?;
+    if (membership.as_ref()).is_some_and(|it| it.voter_ids().next().is_none()) {
+        return Err(RpcError::Invalid("a snapshot without voters"));
+    }
+    Ok(Offered {
+        vote,
+        last,
+        ticket,
+        membership,
+    })
 }
 
 fn take_append(bytes: &mut Bytes) -> Result<Request, RpcError> {
@@ -219,7 +251,13 @@ fn take_append(bytes: &mut Bytes) -> Result<Request, RpcError> {
         entries,
         leader_commit,
     };
-    Ok(Request::Append { append, keep_from })
+    let is_changed = bytes.first() == Some(&CHANGED);
+    bytes.advance(usize::from(is_changed));
+    Ok(Request::Append {
+        append,
+        keep_from,
+        is_changed,
+    })
 }
 
 fn take_ask(bytes: &mut Bytes) -> Result<AskVote, RpcError> {
@@ -468,170 +506,4 @@ fn take_flag(bytes: &mut Bytes) -> Result<bool, RpcError> {
 }
 
 #[cfg(test)]
-mod tests {
-    use openraft::EntryPayload;
-
-    use super::*;
-    use crate::types::Proposal;
-
-    fn entry(index: u64, term: u64, bytes: &'static [u8]) -> Entry {
-        Entry {
-            log_id: log_id(index, term),
-            payload: EntryPayload::Normal(Proposal(Bytes::from_static(bytes))),
-        }
-    }
-
-    fn append() -> Append {
-        Append {
-            vote: vote(5, 2, true),
-            prev_log_id: Some(log_id(7, 3)),
-            entries: vec![entry(8, 3, b"ab"), entry(9, 5, b"c")],
-            leader_commit: Some(log_id(6, 3)),
-        }
-    }
-
-    fn offered() -> Offered {
-        Offered {
-            vote: vote(5, 2, true),
-            last: log_id(7, 3),
-            ticket: Bytes::from_static(b"t"),
-        }
-    }
-
-    fn requests() -> [Bytes; 8] {
-        let mut ask = AskVote::new(vote(6, 1, false), Some(log_id(9, 5)));
-        ask.leadership_transfer = true;
-        [
-            encode_append(&append(), 4),
-            encode_vote(&ask),
-            encode_pre_vote(&AskVote::new(vote(6, 1, false), None)),
-            encode_transfer(&Transfer::new(vote(5, 2, true), 1, Some(log_id(9, 5)))),
-            encode_append(
-                &Append {
-                    prev_log_id: None,
-                    entries: Vec::new(),
-                    leader_commit: None,
-                    ..append()
-                },
-                u64::MAX,
-            ),
-            encode_offer(&offered()),
-            encode_history_question(),
-            encode_survey(),
-        ]
-    }
-
-    fn again(request: &Request) -> Bytes {
-        match request {
-            Request::Append { append, keep_from } => encode_append(append, *keep_from),
-            Request::Vote(ask) => encode_vote(ask),
-            Request::PreVote(ask) => encode_pre_vote(ask),
-            Request::Transfer(transfer) => encode_transfer(transfer),
-            Request::Offer(offered) => encode_offer(offered),
-            Request::History => encode_history_question(),
-            Request::Survey => encode_survey(),
-        }
-    }
-
-    #[test]
-    fn requests_are_read_back_as_written() {
-        for bytes in requests() {
-            let read = decode_request(bytes.clone()).unwrap();
-            assert_eq!(again(&read), bytes);
-        }
-        let read = decode_request(encode_append(&append(), 4)).unwrap();
-        let Request::Append { append: read, .. } = read else {
-            panic!("another kind: {read:?}")
-        };
-        assert_eq!(read.entries, append().entries);
-    }
-
-    #[test]
-    fn answers_are_read_back_as_written() {
-        let higher = Appended::HigherVote(vote(9, 3, false));
-        for answer in [Appended::Success, Appended::Conflict, higher] {
-            assert_eq!(decode_appended(encode_appended(&answer)), Ok(answer));
-        }
-        let voted = Voted {
-            vote: vote(6, 1, false),
-            vote_granted: true,
-            last_log_id: Some(log_id(9, 5)),
-        };
-        assert_eq!(decode_voted(encode_voted(&voted)), Ok(voted));
-        assert_eq!(decode_transferred(encode_transferred()), Ok(()));
-        for taken in [
-            Taken::UnderWay,
-            Taken::Done,
-            Taken::HigherVote(vote(9, 3, false)),
-            Taken::Failed("no room".to_owned()),
-        ] {
-            assert_eq!(decode_taken(encode_taken(&taken)), Ok(taken));
-        }
-        for has in [false, true] {
-            assert_eq!(decode_history(encode_history(has)), Ok(has));
-        }
-    }
-
-    #[test]
-    fn the_bytes_are_those_of_the_format_page() {
-        let mut expected = vec![1, 1];
-        expected.extend(b"\x01\x05\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0");
-        expected.extend(b"\x01\x07\0\0\0\0\0\0\0\x03\0\0\0\0\0\0\0");
-        expected.extend(b"\x01\x06\0\0\0\0\0\0\0\x03\0\0\0\0\0\0\0");
-        expected.extend(b"\x04\0\0\0\0\0\0\0\x02\0\0\0");
-        expected.extend(b"\x0c\0\0\0\x01\x01\x03\0\0\0\0\0\0\0ab");
-        expected.extend(b"\x0b\0\0\0\x01\x01\x05\0\0\0\0\0\0\0c");
-        assert_eq!(&encode_append(&append(), 4)[..], &expected[..]);
-        let ask = AskVote::new(vote(6, 1, false), None);
-        let expected = b"\x01\x02\0\x06\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\0\0";
-        assert_eq!(&encode_vote(&ask)[..], expected);
-        let expected = b"\x01\x05\x01\x05\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0\x07\0\0\0\0\0\0\0\x03\0\0\0\0\0\0\0\x01\0\0\0t";
-        assert_eq!(&encode_offer(&offered())[..], &expected[..]);
-        assert_eq!(&encode_history_question()[..], b"\x01\x06");
-        assert_eq!(
-            &encode_taken(&Taken::Failed("x".into()))[..],
-            b"\x01\x05\x03\x01\0\0\0x"
-        );
-        assert_eq!(&encode_history(true)[..], b"\x01\x06\x01");
-    }
-
-    #[test]
-    fn hostile_bytes_are_refused() {
-        for bytes in requests() {
-            for length in 0..bytes.len() {
-                assert!(decode_request(bytes.slice(..length)).is_err());
-            }
-            let longer = [&bytes[..], &[0]].concat();
-            assert!(decode_request(longer.into()).is_err());
-            // Changing any single byte leads to an error or another request, but never to a panic.
-            for at in 0..bytes.len() {
-                for value in [0, 1, 0x7f, 0xff] {
-                    let mut changed = bytes.to_vec();
-                    changed[at] = value;
-                    if let Ok(request) = decode_request(changed.into()) {
-                        again(&request);
-                    }
-                }
-            }
-        }
-        let of_the_future = Append {
-            entries: vec![entry(8, 6, b"x")],
-            ..append()
-        };
-        let going_back = Append {
-            entries: vec![entry(8, 2, b"x")],
-            ..append()
-        };
-        let no_leader = Append {
-            vote: vote(5, 2, false),
-            ..append()
-        };
-        for refused in [of_the_future, going_back, no_leader] {
-            assert!(decode_request(encode_append(&refused, 0)).is_err());
-        }
-        assert_eq!(
-            decode_request(Bytes::from_static(&[2, 1])).unwrap_err(),
-            RpcError::Version(2)
-        );
-    }
-}
+mod tests;

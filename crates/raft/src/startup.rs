@@ -97,7 +97,9 @@ async fn await_answers(member: &RaftHandle, grace: Duration) {
         let is_enough =
             is_overdue || survey.is_complete() || survey.any(|other| other.is_established);
         if is_enough && (!member.is_copy || survey.covers_all_quorums()) {
-            if !survey.any(|other| other.has_leader) {
+            // A learner would only depose the next leader.
+            let is_learner = member.roster.is_joining() && rights.is_non_voting();
+            if !survey.any(|other| other.has_leader) && !is_learner {
                 // All choose the same term, so that none deposes the first leader.
                 let terms = survey.accounts.iter().map(|other| other.first_term);
                 skip_to_term(member, terms.fold(member.first_term, u64::max)).await;

@@ -2,7 +2,6 @@
 //! is in flight. The replica has the state; a snapshot here is only the log id up to which the
 //! state is durable.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,7 +17,6 @@ use crate::compaction::Kept;
 use crate::content::Fetched;
 use crate::inline;
 use crate::log_store::{LogStore, READ_BYTES};
-use crate::node::check_members;
 use crate::types::{LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 
 /// Data shared by the state machine and the node.
@@ -59,7 +57,6 @@ pub(crate) struct StateMachine {
     progress: Arc<Progress>,
     kept: Arc<Kept>,
     backlog: Arc<Backlog>,
-    members: BTreeSet<u64>,
     /// Whether consensus has ended, so that nothing more is delivered.
     ended: bool,
 }
@@ -72,7 +69,6 @@ pub(crate) struct Parts {
     pub progress: Arc<Progress>,
     pub kept: Arc<Kept>,
     pub backlog: Arc<Backlog>,
-    pub members: BTreeSet<u64>,
 }
 
 impl StateMachine {
@@ -85,7 +81,6 @@ impl StateMachine {
             progress,
             kept,
             backlog,
-            members,
         } = parts;
         Self {
             log,
@@ -95,14 +90,13 @@ impl StateMachine {
             progress,
             kept,
             backlog,
-            members,
             ended: false,
         }
     }
 
     /// A single member has nobody to diverge from.
     fn mark_committed(&self) {
-        if self.members.len() > 1 {
+        if self.membership.nodes().nth(1).is_some() {
             self.log.mark_committed(self.applied);
         }
     }
@@ -137,8 +131,6 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 EntryPayload::Normal(proposal) => proposal.0,
                 EntryPayload::Blank => bytes::Bytes::new(),
                 EntryPayload::Membership(membership) => {
-                    let voters = membership.voter_ids().collect();
-                    check_members(&voters, &self.members).map_err(io::Error::other)?;
                     self.membership = StoredMembership::new(Some(id), membership);
                     bytes::Bytes::new()
                 }
@@ -185,7 +177,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         };
         // Entries that contradict the snapshot are removed from the log before the snapshot is
         // installed, and stay removed after a crash.
-        self.log.settle().await?;
+        self.log.settle_snapshot(id, &meta.last_membership).await?;
         let (index, term) = (Index(id.index), **id.committed_leader_id());
         let installed = content.install(index, term).await;
         installed.map_err(io::Error::other)?;

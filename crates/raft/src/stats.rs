@@ -1,6 +1,8 @@
-//! Statistics of a member's messages, for metrics. Counted without locks.
+//! Statistics of a member's messages, for metrics. Counting waits only for a change of the members.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use skep_histogram::{Bounds, Histogram, Seen};
@@ -29,7 +31,9 @@ pub struct RaftStats {
     has_led: AtomicBool,
     missed: AtomicU64,
     step_downs: AtomicU64,
-    others: Vec<(u64, Sent)>,
+    own: u64,
+    /// The other members, voters first.
+    others: RwLock<Vec<(u64, Sent)>>,
 }
 
 #[derive(Debug)]
@@ -55,41 +59,56 @@ pub struct SentTo {
 impl RaftStats {
     /// Creates empty statistics.
     pub(crate) fn new(own: u64, members: &[u64]) -> RaftStats {
-        let others = members.iter().filter(|member| **member != own);
-        let sent = || Sent {
-            answered: Histogram::new(APPENDED),
-            entries: AtomicU64::new(0),
-            bytes: AtomicU64::new(0),
-        };
-        RaftStats {
+        let stats = RaftStats {
             made: Instant::now(),
             heard: Histogram::new(HEARD),
             heard_at: AtomicU64::new(0),
             has_led: AtomicBool::new(false),
             missed: AtomicU64::new(0),
             step_downs: AtomicU64::new(0),
-            others: others.map(|member| (*member, sent())).collect(),
+            own,
+            others: RwLock::default(),
+        };
+        stats.set_members(members.iter().copied());
+        stats
+    }
+
+    /// Counts for these members from now on, voters first. Those that stay keep their figures.
+    pub(crate) fn set_members(&self, members: impl Iterator<Item = u64>) {
+        let mut others = self.others.write().unwrap_or_else(PoisonError::into_inner);
+        let mut before: BTreeMap<u64, Sent> = others.drain(..).collect();
+        for member in members.filter(|member| *member != self.own) {
+            let sent = before.remove(&member).unwrap_or_else(|| Sent {
+                answered: Histogram::new(APPENDED),
+                entries: AtomicU64::new(0),
+                bytes: AtomicU64::new(0),
+            });
+            others.push((member, sent));
         }
     }
 
-    fn to(&self, member: u64) -> Option<&Sent> {
-        let found = self.others.iter().find(|(other, _)| *other == member);
-        found.map(|(_, sent)| sent)
+    fn others(&self) -> RwLockReadGuard<'_, Vec<(u64, Sent)>> {
+        // No code that can panic runs under the lock.
+        self.others.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn count(&self, member: u64, count: impl FnOnce(&Sent)) {
+        if let Some((_, sent)) = self.others().iter().find(|(other, _)| *other == member) {
+            count(sent);
+        }
     }
 
     /// Counts entries sent to a member.
     pub(crate) fn sends(&self, member: u64, entries: usize, bytes: usize) {
-        if let Some(sent) = self.to(member) {
+        self.count(member, |sent| {
             sent.entries.fetch_add(entries as u64, Ordering::Relaxed);
             sent.bytes.fetch_add(bytes as u64, Ordering::Relaxed);
-        }
+        });
     }
 
     /// Counts a member's acknowledgement.
     pub(crate) fn answered(&self, member: u64, took: Duration) {
-        if let Some(sent) = self.to(member) {
-            sent.answered.observe(took);
-        }
+        self.count(member, |sent| sent.answered.observe(took));
     }
 
     /// Notes a message of the leader.
@@ -122,7 +141,7 @@ impl RaftStats {
     pub(crate) fn asks(&self, member: u64) {
         // All members are asked at once, so only the first one is counted.
         if self
-            .others
+            .others()
             .first()
             .is_some_and(|(first, _)| *first == member)
         {
@@ -152,12 +171,14 @@ impl RaftStats {
 
     /// What it has sent to the other members.
     pub fn sent(&self) -> impl Iterator<Item = SentTo> {
-        self.others.iter().map(|(member, sent)| SentTo {
+        let others = self.others();
+        let sent = others.iter().map(|(member, sent)| SentTo {
             member: *member,
             answered: sent.answered.seen(),
             entries: sent.entries.load(Ordering::Relaxed),
             bytes: sent.bytes.load(Ordering::Relaxed),
-        })
+        });
+        sent.collect::<Vec<_>>().into_iter()
     }
 }
 

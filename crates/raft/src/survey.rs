@@ -4,32 +4,39 @@ use futures::future::join_all;
 
 use crate::handle::RaftHandle;
 use crate::peers::PeerError;
+use crate::roster::Electorate;
 use crate::rpc::{self, Account, AskVote};
 use crate::types::{LogId, term_of, vote};
 
 /// The answers of one round.
 pub(crate) struct Survey {
     pub accounts: Vec<Account>,
-    members: usize,
+    /// Who has given each of them.
+    answered: Vec<u64>,
+    electorate: Electorate,
 }
 
 impl Survey {
     pub async fn take(member: &RaftHandle) -> Survey {
-        let others = member.members.iter().filter(|one| **one != member.node_id);
-        let answers = join_all(others.map(|other| ask(member, *other))).await;
+        let electorate = member.roster.electorate();
+        let others = electorate.others.iter().copied();
+        let answers = join_all(others.clone().map(|other| ask(member, other))).await;
+        let answers = others.zip(answers);
+        let (answered, accounts) = answers.filter_map(|(node, it)| Some((node, it?))).unzip();
         Survey {
-            accounts: answers.into_iter().flatten().collect(),
-            members: member.members.len(),
+            accounts,
+            answered,
+            electorate,
         }
     }
 
     pub fn is_complete(&self) -> bool {
-        self.accounts.len() + 1 == self.members
+        self.answered == self.electorate.others
     }
 
     /// Whether another member of each quorum that included this one has answered.
     pub fn covers_all_quorums(&self) -> bool {
-        self.accounts.len() >= self.members - self.members / 2
+        self.electorate.covers_all_quorums(&self.answered)
     }
 
     /// The end of the longest log that a leader has written.
@@ -44,7 +51,9 @@ impl Survey {
 
     /// Whether such members are a quorum together with this one.
     pub fn is_quorum(&self, holds: impl Fn(&Account) -> bool) -> bool {
-        self.accounts.iter().filter(|one| holds(one)).count() + 1 > self.members / 2
+        let answers = self.answered.iter().zip(&self.accounts);
+        let such = answers.filter(|(_, one)| holds(one)).map(|(node, _)| *node);
+        self.electorate.is_quorum(&such.collect::<Vec<_>>())
     }
 
     /// The last entry of any leader that is known to be committed.
@@ -65,7 +74,8 @@ impl Survey {
     }
 }
 
-async fn ask(member: &RaftHandle, other: u64) -> Option<Account> {
+/// Asks one member.
+pub(crate) async fn ask(member: &RaftHandle, other: u64) -> Option<Account> {
     let call = |request| {
         member
             .peers

@@ -33,6 +33,8 @@ pub struct Faults {
     pub standstill_ignored: bool,
     /// A leader finds no successor.
     pub leader_stays: bool,
+    /// A new replica becomes a voter at once.
+    pub early_vote: bool,
 }
 
 impl Faults {
@@ -46,6 +48,7 @@ impl Faults {
         memory_ignored: false,
         standstill_ignored: false,
         leader_stays: false,
+        early_vote: false,
     };
 }
 

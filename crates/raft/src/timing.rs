@@ -22,17 +22,16 @@ pub(crate) fn timeout_bounds(silence: Duration, place: usize) -> (u64, u64) {
     (at_most - unit / 10, at_most.max(1))
 }
 
-/// openraft's settings for one member.
+/// openraft's settings for one member. `several` is false only if it has never had another one.
 pub(crate) fn config(
     group: u32,
-    members: usize,
+    several: bool,
     place: usize,
     heartbeat: Duration,
     silence: Duration,
 ) -> Config {
     let (at_least, at_most) = timeout_bounds(silence, place);
     let heartbeat = u64::try_from(heartbeat.as_millis()).unwrap_or(u64::MAX);
-    let several = members > 1;
     Config {
         cluster_name: format!("partition {group}"),
         heartbeat_interval: heartbeat,
@@ -41,17 +40,17 @@ pub(crate) fn config(
         // The replica decides what can be compacted, see `RaftNode::state_durable`.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: 0,
-        // A single member has no heartbeats to send or receive.
+        // A single member has no heartbeats to send or receive. `leadership.rs` follows changes.
         enable_tick: several,
         // With several members, each starts elections only when that is safe, see
         // `startup.rs`.
         enable_elect: !several,
-        enable_pre_vote: Some(several),
+        enable_pre_vote: Some(true),
         // With several members, a leader sends entries before they are durable on its own disk.
         // After a crash, it must not reuse their ids for others.
         enable_leader_restore: Some(!several),
         // A member may come back without its log, and then gets a snapshot.
-        allow_log_reversion: Some(several),
+        allow_log_reversion: Some(true),
         backoff: "20ms 50ms 100ms ...300ms".to_owned(),
         ..Config::default()
     }
@@ -65,8 +64,8 @@ mod tests {
     #[test]
     fn member_of_a_group_starts_without_standing_for_election() {
         let second = Duration::from_secs(1);
-        for (members, stands) in [(1, true), (3, false)] {
-            let config = config(1, members, 0, second / 10, second);
+        for (several, stands) in [(false, true), (true, false)] {
+            let config = config(1, several, 0, second / 10, second);
             assert_eq!(config.enable_elect, stands);
         }
     }

@@ -25,6 +25,9 @@
 //! votes in later terms only. If some have not answered, it does not vote before all candidates
 //! have abandoned the elections that they had started, each after its own timeout.
 //!
+//! A **learner** that joins starts in the same way, but never starts the group. A non-voting member
+//! counts majorities by the cluster record, since its log may be long out of date (`roster.rs`).
+//!
 //! A **restored** member may have been restored before, and have run since. So it is non-voting too.
 //! The group starts if most members are newly restored and none that answers knows of a leader.
 //!
@@ -37,6 +40,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures::future::join_all;
 use skep_protocol::Index;
 use tokio::sync::Notify;
@@ -45,9 +49,11 @@ use tokio::time::Instant;
 use crate::handle::RaftHandle;
 use crate::initialized::InitializedMarker;
 use crate::log_store::LogStore;
+use crate::memberships::is_changed;
 use crate::node::RaftOptions;
 use crate::peers::RaftPeers;
-use crate::rpc::{self, Append, AskVote};
+use crate::roster::Electorate;
+use crate::rpc::{self, Append, AskVote, RpcError};
 use crate::survey::Survey;
 use crate::types::{LogId, Vote, log_id, vote};
 
@@ -77,7 +83,7 @@ pub(crate) async fn form(
     let members = options.voters();
     let next = options.applied.map_or(0, |(index, _)| index.0 + 1);
     let end = store.next_index().map_err(text)?;
-    if end < next && members.len() == 1 {
+    if end < next && options.is_only_voter() {
         // The member cannot have received content, so its log once contained all entries of the
         // state.
         return Err(format!(
@@ -85,7 +91,7 @@ pub(crate) async fn form(
             next - 1
         ));
     }
-    if store.first_index().map_err(text)? > next && members.len() > 1 {
+    if store.first_index().map_err(text)? > next && !options.is_only_voter() {
         tracing::warn!(
             "the log starts after the end of the partition's state; the replica starts over and catches up from the other brokers"
         );
@@ -99,7 +105,7 @@ pub(crate) async fn form(
 /// from a restore.
 async fn begin(store: &LogStore, options: &RaftOptions, has_begun: bool) -> Result<(), String> {
     let members = options.voters();
-    let alone = members.len() == 1;
+    let alone = options.is_only_voter();
     let has_lost = has_begun || store.has_lost();
     let may_be_first = !has_lost && options.applied.is_none_or(|(_, term)| term == 0);
     if alone && !may_be_first {
@@ -160,6 +166,8 @@ pub(crate) struct VotingRights {
     required: Mutex<Required>,
     /// Whether the member has all entries that it had before the loss.
     regained: AtomicBool,
+    /// Whether the member has caught up without learning the membership.
+    lacks_membership: AtomicBool,
     /// The terms of the other members.
     heard: OnceLock<Heard>,
     /// The time by which all elections have ended that began before the member started.
@@ -186,6 +194,7 @@ impl VotingRights {
             followed: AtomicBool::new(false),
             diverged: AtomicBool::new(false),
             regained: AtomicBool::new(false),
+            lacks_membership: AtomicBool::new(false),
             heard: OnceLock::new(),
             store,
             elections_end: Instant::now() + longest_election,
@@ -310,6 +319,12 @@ impl VotingRights {
     /// Called when entries of a leader have been appended. Returns whether the member has earned
     /// the right to vote, which must then be granted.
     pub fn may_be_promoted_after(&self, append: &ProofOf) -> bool {
+        // A log that begins after the replica's content only has the record's guess.
+        if append.is_changed && self.is_non_voting() && !self.store.has_changed_by(append.last) {
+            self.lacks_membership
+                .fetch_or(append.has_all_committed, Ordering::AcqRel);
+            return false;
+        }
         if self.is_non_voting() && append.has_all_committed {
             self.proved.store(true, Ordering::Release);
         }
@@ -365,12 +380,14 @@ impl VotingRights {
     pub async fn await_promotion(&self, member: &RaftHandle) -> Promotion {
         let (group, own) = (member.group, member.node_id);
         while self.is_non_voting() {
+            let electorate = member.roster.electorate();
             if self.heard.get().is_none()
-                && let Some(heard) = ask_terms(group, own, &member.members, &*member.peers).await
+                && let Some(heard) = ask_terms(group, own, &electorate, &*member.peers).await
             {
                 // Only this task sets it.
                 let _ = self.heard.set(heard);
             }
+            self.ask_for_membership(member).await;
             // The leader may have failed before the member may vote.
             if self.may_be_promoted() {
                 skep_protocol::marks::hit("promoted-without-leader");
@@ -389,19 +406,37 @@ impl VotingRights {
         Promotion::ByFollowing
     }
 
+    /// Asks the leader for an entry with the membership, if the member lacks one.
+    async fn ask_for_membership(&self, member: &RaftHandle) {
+        if self.lacks_membership.swap(false, Ordering::AcqRel)
+            && !is_changed(&self.store.membership())
+            && let Some(leader) = member.metrics().leader
+        {
+            let request = rpc::encode_restate();
+            // The next entries trigger another attempt.
+            let _ = (member
+                .peers
+                .call(member.group, leader, request, ASK_TIMEOUT))
+            .await;
+        }
+    }
+
     /// Whether no leader can have existed since the member's content was created.
     async fn is_first_start(&self, member: &RaftHandle) -> bool {
         let is_restored = self.store.is_newly_restored();
         if self.store.has_lost() || self.had().is_some() || self.has_history && !is_restored {
             return false;
         }
+        let electorate = member.roster.electorate();
+        if member.roster.is_joining() || electorate.others.is_empty() {
+            return false;
+        }
         let survey = Survey::take(member).await;
         self.learn(&survey).await;
-        let (group, own) = (member.group, member.node_id);
         match is_restored {
             _ if self.store.has_lost() => false,
-            true => survey.is_first_start(own),
-            false => !is_begun(group, own, &member.members, &*member.peers).await,
+            true => survey.is_first_start(member.node_id),
+            false => !is_begun(member.group, &electorate, &*member.peers).await,
         }
     }
 }
@@ -437,11 +472,13 @@ pub(crate) struct ProofOf {
     has_all_committed: bool,
     /// The last entry of the request, or the one before it if the request has none.
     last: Option<LogId>,
+    /// Whether the membership has changed up to that entry.
+    is_changed: bool,
 }
 
 impl ProofOf {
     /// Created before openraft takes ownership of the request.
-    pub fn of(append: &Append) -> ProofOf {
+    pub fn of(append: &Append, is_changed: bool) -> ProofOf {
         let last = append.entries.last().map(|entry| entry.log_id);
         let last = last.or(append.prev_log_id);
         let term = append.vote.leader_id.term;
@@ -452,49 +489,59 @@ impl ProofOf {
         ProofOf {
             has_all_committed: has,
             last,
+            is_changed,
         }
     }
 }
 
 /// Asks the other members for their terms. `None` unless the answers include a member of each
 /// majority that `own` may have been part of.
-async fn ask_terms(group: u32, own: u64, members: &[u64], peers: &dyn RaftPeers) -> Option<Heard> {
-    let others = members.iter().filter(|member| **member != own);
-    let asked = others.map(|member| {
-        // No member votes in term 0; the answer contains the vote that it has given.
-        let question = rpc::encode_pre_vote(&AskVote::new(vote(0, own, false), None));
-        peers.call(group, *member, question, ASK_TIMEOUT)
-    });
-    let answers = join_all(asked).await;
-    let heard = answers.into_iter().flatten().map(rpc::decode_voted);
-    let votes: Vec<Vote> = heard.flatten().map(|voted| voted.vote).collect();
-    let enough = votes.len() >= members.len() - members.len() / 2;
-    let from_all = votes.len() == members.len() - 1;
-    let latest = votes.into_iter().max_by_key(|vote| vote.leader_id.term);
-    latest
-        .filter(|_| enough)
+async fn ask_terms(
+    group: u32,
+    own: u64,
+    electorate: &Electorate,
+    peers: &dyn RaftPeers,
+) -> Option<Heard> {
+    // No member votes in term 0; the answer contains the vote that it has given.
+    let question = rpc::encode_pre_vote(&AskVote::new(vote(0, own, false), None));
+    let (answered, votes) = ask_all(group, electorate, peers, question, rpc::decode_voted).await;
+    let from_all = answered == electorate.others;
+    let votes = votes.into_iter().map(|voted| voted.vote);
+    votes
+        .max_by_key(|vote| vote.leader_id.term)
+        .filter(|_| electorate.covers_all_quorums(&answered))
         .map(|latest| Heard { latest, from_all })
 }
 
 /// Whether the group has a history: it does, unless most members, including this one, say that they
 /// know of no leader.
-async fn is_begun(group: u32, own: u64, members: &[u64], peers: &dyn RaftPeers) -> bool {
-    let others = members.iter().filter(|member| **member != own);
-    let asked = others.map(|member| {
-        let question = rpc::encode_history_question();
-        peers.call(group, *member, question, ASK_TIMEOUT)
-    });
-    let answers = join_all(asked).await;
-    let heard = answers.into_iter().flatten().map(rpc::decode_history);
-    let known: Vec<bool> = heard.filter_map(Result::ok).collect();
-    known.contains(&true) || (known.len() + 1) * 2 <= members.len()
+async fn is_begun(group: u32, electorate: &Electorate, peers: &dyn RaftPeers) -> bool {
+    let question = rpc::encode_history_question();
+    let (answered, known) = ask_all(group, electorate, peers, question, rpc::decode_history).await;
+    known.contains(&true) || !electorate.is_quorum(&answered)
+}
+
+/// The other members that answer a question, and their answers.
+async fn ask_all<T>(
+    group: u32,
+    electorate: &Electorate,
+    peers: &dyn RaftPeers,
+    question: Bytes,
+    decode: fn(Bytes) -> Result<T, RpcError>,
+) -> (Vec<u64>, Vec<T>) {
+    let others = &electorate.others;
+    let ask = |member: &u64| peers.call(group, *member, question.clone(), ASK_TIMEOUT);
+    let answers = join_all(others.iter().map(ask)).await;
+    let answers = others.iter().zip(answers);
+    answers
+        .filter_map(|(member, answer)| Some((*member, decode(answer.ok()?).ok()?)))
+        .unzip()
 }
 
 #[cfg(test)]
 mod tests {
     use std::path::Path;
 
-    use bytes::Bytes;
     use futures::future::{BoxFuture, FutureExt, ready};
     use skep_log::testkit::MemFiles;
     use skep_log::{GroupId, LogOptions};
@@ -531,7 +578,8 @@ mod tests {
         let own = terms.len() as u64;
         let members: Vec<u64> = (0..=own).collect();
         let peers = Terms(terms.to_vec());
-        if let Some(heard) = ask_terms(1, own, &members, &peers).await {
+        let electorate = Electorate::new(own, &members, &members, Vec::new());
+        if let Some(heard) = ask_terms(1, own, &electorate, &peers).await {
             voting_rights.heard.set(heard).ok().unwrap();
         }
         voting_rights
@@ -561,6 +609,7 @@ mod tests {
         let proof = |has_all_committed| ProofOf {
             has_all_committed,
             last: None,
+            is_changed: false,
         };
         for (terms, at_once) in [
             (&[Some(7), Some(3)][..], true),

@@ -299,11 +299,11 @@ fn a_proposal_that_is_too_large_is_refused_and_others_go_on() {
 }
 
 #[test]
-fn a_node_that_is_no_member_or_one_twice_is_refused() {
+fn no_members_or_one_twice_are_refused() {
     let dir = tempfile::tempdir().unwrap();
     runtime().block_on(async {
         let log = store(dir.path()).group(GroupId(1));
-        for members in [vec![1, 2], vec![0, 1, 1], vec![]] {
+        for members in [vec![0, 1, 1], vec![]] {
             let options = RaftOptions::new(0, members);
             let sink = Arc::new(Sink::default());
             let opened = RaftNode::open(
