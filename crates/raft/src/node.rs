@@ -393,6 +393,9 @@ impl RaftNode {
     /// For a leader: records which entries the other members have. They learn it with the next
     /// entries.
     fn note_needs(&self) {
+        if self.handle.roster.is_alone() {
+            return self.handle.kept.set_alone(true);
+        }
         let matched = self.metrics().matched;
         for (member, index) in &matched {
             let next = index.map_or(0, |index| index.0 + 1);

@@ -106,10 +106,16 @@ impl Electorate {
     pub fn new(own: u64, voters: &[u64], placement: &[u64], logged: Vec<BTreeSet<u64>>) -> Self {
         let mut seen = BTreeSet::from([own]);
         let all = placement.iter().chain(logged.iter().flatten()).copied();
+        // Learners that join together would wait for each other's answers.
+        let promoted = if voters.contains(&own) {
+            placement
+        } else {
+            voters
+        };
         Electorate {
             own,
             others: all.filter(|node| seen.insert(*node)).collect(),
-            recorded: [voters, placement].map(|set| set.iter().copied().chain([own]).collect()),
+            recorded: [voters, promoted].map(|set| set.iter().copied().chain([own]).collect()),
             logged,
         }
     }
@@ -145,6 +151,7 @@ mod tests {
         assert!(joining(&[0]).covers_all_quorums(&[0]));
         assert!(!joining(&[0, 1]).covers_all_quorums(&[0]));
         assert!(joining(&[0, 1, 2]).covers_all_quorums(&[0, 2]));
+        assert!(Electorate::new(9, &[0], &[0, 8, 9], Vec::new()).covers_all_quorums(&[0]));
     }
 
     #[test]

@@ -261,7 +261,7 @@ fn leadership_is_handed_over_and_back() {
 }
 
 #[test]
-fn requests_from_non_members_and_foreign_logs_are_refused() {
+fn requests_from_non_members_are_refused() {
     runtime().block_on(async {
         let mut cluster = Cluster::start(7, [0, 1, 2], QUIET).await;
         cluster.write(0).await;
@@ -277,8 +277,5 @@ fn requests_from_non_members_and_foreign_logs_are_refused() {
             assert!(matches!(answer, Err(RaftError::Refused(_))), "{answer:?}");
         }
         cluster.stop_all().await;
-        cluster.options.members = vec![0, 1, 3];
-        let text = std::panic::AssertUnwindSafe(cluster.open(0));
-        assert!(futures::FutureExt::catch_unwind(text).await.is_err());
     });
 }

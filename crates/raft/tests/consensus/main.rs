@@ -6,6 +6,8 @@ mod bring_up;
 mod catch_up;
 mod cluster;
 mod damaged;
+mod group;
+mod membership;
 mod restart;
 mod rollback;
 mod support;

@@ -57,10 +57,15 @@ impl Sink {
             .count()
     }
 
+    /// The events after the first `known` ones.
+    pub fn after(&self, known: usize) -> Vec<ConsensusEvent> {
+        self.events.lock().unwrap()[known..].to_vec()
+    }
+
     /// The events after the first `known` ones; waits until there are any.
     pub async fn since(&self, known: usize) -> Vec<ConsensusEvent> {
         loop {
-            let events = self.events.lock().unwrap()[known..].to_vec();
+            let events = self.after(known);
             if !events.is_empty() {
                 return events;
             }
@@ -146,7 +151,7 @@ pub struct Net {
     /// The turns that they may take, and those that they have asked for, in bytes.
     pub turns: Semaphore,
     pub turns_asked: Mutex<Vec<usize>>,
-    handles: Mutex<BTreeMap<u64, RaftHandle>>,
+    pub handles: Mutex<BTreeMap<u64, RaftHandle>>,
     cut_off: Mutex<BTreeSet<u64>>,
     /// Percentage of messages that are lost.
     pub lost: AtomicU64,
@@ -155,6 +160,31 @@ pub struct Net {
 }
 
 impl Net {
+    pub fn new(seed: u64) -> Arc<Net> {
+        Arc::new(Net {
+            sinks: Mutex::default(),
+            fetches_failing: AtomicU64::new(0),
+            fetches_wait: AtomicBool::new(false),
+            fetches_begun: AtomicU64::new(0),
+            fetches_under_way: AtomicU64::new(0),
+            has_commands: AtomicBool::new(false),
+            turns: Semaphore::new(0),
+            turns_asked: Mutex::default(),
+            handles: Mutex::default(),
+            cut_off: Mutex::default(),
+            lost: AtomicU64::new(0),
+            delay_ms_max: AtomicU64::new(0),
+            random: Mutex::new(Random::new(seed)),
+        })
+    }
+
+    /// The connections of a member whose content is these events.
+    pub fn connect(self: &Arc<Net>, own: u64, sink: &Arc<Sink>) -> Arc<dyn RaftPeers> {
+        self.sinks.lock().unwrap().insert(own, Arc::clone(sink));
+        let net = Arc::clone(self);
+        Arc::new(Way { net, own })
+    }
+
     pub fn cut_off(&self, node: u64) {
         self.cut_off.lock().unwrap().insert(node);
     }
@@ -382,21 +412,6 @@ impl Cluster {
 
     /// Three members that are not running yet.
     pub fn new(disks: [Disk; 3], seed: u64, options: RaftOptions) -> Cluster {
-        let net = Net {
-            sinks: Mutex::default(),
-            fetches_failing: AtomicU64::new(0),
-            fetches_wait: AtomicBool::new(false),
-            fetches_begun: AtomicU64::new(0),
-            fetches_under_way: AtomicU64::new(0),
-            has_commands: AtomicBool::new(false),
-            turns: Semaphore::new(0),
-            turns_asked: Mutex::default(),
-            handles: Mutex::default(),
-            cut_off: Mutex::default(),
-            lost: AtomicU64::new(0),
-            delay_ms_max: AtomicU64::new(0),
-            random: Mutex::new(Random::new(seed)),
-        };
         let members = disks.into_iter().map(|disk| Member {
             disk,
             note: Arc::default(),
@@ -405,7 +420,7 @@ impl Cluster {
             harmed: false,
         });
         Cluster {
-            net: Arc::new(net),
+            net: Net::new(seed),
             options,
             members: members.collect(),
         }
@@ -419,11 +434,8 @@ impl Cluster {
             node_id: node,
             ..self.options.clone()
         };
-        let net = Arc::clone(&self.net);
-        let way = Arc::new(Way { net, own: node });
         member.sink = Arc::default();
-        let sink = Arc::clone(&member.sink);
-        self.net.sinks.lock().unwrap().insert(node, sink);
+        let way = self.net.connect(node, &member.sink);
         let group = log.group(GroupId(1));
         let note = Arc::clone(&member.note);
         let opened = RaftNode::open(options, group, &*note, member.sink.clone(), way);
