@@ -9,8 +9,8 @@ use bytes::Bytes;
 
 use crate::wire::{Reader, put_i64};
 use crate::{
-    BatchRecords, CUT_KEY, CheckpointId, Cut, DecodeError, Epoch, FeatureLevel, Position, Record,
-    Sequence,
+    BatchRecords, CUT_KEY, CheckpointId, Cut, DecodeError, Epoch, FeatureLevel, GROWTH_KEY, Growth,
+    Position, Record, Sequence,
 };
 
 pub use encoder::BatchEncoder;
@@ -143,6 +143,20 @@ impl LogEntry {
 
     /// The cut right before a batch, if it has one; other entries have none.
     pub fn cut(bytes: &[u8]) -> Result<Option<Cut>, DecodeError> {
+        LogEntry::written(bytes, &CUT_KEY, Cut::decode)
+    }
+
+    /// The rise of the partition count in a batch, if it has one; other entries have none.
+    pub fn growth(bytes: &[u8]) -> Result<Option<Growth>, DecodeError> {
+        LogEntry::written(bytes, &GROWTH_KEY, Growth::from_value)
+    }
+
+    /// The value that a batch writes below a key.
+    fn written<T>(
+        bytes: &[u8],
+        wanted: &[u8],
+        decode: fn(&[u8]) -> Result<T, DecodeError>,
+    ) -> Result<Option<T>, DecodeError> {
         let mut records = LogEntry::records(bytes)?;
         let reader = &mut records.writes()?;
         while !reader.is_empty() {
@@ -153,9 +167,9 @@ impl LogEntry {
                 _ => Some(reader.bytes("write value")?),
             };
             // Writes are in key order.
-            if key >= CUT_KEY.as_slice() {
-                let value = value.filter(|_| key == CUT_KEY);
-                return value.map(Cut::decode).transpose();
+            if key >= wanted {
+                let value = value.filter(|_| key == wanted);
+                return value.map(decode).transpose();
             }
         }
         Ok(None)

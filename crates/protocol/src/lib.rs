@@ -20,6 +20,7 @@ mod error;
 mod feature;
 mod feature_level;
 mod fence;
+mod growth;
 mod hierarchy;
 mod ids;
 mod intent;
@@ -50,6 +51,7 @@ pub use error::DecodeError;
 pub use feature::Feature;
 pub use feature_level::{FEATURE_LEVEL_KEY, FeatureLevel, FeatureStatus};
 pub use fence::{FENCE_KEY, Fence};
+pub use growth::{GROWTH_KEY, Growth};
 pub use hierarchy::{Hierarchy, HierarchyDetails, PathEntry};
 pub use ids::{
     CheckpointId, CutId, Epoch, Index, Key, NodeId, OperationReference, PartitionId, Position,

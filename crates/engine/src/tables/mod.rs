@@ -27,6 +27,7 @@ pub mod element_instances;
 pub mod event_triggers;
 pub(crate) mod forms;
 pub mod global_listeners;
+pub mod growth;
 pub mod identity;
 pub(crate) mod inboxes;
 pub mod incidents;
@@ -234,6 +235,8 @@ pub mod prefix {
     pub const BACKUPS: u8 = 83;
     /// Deleted processes that other partitions may still have.
     pub const DRAINING_PROCESSES: u8 = 85;
+    /// The number of partitions after a growth, and the progress of the copy to the new ones.
+    pub const GROWTH: u8 = 87;
     /// The progress of the latest purge.
     pub const PURGE: u8 = 130;
 

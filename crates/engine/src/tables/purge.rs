@@ -12,12 +12,13 @@ use crate::limits::{PURGE_BYTES_MAX, PURGE_KEYS_MAX};
 
 /// Keys are never reused, so a late request of one test cannot affect the next. The other tables
 /// hold agreements with other partitions and with the backup store.
-const KEPT: [u8; 7] = [
+const KEPT: [u8; 8] = [
     prefix::KEYS,
     prefix::CHANNELS,
     prefix::OUTBOX,
     prefix::CHECKPOINT,
     prefix::BACKUPS,
+    prefix::GROWTH,
     prefix::PURGE,
     prefix::IDENTITY_HEAD,
 ];
