@@ -9,10 +9,10 @@ use skep_protocol::{FeatureLevel, Key, PartitionId, Position};
 pub struct EngineConfig {
     /// The partition whose commands it evaluates.
     pub partition: PartitionId,
-    /// Number of partitions in the cluster.
+    /// Number of partitions in the cluster, unless the state counts more after a growth.
     pub partition_count: u32,
-    /// Number of partitions that messages are spread over: the first ones. Less than all if a
-    /// restore has added partitions.
+    /// Number of partitions that messages are spread over: the first ones. Less than all if
+    /// partitions were added.
     pub message_partitions: u32,
     /// Time zone of timers and expressions. Replicas apply the leader's results, so they agree even
     /// if their time zones differ; but then due dates change with the leader.

@@ -471,6 +471,9 @@ fn evaluate(
         p.reject(&first.command, rejection);
         return Ok(());
     }
+    if processors::scale::refuses(p, &first.command)? {
+        return Ok(());
+    }
     banned::lift_for_cancellation(p, &first.command)?;
     step(p, &first.command, subject, watched)?;
     // What a process does by itself needs no permission.
@@ -564,6 +567,7 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         Of::Process(_) => to::process_deletion::process(p, command),
         Of::Checkpoint(_) => to::checkpoint::process(p, command),
         Of::Purge(_) => to::purge::process(p, command),
+        Of::Scale(_) => to::scale::process(p, command),
         Of::Identity(_) => to::identity::process(p, command),
         Of::Clock(_) => to::clock::process(p, command),
         Of::ClusterVariable(_) => to::cluster_variable::process(p, command),

@@ -1,5 +1,15 @@
 //! Limits for the work of one command, each with its reason.
 
+/// Keys that partition 1 reads for one piece of the global state, so that other commands get their
+/// turn.
+pub const PIECE_KEYS_MAX: usize = 2_000;
+
+/// Bytes after which such a piece ends. Its last definition brings a whole resource.
+pub const PIECE_BYTES_MAX: usize = 1 << 20;
+
+/// Partitions after a growth: the highest id that fits into a key.
+pub const GROWN_PARTITIONS_MAX: u32 = 4_095;
+
 /// Keys that a purge deletes in one evaluation, so that its log entry stays small.
 pub const PURGE_KEYS_MAX: usize = 20_000;
 

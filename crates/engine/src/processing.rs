@@ -18,7 +18,7 @@ use crate::definitions::Definitions;
 use crate::hierarchy::{self, Hierarchies};
 use crate::instances::{ElementInstance, Instances};
 use crate::remembered::Remembered;
-use crate::tables::{continuations, keys, tenants};
+use crate::tables::{continuations, growth, keys, tenants};
 use crate::{Context, EngineConfig, Outcome, limits};
 
 pub(crate) use crate::result::Result;
@@ -196,6 +196,16 @@ impl<'a> Processing<'a> {
                 .has_tenants
                 .insert(tenants::are_in_use(self.txn)?),
         })
+    }
+
+    /// The number of partitions: the configured one, or that of a later growth.
+    pub fn partition_count(&mut self) -> Result<u32> {
+        if let Some(known) = self.remembered.partition_count {
+            return Ok(known);
+        }
+        let counted = growth::partition_count(self.txn)?.unwrap_or(0);
+        let count = counted.max(self.config.partition_count);
+        Ok(*self.remembered.partition_count.insert(count))
     }
 
     /// Must accompany every new definition of the current tenant.
@@ -454,6 +464,7 @@ pub(crate) fn recorded(command: &Command) -> RecordValue {
         RecordValue::ProcessInstanceCreation(value) => value.without_past().into(),
         RecordValue::Document(value) => value.for_record().into(),
         RecordValue::Identity(value) => value.for_record().into(),
+        RecordValue::Scale(value) => value.for_record().into(),
         RecordValue::JobBatch(value) => values::JobBatch {
             held: Vec::new(),
             ..value.clone()

@@ -38,6 +38,8 @@ pub(crate) struct Remembered {
     pub has_tenants: Option<bool>,
     /// Whether a purge is running, if that is known.
     pub is_purging: Option<bool>,
+    /// The number of partitions, if it is known.
+    pub partition_count: Option<u32>,
     /// The directory, on partition 1 after its first change.
     pub directory: Option<skep_identity::Directory>,
     /// The listeners of all user tasks, in the order in which they run, once they were needed.

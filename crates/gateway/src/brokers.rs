@@ -186,6 +186,8 @@ pub struct Topology {
     leader_nodes: Vec<NodeId>,
     /// 0 for all.
     message_partitions: u32,
+    /// 0 for all.
+    active_partitions: u32,
     site: SiteRole,
 }
 
@@ -270,6 +272,7 @@ impl Topology {
             replication_factor,
             leaders,
             message_partitions: 0,
+            active_partitions: 0,
             site: SiteRole::Primary,
         }
     }
@@ -285,6 +288,14 @@ impl Topology {
     /// The same with these node ids as members, instead of `0..cluster_size`.
     pub fn with_members(self, members: Vec<u32>) -> Topology {
         Topology { members, ..self }
+    }
+
+    /// The same with another number of partitions that take new instances; 0 for all.
+    pub fn with_active_partitions(self, active_partitions: u32) -> Topology {
+        Topology {
+            active_partitions,
+            ..self
+        }
     }
 
     /// The same for a site with this role.
@@ -337,6 +348,14 @@ impl Topology {
     /// Number of partitions that messages are spread over: the first ones.
     pub fn message_partitions(&self) -> u32 {
         match self.message_partitions {
+            0 => self.partition_count(),
+            count => count.min(self.partition_count()),
+        }
+    }
+
+    /// Number of partitions that take new instances: the first ones. The others are being added.
+    pub fn active_partitions(&self) -> u32 {
+        match self.active_partitions {
             0 => self.partition_count(),
             count => count.min(self.partition_count()),
         }

@@ -60,6 +60,7 @@ pub use commands::batch_items::{item_field, items_of, timer_owner};
 pub use commands::clock::ClockChange;
 pub use commands::feature_gate;
 pub use commands::global_listeners::configure as configure_global_listeners;
+pub use commands::growth::scale_up;
 pub use config::{GatewayConfig, LongPollingConfig};
 pub use documents::{DocumentError, document};
 pub use identity::DirectoryFeed;

@@ -26,6 +26,11 @@ pub const CLIENT_TIMEOUT_MAX: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 /// Pause before a command is sent to the same partition again, as in Zeebe.
 pub const SAME_PARTITION_PAUSE: Duration = Duration::from_millis(10);
 
+/// Pause before a change that a growth holds back is sent again. It may be a large deployment.
+pub const HELD_BACK_PAUSE: Duration = Duration::from_millis(100);
+/// How long partition 1 may take to tell the progress of a growth: longer than an election.
+pub const SCALE_UP_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// Longest wait for the other partitions to apply a change, so that a stalled one does not fail it.
 pub const DISTRIBUTION_WAIT_MAX: Duration = Duration::from_secs(5);
 /// Pause between two checks of that wait. It doubles up to the maximum.

@@ -4,12 +4,14 @@
 //! Dropping any future of this module drops the answer; the command may still be executed.
 
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
-use skep_protocol::{Command, PartitionId, Rejection, ResponseResult};
+use skep_protocol::{Command, PartitionId, Rejection, RejectionType, ResponseResult};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::brokers::{BrokerError, Brokers, Leader};
 use crate::failure::Failure;
-use crate::limits::{SAME_PARTITION_PAUSE, UNKNOWN_RESOURCE_PAUSE, UNKNOWN_RESOURCE_RETRIES};
+use crate::limits::{
+    HELD_BACK_PAUSE, SAME_PARTITION_PAUSE, UNKNOWN_RESOURCE_PAUSE, UNKNOWN_RESOURCE_RETRIES,
+};
 use crate::routing;
 
 /// Sends a command to one partition until its leader answers with an event or a rejection.
@@ -19,12 +21,29 @@ pub async fn on_partition(
     command: &Command,
     deadline: Instant,
 ) -> Result<ResponseResult, Failure> {
-    let mut obstacle = None;
-    let work = send_until_answered(brokers, partition, command, &mut obstacle);
-    match timeout_at(deadline, work).await {
-        Ok(answer) => answer,
-        Err(_) => Err(timed_out(command, partition, obstacle)),
+    let begun = Instant::now();
+    loop {
+        let mut obstacle = None;
+        let work = send_until_answered(brokers, partition, command, &mut obstacle);
+        let Ok(answer) = timeout_at(deadline, work).await else {
+            return Err(timed_out(command, partition, obstacle));
+        };
+        // The refusal must reach the client in time: unlike a timeout, it says that nothing changed.
+        let patience = deadline.saturating_duration_since(begun) / 2;
+        match answer? {
+            Err(rejection)
+                if is_held_back(command, &rejection)
+                    && begun.elapsed() + HELD_BACK_PAUSE < patience => {}
+            answer => return Ok(answer),
+        }
+        sleep(HELD_BACK_PAUSE).await;
     }
+}
+
+/// Whether a change waits until added partitions have their global state.
+fn is_held_back(command: &Command, rejection: &Rejection) -> bool {
+    command.intent.changes_global_state()
+        && rejection.rejection_type == RejectionType::ResourceExhausted
 }
 
 /// The partition for messages with this correlation key, as soon as it can be said.

@@ -58,17 +58,21 @@ pub fn of_message(
 
 /// All partitions with a leader, cyclically from the `start`th on.
 pub fn led(topology: &Topology, start: u32) -> impl Iterator<Item = PartitionId> {
-    let count = topology.partition_count();
+    led_of_first(topology, topology.partition_count(), start)
+}
+
+fn led_of_first(topology: &Topology, count: u32, start: u32) -> impl Iterator<Item = PartitionId> {
     (0..count)
         .map(move |step| PartitionId((start % count + step) % count + 1))
         .filter(|partition| topology.has_leader(*partition))
 }
 
-/// The partitions for a command that is not bound to one: all that have a leader or, if none has,
-/// the first, whose error then explains why.
+/// The partitions for a command that is not bound to one: the active ones that have a leader or,
+/// if none has, the first, whose error then explains why.
 pub fn candidates(topology: &Topology, start: u32) -> impl Iterator<Item = PartitionId> {
-    let nobody_leads = led(topology, 0).next().is_none();
-    led(topology, start).chain(nobody_leads.then_some(DEPLOYMENT_PARTITION))
+    let count = topology.active_partitions();
+    let nobody_leads = led_of_first(topology, count, 0).next().is_none();
+    led_of_first(topology, count, start).chain(nobody_leads.then_some(DEPLOYMENT_PARTITION))
 }
 
 #[cfg(test)]
@@ -121,6 +125,15 @@ mod tests {
         assert_eq!(of_message(&all, "k-0").unwrap(), Some(PartitionId(3)));
         let unknown = Topology::new(Vec::new(), 1, 3, 1);
         assert_eq!(of_message(&unknown, "k-0").unwrap(), None);
+    }
+
+    #[test]
+    fn added_partitions_are_polled_but_get_no_instances_yet() {
+        let growing = topology(4, &[1, 2, 3, 4]).with_active_partitions(2);
+        assert_eq!(numbers(candidates(&growing, 3)), [2, 1]);
+        assert_eq!(numbers(led(&growing, 3)), [4, 1, 2, 3]);
+        let only_new = topology(3, &[3]).with_active_partitions(2);
+        assert_eq!(numbers(candidates(&only_new, 2)), [1]);
     }
 
     #[test]

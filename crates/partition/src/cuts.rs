@@ -234,7 +234,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
     pub(crate) fn others(&self) -> impl Iterator<Item = PartitionId> + use<C, E> {
         let own = self.config.partition;
-        (1..=self.config.partition_count)
+        (1..=self.partition_count())
             .map(PartitionId)
             .filter(move |partition| *partition != own)
     }

@@ -22,7 +22,8 @@ pub enum Role {
 /// Why a replica refuses a request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Refusal {
-    /// This replica is not the leader; the command has not been and will not be executed.
+    /// This replica is not the leader, or leads an added partition that awaits its global state;
+    /// the command has not been and will not be executed.
     NotLeader,
     /// This replica lost the leadership while the command was in flight; it may or may not have
     /// been executed, or may still be.

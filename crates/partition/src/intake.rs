@@ -18,8 +18,20 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.admission = admission;
     }
 
-    /// Moves one command to the front of the queue, if it is the clients' turn.
+    /// Brings the next input that may be evaluated to the front of the queue.
     pub(crate) fn take_admitted(&mut self) {
+        loop {
+            let reserved = self.reservations.len();
+            self.take_one_admitted();
+            if !self.refuse_premature() {
+                return;
+            }
+            self.reservations.truncate(reserved);
+        }
+    }
+
+    /// Moves one command to the front of the queue, if it is the clients' turn.
+    fn take_one_admitted(&mut self) {
         let is_turn = match self.queue.front() {
             None => true,
             Some(Queued::Input {

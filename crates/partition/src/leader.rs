@@ -298,7 +298,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.forget_measured();
         self.own_work = OwnWork::of(continuations::positions(&self.overlay, usize::MAX)?);
         self.find_crash_loops()?;
+        self.read_growth()?;
         self.begin_epoch_of_cuts()?;
+        self.mark_if_added()?;
         self.skip_keys(key_counter)?;
         if self.raise_feature_level() {
             return Ok(());

@@ -41,6 +41,7 @@ mod error;
 mod event_queue;
 mod feature_level;
 mod fence;
+mod growth;
 mod inbox;
 mod intake;
 mod job_offers;

@@ -20,6 +20,7 @@ use crate::cuts::Cuts;
 use crate::due_fronts::DueFronts;
 use crate::feature_level::read_supported;
 use crate::fence::Fences;
+use crate::growth::Grown;
 use crate::job_types::JobTypeNames;
 use crate::job_waiters::JobWaiters;
 use crate::job_waiters::Offer;
@@ -45,7 +46,8 @@ use crate::{
 pub struct ReplicaConfig {
     /// The partition that it replicates.
     pub partition: PartitionId,
-    /// How many partitions the cluster has.
+    /// How many partitions take instances when the replica starts. The state may count more. A
+    /// partition that neither counts is being added, and awaits its global state.
     pub partition_count: u32,
     /// Number of partitions that messages are spread over.
     pub message_partitions: u32,
@@ -133,6 +135,7 @@ pub struct Replica<C, E> {
     pub(crate) channels: Channels,
     pub(crate) cuts: Cuts,
     pub(crate) fences: Fences,
+    pub(crate) grown: Grown,
     /// Crash marker: says what is being evaluated.
     pub(crate) crash_marker: Box<dyn CrashMarker>,
     /// Instances to be banned before anything else is evaluated.
@@ -170,6 +173,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let engine = new_engine(&config);
         let mut replica = Replica {
             fences: Fences::default(),
+            grown: Grown::default(),
             draws: config.seed,
             cuts: Cuts::every(config.cuts),
             config,
@@ -349,19 +353,23 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         }
         self.take_all_admitted();
         for queued in std::mem::take(&mut self.queue) {
-            match queued {
-                Queued::Input {
-                    input: Input::Client { request, .. },
-                    ..
-                } => {
-                    if let Some(request) = request {
-                        self.effects.refuse(request, refusal.clone());
-                    }
+            self.refuse_queued(queued, refusal);
+        }
+    }
+
+    pub(crate) fn refuse_queued(&mut self, queued: Queued, refusal: &Refusal) {
+        match queued {
+            Queued::Input {
+                input: Input::Client { request, .. },
+                ..
+            } => {
+                if let Some(request) = request {
+                    self.effects.refuse(request, refusal.clone());
                 }
-                Queued::Input { .. } => {}
-                Queued::DryRun(dry_run) => {
-                    (dry_run.answer)(Err(refusal.clone()));
-                }
+            }
+            Queued::Input { .. } => {}
+            Queued::DryRun(dry_run) => {
+                (dry_run.answer)(Err(refusal.clone()));
             }
         }
     }

@@ -169,9 +169,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         mut new: VecDeque<Send>,
     ) -> Result<(), ReplicaError> {
         let outbox = skep_engine::outbox(&self.overlay.applied(), target)?;
+        let senders = self.partition_count() as usize;
         let window = self.windows.of(target, self.now);
         window.advance(outbox.clone(), self.now);
-        let senders = self.config.partition_count as usize;
         let length_max = match window.is_probing {
             true => WINDOW_COMMANDS_MIN,
             false => (ENVELOPES_WAITING_MAX / senders).min(WINDOW_COMMANDS_MAX),

@@ -6,7 +6,7 @@
 use bytes::Bytes;
 use prost::Message;
 
-use crate::DecodeError;
+use crate::{DecodeError, Intent, PurgeIntent};
 
 /// Where a partition's state has its latest [`Growth`]. A cluster that never grew has none.
 pub const GROWTH_KEY: [u8; 1] = [87];
@@ -36,5 +36,42 @@ impl Growth {
             return Err(DecodeError::invalid("growth", "its count does not rise"));
         }
         Ok(growth)
+    }
+}
+
+impl Intent {
+    /// Whether a client's command changes what every partition has a copy of. Partition 1 refuses
+    /// such a command with `RESOURCE_EXHAUSTED` while it copies that state to new partitions.
+    pub const fn changes_global_state(self) -> bool {
+        matches!(
+            self,
+            Intent::Deployment(_)
+                | Intent::ResourceDeletion(_)
+                | Intent::Identity(_)
+                | Intent::ClusterVariable(_)
+                | Intent::GlobalListener(_)
+                | Intent::GlobalListenerBatch(_)
+                | Intent::RetryBackoff(_)
+                | Intent::Clock(_)
+                | Intent::Purge(PurgeIntent::Purge)
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_growth_keeps_its_bytes_and_must_rise() {
+        let growth = Growth {
+            partition_count: 5,
+            previous_count: 3,
+        };
+        assert_eq!(growth.to_value(), [8, 5, 16, 3].as_slice());
+        assert_eq!(Growth::from_value(&[8, 5, 16, 3]).unwrap(), growth);
+        for damaged in [&[][..], &[8, 5], &[8, 5, 16], &[8, 3, 16, 3]] {
+            assert!(Growth::from_value(damaged).is_err(), "{damaged:?}");
+        }
     }
 }

@@ -384,6 +384,13 @@ intents! {
     RetryBackoff = 251, "RETRY_BACKOFF", RetryBackoffIntent {
         Update = 0 "UPDATE" command, Updated = 1 "UPDATED" event, Delete = 2 "DELETE" command, Deleted = 3 "DELETED" event,
     }
+    /// The addition of partitions. Zeebe's number for it is that of PURGE here, and its steps differ.
+    Scale = 249, "SCALE", ScaleIntent {
+        ScaleUp = 0 "SCALE_UP" command, ScalingUp = 1 "SCALING_UP" event, ScaledUp = 2 "SCALED_UP" event,
+        Announce = 3 "ANNOUNCE" command, Announced = 4 "ANNOUNCED" event, BeginCopy = 5 "BEGIN_COPY" command,
+        RequestPiece = 6 "REQUEST_PIECE" command, StorePiece = 7 "STORE_PIECE" command, Copied = 8 "COPIED" event,
+        Confirm = 9 "CONFIRM" command, Confirmed = 10 "CONFIRMED" event,
+    }
     /// The deletion of all data, in test mode. Zeebe has no such value type.
     Purge = 253, "PURGE", PurgeIntent {
         Purge = 0 "PURGE" command, Purging = 1 "PURGING" event, Mark = 2 "MARK" command, Continue = 3 "CONTINUE" command,

@@ -20,7 +20,8 @@ pub enum RejectionType {
     ExceededBatchRecordSize = 6,
     /// The caller lacks a permission, or names a tenant that is not its own.
     Forbidden = 7,
-    /// A queue is full, so the client should retry. Only in answers, from feature level 4.
+    /// A queue is full or partitions are being added, so the client should retry.
+    /// Only in answers, from feature level 4.
     ResourceExhausted = 8,
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use skep_engine::tables::identity;
+use skep_engine::tables::{growth, identity};
 use skep_gateway::Brokers;
 use skep_partition::Event;
 use skep_protocol::node_message::SiteRole;
@@ -60,8 +60,11 @@ pub(super) async fn read_local(router: &Router) -> Option<Protection> {
         .iter()
         .filter(|it| it.raft.get().is_some() && it.failure().is_none());
     let answers = join_all(started.map(|partition| async move {
-        let reading = partition.inspect(|replica| identity::fetch(&replica.state, &query()));
-        timeout(ANSWER_TIMEOUT, reading).await.ok()??.ok()
+        let reading = partition.inspect(|replica| match growth::is_awaiting(&replica.state) {
+            Ok(false) => identity::fetch(&replica.state, &query()).ok(),
+            _ => None,
+        });
+        timeout(ANSWER_TIMEOUT, reading).await.ok()??
     }))
     .await;
     answers

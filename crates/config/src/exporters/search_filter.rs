@@ -23,6 +23,7 @@ const OFF_BY_DEFAULT: &[ValueType] = &[
     ValueType::ProcessInstanceResult,
     ValueType::Purge,
     ValueType::RetryBackoff,
+    ValueType::Scale,
     ValueType::TimerUpdate,
 ];
 

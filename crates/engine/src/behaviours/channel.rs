@@ -33,10 +33,10 @@ use crate::tables::channels;
 /// Sends a command to a partition; to this one, as a follow-up command. As in Zeebe, the client's
 /// operation reference is not sent to other partitions.
 pub(crate) fn send(p: &mut Processing, target: PartitionId, command: Command) -> Result<()> {
+    let count = p.partition_count()?;
     assert!(
-        (1..=p.config.partition_count).contains(&target.0),
-        "partition {target} is none of {}",
-        p.config.partition_count
+        (1..=count).contains(&target.0),
+        "partition {target} is none of {count}"
     );
     if target == p.config.partition {
         p.follow_up(command);

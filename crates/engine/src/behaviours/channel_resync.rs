@@ -10,7 +10,7 @@
 use skep_protocol::{ChannelState, EnvelopeBody, PartitionId};
 use skep_state::Read;
 
-use crate::behaviours::channel;
+use crate::behaviours::{channel, growth};
 use crate::limits::{KEYS_SKIPPED_AFTER_LOSS, RESEND_MAX};
 use crate::processing::{Processing, Result};
 use crate::tables::channels::{self, Channel, ChannelLoss};
@@ -101,7 +101,7 @@ pub(crate) fn reconcile(
     let skipped = KEYS_SKIPPED_AFTER_LOSS + p.context.seed % KEYS_SKIPPED_AFTER_LOSS;
     let given = keys::given(p.txn)?.max(p.context.key_floor);
     keys::set_given(p.txn, given + skipped);
-    Ok(())
+    growth::resume(p, source)
 }
 
 /// Moves the outbox above all numbers that either end has used. The receiver sees the gap, and

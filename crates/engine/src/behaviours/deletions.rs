@@ -94,7 +94,7 @@ fn delete_process(
     };
     p.event(key, begins, process.clone());
     if process.drains && !deletion.is_distributed {
-        let count = p.config.partition_count;
+        let count = p.partition_count()?;
         draining_processes::begin(p.txn, key, count, &deletion.instance_history);
     }
     deployments::close_starts_of(p, key)?;

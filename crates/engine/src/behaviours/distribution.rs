@@ -15,11 +15,11 @@ use crate::processing::{Processing, Result};
 use crate::tables::{distributions, processes};
 
 /// All partitions but this one.
-pub(crate) fn others(p: &Processing) -> Vec<PartitionId> {
-    (1..=p.config.partition_count)
+pub(crate) fn others(p: &mut Processing) -> Result<Vec<PartitionId>> {
+    Ok((1..=p.partition_count()?)
         .map(PartitionId)
         .filter(|partition| *partition != p.config.partition)
-        .collect()
+        .collect())
 }
 
 /// The partition that assigned a key, which must be one of ours.

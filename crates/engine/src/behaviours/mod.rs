@@ -26,6 +26,7 @@ pub(crate) mod events;
 pub(crate) mod expressions;
 pub(crate) mod forms;
 pub(crate) mod global_listeners;
+pub(crate) mod growth;
 pub(crate) mod host_names;
 pub(crate) mod incidents;
 pub(crate) mod instance_tree;

@@ -49,7 +49,7 @@ fn create(p: &mut Processing, command: &Command, value: &BatchOperationCreation)
         return Ok(());
     }
     let key = p.next_key()?;
-    let partitions: Vec<PartitionId> = (1..=p.config.partition_count).map(PartitionId).collect();
+    let partitions: Vec<PartitionId> = (1..=p.partition_count()?).map(PartitionId).collect();
     let mut created = value.clone();
     created.batch_operation_key = key.0;
     created.partition_ids = partitions.iter().map(|partition| partition.0).collect();
@@ -63,7 +63,7 @@ fn create(p: &mut Processing, command: &Command, value: &BatchOperationCreation)
     p.event(key, intent, created.clone());
     p.respond(key, intent, created.clone());
     let create = Command::new(key, BatchOperationCreationIntent::Create, created);
-    let others = distribution::others(p);
+    let others = distribution::others(p)?;
     distribution::distribute(p, &create, &others)
 }
 
@@ -162,7 +162,7 @@ fn manage(
     p.respond(operation, done, value.clone());
     // The creation may still be on its way under the operation's own key.
     let distributed = Command::new(p.next_key()?, intent, value.clone());
-    let others = distribution::others(p);
+    let others = distribution::others(p)?;
     distribution::distribute(p, &distributed, &others)?;
     change_part(p, intent, operation)
 }

@@ -27,7 +27,7 @@ pub(crate) enum Received {
 /// that checkpoint before.
 pub(crate) fn receive(p: &mut Processing, envelope: &Envelope) -> Result<Received> {
     let source = envelope.source;
-    if source == p.config.partition || !(1..=p.config.partition_count).contains(&source.0) {
+    if source == p.config.partition || !(1..=p.partition_count()?).contains(&source.0) {
         return Ok(Received::Nothing);
     }
     let level = p.context.feature_level;

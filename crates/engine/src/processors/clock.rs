@@ -58,7 +58,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     if is_distributed {
         return distribution::acknowledge(p, command);
     }
-    let others = distribution::others(p);
+    let others = distribution::others(p)?;
     distribution::distribute(p, &Command::new(key, intent, value), &others)
 }
 

@@ -35,7 +35,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     }
     let distributed = Command::new(key, command.intent, variable.clone());
     apply(p, &distributed, variable);
-    let others = distribution::others(p);
+    let others = distribution::others(p)?;
     distribution::distribute(p, &distributed, &others)
 }
 

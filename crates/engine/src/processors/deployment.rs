@@ -54,7 +54,7 @@ fn create(p: &mut Processing, command: &Command, deployment: &values::Deployment
     // If nothing is new, the other partitions have everything already, or will receive it.
     let others = match deployments::is_empty(&new) {
         true => Vec::new(),
-        false => distribution::others(p),
+        false => distribution::others(p)?,
     };
     let distributed = Command::new(key, DeploymentIntent::Create, new);
     distribution::distribute(p, &distributed, &others)

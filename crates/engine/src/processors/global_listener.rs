@@ -66,7 +66,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     if is_distributed {
         return distribution::acknowledge(p, command);
     }
-    let others = distribution::others(p);
+    let others = distribution::others(p)?;
     distribution::distribute(p, &Command::new(key, intent, listener), &others)
 }
 
@@ -195,6 +195,6 @@ pub(crate) fn configure(p: &mut Processing, command: &Command) -> Result<()> {
         return distribution::acknowledge(p, command);
     }
     let intent = GlobalListenerBatchIntent::Configure;
-    let others = distribution::others(p);
+    let others = distribution::others(p)?;
     distribution::distribute(p, &Command::new(key, intent, batch), &others)
 }

@@ -15,7 +15,7 @@ use skep_state::Read;
 
 use crate::behaviours::{channel, distribution};
 use crate::processing::{Processing, Result};
-use crate::tables::{identity, purge};
+use crate::tables::{growth, identity, purge};
 
 /// Evaluates an IDENTITY command.
 pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
@@ -46,6 +46,10 @@ pub(crate) fn fetch(
 ) -> Result<std::result::Result<Preview, Rejection>> {
     if identity::head(state)?.is_replacing || purge::get(state)?.is_running() {
         let reason = "A restore or a purge is replacing the users and authorizations";
+        return Ok(Err(Rejection::invalid_state(reason)));
+    }
+    if growth::is_awaiting(state)? {
+        let reason = "The partition is new, and has not received the users and authorizations yet";
         return Ok(Err(Rejection::invalid_state(reason)));
     }
     if !query.entries.is_empty()
@@ -132,7 +136,7 @@ fn commit(p: &mut Processing, edit: Edit) -> Result<()> {
             deltas: vec![delta],
             ..Identity::default()
         };
-        for other in distribution::others(p) {
+        for other in distribution::others(p)? {
             channel::send(
                 p,
                 other,

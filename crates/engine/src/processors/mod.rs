@@ -39,6 +39,7 @@ pub(crate) mod process_message_subscription;
 pub(crate) mod purge;
 pub(crate) mod resource_deletion;
 pub(crate) mod retry_backoff;
+pub(crate) mod scale;
 pub(crate) mod secret_reference;
 pub(crate) mod signal;
 pub(crate) mod timer;

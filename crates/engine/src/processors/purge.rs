@@ -112,7 +112,7 @@ fn begin(p: &mut Processing, value: &values::Purge, completed: u64) -> Result<()
         last_key: Key::new(p.config.partition, counter).0,
     };
     p.event(Key::NONE, PurgeIntent::Purging, value_of(&progress));
-    for other in distribution::others(p) {
+    for other in distribution::others(p)? {
         let mut channel = channels::get(p.txn, other)?;
         channel.last_stale = u64::MAX;
         channels::set(p.txn, other, &channel);

@@ -64,6 +64,6 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         ..deletion.clone()
     };
     let distributed = Command::new(key, ResourceDeletionIntent::Delete, distributed);
-    let others = distribution::others(p);
+    let others = distribution::others(p)?;
     distribution::distribute(p, &distributed, &others)
 }

@@ -36,7 +36,8 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     };
     let distributed = Command::new(key, command.intent, policy.clone());
     apply(p, &distributed, &policy);
-    distribution::distribute(p, &distributed, &distribution::others(p))
+    let others = distribution::others(p)?;
+    distribution::distribute(p, &distributed, &others)
 }
 
 fn is_deletion(command: &Command) -> bool {

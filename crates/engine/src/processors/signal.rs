@@ -46,7 +46,7 @@ fn distribute(p: &mut Processing, key: Key, signal: &values::Signal) -> Result<(
         ..signal.clone()
     };
     let distributed = Command::new(key, SignalIntent::Broadcast, distributed);
-    let others = distribution::others(p);
+    let others = distribution::others(p)?;
     distribution::distribute(p, &distributed, &others)
 }
 

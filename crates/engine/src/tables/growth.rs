@@ -5,15 +5,17 @@
 //! - An added partition is marked as awaiting its global state from its first batch until the batch
 //!   that completes the copy.
 
+use prost::Message;
 use skep_protocol::{GROWTH_KEY, Growth};
-use skep_state::{Read, StateError};
+use skep_state::{Read, StateError, TableKey, Txn};
 
-use super::{corrupt, prefix};
+use super::{corrupt, delete, prefix, put, read};
 
 const _: () = assert!(GROWTH_KEY[0] == prefix::GROWTH);
 
-/// Exists, with an empty value, while the partition awaits its global state.
-const AWAITING_KEY: [u8; 2] = [prefix::GROWTH, 1];
+/// Exists while the partition awaits its global state. Its value is the key at which the next piece
+/// begins, and empty before the first.
+pub const AWAITING_KEY: [u8; 2] = [prefix::GROWTH, 1];
 
 /// The latest growth that the partition knows of.
 ///
@@ -47,4 +49,51 @@ pub fn is_awaiting(state: &dyn Read) -> Result<bool, StateError> {
 /// then continues from partition 1's outbox.
 pub fn awaiting_pairs() -> Vec<(Vec<u8>, Vec<u8>)> {
     vec![(AWAITING_KEY.to_vec(), Vec::new())]
+}
+
+/// Marks the partition as awaiting the piece that begins at `from`.
+pub(crate) fn await_piece(txn: &mut dyn Txn, from: &[u8]) {
+    txn.put(&AWAITING_KEY, from.to_vec());
+}
+
+/// The key at which the awaited piece begins; `None` if the partition awaits nothing.
+pub(crate) fn awaited_piece(state: &dyn Read) -> Result<Option<Vec<u8>>, StateError> {
+    Ok(state.peek(&AWAITING_KEY)?.map(|from| from.to_vec()))
+}
+
+/// Marks the global state as complete.
+pub(crate) fn end_waiting(txn: &mut dyn Txn) {
+    txn.delete(&AWAITING_KEY);
+}
+
+/// Stores a growth with a higher count than the latest.
+pub(crate) fn set_latest(txn: &mut dyn Txn, growth: Growth) {
+    txn.put(&GROWTH_KEY, growth.to_value().to_vec());
+}
+
+/// How far the latest growth is; stored only on partition 1, and only while it runs.
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct Progress {
+    /// Old partitions that may not know the count, and new ones that may lack something.
+    #[prost(uint32, repeated, tag = "1")]
+    pub unconfirmed: Vec<u32>,
+    /// New partitions whose last piece has not been sent.
+    #[prost(uint32, repeated, tag = "2")]
+    pub copying: Vec<u32>,
+}
+
+fn progress_key() -> TableKey {
+    TableKey::new(prefix::GROWTH).u8(2)
+}
+
+/// The progress; empty if no growth runs.
+pub(crate) fn progress(state: &dyn Read) -> Result<Progress, StateError> {
+    Ok(read(state, &progress_key())?.unwrap_or_default())
+}
+
+pub(crate) fn set_progress(txn: &mut dyn Txn, progress: &Progress) {
+    match progress.unconfirmed.is_empty() {
+        true => delete(txn, &progress_key()),
+        false => put(txn, &progress_key(), progress),
+    }
 }

@@ -180,14 +180,30 @@ pub(crate) fn bring_back(
         &by_key(Key(definition.process_definition_key)),
         &stored,
     );
-    let key = resource_key(Key(definition.deployment_key), &definition.resource_name);
+    let deployment = Key(definition.deployment_key);
+    use_resource(
+        txn,
+        deployment,
+        &definition.resource_name,
+        &definition.resource,
+    )
+}
+
+/// Counts another definition of a resource, and stores the resource if it is the first.
+pub(crate) fn use_resource(
+    txn: &mut dyn Txn,
+    deployment: Key,
+    resource_name: &str,
+    content: &[u8],
+) -> Result<(), StateError> {
+    let key = resource_key(deployment, resource_name);
     let resource = match read::<Resource>(txn, &key)? {
         Some(kept) => Resource {
             definitions: kept.definitions + 1,
             ..kept
         },
         None => Resource {
-            content: definition.resource.clone(),
+            content: content.to_vec(),
             definitions: 1,
         },
     };

@@ -49,21 +49,26 @@ pub(crate) fn is_of_start_event(subscription: &SignalSubscription) -> bool {
 
 /// Makes the table by owner anew, of a state that has none.
 pub(crate) fn note_owners(txn: &mut dyn Txn) -> Result<(), StateError> {
-    let mut entries = Vec::new();
+    let mut pairs = Vec::new();
     let all = TableKey::new(prefix::SIGNAL_SUBSCRIPTIONS);
     super::scan(txn, &all, |key, value| {
-        let subscription: SignalSubscription = decode(key, value)?;
-        let entry = of_owner(owner(&subscription)).i64(last_field(key).0);
-        let name = Name {
-            signal_name: subscription.signal_name,
-            tenant: tenant_in(key).stored().to_owned(),
-        };
-        entries.push((entry, name));
+        pairs.push((key.to_vec(), value.to_vec()));
         Ok(Visit::Next)
     })?;
-    for (entry, name) in entries {
-        put(txn, &entry, &name);
-    }
+    pairs
+        .iter()
+        .try_for_each(|(key, value)| note_owner(txn, key, value))
+}
+
+/// Adds a pair of the table by name to the table by owner.
+pub(crate) fn note_owner(txn: &mut dyn Txn, key: &[u8], value: &[u8]) -> Result<(), StateError> {
+    let subscription: SignalSubscription = decode(key, value)?;
+    let entry = of_owner(owner(&subscription)).i64(last_field(key).0);
+    let name = Name {
+        signal_name: subscription.signal_name,
+        tenant: tenant_in(key).stored().to_owned(),
+    };
+    put(txn, &entry, &name);
     Ok(())
 }
 

@@ -10,7 +10,7 @@ use super::world::World;
 use crate::tables::{added_partition, prefix};
 
 /// Starts with a message, a signal or a timer.
-const STARTS: &str = r#"<bpmn:message id="message" name="go"/><bpmn:signal id="signal" name="alarm"/>
+pub const STARTS: &str = r#"<bpmn:message id="message" name="go"/><bpmn:signal id="signal" name="alarm"/>
 <bpmn:process id="started" isExecutable="true">
 <bpmn:startEvent id="by-message"><bpmn:messageEventDefinition id="d1" messageRef="message"/></bpmn:startEvent>
 <bpmn:startEvent id="by-signal"><bpmn:signalEventDefinition id="d2" signalRef="signal"/></bpmn:startEvent>
@@ -18,7 +18,7 @@ const STARTS: &str = r#"<bpmn:message id="message" name="go"/><bpmn:signal id="s
 </bpmn:process>"#;
 
 /// Waits for the same signal.
-const LISTENS: &str = r#"<bpmn:signal id="signal" name="alarm"/>
+pub const LISTENS: &str = r#"<bpmn:signal id="signal" name="alarm"/>
 <bpmn:process id="wait" isExecutable="true">
 <bpmn:startEvent id="start"/><bpmn:sequenceFlow id="f1" sourceRef="start" targetRef="catch"/>
 <bpmn:intermediateCatchEvent id="catch"><bpmn:signalEventDefinition id="d" signalRef="signal"/></bpmn:intermediateCatchEvent>
@@ -26,7 +26,7 @@ const LISTENS: &str = r#"<bpmn:signal id="signal" name="alarm"/>
 
 type Pairs = Vec<(Vec<u8>, Vec<u8>)>;
 
-fn table(content: &Content, table: u8) -> Pairs {
+pub fn table(content: &Content, table: u8) -> Pairs {
     let mut pairs = Pairs::new();
     let (from, to) = ([table], [table + 1]);
     let range = KeyRange {

@@ -16,6 +16,7 @@ mod deletion;
 mod deployment;
 mod evaluate;
 mod extended_models;
+mod growth;
 mod message_queues;
 mod messages;
 mod process_side;

@@ -174,12 +174,18 @@ impl World {
     /// again, until nothing is left to do.
     pub fn settle(&mut self) {
         for _ in 0..10_000 {
-            if self.network.is_empty() && !self.evaluate_due() && !self.resend() {
+            if !self.step() {
                 return;
             }
-            self.deliver(1);
         }
         panic!("the partitions do not come to rest");
+    }
+
+    /// Does one step of that. Returns false if nothing was left to do.
+    pub fn step(&mut self) -> bool {
+        let has_work = !self.network.is_empty() || self.evaluate_due() || self.resend();
+        self.deliver(1);
+        has_work
     }
 
     fn evaluate_due(&mut self) -> bool {

@@ -3,7 +3,7 @@
 use skep_protocol::values::{
     ActivateInstruction, Checkpoint, Clock, MappingInstruction, MoveInstruction,
     ProcessInstanceMigration, ProcessInstanceModification, Purge, ResourceDeletion, RetryBackoff,
-    TimerUpdate, VariableInstruction,
+    Scale, TimerUpdate, VariableInstruction,
 };
 
 use super::writer::Object;
@@ -132,6 +132,13 @@ pub(super) fn clock(object: &mut Object<'_>, value: &Clock) {
 
 pub(super) fn purge(object: &mut Object<'_>, value: &Purge) {
     object.number("changeId", value.change_id.cast_signed());
+}
+
+pub(super) fn scale(object: &mut Object<'_>, value: &Scale) {
+    object
+        .number("desiredPartitionCount", value.desired_partition_count)
+        .number("previousPartitionCount", value.previous_partition_count)
+        .number("partitionId", value.partition_id);
 }
 
 pub(super) fn timer_update(object: &mut Object<'_>, value: &TimerUpdate) {

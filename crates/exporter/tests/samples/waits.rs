@@ -1,4 +1,4 @@
-//! Timer updates and retry back-off policies.
+//! Timer updates, retry back-off policies and added partitions.
 
 use skep_protocol::values::*;
 use skep_protocol::*;
@@ -29,8 +29,16 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         policy_key: 9,
         tenant: String::new(),
     };
+    let scale = Scale {
+        desired_partition_count: 5,
+        previous_partition_count: 3,
+        partition_id: 4,
+        unconfirmed: vec![5],
+        ..Scale::default()
+    };
     vec![
         (TimerUpdateIntent::Updated.into(), update.into()),
         (RetryBackoffIntent::Updated.into(), policy.into()),
+        (ScaleIntent::Confirmed.into(), scale.into()),
     ]
 }

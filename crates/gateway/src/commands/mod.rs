@@ -19,6 +19,7 @@ pub mod dry_runs;
 pub mod expressions;
 pub mod feature_gate;
 pub mod global_listeners;
+pub mod growth;
 pub mod incidents;
 pub mod instances;
 pub mod job_results;

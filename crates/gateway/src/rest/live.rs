@@ -19,8 +19,8 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use futures::future::join_all;
-use futures::stream::unfold;
+use futures::StreamExt;
+use futures::stream::{FuturesUnordered, unfold};
 use serde_json::{Value, json};
 use skep_protocol::{Key, PartitionId};
 use skep_query::{Answer as Answered, Changes, Question, Reached};
@@ -32,6 +32,7 @@ use super::older::Older;
 use super::problem::Problem;
 use super::shape::Schemas;
 use crate::access::Caller;
+use crate::brokers::Brokers;
 use crate::limits::{
     CHANGES_AGE_MAX, CHANGES_GUESS, CHANGES_LISTENERS_MAX, CHANGES_PAUSE, CHANGES_SIGN_OF_LIFE,
     CHANGES_WAIT,
@@ -88,9 +89,15 @@ impl Live {
     }
 
     /// What the followers know. The first who listens starts them.
-    fn listen(&self, queries: &Arc<dyn Queries>, partitions: u32) -> watch::Receiver<Vec<Seen>> {
+    fn listen(
+        &self,
+        queries: &Arc<dyn Queries>,
+        brokers: &Arc<dyn Brokers>,
+        partitions: u32,
+    ) -> watch::Receiver<Vec<Seen>> {
         let mut known = lock(&self.followers);
         if let Some(sender) = known.upgrade() {
+            extend(&sender, partitions);
             return sender.subscribe();
         }
         let (sender, receiver) = watch::channel(vec![Seen::default(); partitions as usize]);
@@ -98,7 +105,8 @@ impl Live {
         *known = Arc::downgrade(&sender);
         // It ends when nobody listens any longer, and servers end all who listen.
         let followers = Arc::clone(&self.followers);
-        tokio::spawn(follow_all(followers, sender, Arc::clone(queries)));
+        let (queries, brokers) = (Arc::clone(queries), Arc::clone(brokers));
+        tokio::spawn(follow_all(followers, sender, queries, brokers));
         receiver
     }
 }
@@ -108,19 +116,34 @@ fn lock(followers: &Followers) -> std::sync::MutexGuard<'_, Weak<watch::Sender<V
     followers.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Follows all partitions until nobody listens.
+/// Makes room for added partitions, which may have rows already.
+fn extend(sender: &watch::Sender<Vec<Seen>>, partitions: u32) {
+    sender.send_if_modified(|all| {
+        let added = Seen {
+            changes: 1,
+            behind: None,
+        };
+        let has_grown = all.len() < partitions as usize;
+        all.resize(all.len().max(partitions as usize), added);
+        has_grown
+    });
+}
+
+/// Follows all partitions, also those that are added, until nobody listens.
 async fn follow_all(
     followers: Arc<Followers>,
     sender: Arc<watch::Sender<Vec<Seen>>>,
     queries: Arc<dyn Queries>,
+    brokers: Arc<dyn Brokers>,
 ) {
-    let partitions = 0..sender.borrow().len();
-    let all = partitions.map(|place| follow(place, &sender, &*queries));
-    let following = join_all(all);
-    tokio::pin!(following);
+    let mut following = FuturesUnordered::new();
     loop {
+        extend(&sender, brokers.topology().partition_count());
+        let added = following.len()..sender.borrow().len();
+        following.extend(added.map(|place| follow(place, &sender, &*queries)));
         tokio::select! {
-            _ = &mut following => return,
+            _ = following.next() => return,
+            () = sleep(CHANGES_PAUSE) => continue,
             () = sender.closed() => {}
         }
         let mut known = lock(&followers);
@@ -335,7 +358,9 @@ pub async fn changes(asked: Asked, (): ()) -> Result<Events, Problem> {
     }
     let now = Instant::now();
     Ok(Events(Listener {
-        known: asked.live.listen(&asked.queries, partitions),
+        known: asked
+            .live
+            .listen(&asked.queries, &asked.gateway.brokers, partitions),
         only,
         told: None,
         next: now + FIRST_PAUSE,

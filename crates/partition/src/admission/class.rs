@@ -36,6 +36,7 @@ impl Class {
             | Intent::BatchOperationLifecycleManagement(_)
             | Intent::Clock(_)
             | Intent::RetryBackoff(_)
+            | Intent::Scale(_)
             | Intent::Purge(_) => Class::Control,
             _ => Class::Finish,
         }

@@ -1,5 +1,7 @@
 //! Hooks for the simulator.
 
+use std::cell::Cell;
+
 use skep_engine::{Context, Input};
 use skep_protocol::{Batch, Epoch, Response, Sequence};
 
@@ -24,6 +26,8 @@ pub struct Faults {
     pub drained_kept: bool,
     /// A waiter gets the jobs of all tenants.
     pub tenant_leak: bool,
+    /// An added partition serves clients before it has its global state.
+    pub stale_routing: bool,
 }
 
 /// A batch with the inputs that it was evaluated from.
@@ -58,4 +62,19 @@ pub struct Testkit {
     pub empty: Vec<EmptyBatch>,
     /// Replaces [`crate::limits::DUE_RECHECK_MS`].
     pub due_recheck_ms: Option<i64>,
+}
+
+thread_local! {
+    static STALE_ROUTING: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Plants [`Faults::stale_routing`] in every replica that runs on this thread.
+pub fn plant_stale_routing(is_planted: bool) {
+    STALE_ROUTING.set(is_planted);
+}
+
+impl Testkit {
+    pub(crate) fn routes_stale(&self) -> bool {
+        self.faults.stale_routing || STALE_ROUTING.get()
+    }
 }

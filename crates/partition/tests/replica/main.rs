@@ -11,6 +11,7 @@ mod empty_batches;
 mod feature_level;
 mod fence;
 mod followers;
+mod growth;
 mod job_waiters;
 mod key_floor;
 mod refused;

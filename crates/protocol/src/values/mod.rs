@@ -26,6 +26,7 @@ mod protection;
 mod purge;
 mod resource;
 mod retry_backoff;
+mod scale;
 mod timer_update;
 mod user_task;
 mod variable;
@@ -53,6 +54,7 @@ pub use protection::*;
 pub use purge::*;
 pub use resource::*;
 pub use retry_backoff::*;
+pub use scale::*;
 pub use timer_update::*;
 pub use user_task::*;
 pub use variable::*;
@@ -132,7 +134,7 @@ record_values! {
     BufferedCommand(BufferedCommand), Document(StoredDocument), Purge(Purge),
     ClusterVariable(ClusterVariable), Expression(Expression), SecretReference(SecretReference),
     AsyncRequest(AsyncRequest), GlobalListener(GlobalListener), GlobalListenerBatch(GlobalListenerBatch),
-    TimerUpdate(TimerUpdate), RetryBackoff(RetryBackoff),
+    TimerUpdate(TimerUpdate), RetryBackoff(RetryBackoff), Scale(Scale),
     AgentInstance(AgentInstance), AgentHistory(AgentHistory), Identity(Identity);
     User, Group, Role, Tenant, MappingRule, Authorization: Box<IdentityEntry>
 }

@@ -150,6 +150,11 @@ impl Place {
         Place::open(partition, 2, false, None, 0, log)
     }
 
+    /// Creates the same, with cuts, for a cluster in which only partition 1 is active.
+    pub fn growing(partition: u32, log: &[Bytes]) -> Place {
+        Place::open(partition, 1, false, Some(Duration::from_secs(1)), 0, log)
+    }
+
     fn open(
         partition: u32,
         partition_count: u32,
