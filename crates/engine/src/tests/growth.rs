@@ -82,6 +82,7 @@ fn changes(round: i64) -> Vec<Command> {
         job_type: name.clone(),
         event_types: vec!["all".to_owned()],
         retries: 1,
+        source: values::GlobalListenerSource::Api.into(),
         ..Default::default()
     };
     let configured = values::GlobalListenerBatch {
@@ -240,7 +241,6 @@ fn the_copy_gives_what_a_restore_adds() {
         for id in [3, 4] {
             let waiting = crate::undelivered(world.content(1), PartitionId(id), 99).unwrap();
             let bytes = waiting.iter().map(|it| it.command.value.encoded_len());
-            // The acknowledgement of a piece can be lost while the next request arrives.
             assert!(bytes.max() < Some(2 * PIECE_BYTES_MAX));
         }
     }
@@ -291,11 +291,12 @@ fn a_new_partition_writes_the_events_of_an_old_one() {
 #[test]
 fn global_changes_at_any_point_of_the_copy_arrive_once() {
     let mut held_back = 0;
-    for point in 0..33 {
+    for point in 0..24 {
         let mut world = furnished(point);
+        world.settle();
         let deleted = world.partition(1).keys(ProcessIntent::Created)[1];
         begin(&mut world, 4);
-        for _ in 0..point * 2 {
+        for _ in 0..point * 5 {
             world.step();
         }
         // The draining process leaves partition 1 meanwhile.
@@ -318,7 +319,7 @@ fn global_changes_at_any_point_of_the_copy_arrive_once() {
         let gone = world.partition(1).keys(ProcessIntent::FullyDeleted);
         assert_eq!(gone, [deleted]);
     }
-    assert!((12..33).contains(&held_back), "{held_back}");
+    assert!((12..24).contains(&held_back), "{held_back}");
 }
 
 #[test]
@@ -326,6 +327,7 @@ fn a_purge_waits_for_the_growth_and_keeps_the_count() {
     let purge = command(PurgeIntent::Purge, values::Purge::default());
     for seed in 0..10 {
         let mut world = furnished(seed);
+        world.settle();
         world.client(1, purge.clone()).unwrap();
         world.client(1, model(WAIT)).unwrap();
         begin(&mut world, 3);
@@ -345,6 +347,7 @@ fn a_purge_waits_for_the_growth_and_keeps_the_count() {
 fn a_restore_into_more_partitions_continues_the_copy() {
     for point in 0..15 {
         let mut before = furnished(point);
+        before.settle();
         begin(&mut before, 3);
         for _ in 0..point * 3 {
             before.step();
@@ -492,7 +495,7 @@ fn a_piece_ends_among_the_signal_subscriptions_of_instances() {
 }
 
 #[test]
-fn only_announced_commands_change_global_tables() {
+fn instances_leave_the_global_tables_alone() {
     let mut world = World::new(1, 0);
     for change in changes(0) {
         assert!(change.intent.changes_global_state());

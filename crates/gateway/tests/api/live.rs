@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::support::rest::Rest;
-use crate::support::{Fake, echo};
-use skep_gateway::QueryError;
+use crate::support::{Fake, echo, topology};
+use skep_gateway::{QueryError, Role};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -86,6 +86,19 @@ async fn all_who_listen_are_told_of_a_change() {
             while listening.event().await != changed() {}
         }
     }
+}
+
+#[tokio::test]
+async fn added_partitions_are_followed() {
+    let rest = Rest::start(brokers()).await;
+    let mut listening = Listening::to(&rest, "/v2/changes").await;
+    listening.event().await;
+    let grown = topology(3, &[1, 2, 3], Role::Leader);
+    rest.brokers.set_topology(grown);
+    let path = "/v2/changes?processInstanceKey=6755399441055745";
+    let mut of_added = Listening::to(&rest, path).await;
+    while of_added.event().await != changed() {}
+    listening.event().await;
 }
 
 #[tokio::test]

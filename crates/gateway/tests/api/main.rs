@@ -13,6 +13,7 @@ mod deployed;
 mod directory;
 mod dry_runs;
 mod fuzz;
+mod growth;
 mod grpc;
 mod inactive_site;
 mod job_waits;
