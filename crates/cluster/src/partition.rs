@@ -232,6 +232,7 @@ mod tests {
             cluster_size: 1,
             partitions: 1,
             replication_factor: 1,
+is_recorded: false,
         };
         let view = ClusterView::of_broker(NodeId(0), String::new(), shape, [id], None);
         let (inbox, _receiver) = skep_partition::inbox(FlowControl::default());

@@ -1,5 +1,6 @@
 //! The cluster: its size, the distribution of partitions, and the network between the brokers.
 
+use skep_admin::layout::BROKERS_MAX;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +19,7 @@ pub struct ClusterConfig {
     layout: CurrentLayout,
     /// The failure domain of this broker, over which plans spread the replicas.
     pub zone: Option<String>,
-    /// The network between nodes; `None` if this is the only one.
+    /// The network between nodes; `None` for a single broker whose settings for it are unusable.
     pub internal: Option<InternalConfig>,
     /// Log entries to keep for a replica that is behind, unless they take too much space.
     pub kept_entries_max: u64,
@@ -49,11 +50,14 @@ pub struct InternalConfig {
     pub advertised_port: Option<u16>,
     /// Addresses of other nodes, `host:port`.
     pub contacts: Vec<String>,
+    /// Whether the configuration expects other nodes. Otherwise the port stays closed until the
+    /// cluster grows.
+    pub expects_others: bool,
     /// Its certificate for connections in both directions; `None` if nodes do not use TLS.
     pub tls: Option<TlsConfig>,
 }
 
-const CLUSTER_SIZE_MAX: u64 = skep_admin::layout::BROKERS_MAX as u64;
+const CLUSTER_SIZE_MAX: u64 = BROKERS_MAX as u64;
 /// The greatest number of partitions.
 pub const PARTITIONS_MAX: u64 = skep_admin::layout::PARTITIONS_MAX as u64;
 const HEARTBEAT_MIN: Duration = Duration::from_millis(10);
@@ -133,10 +137,12 @@ fn node_id(source: &Source, size: u32) -> Result<u32, ConfigError> {
         Some((name, number)) if !name.is_empty() => number,
         _ => text.trim(),
     };
-    let node_id = units::integer(number).filter(|node_id| *node_id < size);
+    // A broker beyond the configured ones waits until the cluster adds it.
+    let is_spare = |node_id| node_id < BROKERS_MAX && contacts(source, CONTACTS).is_ok_and(|all| !all.is_empty());
+    let node_id = units::integer(number).filter(|node_id| *node_id < size || is_spare(*node_id));
     node_id.ok_or_else(|| {
         let expected = format!(
-            "less than the number of brokers, {SIZE}, which is {size}: brokers are numbered from 0, and of a name such as skep-0 the number at its end counts"
+            "less than the number of brokers, {SIZE}, which is {size}: brokers are numbered from 0, and of a name such as skep-0 the number at its end counts. A broker that is to be added to a running cluster needs a number below {BROKERS_MAX}, and a member in {CONTACTS}"
         );
         source.wrong(key, &text, &expected)
     })
@@ -181,7 +187,7 @@ fn kept_entries_max(source: &Source) -> Result<u64, ConfigError> {
     })
 }
 
-/// The internal port is open only if another node may need it.
+
 fn internal(source: &Source, size: u32) -> Result<Option<InternalConfig>, ConfigError> {
     let address = internal_address(source)?;
     let port_key = "zeebe.broker.network.internalApi.advertisedPort";
@@ -190,9 +196,7 @@ fn internal(source: &Source, size: u32) -> Result<Option<InternalConfig>, Config
         None => None,
     };
     let contacts = contacts(source, CONTACTS)?;
-    if size == 1 && source.boolean("zeebe.broker.gateway.enable")? {
-        return Ok(None);
-    }
+    let expects_others = size > 1 || !source.boolean("zeebe.broker.gateway.enable")?;
     if size > 1 && contacts.is_empty() {
         return Err(ConfigError::Incomplete(format!(
             "{SIZE} is {size}, but this broker does not know where the others are: set {CONTACTS} (ZEEBE_BROKER_CLUSTER_INITIALCONTACTPOINTS) to the \
@@ -204,13 +208,12 @@ fn internal(source: &Source, size: u32) -> Result<Option<InternalConfig>, Config
         Some(host) => host,
         None => source.text("zeebe.broker.network.advertisedHost")?,
     };
-    Ok(Some(InternalConfig {
-        address,
-        advertised_host,
-        advertised_port,
-        contacts,
-        tls: TlsConfig::from_source(source, &TlsKeys::of_zeebe("zeebe.broker.network"))?,
-    }))
+    let tls = match TlsConfig::from_source(source, &TlsKeys::of_zeebe("zeebe.broker.network")) {
+        // Earlier releases did not read these settings. The port never opens without them.
+        Err(_) if !expects_others && contacts.is_empty() => return Ok(None),
+        tls => tls?,
+    };
+    Ok(Some(InternalConfig { address, advertised_host, advertised_port, contacts, expects_others, tls }))
 }
 
 fn internal_address(source: &Source) -> Result<SocketAddr, ConfigError> {

@@ -26,6 +26,7 @@
 //! before-restore/{id}/   what was there before, until an operator lets it go
 //! ```
 
+use std::collections::BTreeSet;
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -145,6 +146,25 @@ impl DataDir {
     /// Whether there is any data of a partition except its log.
     pub fn has(&self, partition: u32) -> bool {
         self.has_store(partition) || self.begun(partition).exists()
+    }
+
+    /// The partitions that have a file or directory here.
+    pub fn listed_partitions(&self) -> BTreeSet<u32> {
+        self.partition_entries().map(|(id, _)| id).collect()
+    }
+
+    fn partition_entries(&self) -> impl Iterator<Item = (u32, PathBuf)> {
+        let entries = fs::read_dir(self.path.join(crate::generation::PARTITIONS));
+        entries.into_iter().flatten().flatten().filter_map(|entry| {
+            let id = entry.file_name().to_str()?.split('.').next()?.parse().ok()?;
+            Some((id, entry.path()))
+        })
+    }
+
+    /// Deletes everything of a stopped replica except its log and its index. It can be repeated.
+    pub fn remove_partition(&self, partition: u32) -> Result<(), RestoreError> {
+        let mut own = self.partition_entries().filter(|(id, _)| *id == partition);
+        own.try_for_each(|(_, path)| remove_synced(&path))
     }
 
     /// Whether a partition has a store, complete or not.

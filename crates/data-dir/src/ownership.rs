@@ -20,6 +20,8 @@ use tracing::warn;
 use crate::error::OpenError;
 use crate::{DataDir, EmptyStart, Owner, OwnerError};
 
+const RESIZE_HINT: &str = ". To resize the cluster, start it with its former numbers, and run 'skep cluster scale'";
+
 /// A data directory that belongs to this broker.
 pub struct Ownership {
     directory: PathBuf,
@@ -34,6 +36,8 @@ struct Found {
     owner: Option<Owner>,
     /// Number of partitions of the cluster that was restored into it.
     restored: Option<u32>,
+    /// Whether the layout comes from the cluster record, and not from the configuration.
+    is_recorded: bool,
     /// Partitions with any data.
     there: BTreeSet<u32>,
     /// Partitions that an operator allows to start empty.
@@ -44,8 +48,7 @@ struct Found {
 /// configuration. A broker of a larger cluster starts in any case and informs the others.
 pub fn open_owned(config: &BrokerConfig) -> Result<DataDir, OpenError> {
     let data = DataDir::open(&config.data.directory)?;
-    if config.cluster.size() == 1 {
-        Ownership::establish(&data, config)?;
+    if config.cluster.size() == 1 { Ownership::establish(&data, config)?;
     }
     Ok(data)
 }
@@ -152,6 +155,15 @@ impl Ownership {
         self.note(|owner| &mut owner.begun, partitions);
     }
 
+    /// Records that the data of a partition is about to be deleted.
+    pub fn note_removed(&self, partition: u32) {
+        let _writing = self.writing();
+        let mut owner = self.owner();
+        if owner.begun.remove(&partition) {
+            self.save(&owner);
+        }
+    }
+
     /// Records that these partitions of the cluster have had a leader.
     pub fn note_led(&self, partitions: impl IntoIterator<Item = u32>) {
         self.note(|owner| &mut owner.led, partitions);
@@ -185,6 +197,10 @@ impl Ownership {
             let others = chosen.voters().filter(|(node, _)| *node != new.node_id);
             new.others = others.map(|(node, id)| (node, id.to_owned())).collect();
             new.led.extend(&chosen.led_partitions);
+            let layout = chosen.layout();
+            (new.cluster_size, new.partitions_count) = (layout.size(), layout.partition_count());
+            new.replication_factor = layout.replication_factor;
+            new.kept = layout.partitions_of(new.node_id);
         }
         new.record = record;
         new.write(&self.directory)?;
@@ -245,21 +261,16 @@ fn configured(config: &BrokerConfig) -> Owner {
 }
 
 fn look(data: &DataDir, wanted: &Owner) -> Result<Found, RestoreError> {
-    let entries = match std::fs::read_dir(data.path().join("partitions")) {
-        Ok(entries) => entries.filter_map(Result::ok).collect(),
-        Err(_) => Vec::new(),
-    };
-    let numbers = entries.iter().filter_map(|entry| {
-        let name = entry.file_name();
-        let number = name.to_str()?.split('.').next()?;
-        number.parse::<u32>().ok()
-    });
-    let there = numbers.filter(|partition| data.has(*partition)).collect();
+    let mut there = data.listed_partitions();
+    there.retain(|partition| data.has(*partition));
+    let owner = Owner::read(data.path())?;
+    let has_record = owner.iter().any(|it| it.record.chosen.is_some());
     let mut begin_empty = wanted.kept.clone();
     begin_empty.retain(|partition| data.begins_empty(*partition).exists());
     Ok(Found {
-        owner: Owner::read(data.path())?,
-        restored: data.restored().map(|marker| marker.partition_count),
+        is_recorded: has_record || crate::read_layout(data.path())?.is_some(),
+owner,
+restored: data.restored().map(|marker| marker.partition_count),
         there,
         begin_empty,
     })
@@ -268,6 +279,16 @@ fn look(data: &DataDir, wanted: &Owner) -> Result<Found, RestoreError> {
 /// What differs, worded to follow "the data directory".
 fn difference(found: &Found, wanted: &Owner, is_alone: impl Fn(&u32) -> bool) -> Option<String> {
     let configured = described(wanted);
+    if let Some(owner) = &found.owner
+        && found.is_recorded
+    {
+        // The layout changes while the broker is down, too.
+        let is_own = (&owner.cluster, owner.node_id) == (&wanted.cluster, wanted.node_id);
+        let (node_id, cluster) = (wanted.node_id, &wanted.cluster);
+        return (!is_own).then(|| {
+            format!("belongs to {}; configured is nodeId {node_id} of cluster '{cluster}'", described(owner))
+        });
+    }
     if let Some(owner) = &found.owner {
         let whose = |one: &Owner| Owner {
             begun: BTreeSet::new(),
@@ -280,7 +301,9 @@ fn difference(found: &Found, wanted: &Owner, is_alone: impl Fn(&u32) -> bool) ->
         };
         if whose(owner) != whose(wanted) {
             let theirs = described(owner);
-            return Some(format!("belongs to {theirs}; configured is {configured}"));
+            let is_resized = (&owner.cluster, owner.node_id) == (&wanted.cluster, wanted.node_id);
+            let hint = if is_resized { RESIZE_HINT } else { "" };
+            return Some(format!("belongs to {theirs}; configured is {configured}{hint}"));
         }
     }
     if let Some(count) = found.restored

@@ -14,7 +14,7 @@ use crate::connection::Connection;
 use crate::handshake::{self, Refusal};
 use crate::hello::{INQUIRY_INCARNATION, Identity, Mismatch};
 use crate::limits::{ADDRESSES_MAX, HANDSHAKE_TIMEOUT, REDIAL_MAX, REDIAL_MIN};
-use crate::node::{Shared, Stream, converse};
+use crate::node::{FirstDial,Shared, Stream, converse};
 use crate::peers::Presence;
 use crate::security;
 
@@ -35,6 +35,7 @@ impl Addresses {
 pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_contact: bool) {
     let mut pause = REDIAL_MIN;
     let mut complaint = None;
+let mut attempt = is_contact.then(|| FirstDial(&shared));
     // Whether this address has made the node wait.
     let mut is_awaited = false;
     // The node behind the address, once it is known.
@@ -43,7 +44,8 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
         // Do not dial a node that has connected to this one: a new connection would replace the one
         // in use.
         if let Some(node) = node.or_else(|| shared.peers.at(&address)) {
-            shared.peers.disconnected(node).await;
+            attempt = None;
+shared.peers.disconnected(node).await;
         }
         match shared.peers.presence() {
             Presence::Withdrawn => return,
@@ -61,7 +63,7 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
             shared.peers.set_presence(Presence::Member);
         }
         match dialled {
-            Err(Refusal::Mismatch(_, peer)) if is_contact && shared.own.is_twin_of(&peer) => {
+            Err(Refusal::Mismatch(_, peer)) if is_contact && shared.identity().is_twin_of(&peer) => {
                 return withdraw(&shared, &address, peer).await;
             }
             // It was dialled only because a cloned machine advertises the original's address.
@@ -69,7 +71,7 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
             Ok((stream, connection)) => {
                 (pause, complaint) = (REDIAL_MIN, None);
                 node = Some(connection.peer.node);
-                converse(&shared, stream, Arc::new(connection)).await;
+                converse(&shared, stream, Arc::new(connection), attempt.take()).await;
             }
             Err(Refusal::Mismatch(Mismatch::Itself, _)) => return,
             Err(Refusal::Connected(peer)) => {
@@ -82,8 +84,8 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
                 pause = (pause * 2).min(REDIAL_MAX);
             }
         }
-        is_contact = false;
-        sleep(pause).await;
+        (is_contact, attempt) = (false, None);
+sleep(pause).await;
     }
 }
 
@@ -129,7 +131,7 @@ async fn inquire(shared: &Shared, address: &str) -> Option<Bytes> {
     let mut stream = connect(shared, address).await.ok()?;
     let own = Identity {
         incarnation: INQUIRY_INCARNATION,
-        ..shared.own.clone()
+        ..shared.identity()
     };
     handshake::dial(&mut stream, &own).await.err()?;
     handshake::introduction(&mut stream).await
@@ -138,7 +140,7 @@ async fn inquire(shared: &Shared, address: &str) -> Option<Bytes> {
 async fn dial(shared: &Shared, address: &str) -> Result<(Stream, Connection), Refusal> {
     let attempt = async {
         let mut stream = connect(shared, address).await?;
-        let dialled = handshake::dial(&mut stream, &shared.own).await;
+        let dialled = handshake::dial(&mut stream, &shared.identity()).await;
         if let Err(refusal @ Refusal::Mismatch(reason, peer)) = &dialled
             && refusal.is_introduced()
         {

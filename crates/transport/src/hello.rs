@@ -11,6 +11,8 @@ const DRILL_MAGIC: &[u8; 8] = b"SKEPDRIL";
 /// Ends the cluster name of a drill's nodes.
 pub const DRILL_SUFFIX: &str = " (drill)";
 const VERSION: u16 = 1;
+/// The tagged field 1 with the value true, which earlier releases skip.
+const IS_RECORDED: [u8; 2] = [8, 1];
 
 /// Standalone gateways draw random node ids from here on; brokers have lower ones.
 pub const GATEWAY_MIN: NodeId = NodeId(1 << 31);
@@ -21,8 +23,8 @@ pub const STANDBY_INCARNATION: [u8; 16] = *b"skep-standby-001";
 /// The incarnation in the hello of a broker that only wants the other one's introduction.
 pub(crate) const INQUIRY_INCARNATION: [u8; 16] = *b"skep-inquiry-001";
 
-/// Size of the cluster, which must be configured alike on all brokers. A gateway sends zeros, and
-/// learns it from the brokers.
+/// Size of the cluster, which must be configured alike on all brokers until it is recorded. A
+/// gateway sends zeros, and learns it from the brokers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Shape {
     /// Number of brokers.
@@ -31,6 +33,25 @@ pub struct Shape {
     pub partitions: u32,
     /// Replicas of each partition.
     pub replication_factor: u32,
+    /// Whether it comes from the cluster record, so that no configuration counts any more.
+    pub is_recorded: bool,
+}
+
+impl Shape {
+    /// Whether brokers with these shapes can belong to one cluster.
+    pub fn agrees_with(self, other: Shape) -> bool {
+        self == other || self.is_recorded || other.is_recorded
+    }
+}
+
+impl std::fmt::Display for Shape {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            f,
+            "clusterSize {}, partitionsCount {} and replicationFactor {}",
+            self.cluster_size, self.partitions, self.replication_factor
+        )
+    }
 }
 
 /// Identity of a node.
@@ -44,7 +65,7 @@ pub struct Identity {
     pub cluster: String,
     /// Origin of its data: the id of the last restore, or zeros if there was none.
     pub incarnation: [u8; 16],
-    /// Its configured cluster size.
+    /// The size of its cluster.
     pub shape: Shape,
     /// Address for other nodes, `host:port`; empty if they cannot dial it.
     pub address: String,
@@ -88,7 +109,7 @@ pub(crate) enum Mismatch {
     )]
     Role(NodeId),
     #[error(
-        "node {node} is configured for {theirs:?}, this one for {ours:?}; clusterSize, partitionsCount and replicationFactor must be the same on every node"
+        "node {node} is configured for {theirs}, this one for {ours}; clusterSize, partitionsCount and replicationFactor must be the same on every node. A running cluster is resized with 'skep cluster scale'"
     )]
     Shape {
         node: NodeId,
@@ -98,9 +119,7 @@ pub(crate) enum Mismatch {
     /// Refused by the node's handler, for this reason.
     #[error("{0}")]
     Data(String),
-    #[error("it calls itself node {node}, but the cluster has {size} nodes, numbered from 0")]
-    NoSuchNode { node: NodeId, size: u32 },
-}
+    }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum HelloError {
@@ -138,8 +157,7 @@ impl Identity {
     /// Whether the other brokers would take `peer` for this one.
     pub(crate) fn is_twin_of(&self, peer: &Identity) -> bool {
         self.life != peer.life
-            && (self.node, self.incarnation, self.shape)
-                == (peer.node, peer.incarnation, peer.shape)
+            && (self.node, self.incarnation) == (peer.node, peer.incarnation) && self.shape.agrees_with(peer.shape)
             && self.cluster == peer.cluster
     }
 
@@ -163,13 +181,9 @@ impl Identity {
             // A gateway has no data, and its configuration has no cluster size.
             return Ok(());
         }
-        if peer.shape != self.shape {
+        if !peer.shape.agrees_with(self.shape) {
             let (theirs, ours) = (peer.shape, self.shape);
             return Err(Mismatch::Shape { node, theirs, ours });
-        }
-        if node.0 >= self.shape.cluster_size {
-            let size = self.shape.cluster_size;
-            return Err(Mismatch::NoSuchNode { node, size });
         }
         if peer.incarnation != self.incarnation {
             if [peer.incarnation, self.incarnation].contains(&STANDBY_INCARNATION) {
@@ -195,6 +209,9 @@ impl Identity {
             let length = u8::try_from(text.len()).expect("checked when the transport was started");
             out.put_u8(length);
             out.put_slice(text.as_bytes());
+        }
+        if self.shape.is_recorded {
+            out.put_slice(&IS_RECORDED);
         }
         out.put_u32_le(crc32c::crc32c(&out));
         out.freeze()
@@ -234,19 +251,16 @@ fn take(bytes: &mut Bytes) -> Option<Identity> {
     let life = bytes.try_get_u64_le().ok()?;
     let mut incarnation = [0; 16];
     bytes.try_copy_to_slice(&mut incarnation).ok()?;
+    let (cluster_size, partitions) = (bytes.try_get_u32_le().ok()?, bytes.try_get_u32_le().ok()?);
+    let replication_factor = bytes.try_get_u32_le().ok()?;
+    let (cluster, address) = (take_text(bytes)?, take_text(bytes)?);
     let shape = Shape {
-        cluster_size: bytes.try_get_u32_le().ok()?,
-        partitions: bytes.try_get_u32_le().ok()?,
-        replication_factor: bytes.try_get_u32_le().ok()?,
+        cluster_size,
+        partitions,
+        replication_factor,
+        is_recorded: bytes.starts_with(&IS_RECORDED),
     };
-    Some(Identity {
-        node,
-        life,
-        incarnation,
-        shape,
-        cluster: take_text(bytes)?,
-        address: take_text(bytes)?,
-    })
+    Some(Identity { node, life, incarnation, shape, cluster, address })
 }
 
 fn take_text(bytes: &mut Bytes) -> Option<String> {
@@ -275,6 +289,7 @@ mod tests {
                 cluster_size: 3,
                 partitions: 4,
                 replication_factor: 2,
+is_recorded: false,
             },
             address: "host:26502".to_owned(),
         }

@@ -1,5 +1,6 @@
 //! A node's transport: all its connections.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -12,6 +13,7 @@ use skep_tls::{HANDSHAKE_TURN, HandshakeSlots, Network, NewConnections, Sockets}
 use tokio::task::JoinSet;
 use tracing::{debug, info, warn};
 
+use crate::hello::Shape;
 use crate::connection::Connection;
 use crate::dial::{Addresses, keep_connected, within};
 use crate::frame::Channel;
@@ -81,13 +83,25 @@ pub(crate) type Stream = skep_tls::Connection;
 pub(crate) struct Shared {
     pub network: Network,
     pub own: Identity,
-    pub security: Option<Security>,
+/// Replaces that of `own`.
+pub shape: Mutex<Shape>,
+/// The contact points whose first dial has not ended.
+pub untried_contacts: AtomicUsize,
+pub security: Option<Security>,
     pub peers: Peers,
     pub addresses: Addresses,
     pub handler: Arc<dyn Handler>,
 }
 
 impl Shared {
+    /// This node's identity at present.
+    pub fn identity(&self) -> Identity {
+        Identity {
+            shape: *self.shape.lock().unwrap_or_else(PoisonError::into_inner),
+            ..self.own.clone()
+        }
+    }
+
     pub fn tell_refused(&self, refusal: &Refusal) {
         match refusal {
             Refusal::Mismatch(Mismatch::Itself | Mismatch::Drill, _) => {}
@@ -126,7 +140,9 @@ impl Transport {
         let shared = Arc::new(Shared {
             network,
             peers: Peers::new(own.node, Arc::clone(&handler)),
-            own,
+shape: Mutex::new(own.shape),
+untried_contacts: AtomicUsize::new(0),
+own,
             security,
             addresses: Addresses::default(),
             handler,
@@ -148,7 +164,8 @@ impl Transport {
         }
         let shared = &transport.shared;
         for contact in contacts.iter().filter(|one| shared.addresses.learn(one)) {
-            transport.spawn(keep_connected(Arc::clone(shared), contact.clone(), true));
+            shared.untried_contacts.fetch_add(1, Ordering::Relaxed);
+transport.spawn(keep_connected(Arc::clone(shared), contact.clone(), true));
         }
         Ok(transport)
     }
@@ -167,6 +184,16 @@ impl Transport {
                 false,
             ));
         }
+    }
+
+    /// Sets the shape for future handshakes.
+    pub fn set_shape(&self, shape: Shape) {
+        *self.shared.shape.lock().unwrap_or_else(PoisonError::into_inner) = shape;
+    }
+
+    /// Whether each contact point has been connected, or has failed once.
+    pub fn has_tried_contacts(&self) -> bool {
+        self.shared.untried_contacts.load(Ordering::Relaxed) == 0
     }
 
     /// Whether this broker has met its twin, and joins nobody.
@@ -258,7 +285,7 @@ async fn listen(
                 shared.tell_refused(refusal);
             }
             match accepted {
-                Ok((stream, connection)) => converse(&shared, stream, connection.into()).await,
+                Ok((stream, connection)) => converse(&shared, stream, connection.into(), None).await,
                 Err(Refusal::Connected(_) | Refusal::Mismatch(Mismatch::Itself, _)) => {}
                 Err(Refusal::Mismatch(_, peer)) if peer.incarnation == INQUIRY_INCARNATION => {}
                 Err(Refusal::Io(error)) => debug!(%error, "a connection failed during its handshake"),
@@ -276,7 +303,7 @@ async fn accept(shared: &Shared, stream: Stream) -> Result<(Stream, Connection),
     let attempt = async {
         let mut stream = security::accepted(shared.security.as_ref(), stream).await?;
         let payload = shared.handler.handshake_payload();
-        match handshake::accept(&mut stream, &shared.own, &shared.peers, &payload).await {
+        match handshake::accept(&mut stream, &shared.identity(), &shared.peers, &payload).await {
             Ok(connection) => Ok((stream, connection)),
             Err(refusal) => {
                 if refusal.is_introduced() {
@@ -295,10 +322,11 @@ async fn accept(shared: &Shared, stream: Stream) -> Result<(Stream, Connection),
 }
 
 /// Runs a connection until it ends.
-pub(crate) async fn converse(shared: &Shared, stream: Stream, connection: Arc<Connection>) {
+pub(crate) async fn converse(shared: &Shared, stream: Stream, connection: Arc<Connection>, attempt: Option<FirstDial<'_>>) {
     if !shared.peers.begin(&connection) {
         return;
     }
+    drop(attempt);
     let (node, address) = (connection.peer.node.0, connection.peer.address.as_str());
     info!(node, address, "connected");
     let _end = End(shared, &connection);
@@ -313,6 +341,15 @@ pub(crate) async fn converse(shared: &Shared, stream: Stream, connection: Arc<Co
         }
     };
     info!(node, reason = %ended, "disconnected");
+}
+
+/// Counts a contact point as tried when it is dropped.
+pub(crate) struct FirstDial<'a>(pub &'a Shared);
+
+impl Drop for FirstDial<'_> {
+    fn drop(&mut self) {
+        self.0.untried_contacts.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 /// Reasons that have been logged.

@@ -8,7 +8,7 @@ mod writing;
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -55,7 +55,7 @@ pub struct OwnedStore {
     store: BlobRef,
     clock: Arc<dyn Clock>,
     cluster: String,
-    cluster_size: u32,
+    cluster_size: AtomicU32,
     place: String,
     directory: PathBuf,
     restored: Option<Restored>,
@@ -118,7 +118,7 @@ impl OwnedStore {
             store,
             clock: Arc::new(SystemClock),
             cluster: line(cluster),
-            cluster_size,
+            cluster_size: cluster_size.into(),
             place: place(data),
             directory: data.to_owned(),
             restored: marker.map(|marker| Restored {
@@ -160,6 +160,15 @@ impl OwnedStore {
         }
     }
 
+    fn cluster_size(&self) -> u32 {
+        self.cluster_size.load(Ordering::Relaxed)
+    }
+
+    /// Notes that the cluster has another number of brokers.
+    pub fn set_cluster_size(&self, size: u32) {
+        self.cluster_size.store(size, Ordering::Relaxed);
+    }
+
     /// The comparison of the broker's logs with this store.
     pub fn continuity(&self) -> Arc<Continuity> {
         Arc::clone(&self.continuity)
@@ -194,7 +203,7 @@ impl OwnedStore {
         let restored = self
             .restored
             .as_ref()
-            .filter(|_| self.cluster_size > 1 && !self.can_rejoin)?;
+            .filter(|_| self.cluster_size() > 1 && !self.can_rejoin)?;
         let key = self.key()?;
         self.unproven_owner().await.ok()??;
         let recorded = Recorded::read(&*self.store, self.clock.now_ms(), &RetryPolicy::never())
@@ -215,7 +224,7 @@ impl OwnedStore {
     /// Whether the other brokers may still name the timeline differently. A single broker's token
     /// becomes the key of its log.
     pub fn is_timeline_provisional(&self) -> bool {
-        self.cluster_size > 1 && self.key().is_none()
+        self.cluster_size() > 1 && self.key().is_none()
     }
 
     fn name_timeline(&self, number: u32, log: &str) {
@@ -439,7 +448,7 @@ impl OwnedStore {
             is_forced: false,
             branch_key: self.branch_key(),
             cluster: &self.cluster,
-            cluster_size: self.cluster_size,
+            cluster_size: self.cluster_size(),
             place: &self.place,
             is_place_unique: !is_pod(),
             key: self.key(),

@@ -27,6 +27,7 @@ fn broker() -> (LocalPartitions, Receiver) {
         cluster_size: 1,
         partitions: 1,
         replication_factor: 1,
+is_recorded: false,
     };
     let view = ClusterView::of_broker(NodeId(0), String::new(), shape, [ID], None);
     let (inbox, receiver) = inbox(FlowControl::default());

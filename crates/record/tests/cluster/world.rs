@@ -92,7 +92,7 @@ impl World {
         let own = Identity {
             node,
             directory: Some(volume.id.clone()),
-            cluster_size: self.size,
+            first_members: (0..self.size).collect(),
         };
         let host = Arc::new(Broker { world, node, id });
         let register = Arc::new(Register::new(own, volume.state.clone(), host, id));
