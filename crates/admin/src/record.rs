@@ -120,6 +120,19 @@ pub struct Switches {
     pub exporting: ExportingSwitch,
     /// The directives for single exporters.
     pub exporters: Directives,
+    /// How databases know a cluster that began as a single broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub origin: Option<ExportOrigin>,
+}
+
+/// The id under which a single broker exports. Of two values, the lesser is the earlier, and counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ExportOrigin {
+    /// When it was recorded, in epoch milliseconds.
+    pub since_ms: u64,
+    /// The id.
+    pub id: u64,
 }
 
 /// The latest pause or resumption. Of two values, the greater is the later.

@@ -20,11 +20,11 @@ mod tests;
 mod worker;
 
 use std::path::PathBuf;
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 pub use skep_admin::ArchiveProgress;
-use skep_config::{BrokerConfig, ContinuousConfig};
+use skep_config::{BrokerConfig, ClusterConfig, ContinuousConfig};
 use skep_data_dir::DataDir;
 use skep_partition::{Inbox, Inspection};
 use skep_protocol::node_message::ExporterStatus;
@@ -80,7 +80,6 @@ pub struct ArchiveStats {
 /// The journals of a node's partitions.
 pub struct Journals {
     running: Mutex<Vec<Running>>,
-    held_bytes_max: OnceLock<u64>,
     in_memory: Arc<Semaphore>,
 }
 
@@ -88,7 +87,6 @@ impl Default for Journals {
     fn default() -> Journals {
         Journals {
             running: Mutex::default(),
-            held_bytes_max: OnceLock::new(),
             in_memory: Arc::new(Semaphore::new(SEGMENTS_IN_MEMORY)),
         }
     }
@@ -98,6 +96,9 @@ struct Running {
     partition: PartitionId,
     log: Log,
     position: PathBuf,
+    cluster: ClusterConfig,
+    /// The index before which the leader has reported all entries as archived.
+    heard_end: AtomicU64,
     control: Arc<Control>,
     shown: Arc<Shown>,
     thread: Option<Thread>,
@@ -106,6 +107,8 @@ struct Running {
 
 impl Running {
     fn progress(&self) -> ArchiveProgress {
+        let partitions = self.cluster.layout().partition_count();
+        self.shown.lag().set_partition_count(partitions);
         let lag_ms = self.shown.lag_ms(&self.log);
         ArchiveProgress {
             lag_ms: match self.control.told().leads {
@@ -143,7 +146,7 @@ impl Journals {
         data: &DataDir,
         subscribers: &mut Subscribers,
     ) {
-        let held = *self.held_bytes_max.get_or_init(|| held_bytes_max(config));
+        let held = held_bytes_max(config);
         let control = Arc::<Control>::default();
         let notified = Arc::clone(&control);
         let listener = Box::new(move |_, length| notified.count(length));
@@ -152,6 +155,8 @@ impl Journals {
             partition,
             log: Log(subscribers.subscribe(Retention::Bytes(held), listener)),
             position: data.partition(partition.0).with_extension("archived"),
+            cluster: config.cluster.clone(),
+            heard_end: AtomicU64::new(0),
             control,
             shown: Arc::new(Shown::new(lag)),
             thread: None,
@@ -239,7 +244,13 @@ impl Journals {
                 sequence: Sequence(0),
                 position: Position(position),
             };
-            all.push(status(TOLD_AS, one.log.0.released(), 0));
+            // Only a learner needs the end of the archive.
+            let learner = one.cluster.layout().learner;
+            let end = match learner.is_some_and(|it| it.partition == one.partition.0) {
+                true => one.shown.next_index.load(Ordering::Relaxed),
+                false => 0,
+            };
+            all.push(status(TOLD_AS, one.log.0.released(), end.cast_signed()));
             let archived = one.shown.lag().archived();
             all.extend(archived.map(|cut| status(CUT_TOLD_AS, cut.index, cut.id.0)));
         }
@@ -249,7 +260,12 @@ impl Journals {
     /// Notes what a leader has reported, if it is about a journal.
     pub fn hear(&self, told: &ExporterStatus) {
         self.with(told.partition, |one| match told.exporter.as_str() {
-            TOLD_AS => one.log.0.release(told.next),
+            TOLD_AS => {
+                one.log.0.release(told.next);
+                let end = u64::try_from(told.position.0).unwrap_or(0);
+                one.heard_end
+                    .fetch_max(end.max(told.next.0), Ordering::Relaxed);
+            }
             CUT_TOLD_AS => {
                 let (id, index) = (CutId(told.position.0), told.next);
                 let mut lag = one.shown.lag();
@@ -259,6 +275,17 @@ impl Journals {
             }
             _ => {}
         });
+    }
+
+    /// Why a learner that has the leader's log must not be promoted yet, asked on its broker: as
+    /// leader it could not continue the archive. It does not block.
+    pub fn join_obstacle(&self, partition: PartitionId) -> Option<String> {
+        let lacks = self.with(partition, |one| {
+            // The first entry is one of consensus.
+            let end = Index(one.heard_end.load(Ordering::Relaxed).max(1));
+            !one.log.0.first().is_ok_and(|first| first <= end)
+        })?;
+        lacks.then(|| "the log archive has yet to reach the new replica's snapshot. If this lasts, repair the backup store (see 'skep backup check-store'), or cancel the change".to_owned())
     }
 
     /// The metrics of all replicas of this node.
@@ -288,7 +315,16 @@ impl Journals {
 
     /// Stores what is left and stops, within a limit.
     pub fn stop(&self) {
-        let running = std::mem::take(&mut *self.running());
+        self.stop_where(|_| true);
+    }
+
+    /// The same for one partition, which may then be subscribed again. It blocks.
+    pub fn stop_partition(&self, partition: PartitionId) {
+        self.stop_where(|of| of == partition);
+    }
+
+    fn stop_where(&self, stops: impl Fn(PartitionId) -> bool) {
+        let running = Vec::from_iter(self.running().extract_if(.., |one| stops(one.partition)));
         running.iter().for_each(|one| one.control.stop());
         let reading = running.iter().filter_map(|one| one.read_back.as_ref());
         reading.for_each(JoinHandle::abort);
@@ -312,9 +348,6 @@ fn held_bytes_max(config: &BrokerConfig) -> u64 {
             0
         }
     };
-    let distribution = &config.cluster.layout();
-    let here = (1..=config.partitions_count())
-        .filter(|partition| distribution.replicas(*partition).contains(&config.node_id));
-    let here = here.count().max(1) as u64;
+    let here = config.local_partitions() as u64;
     (disk / PART_OF_DISK / here).clamp(HELD_BYTES_MIN, HELD_BYTES_MAX)
 }

@@ -12,9 +12,9 @@ use skep_backup_service::store::Continuity;
 use skep_cluster::backups::PartitionBackups;
 use skep_cluster::backups::parts::BackupParts;
 use skep_cluster::catch_up::Transfers;
-use skep_cluster::catch_up::fetch::Leader;
 use skep_cluster::catch_up::index::FromOthers;
-use skep_cluster::catch_up::log::RemoteLog;
+use skep_cluster::catch_up::log::RemoteLogs;
+use skep_cluster::catch_up::others::Others;
 use skep_cluster::catch_up::stored::StoredReplica;
 use skep_cluster::exporters::ExporterControl;
 use skep_cluster::fence::FenceFile;
@@ -28,7 +28,7 @@ use skep_consumers::exporters::Exporters;
 use skep_data_dir::DataDir;
 use skep_data_dir::ownership::Ownership;
 use skep_engine::{Rules, TimeZone};
-use skep_exporter::OtherReplica;
+use skep_exporter::OtherReplicas;
 use skep_index::given::OtherIndexes;
 use skep_log::{GroupId, GroupLog, LogError, LogStore};
 use skep_partition::consensus::ConsensusEvents;
@@ -269,33 +269,29 @@ fn journal_of(shared: &Shared) -> Option<(ContinuousConfig, BackupSettings)> {
     shared.config.backup.continuous.zip(shared.backups.clone())
 }
 
-/// The logs of the partition's other replicas.
-fn other_logs(shared: &Shared, partition: PartitionId) -> Vec<Arc<dyn OtherReplica>> {
-    let nodes = shared.config.cluster.replicas(partition.0);
-    let others = nodes.iter().filter(|node| **node != shared.config.node_id);
-    let logs = others.map(|node| RemoteLog {
+fn others(shared: &Shared, partition: PartitionId) -> Others {
+    let nodes = Arc::clone(&shared.router.nodes);
+    Others {
         partition,
-        node: NodeId(*node),
-        connection: shared.router.nodes.content_of(NodeId(*node)),
-        view: Arc::clone(&shared.router.view),
-        runtime: tokio::runtime::Handle::current(),
-    });
-    logs.map(|log| Arc::new(log) as _).collect()
+        own: NodeId(shared.config.node_id),
+        cluster: shared.config.cluster.clone(),
+        connect: Arc::new(move |node| nodes.content_of(node)),
+    }
 }
 
-/// The indexes of the partition's other replicas, if it has any.
-fn other_indexes(shared: &Shared, partition: PartitionId) -> Option<Arc<dyn OtherIndexes>> {
-    let nodes = shared.config.cluster.replicas(partition.0);
-    let own = shared.config.node_id;
-    let others = nodes.iter().filter(|node| **node != own);
-    let others: Vec<Arc<dyn Leader>> = others
-        .map(|node| shared.router.nodes.content_of(NodeId(*node)))
-        .collect();
-    if others.is_empty() {
-        return None;
-    }
+/// The logs of the partition's other replicas.
+fn other_logs(shared: &Shared, partition: PartitionId) -> Arc<dyn OtherReplicas> {
+    Arc::new(RemoteLogs {
+        others: others(shared, partition),
+        view: Arc::clone(&shared.router.view),
+        runtime: tokio::runtime::Handle::current(),
+    })
+}
+
+/// The indexes of the partition's other replicas.
+fn other_indexes(shared: &Shared, partition: PartitionId) -> Arc<dyn OtherIndexes> {
     let transfers = Arc::clone(&shared.transfers);
-    Some(Arc::new(FromOthers::new(transfers, partition, others)))
+    Arc::new(FromOthers::new(transfers, others(shared, partition)))
 }
 
 fn take_part_in_backups(

@@ -16,6 +16,7 @@ pub mod fetch;
 pub mod index;
 pub mod log;
 mod offered;
+pub mod others;
 pub mod replica;
 pub mod serve;
 pub mod stored;

@@ -18,6 +18,7 @@ use skep_admin::exporters::{
     ExporterProgress, ExporterReport, ExporterStatus, Gap, Replay, ReplayProgress, ReplayState,
     combine,
 };
+use skep_admin::record::ExportOrigin;
 use skep_admin::{
     Admin, ChangeExporter, ChangeExporting, ExportingChange, Reply, RequestError, SyncExporters,
 };
@@ -73,6 +74,9 @@ impl ExporterControl {
             &mut switches.exporters,
             config.exporters.iter().map(|one| &one.id),
         );
+        let since_ms = now_ms();
+        let own = exporters.origin().map(|id| ExportOrigin { since_ms, id });
+        switches.origin = switches.origin.or(own);
         register.merge_switches(&switches);
         ExporterControl {
             config: config.clone(),
@@ -177,7 +181,8 @@ impl ExporterControl {
                 return Err(RequestError::Failed("The change is in effect, but no broker could store it yet, so a restart may undo it; see the broker's log".to_owned()));
             }
         }
-        let brokers = 0..self.config.cluster.size();
+        let layout = self.config.cluster.layout();
+        let brokers = layout.brokers.iter().copied();
         Ok(ExporterChanged {
             exporter_id: id,
             change_id,
@@ -282,12 +287,15 @@ impl ExporterControl {
         else {
             return;
         };
+        // An added partition may report before the layout here counts it.
+        let count = self.config.partitions_count();
         let parts = report
             .partitions
             .iter()
+            .filter(|one| one.partition_id <= count)
             .filter_map(|one| one.replay.as_ref());
         let done = parts.filter(|part| part.id == replay.id && part.done);
-        if done.count() == self.config.partitions_count() as usize {
+        if done.count() == count as usize {
             replay.state = ReplayState::Completed;
             let directive = Directive {
                 replay: Some(*replay),

@@ -137,8 +137,10 @@ impl BrokerConfig {
         let mut gateway = gateway(source)?;
         if let Some(gateway) = &mut gateway {
             let documents = source.optional_text("zeebe.broker.documents.directory")?;
-            // A document has to be readable at every gateway.
-            let own = (cluster.internal.is_none()).then(|| directory.join("documents"));
+            // A document has to be readable at every gateway. A broker that is added to a single
+            // one may have its configuration, but never its id.
+            let is_single = cluster.configured.size() == 1 && node_id == 0;
+            let own = is_single.then(|| directory.join("documents"));
             gateway.documents = documents.map(PathBuf::from).or(own);
         }
         let backup = BackupConfig::from_source(source)?;

@@ -4,21 +4,25 @@
 mod configured;
 pub(crate) mod identity;
 pub(crate) mod lineage;
+mod moves;
 mod positions;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::time::Instant;
+use std::time::Duration;
 
 use skep_backup_service::store::OwnedStore;
-use skep_config::{BrokerConfig, WhenBehind};
+use skep_config::{BrokerConfig, ClusterConfig, WhenBehind};
 use skep_data_dir::DataDir;
 use skep_exporter::limits::{FOLLOW, JOIN_TIMEOUT, READ_BYTES, STOP_TIMEOUT};
 use skep_exporter::thread::ExporterThread;
 use skep_exporter::{
-    Contest, Feed, Lineage, ListedGap, Monitor, OtherReplica, Phase, Policy, Progress, Publisher,
+    Contest, Feed, Lineage, ListedGap, Monitor, OtherReplicas, Phase, Policy, Progress, Publisher,
     Replay, ReplayProgress, Retained, RowBacklog, Source, Status, Worker,
 };
 use skep_partition::{Bookkeeping, Inspection, LocalPosition, next_after};
@@ -49,12 +53,11 @@ const CONTESTED: &str = "/contested";
 pub struct Exporters {
     configured: Vec<Configured>,
     contests: BTreeMap<String, Arc<Contest>>,
-    partition_count: u32,
+    cluster: ClusterConfig,
+    node_id: u32,
     has_index: bool,
     running: Mutex<Running>,
     timeline: Arc<Mutex<TimelineName>>,
-    /// Whether other nodes have replicas too, so that only the leader's exporters export.
-    take_turns: bool,
     store: Option<Arc<OwnedStore>>,
     identity: Option<Identity>,
     is_restored_elsewhere: bool,
@@ -63,7 +66,9 @@ pub struct Exporters {
     is_continuous: bool,
     is_index_backed_up: bool,
     runtime: Handle,
-    log_bytes: u64,
+    /// The configured size of the log that is always kept for an exporter.
+    log_bytes: Option<u64>,
+    disk_bytes: u64,
     when_behind: WhenBehind,
 }
 
@@ -75,9 +80,9 @@ struct Running {
     feed_phase: Phase,
     feeds: Vec<(PartitionId, String, Arc<Feed>)>,
     /// Each with how long a stop waits for it.
-    threads: Vec<(ExporterThread, std::time::Duration)>,
+    threads: Vec<(PartitionId, ExporterThread, Duration)>,
     /// Each ends when its sender is dropped.
-    publishers: Vec<(ExporterThread, Sender<()>)>,
+    publishers: Vec<(PartitionId, ExporterThread, Sender<()>)>,
     /// By id: whether it is enabled, and its replay.
     controls: BTreeMap<String, (bool, Option<Replay>)>,
     /// By id: the partition, id and last position of its acknowledged gaps.
@@ -101,7 +106,10 @@ pub struct Seen {
     /// The same, with access to the backups.
     pub(crate) store: Arc<StoreLineage>,
     pub(crate) contest: Arc<Contest>,
+    /// The partition's file for that contest.
+    contested: PathBuf,
     log: Arc<Subscription>,
+    others: Arc<dyn OtherReplicas>,
 }
 
 /// The subscriptions of a partition's exporters, in the order of the configuration.
@@ -152,18 +160,15 @@ impl Exporters {
         timeline: Arc<Mutex<TimelineName>>,
         store: Option<Arc<OwnedStore>>,
     ) -> Result<Exporters, StartError> {
-        let replicas = u64::from(config.partitions_count())
-            * u64::from(config.cluster.layout().replication_factor);
-        let here = replicas.div_ceil(u64::from(config.cluster.size())).max(1);
-        let disk =
+        let disk_bytes =
             disk_bytes(data.path()).map_err(StartError::system("measure the disk".to_owned()))?;
-        let share = held_bytes_max(disk / here);
         let configured = Configured::all(config)?;
         let contest = |one: &Configured| (one.id.clone(), Arc::new(Contest::new(&one.id)));
         Ok(Exporters {
             contests: configured.iter().map(contest).collect(),
             configured,
-            partition_count: config.partitions_count(),
+            cluster: config.cluster.clone(),
+            node_id: config.node_id,
             has_index: config.index.is_some(),
             store,
             identity: Identity::read(config, data),
@@ -172,11 +177,11 @@ impl Exporters {
             is_continuous: config.backup.continuous.is_some(),
             is_index_backed_up: config.index.as_ref().is_some_and(|index| index.backup),
             runtime: Handle::current(),
-            log_bytes: config.exporting.log_bytes_max.unwrap_or(share),
+            log_bytes: config.exporting.log_bytes_max,
+            disk_bytes,
             when_behind: config.exporting.when_behind,
             running: Mutex::default(),
             timeline,
-            take_turns: config.cluster.layout().replication_factor > 1,
         })
     }
 
@@ -189,7 +194,7 @@ impl Exporters {
     pub fn subscribe(&self, partition: PartitionId, subscribers: &mut Subscribers) -> Subscribed {
         let each = self.configured.iter().map(|Configured { id, .. }| {
             let feed = Arc::new(Feed::new(subscribers.applied_end()));
-            feed.set_leads(!self.take_turns);
+            feed.set_leads(self.is_alone(partition));
             let mut running = self.running();
             feed.set_phase(running.feed_phase);
             if let Some(&(is_enabled, replay)) = running.controls.get(id) {
@@ -212,7 +217,7 @@ impl Exporters {
         partition: PartitionId,
         data: &DataDir,
         subscribed: Subscribed,
-        others: &[Arc<dyn OtherReplica>],
+        others: &Arc<dyn OtherReplicas>,
         opened: &Inspection<'_>,
     ) -> Result<(), StartError> {
         let begin = progress(opened.bookkeeping, opened.log_id);
@@ -233,7 +238,7 @@ impl Exporters {
             let contest = Arc::clone(&self.contests[id]);
             let contested = source.position.with_extension("contested");
             let unread = StartError::system(format!("read {}", contested.display()));
-            contest.keep_in(contested).map_err(unread)?;
+            contest.keep_in(contested.clone()).map_err(unread)?;
             let worker = configured.worker(source, Arc::clone(&self.timeline));
             let failed = |source| StartError::Exporter {
                 id: id.clone(),
@@ -243,7 +248,7 @@ impl Exporters {
             let policy = self.policy(configured, worker.is_some());
             let (mut backlog, is_index_backed_up) = (None, self.is_index_backed_up);
             let status = if let Some(mut worker) = worker.transpose().map_err(failed)? {
-                worker.set_replicas(id.clone(), others.to_vec());
+                worker.set_replicas(id.clone(), Arc::clone(others));
                 worker.set_contest(Arc::clone(&contest));
                 worker.set_lineage(Arc::clone(&lineage)).map_err(failed)?;
                 let status = worker.status();
@@ -270,20 +275,45 @@ impl Exporters {
                 lineage: Arc::clone(&lineage),
                 store: Arc::clone(&store),
                 contest,
+                contested,
                 log,
+                others: Arc::clone(others),
             };
             self.running().seen.push(seen.clone());
-            let thread = std::thread::Builder::new().name(format!("lag-{partition}-{id}"));
-            thread
-                .spawn(move || seen.monitor(policy, backlog, is_index_backed_up))
+            let monitor = move || seen.monitor(policy, backlog, is_index_backed_up);
+            self.run(partition, format!("lag-{partition}-{id}"), monitor)
                 .map_err(unstarted())?;
         }
         Ok(())
     }
 
+    /// Runs work that ends with the feeds of a partition.
+    pub(crate) fn run(
+        &self,
+        partition: PartitionId,
+        name: String,
+        work: impl FnOnce() + Send + 'static,
+    ) -> std::io::Result<()> {
+        let thread = ExporterThread::run(name, work)?;
+        self.running()
+            .threads
+            .push((partition, thread, JOIN_TIMEOUT));
+        Ok(())
+    }
+
+    /// Whether no other broker has a replica. The exporters then need no leadership, and so go on
+    /// while the replica stops or has failed.
+    fn is_alone(&self, partition: PartitionId) -> bool {
+        self.cluster.layout().replicas_with_learner(partition.0) == [self.node_id]
+    }
+
     fn policy(&self, configured: &Configured, reads_log: bool) -> Policy {
+        let layout = self.cluster.layout();
+        let replicas = u64::from(layout.partition_count()) * u64::from(layout.replication_factor);
+        let here = replicas.div_ceil(u64::from(layout.size().max(1))).max(1);
+        let share = held_bytes_max(self.disk_bytes / here);
         Policy {
-            log_bytes: reads_log.then_some(self.log_bytes),
+            log_bytes: reads_log.then_some(self.log_bytes.unwrap_or(share)),
             allows_gaps: self.when_behind == WhenBehind::Gap,
             keeps_position: configured.keeps_position(),
         }
@@ -304,7 +334,7 @@ impl Exporters {
                 let publisher = Publisher::new(positions, Arc::clone(feed), &worker);
                 let (name, (running, stop)) = (format!("publish-{partition}-{id}"), channel());
                 let thread = ExporterThread::run(name, move || publisher.run(&stop))?;
-                self.running().publishers.push((thread, running));
+                self.running().publishers.push((partition, thread, running));
             }
         }
         info!(
@@ -319,14 +349,14 @@ impl Exporters {
             true => JOIN_TIMEOUT,
             false => STOP_TIMEOUT + JOIN_TIMEOUT,
         };
-        self.running().threads.push((thread, patience));
+        self.running().threads.push((partition, thread, patience));
         Ok(())
     }
 
     fn lineage(&self, partition: PartitionId, log: Arc<Subscription>) -> Arc<StoreLineage> {
         Arc::new(StoreLineage {
             partition,
-            partition_count: self.partition_count,
+            cluster: self.cluster.clone(),
             index: match self.has_index {
                 true => OnceLock::new(),
                 false => OnceLock::from(None),
@@ -376,35 +406,23 @@ impl Exporters {
         }
     }
 
-    /// Stops all exporters after they have exported the committed entries, unless that takes too
-    /// long.
-    pub fn stop(&self) {
-        let (feeds, threads) = {
-            let mut running = self.running();
-            (
-                std::mem::take(&mut running.feeds),
-                std::mem::take(&mut running.threads),
-            )
-        };
-        feeds.iter().for_each(|(_, _, feed)| feed.stop());
-        let now = Instant::now();
-        for (thread, patience) in threads {
-            thread.join_until(now + patience);
-        }
-        let publishers = std::mem::take(&mut self.running().publishers);
-        let (threads, running): (Vec<_>, Vec<_>) = publishers.into_iter().unzip();
-        drop(running);
-        let deadline = Instant::now() + JOIN_TIMEOUT;
-        for thread in threads {
-            thread.join_until(deadline);
+    /// The id under which a cluster that began as a single broker exports rows, if it does. The
+    /// cluster records it for brokers that are added.
+    pub fn origin(&self) -> Option<u64> {
+        let has_rows = self.configured.iter().any(|one| !one.reads_log());
+        self.identity.as_ref().filter(|_| has_rows)?.unique()
+    }
+
+    /// Takes over the recorded [`Exporters::origin`].
+    pub fn set_origin(&self, id: u64) {
+        if let Some(identity) = &self.identity {
+            identity.set_unique(id);
         }
     }
 
     /// Notes whether this node leads a partition: only the leader's exporters export.
     pub fn set_leads(&self, partition: PartitionId, leads: bool) {
-        if !self.take_turns {
-            return;
-        }
+        let leads = leads || self.is_alone(partition);
         for (of, _, feed) in &self.running().feeds {
             if *of == partition {
                 feed.set_leads(leads);
@@ -415,11 +433,12 @@ impl Exporters {
     /// Durable progress of the exporters of these partitions, for other replicas. Gaps are sent by
     /// followers too, since the leader may have been down when they occurred.
     pub fn durable(&self, is_led: impl Fn(PartitionId) -> bool) -> Vec<ExporterStatus> {
-        if !self.take_turns {
-            return Vec::new();
-        }
         let running = self.running();
-        let exported = running.seen.iter().flat_map(|seen| {
+        let shared = running
+            .seen
+            .iter()
+            .filter(|seen| !self.is_alone(seen.partition));
+        let exported = shared.flat_map(|seen| {
             let replay = seen.status.replay().map(|replay| (REPLAY, replay.pack()));
             // An exporter of rows has no position until its sink has answered.
             let is_known = seen.status.has_position() || seen.status.acknowledged() > Position(0);
@@ -460,7 +479,8 @@ impl Exporters {
         let seen = all.find(|seen| seen.partition == partition && seen.id == id);
         let Seen { log, status, .. } = seen.ok_or_else(not_ready)?;
         let mut entries = log.read(from, log.end(), READ_BYTES)?;
-        if log.first()? > from {
+        let first = log.first()?;
+        if first > from {
             entries.clear();
         } else if entries.is_empty() {
             return Err(not_ready());
@@ -468,6 +488,7 @@ impl Exporters {
         Ok(Retained {
             entries: entries.into_iter().map(|(_, entry)| entry).collect(),
             durable: status.shared(),
+            first: Some(first),
         })
     }
 

@@ -14,18 +14,20 @@ mod feeding;
 pub mod pins;
 mod searchers;
 mod shown;
+#[cfg(test)]
+mod tests;
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use skep_config::{BrokerConfig, ExporterKind, WhenBehind};
+use skep_config::{BrokerConfig, ExporterKind, IndexConfig, WhenBehind};
 use skep_data_dir::{DataDir, given_index};
 use skep_exporter::Feed;
 use skep_gateway::QueryError;
 use skep_index::export::Hold;
-use skep_index::given::OtherIndexes;
+use skep_index::given::{OtherIndexes, remove};
 use skep_index::{Index, Settings};
 use skep_partition::Inbox;
 use skep_protocol::{PartitionId, Position};
@@ -57,6 +59,9 @@ const CHANGES_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long they wait if the index lacks something and does not move.
 const STANDSTILL: Duration = Duration::from_secs(1);
 
+/// The lag up to which a learner's index counts as caught up: a question waits as long.
+const JOIN_DELAY_MAX: Duration = CATCH_UP_TIMEOUT;
+
 /// The subdirectory for the temporary indexes of row exporters.
 pub(crate) const TEMPORARY: &str = "temporary";
 
@@ -71,14 +76,13 @@ pub struct Applied<'a> {
 
 /// The indexes of a node.
 pub struct Indexes {
-    directory: PathBuf,
-    settings: Settings,
-    /// What row exporters keep from expiring, by partition from 1.
-    holds: Vec<Arc<Hold>>,
-    /// How much of a partition's log each may hold.
-    held_bytes_max: u64,
-    /// Whether backups have the indexes.
-    are_backed_up: bool,
+    broker: BrokerConfig,
+    config: IndexConfig,
+    clock: Arc<ClusterClock>,
+    /// The size limit of each index, which follows the number of replicas on this node.
+    bytes_max: Arc<AtomicU64>,
+    /// The size of the disk with the log.
+    log_disk_bytes: u64,
     searchers: Searchers,
     running: Mutex<Vec<Running>>,
 }
@@ -89,6 +93,8 @@ struct Running {
     backlog: Arc<Backlog>,
     log: Arc<Subscription>,
     pins: Arc<Pins>,
+    /// What row exporters keep from expiring.
+    hold: Arc<Hold>,
     thread: Option<Thread>,
 }
 
@@ -120,19 +126,12 @@ impl Indexes {
             return Ok(None);
         };
         remove_temporary(&index.directory.join(TEMPORARY));
-        let here = config.local_partitions();
-        let log_disk = disk_bytes(&config.data.directory)? / here as u64;
         Ok(Some(Arc::new(Indexes {
-            directory: index.directory.clone(),
-            settings: Settings {
-                clock,
-                ..Settings::configured(config, index)
-            },
-            holds: (0..config.partitions_count())
-                .map(|_| initial_hold(config))
-                .collect(),
-            held_bytes_max: held_bytes_max(log_disk),
-            are_backed_up: index.backup,
+            broker: config.clone(),
+            config: index.clone(),
+            clock,
+            bytes_max: Arc::default(),
+            log_disk_bytes: disk_bytes(&config.data.directory)?,
             searchers: Searchers::spawn()?,
             running: Mutex::default(),
         })))
@@ -140,7 +139,8 @@ impl Indexes {
 
     /// Subscribes a partition's index to its committed log.
     pub fn subscribe(&self, partition: PartitionId, data: &DataDir, subscribers: &mut Subscribers) {
-        let (backlog, log) = Backlog::subscribe(subscribers, self.held_bytes_max);
+        let share = self.log_disk_bytes / self.broker.local_partitions() as u64;
+        let (backlog, log) = Backlog::subscribe(subscribers, held_bytes_max(share));
         let shown = Arc::<Shown>::default();
         let of = (Arc::clone(&shown), Arc::clone(&backlog));
         let position = data.partition(partition.0).with_extension("indexed");
@@ -151,12 +151,13 @@ impl Indexes {
             backlog,
             log,
             pins: Arc::new(pins),
+            hold: initial_hold(&self.broker),
             thread: None,
         });
     }
 
     fn of_partition(&self, partition: PartitionId) -> PathBuf {
-        self.directory.join(format!("partition-{partition}"))
+        self.config.directory.join(format!("partition-{partition}"))
     }
 
     /// Keeps the index of a partition for others.
@@ -166,8 +167,16 @@ impl Indexes {
         Some(Arc::clone(&one.pins))
     }
 
-    fn hold(&self, partition: PartitionId) -> Arc<Hold> {
-        Arc::clone(&self.holds[partition.0 as usize - 1])
+    /// Divides the size limit among the present replicas, and returns the settings of a new index.
+    fn divide(&self) -> Settings {
+        let settings = Settings::configured(&self.broker, &self.config);
+        self.bytes_max
+            .store(settings.retention.bytes, Ordering::Relaxed);
+        Settings {
+            clock: Arc::clone(&self.clock),
+            bytes_max: Some(Arc::clone(&self.bytes_max)),
+            ..settings
+        }
     }
 
     pub(crate) fn row_source(&self, partition: PartitionId) -> Option<RowSource> {
@@ -175,14 +184,14 @@ impl Indexes {
         let one = running.iter().find(|one| one.partition == partition)?;
         Some(RowSource {
             shown: Arc::clone(&one.shown),
-            hold: self.hold(partition),
+            hold: Arc::clone(&one.hold),
             log: Arc::clone(&one.log),
         })
     }
 
     /// Whether backups have the indexes.
     pub const fn are_backed_up(&self) -> bool {
-        self.are_backed_up
+        self.config.backup
     }
 
     /// Starts the index of a partition. One that cannot start is missing, and the partition goes
@@ -192,14 +201,15 @@ impl Indexes {
         partition: PartitionId,
         data: &DataDir,
         inbox: Inbox,
-        others: Option<Arc<dyn OtherIndexes>>,
+        others: Arc<dyn OtherIndexes>,
     ) {
+        let settings = self.divide();
         let mut running = self.running();
         let Some(one) = running.iter_mut().find(|one| one.partition == partition) else {
             return;
         };
         one.pins.withdraw();
-        if !self.are_backed_up {
+        if !self.config.backup {
             // They may be left from when it was set otherwise.
             one.pins.release_all();
         }
@@ -209,12 +219,12 @@ impl Indexes {
             position: data.partition(partition.0).with_extension("indexed"),
             given: given_index(data.path(), partition.0),
             pins: Arc::clone(&one.pins),
-            is_backed_up: self.are_backed_up,
+            is_backed_up: self.config.backup,
             others,
             is_of_others: AtomicBool::new(false),
             settings: Settings {
-                hold: self.hold(partition),
-                ..self.settings.clone()
+                hold: Arc::clone(&one.hold),
+                ..settings
             },
             log: Arc::clone(&one.log),
             inbox,
@@ -229,10 +239,62 @@ impl Indexes {
 
     /// Stops all indexes. What they have not indexed yet follows after the next start.
     pub fn stop(&self) {
-        let running = std::mem::take(&mut *self.running());
-        running.iter().for_each(|one| one.backlog.feed.stop());
-        let threads = running.into_iter().filter_map(|one| one.thread);
-        threads.for_each(Thread::join);
+        self.stop_where(|_| true);
+    }
+
+    /// The same for one partition, which may then be subscribed again. It blocks. The partition's
+    /// exporters must have stopped before.
+    pub fn stop_partition(&self, partition: PartitionId) {
+        self.stop_where(|of| of == partition);
+    }
+
+    fn stop_where(&self, stops: impl Fn(PartitionId) -> bool) {
+        let stopped = Vec::from_iter(self.running().extract_if(.., |one| stops(one.partition)));
+        stopped.iter().for_each(|one| one.backlog.feed.stop());
+        for one in stopped {
+            one.thread.into_iter().for_each(Thread::join);
+            // Transfers and abandoned exporters may still have this, but not the index.
+            one.shown.set(None);
+        }
+    }
+
+    /// Deletes the index of a partition that is stopped and has left the layout. It blocks, and can
+    /// be repeated.
+    pub fn delete(&self, partition: PartitionId) -> std::io::Result<()> {
+        let directory = self.of_partition(partition);
+        remove(&directory.with_extension(pins::PINNED))?;
+        remove(&directory.with_extension(pins::OFFERED))?;
+        remove(&directory)?;
+        self.divide();
+        Ok(())
+    }
+
+    /// The size of a partition's index on disk; 0 while there is none.
+    pub fn bytes(&self, partition: PartitionId) -> u64 {
+        let index = self.of(partition).and_then(|(shown, _)| shown.index());
+        index.map_or(0, |index| index.statistics().disk_bytes)
+    }
+
+    /// Why a learner that has the leader's log must not be promoted yet, asked on its broker: its
+    /// index lacks the history of the others, or is behind. It does not block.
+    pub fn join_obstacle(&self, partition: PartitionId) -> Option<String> {
+        let running = self.running();
+        let Some(one) = running.iter().find(|one| one.partition == partition) else {
+            return Some("the new replica's index has not started yet".to_owned());
+        };
+        if let Some(reason) = one.shown.failure() {
+            return Some(format!(
+                "the new replica's index cannot go on: {reason}. Repair that, or cancel the change"
+            ));
+        }
+        // An index from before a snapshot is about to be replaced.
+        let next = one.shown.progress().map(|(_, next)| next);
+        let next = next.filter(|next| one.log.first().is_ok_and(|first| first <= *next));
+        if next.is_some_and(|next| one.backlog.delay(next) <= JOIN_DELAY_MAX) {
+            return None;
+        }
+        one.backlog.feed.look();
+        Some("the new replica's index is catching up".to_owned())
     }
 
     /// Answers a question. The answer contains what was committed here before, and on the leader

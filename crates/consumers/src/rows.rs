@@ -1,7 +1,7 @@
 //! Exporters that replicate the rows of an index: `docs/internals/row-export.md`.
 //!
-//! **Invariant**: nothing waits for their threads, which end with their feeds. The sink has the
-//! position, so a transaction may be cut off at any time.
+//! **Invariant**: a stop waits only briefly for their threads, which end with their feeds. The sink
+//! has the position, so a transaction may be cut off at any time.
 
 mod archived;
 mod driver;
@@ -78,9 +78,10 @@ pub fn start(
             source,
             seen,
         };
-        let thread = std::thread::Builder::new().name(format!("export-{partition}-{id}"));
-        thread
-            .spawn(move || driver.run())
+        exporters
+            .run(partition, format!("export-{partition}-{id}"), move || {
+                driver.run()
+            })
             .map_err(StartError::system(format!("start the exporter '{id}'")))?;
     }
     Ok(())

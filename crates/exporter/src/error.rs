@@ -31,6 +31,9 @@ pub enum ExportError {
     /// The log cannot be read.
     #[error("read the log: {0}")]
     Log(String),
+    /// The replica was stopped while the exporter waited for its sink.
+    #[error("the replica has stopped")]
+    Stopped,
     /// A replica that may have a missing entry does not answer.
     #[error(
         "log entry {index} is not in this broker's log and cannot be fetched: {reason}. Exporting resumes when that broker answers"

@@ -6,6 +6,7 @@
 use bytes::Bytes;
 use skep_protocol::{Index, Position, TimelineName};
 
+use crate::position::FIRST_ENTRY;
 use crate::{Election, Epochs, Progress};
 
 /// The error for [`Relation::Superseded`].
@@ -106,9 +107,14 @@ pub trait Lineage: Send + Sync {
         Ok(None)
     }
 
-    /// The number of partitions of the cluster.
+    /// The present number of partitions of the cluster.
     fn partition_count(&self) -> u32 {
         1
+    }
+
+    /// Whether the partition may have been added while the cluster ran.
+    fn may_be_added(&self) -> bool {
+        false
     }
 
     /// How the current timeline began.
@@ -146,6 +152,13 @@ pub trait Lineage: Send + Sync {
 
     /// An index before which the archive has every entry of the current log from `from` on.
     fn archived_until(&self, from: Index) -> Result<Index, String>;
+
+    /// Whether an archive is known to have these entries of the current log.
+    fn is_archived(&self, from: Index, to: Index) -> bool {
+        let further = |from: &Index| self.archived_until(*from).ok().filter(|until| until > from);
+        self.has_archive()
+            && std::iter::successors(Some(from.max(FIRST_ENTRY)), further).any(|until| until >= to)
+    }
 
     /// Keeps what was archived since this time from being trimmed, for a day.
     fn hold(&self, since: i64) -> Result<(), String>;

@@ -1,27 +1,47 @@
 //! Keeps a copy of a cluster from taking a sink that the original still writes to.
 
+use std::collections::BTreeMap;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::SeqCst;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use skep_protocol::{Epoch, Index, Position, Sequence};
+use skep_protocol::{Epoch, Index, PartitionId, Position, Sequence};
 
 use crate::epochs::Agreement;
 use crate::limits::OWNER_SILENCE;
-use crate::{Epochs, Mark, PositionFile, Progress, Relation};
+use crate::{Epochs, Lineage, Mark, PositionFile, Progress, Relation};
 
 /// Who has last written a partition's position in a sink.
 #[derive(Debug, Clone, Copy)]
 pub struct Owner {
     /// The id of its timeline.
     pub timeline: u64,
-    /// Its number of partitions, which is fixed for a timeline.
+    /// Its number of partitions, as of that write.
     pub partition_count: u32,
     /// A number that changes while it exports.
     pub heartbeat: i64,
+}
+
+impl Owner {
+    /// For an owner with this cluster's timeline, which clusters without a backup store share: fails
+    /// if it lacks the partition. If it is this cluster, its partition 1 soon counts an added one.
+    pub fn check_partition(
+        &self,
+        partition: PartitionId,
+        lineage: &dyn Lineage,
+        foreign: &str,
+    ) -> Result<(), String> {
+        match partition.0 <= self.partition_count {
+            true => Ok(()),
+            false if lineage.may_be_added() => Err(format!(
+                "waiting until the exporter of partition 1 has recorded the added partitions; if it is refused, {foreign}"
+            )),
+            false => Err(foreign.to_owned()),
+        }
+    }
 }
 
 /// Whether an exporter has seen another cluster use its sink since the operator last enabled it.
@@ -33,8 +53,8 @@ pub struct Contest {
     change: AtomicU64,
     /// The least such id that ends the contest.
     ends_at: AtomicU64,
-    path: OnceLock<PathBuf>,
-    stored: Mutex<u64>,
+    /// The file beside each replica, since any of them may leave, and the id that it has.
+    files: Mutex<BTreeMap<PathBuf, u64>>,
 }
 
 impl Contest {
@@ -46,15 +66,24 @@ impl Contest {
         }
     }
 
-    /// Reads the file of a partition. That of the first call is the one that is written.
+    /// Reads the file of a partition, and writes it from now on.
     pub fn keep_in(&self, path: PathBuf) -> io::Result<()> {
         if path.try_exists()?
             && let Some(packed) = PositionFile::open(&path)?.progress()
         {
             self.hear(packed);
         }
-        self.path.get_or_init(|| path);
+        self.files().insert(path, 0);
         Ok(())
+    }
+
+    /// Stops writing the file of a partition.
+    pub fn forget(&self, path: &Path) {
+        self.files().remove(path);
+    }
+
+    fn files(&self) -> MutexGuard<'_, BTreeMap<PathBuf, u64>> {
+        self.files.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Notes that the operator has enabled or disabled the exporter.
@@ -78,11 +107,13 @@ impl Contest {
         self.ends_at.fetch_max(packed.next.0, SeqCst);
     }
 
-    /// Writes the file if it is outdated.
+    /// Writes the files that are outdated.
     pub fn save(&self) -> Result<(), String> {
-        let mut stored = self.stored.lock().unwrap_or_else(PoisonError::into_inner);
-        let packed = self.pack().filter(|packed| packed.next.0 > *stored);
-        if let Some((path, packed)) = self.path.get().zip(packed) {
+        let Some(packed) = self.pack() else {
+            return Ok(());
+        };
+        let mut files = self.files();
+        for (path, stored) in files.iter_mut().filter(|file| *file.1 < packed.next.0) {
             PositionFile::open(path)
                 .and_then(|mut file| file.store(packed, Mark([0; 3])))
                 .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
@@ -229,6 +260,20 @@ mod tests {
         other.hear(told);
         assert!(takes(&other, [2, 2]));
         assert!(!takes(&other, [2, 3]) && !takes(&other, [3, 3]));
+    }
+
+    #[test]
+    fn a_contest_outlives_the_replica_that_started_first() {
+        let directory = tempfile::tempdir().unwrap();
+        let [first, second] = ["1", "2"].map(|name| directory.path().join(name));
+        let contest = Arc::new(Contest::new("a"));
+        contest.keep_in(first.clone()).unwrap();
+        contest.keep_in(second.clone()).unwrap();
+        contest.forget(&first);
+        assert!(!takes(&contest, [1, 2]) && !first.exists());
+        let restarted = Contest::new("a");
+        restarted.keep_in(second).unwrap();
+        assert!(restarted.pack().is_some());
     }
 
     #[test]

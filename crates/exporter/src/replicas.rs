@@ -15,12 +15,26 @@ pub struct Retained {
     pub entries: Vec<Bytes>,
     /// The exporter's durable progress there; `None` if it is not configured there.
     pub durable: Option<Progress>,
+    /// The first entry of its log; `None` if it is not configured there, or the release is older.
+    pub first: Option<Index>,
 }
 
 /// Another replica of the partition.
 pub trait OtherReplica: Send + Sync {
     /// Reads entries for the exporter with this id. An error names the replica and the cause.
     fn read(&self, exporter: &str, from: Index) -> Result<Retained, String>;
+}
+
+/// The other replicas of a partition, which change while the broker runs.
+pub trait OtherReplicas: Send + Sync {
+    /// The present ones.
+    fn all(&self) -> Vec<Arc<dyn OtherReplica>>;
+}
+
+impl OtherReplicas for Vec<Arc<dyn OtherReplica>> {
+    fn all(&self) -> Vec<Arc<dyn OtherReplica>> {
+        self.clone()
+    }
 }
 
 /// The result of a search for an entry.
@@ -37,18 +51,21 @@ pub(crate) enum Found {
 #[derive(Default)]
 pub(crate) struct Replicas {
     pub exporter: String,
-    pub all: Vec<Arc<dyn OtherReplica>>,
+    pub others: Option<Arc<dyn OtherReplicas>>,
+    /// The place in their list of the one that has last had entries. It probably has the next too.
+    pub preferred: usize,
 }
 
 impl Replicas {
     /// Searches for an entry. Fails if a replica that may have it does not answer.
     pub fn find(&mut self, index: Index) -> Result<Found, ExportError> {
         let (mut exported, mut failure) = (Vec::new(), None);
-        for at in 0..self.all.len() {
-            match self.all[at].read(&self.exporter, index) {
+        let all = self.others.as_ref().map_or_else(Vec::new, |it| it.all());
+        for step in 0..all.len() {
+            let at = (self.preferred + step) % all.len();
+            match all[at].read(&self.exporter, index) {
                 Ok(retained) if !retained.entries.is_empty() => {
-                    // It probably has the following entries too.
-                    self.all.swap(0, at);
+                    self.preferred = at;
                     return Ok(Found::Entries(retained.entries));
                 }
                 Ok(retained) => exported.extend(retained.durable.filter(|one| one.next > index)),

@@ -52,8 +52,10 @@ impl RowBacklog {
     /// To be called about once a second. It sets [`Status::archived`] if backups have the index, which
     /// is needed to make rows from the archive.
     pub fn check(&mut self, is_index_backed_up: bool) -> Result<(), String> {
-        let stored = self
-            .store()
+        let status = Arc::clone(&self.status);
+        let stored = status
+            .while_open(|| self.store())
+            .unwrap_or(Ok(()))
             .map_err(|error| format!("store the exporter's progress: {error}"));
         let exported = match self.status.has_position() {
             true => self.status.acknowledged(),

@@ -10,7 +10,7 @@ use skep_protocol::{Epoch, Index, Position, Sequence, ValueType};
 use crate::counts::Counts;
 use crate::gaps::GapFile;
 use crate::limits::LAG_SAMPLES;
-use crate::{Counted, Gap, ListedGap, Progress};
+use crate::{Counted, ExportError, Gap, ListedGap, Progress};
 
 /// How far the durable output is behind the partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -96,6 +96,8 @@ pub struct Status {
     details: Mutex<Details>,
     /// Has its own lock, so that readers never wait for the disk.
     gap_file: Mutex<Option<GapFile>>,
+    /// Held while a position is written.
+    is_closed: Mutex<bool>,
     failure: Mutex<Option<String>>,
     /// Progress that is durable.
     durable: Mutex<Progress>,
@@ -123,6 +125,7 @@ impl Status {
                 ..Details::default()
             }),
             gap_file: Mutex::default(),
+            is_closed: Mutex::new(false),
             failure: Mutex::new(None),
             durable: Mutex::new(durable),
             heard: Mutex::new(None),
@@ -225,6 +228,25 @@ impl Status {
         let mut file = self.gap_file.lock().unwrap_or_else(PoisonError::into_inner);
         file.as_mut()
             .map_or(Ok(()), |file| file.store(self.listed_gaps()))
+    }
+
+    /// Ends all writes to the exporter's files beside the partition. A thread that hangs in a call
+    /// to the sink may return after they were deleted, or when another thread has them.
+    pub fn close(&self) {
+        *self
+            .is_closed
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = true;
+        *self.gap_file.lock().unwrap_or_else(PoisonError::into_inner) = None;
+    }
+
+    /// Runs a write, unless [`Status::close`] came first.
+    pub(crate) fn while_open<T>(&self, write: impl FnOnce() -> T) -> Result<T, ExportError> {
+        let is_closed = self
+            .is_closed
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        (!*is_closed).then(write).ok_or(ExportError::Stopped)
     }
 
     /// The positions of [`Status::listed_gaps`].
@@ -411,10 +433,15 @@ impl Status {
         self.acknowledge_at(durable, durable.position);
     }
 
-    /// The same, for a sink whose position may be before the local one.
-    pub(crate) fn acknowledge_at(&self, durable: Progress, sink: Position) {
+    /// Moves the place in the log, which says nothing about the sink.
+    pub(crate) fn set_durable(&self, durable: Progress) {
         *self.durable.lock().unwrap_or_else(PoisonError::into_inner) = durable;
         self.released.store(durable.next.0, Ordering::Relaxed);
+    }
+
+    /// [`Status::acknowledge`] for a sink whose position may be before the local one.
+    pub(crate) fn acknowledge_at(&self, durable: Progress, sink: Position) {
+        self.set_durable(durable);
         let works = self.failure().is_none();
         let mut details = self.details();
         self.sink_is_at(sink);

@@ -120,7 +120,9 @@ fn follow(worker: &mut Worker, feed: &Feed) -> Result<Next, ExportError> {
         if told.stopping {
             return Ok(Next::End);
         }
-        feed.wait(Some(FOLLOW), None, |told| told.exports() || told.stopping);
+        feed.wait(Some(FOLLOW), None, |now| {
+            now.exports() || now.stopping || now.looks != told.looks
+        });
     }
 }
 

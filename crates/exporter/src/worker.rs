@@ -16,7 +16,7 @@ use crate::feed::Phase;
 use crate::filter::Needs;
 use crate::limits::{GATHER_MAX, GATHER_MIN, READ_BYTES};
 use crate::position::Saved;
-use crate::replicas::{OtherReplica, Replicas};
+use crate::replicas::{OtherReplicas, Replicas};
 use crate::status::time_since;
 use crate::{
     CommittedLog, Election, ExportError, Exported, Exporter, Filter, Mark, PositionFile, Progress,
@@ -108,8 +108,12 @@ impl Worker {
     }
 
     /// Sets where the exporter with this id looks for entries that the local log lacks.
-    pub fn set_replicas(&mut self, exporter: String, all: Vec<Arc<dyn OtherReplica>>) {
-        self.replicas = Replicas { exporter, all };
+    pub fn set_replicas(&mut self, exporter: String, others: Arc<dyn OtherReplicas>) {
+        self.replicas = Replicas {
+            exporter,
+            others: Some(others),
+            preferred: 0,
+        };
     }
 
     /// Leaves [`Status::counts`] empty, for an exporter whose records no metric counts.
@@ -129,6 +133,7 @@ impl Worker {
 
     /// Goes back to the last durable record. Called at the start and after every failure.
     pub fn open(&mut self) -> Result<(), ExportError> {
+        self.status.while_open(|| ())?;
         self.current = self.saved.progress;
         self.flushed = self.current;
         self.status.is_at(self.current.position);
@@ -153,22 +158,32 @@ impl Worker {
     pub fn adopt(&mut self) -> Result<(), ExportError> {
         self.save_replay()?;
         let heard = self.status.heard();
-        let Some(progress) = heard.filter(|heard| heard.next > self.saved.progress.next) else {
-            return Ok(());
-        };
-        // For a sink that keeps the position, a mark only says that it has had records.
-        let mark = self
-            .saved
-            .mark
-            .or(self.exporter.keeps_position().then_some(Mark([0; 3])));
-        let saved = Saved { progress, mark };
-        self.write_down(saved)?;
-        self.release(None);
+        if let Some(progress) = heard.filter(|heard| heard.next > self.saved.progress.next) {
+            // For a sink that keeps the position, a mark only says that it has had records.
+            let has_had_records = self.exporter.keeps_position().then_some(Mark([0; 3]));
+            let mark = self.saved.mark.or(has_had_records);
+            self.write_down(Saved { progress, mark })?;
+            self.release(None);
+        }
+        // If a snapshot has skipped only entries without records, no replica need keep them.
+        let own = self.saved.progress;
+        let begins = self.status.log_begins_beyond(own.next);
+        if let Some(progress) = begins.filter(|begins| begins.position == own.position)
+            && !self.status.is_assumed(own)
+        {
+            self.write_down(Saved {
+                progress,
+                ..self.saved
+            })?;
+            self.log.release(progress.next);
+            self.status.set_durable(progress);
+        }
         Ok(())
     }
 
     fn write_down(&mut self, saved: Saved) -> Result<(), ExportError> {
-        self.file.save(saved).map_err(ExportError::file(
+        let written = self.status.while_open(|| self.file.save(saved))?;
+        written.map_err(ExportError::file(
             "write the exporter's position",
             &self.path,
         ))?;
@@ -185,6 +200,7 @@ impl Worker {
 
     /// Exports some committed entries before `end`, and stops early if the exporter is full.
     pub fn export_piece(&mut self, end: Index) -> Result<(), ExportError> {
+        self.status.while_open(|| ())?;
         if let Some(detour) = self.past.detour.take() {
             return self.export_archived(detour);
         }
@@ -348,6 +364,7 @@ impl Worker {
     /// Makes exported records durable, stores the position unless exporting is soft-paused, and
     /// releases the log.
     pub fn flush(&mut self, phase: Phase) -> Result<(), ExportError> {
+        self.status.while_open(|| ())?;
         if self.past.ahead.is_some() {
             // Until the sink's position is found in the log, the records before it may be needed.
             return Ok(());

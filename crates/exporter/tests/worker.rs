@@ -414,8 +414,46 @@ impl OtherReplica for Peer {
         Ok(Retained {
             entries: entries.into_iter().map(|(_, entry)| entry).collect(),
             durable: Some(durable),
+            first: Some(log.first()?),
         })
     }
+}
+
+fn peers<const N: usize>(all: [Peer; N]) -> Arc<dyn skep_exporter::OtherReplicas> {
+    let all = all.map(|peer| Arc::new(peer) as Arc<dyn OtherReplica>);
+    Arc::new(Vec::from(all))
+}
+
+#[test]
+fn snapshot_of_exported_records_needs_no_other_replica() {
+    let (place, log) = (Place::new(), Log::default());
+    let mut worker = place.worker(&log, NOTHING);
+    log.epoch();
+    log.batch(2);
+    worker.status().hear(log.progress());
+    log.epoch();
+    log.compact(3);
+    worker.status().log_begins_after(log.progress());
+    worker.adopt().unwrap();
+    log.batch(2);
+    // The store is now further than the beginning of the log.
+    let mut worker = place.worker(&log, log.progress());
+    worker.open().unwrap();
+    export_all(&mut worker, &log);
+    worker.flush(Phase::Exporting).unwrap();
+    assert_eq!((place.positions(), worker.status().lost()), (vec![3, 4], 0));
+}
+
+#[test]
+fn abandoned_worker_leaves_the_position_alone() {
+    let (place, log) = (Place::new(), Log::default());
+    let mut worker = place.worker(&log, NOTHING);
+    log.epoch();
+    log.batch(2);
+    worker.status().close();
+    worker.status().hear(log.progress());
+    assert!(worker.adopt().is_err() && worker.open().is_err());
+    assert_eq!(place.worker(&log, NOTHING).status().durable(), NOTHING);
 }
 
 #[test]
@@ -436,14 +474,14 @@ fn records_before_a_snapshot_come_from_another_replica() {
         }
         both(|log| log.batch(2));
 
-        worker.set_replicas("file".to_owned(), vec![Arc::new(Peer(None))]);
+        worker.set_replicas("file".to_owned(), peers([Peer(None)]));
         worker.open().unwrap();
         let error = worker.export_piece(own.end()).unwrap_err().to_string();
         assert!(error.contains("broker 2 is down"), "{error}");
         assert_eq!(worker.status().durable(), NOTHING);
 
-        let up = Arc::new(Peer(Some((other, exported))));
-        worker.set_replicas("file".to_owned(), vec![Arc::new(Peer(None)), up]);
+        let up = Peer(Some((other, exported)));
+        worker.set_replicas("file".to_owned(), peers([Peer(None), up]));
         export_all(&mut worker, &own);
         worker.flush(Phase::Exporting).unwrap();
         assert_eq!(place.positions(), [3, 4, 5, 6, 7]);

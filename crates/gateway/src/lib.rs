@@ -76,4 +76,4 @@ pub use rpc::CALLS;
 pub use rpc::topology::GATEWAY_VERSION;
 pub use secrets::SecretStore;
 pub use server::serve;
-pub use stored_documents::import_documents;
+pub use stored_documents::{finish_document_import, import_documents};

@@ -26,7 +26,7 @@ use tracing::warn;
 use self::directory::Directory;
 pub use self::directory::{Head, Metadata, now};
 pub use self::error::StoreError;
-pub use self::import::import_documents;
+pub use self::import::{finish_document_import, import_documents};
 use self::replicated::{Replicated, Transfer};
 use crate::brokers::Brokers;
 use crate::config::GatewayConfig;

@@ -12,7 +12,7 @@ use skep_protocol::Position;
 
 use crate::pinned_mark;
 
-/// The indexes of a partition's other replicas.
+/// The indexes of a partition's other replicas, which change while the broker runs.
 pub trait OtherIndexes: Send + Sync {
     /// Fetches the best of them that has all records up to a position. Blocks until it has come, or
     /// until `is_stopping`.
@@ -21,7 +21,19 @@ pub trait OtherIndexes: Send + Sync {
         position: Position,
         to: &Path,
         is_stopping: &dyn Fn() -> bool,
-    ) -> std::result::Result<(), String>;
+    ) -> std::result::Result<(), NotGiven>;
+
+    /// Whether this replica is joining. Its index then waits for theirs and does not begin anew.
+    fn is_learner(&self) -> bool;
+}
+
+/// Why no other replica gives its index.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum NotGiven {
+    /// There is no other replica, or none has an index.
+    None,
+    /// Another attempt may succeed.
+    Failed(String),
 }
 
 /// The file that says where in the log the index goes on.

@@ -6,6 +6,7 @@
 //! in a part soon.
 
 use std::collections::HashMap;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use skep_protocol::Position;
@@ -66,7 +67,9 @@ pub fn expire(shared: &Shared, now: i64) -> Result<bool, IndexError> {
     let retention = &shared.settings.retention;
     let (age_hold, size_hold) = shared.settings.hold.get();
     let mut expired = unless_held(ended_instances(retention, now), age_hold);
-    let surplus = end_of_surplus(&snapshot, retention.bytes)?;
+    let live = shared.settings.bytes_max.as_ref();
+    let bytes = live.map_or(retention.bytes, |bytes| bytes.load(Ordering::Relaxed));
+    let surplus = end_of_surplus(&snapshot, bytes)?;
     if let Some(end) = surplus {
         expired = Condition::Any(vec![
             expired,

@@ -1,6 +1,7 @@
 //! What can be set.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use skep_config::{BrokerConfig, IndexConfig};
@@ -33,6 +34,8 @@ pub struct Settings {
     pub hidden_variables: Vec<String>,
     /// What exporters keep from expiring.
     pub hold: Arc<Hold>,
+    /// Replaces the size in `retention` with one that can change while the index is open.
+    pub bytes_max: Option<Arc<AtomicU64>>,
     /// Says whether the time can be trusted for retention.
     pub clock: Arc<ClusterClock>,
 }
@@ -63,6 +66,7 @@ impl Settings {
             },
             hidden_variables: config.hidden_variables.clone(),
             hold: Arc::default(),
+            bytes_max: None,
             clock: Arc::default(),
             memory_bytes: share(limits::MEMORY_BYTES),
             cache_bytes: share(limits::CACHE_BYTES),
@@ -78,6 +82,7 @@ impl Default for Settings {
             retention: Retention::default(),
             hidden_variables: Vec::new(),
             hold: Arc::default(),
+            bytes_max: None,
             clock: Arc::default(),
         }
     }

@@ -8,6 +8,7 @@ use crate::limits::ACKNOWLEDGED_GAPS_MAX;
 /// Keeps the later value of each switch, and the acknowledged gaps of both.
 pub fn merge(switches: &mut Switches, other: &Switches) {
     switches.exporting = switches.exporting.max(other.exporting);
+    switches.origin = switches.origin.into_iter().chain(other.origin).min();
     for (id, directive) in &other.exporters {
         merge_directive(switches.exporters.entry(id.clone()).or_default(), directive);
     }

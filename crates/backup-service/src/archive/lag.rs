@@ -81,6 +81,11 @@ impl Lag {
         }
     }
 
+    /// Notes the present number of partitions.
+    pub const fn set_partition_count(&mut self, count: u32) {
+        self.counts_cuts = count > 1;
+    }
+
     /// The latest archived cut that is known.
     pub const fn archived(&self) -> Option<ArchivedCut> {
         self.archived

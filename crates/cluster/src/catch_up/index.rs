@@ -14,16 +14,18 @@ use futures::{StreamExt, stream};
 use prost::Message as _;
 use skep_exporter::Mark;
 use skep_governor::{Kind, read_in_pieces, work, write_in_pieces};
-use skep_index::given::{OtherIndexes, remove};
+use skep_index::given::{NotGiven, OtherIndexes, remove};
 use skep_index::pinned_mark;
 use skep_protocol::{PartitionId, Position};
 use skep_system::clock::process_nonce;
+use skep_transport::RequestError;
 use tokio::runtime::Handle;
 use tracing::info;
 
 use crate::catch_up::error::{TransferError, WireError};
 use crate::catch_up::fetch::{Leader, ask};
 use crate::catch_up::offered::OfferedIndex;
+use crate::catch_up::others::Others;
 use crate::catch_up::wire::{IndexFile, IndexOffer, IndexPiece, IndexWanted, Question};
 use crate::catch_up::{Transfers, lock};
 
@@ -114,21 +116,15 @@ pub async fn piece(transfers: &Transfers, wanted: IndexPiece) -> Result<Bytes, T
 /// Gets the index of a partition's other replicas.
 pub struct FromOthers {
     transfers: Arc<Transfers>,
-    partition: PartitionId,
-    others: Vec<Arc<dyn Leader>>,
+    others: Others,
     runtime: Handle,
 }
 
 impl FromOthers {
     /// Gets the index from these. Has to be called in a runtime.
-    pub fn new(
-        transfers: Arc<Transfers>,
-        partition: PartitionId,
-        others: Vec<Arc<dyn Leader>>,
-    ) -> FromOthers {
+    pub fn new(transfers: Arc<Transfers>, others: Others) -> FromOthers {
         FromOthers {
             transfers,
-            partition,
             others,
             runtime: Handle::current(),
         }
@@ -138,10 +134,11 @@ impl FromOthers {
         let unfinished = to.with_extension("index-part");
         remove(&unfinished).map_err(disk)?;
         let wanted = IndexWanted {
-            partition: self.partition.0,
+            partition: self.others.partition.0,
             position: position.0,
         };
-        let offers = self.others.iter().map(|other| {
+        let others = Vec::from_iter(self.others.nodes().map(&*self.others.connect));
+        let offers = others.iter().map(|other| {
             let asked = ask(&**other, Question::Index(wanted.clone()));
             async move {
                 let offer = IndexOffer::decode(asked.await?).map_err(WireError::from)?;
@@ -160,6 +157,9 @@ impl FromOthers {
                     best = Some(offer);
                 }
                 Ok(_) => {}
+                // A refusal arrives as its text.
+                Err(TransferError::Request(RequestError::Refused { reason, .. }))
+                    if reason == TransferError::NoIndex.to_string() => {}
                 Err(error) => failure = error,
             }
         }
@@ -176,7 +176,7 @@ impl FromOthers {
         remove(to).map_err(disk)?;
         std::fs::rename(&unfinished, to).map_err(disk)?;
         info!(
-            partition = self.partition.0,
+            partition = self.others.partition.0,
             bytes = offer.files.iter().map(|file| file.bytes).sum::<u64>(),
             "has fetched the index of another replica"
         );
@@ -216,8 +216,10 @@ impl FromOthers {
                 let _work = work(Kind::CatchUp);
                 write_in_pieces(&out, &piece).map_err(disk)?;
             }
+            // This may soon be the only copy.
+            out.sync_all().map_err(disk)?;
         }
-        Ok(())
+        File::open(to).and_then(|it| it.sync_all()).map_err(disk)
     }
 }
 
@@ -231,7 +233,7 @@ impl OtherIndexes for FromOthers {
         position: Position,
         to: &Path,
         is_stopping: &dyn Fn() -> bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), NotGiven> {
         let stopped = async {
             while !is_stopping() {
                 tokio::time::sleep(STOP_INTERVAL).await;
@@ -239,9 +241,16 @@ impl OtherIndexes for FromOthers {
         };
         self.runtime.block_on(async {
             tokio::select! {
-                fetched = self.fetch_best(position, to) => fetched.map_err(|error| error.to_string()),
-                () = stopped => Err("the broker is stopping".to_owned()),
+                fetched = self.fetch_best(position, to) => fetched.map_err(|error| match error {
+                    TransferError::NoIndex => NotGiven::None,
+                    error => NotGiven::Failed(error.to_string()),
+                }),
+                () = stopped => Err(NotGiven::Failed("the replica is stopping".to_owned())),
             }
         })
+    }
+
+    fn is_learner(&self) -> bool {
+        self.others.is_learner()
     }
 }

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use prost::Message as _;
-use skep_exporter::{OtherReplica, Progress, Retained};
+use skep_exporter::{OtherReplica, OtherReplicas, Progress, Retained};
 use skep_protocol::{Epoch, Feature, Index, NodeId, PartitionId, Position, Sequence};
 use tokio::runtime::Handle;
 
 use crate::catch_up::Transfers;
 use crate::catch_up::error::{TransferError, WireError};
 use crate::catch_up::fetch::Leader;
+use crate::catch_up::others::Others;
 use crate::catch_up::wire::{ExportPosition, LogEntries, LogWanted, Question};
 use crate::topology::ClusterView;
 
@@ -29,28 +30,57 @@ pub(super) async fn answer(
     let read = transfers
         .executor
         .run(move || exporters.retained(partition, &wanted.exporter, from));
-    let Retained { entries, durable } = read.await?.map_err(TransferError::Log)?;
+    let Retained {
+        entries,
+        durable,
+        first,
+    } = read.await?.map_err(TransferError::Log)?;
     let durable = durable.map(|durable| ExportPosition {
         next: durable.next.0,
         epoch: durable.epoch.0,
         sequence: durable.sequence.0,
         position: durable.position.0,
     });
-    Ok(LogEntries { entries, durable }.encode_to_vec().into())
+    let first = first.map(|first| first.0);
+    Ok(LogEntries {
+        entries,
+        durable,
+        first,
+    }
+    .encode_to_vec()
+    .into())
 }
 
-/// The log of a replica on another broker.
-pub struct RemoteLog {
-    /// The partition.
-    pub partition: PartitionId,
-    /// The broker.
-    pub node: NodeId,
-    /// The connection to it.
-    pub connection: Arc<dyn Leader>,
+/// The logs of a partition's other replicas.
+pub struct RemoteLogs {
+    /// The replicas.
+    pub others: Others,
     /// Provides the feature level.
     pub view: Arc<ClusterView>,
     /// Runs the requests of exporter threads.
     pub runtime: Handle,
+}
+
+impl OtherReplicas for RemoteLogs {
+    fn all(&self) -> Vec<Arc<dyn OtherReplica>> {
+        let logs = self.others.nodes().map(|node| RemoteLog {
+            partition: self.others.partition,
+            node,
+            connection: (self.others.connect)(node),
+            view: Arc::clone(&self.view),
+            runtime: self.runtime.clone(),
+        });
+        logs.map(|log| Arc::new(log) as _).collect()
+    }
+}
+
+/// The log of a replica on another broker.
+struct RemoteLog {
+    partition: PartitionId,
+    node: NodeId,
+    connection: Arc<dyn Leader>,
+    view: Arc<ClusterView>,
+    runtime: Handle,
 }
 
 impl RemoteLog {
@@ -64,6 +94,7 @@ impl RemoteLog {
         let answer = LogEntries::decode(answer.await?).map_err(WireError::from)?;
         Ok(Retained {
             entries: answer.entries,
+            first: answer.first.map(Index),
             durable: answer.durable.map(|durable| Progress {
                 next: Index(durable.next),
                 epoch: Epoch(durable.epoch),

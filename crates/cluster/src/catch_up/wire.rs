@@ -48,6 +48,9 @@ pub struct LogEntries {
     /// Absent if the exporter is not configured.
     #[prost(message, optional, tag = "2")]
     pub durable: Option<ExportPosition>,
+    /// Index of the first entry in the log. Absent as well, and from releases below feature level 4.
+    #[prost(uint64, optional, tag = "3")]
+    pub first: Option<u64>,
 }
 
 /// How far an exporter's output is durable.

@@ -153,6 +153,20 @@ mod tests {
     }
 
     #[test]
+    fn broker_with_a_new_volume_does_not_replace_the_origin() {
+        let [first, later] = [(1, 9), (2, 3)].map(|(since_ms, id)| skep_record::Switches {
+            origin: Some(skep_admin::record::ExportOrigin { since_ms, id }),
+            ..Default::default()
+        });
+        let none = skep_record::Switches::default();
+        for (own, other) in [(&first, &later), (&later, &first), (&none, &first)] {
+            let mut own = own.clone();
+            skep_record::switches::merge(&mut own, other);
+            assert_eq!(own, first);
+        }
+    }
+
+    #[test]
     fn later_change_wins_although_its_clock_is_behind() {
         let disabled = after(&Directives::new(), &Disable, 1000).unwrap();
         let enabled = after(&disabled, &ENABLE, 10).unwrap();

@@ -114,6 +114,9 @@ impl Host for BrokerHost {
         let Some(exporters) = self.exporters.upgrade() else {
             return;
         };
+        if let Some(origin) = switches.origin {
+            exporters.set_origin(origin.id);
+        }
         let before = self.applied.send_replace(switches.exporters.clone());
         let all = switches.exporters.iter();
         for (id, directive) in all.filter(|(id, new)| before.get(*id) != Some(new)) {

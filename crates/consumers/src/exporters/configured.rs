@@ -74,6 +74,11 @@ impl Configured {
         !matches!(self.sink, Sink::File { .. })
     }
 
+    /// Whether it reads the log, and not the index.
+    pub const fn reads_log(&self) -> bool {
+        !matches!(self.sink, Sink::Rows)
+    }
+
     /// The worker of a partition; `None` for an exporter of rows.
     pub fn worker(
         &self,

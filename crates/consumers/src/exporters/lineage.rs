@@ -12,6 +12,7 @@ use skep_backup::journal::{Compared, compare_end};
 use skep_backup::{BackupError, RestoreError, RetryPolicy};
 use skep_backup_service::archive::log::Log;
 use skep_backup_service::store::{OwnedStore, SinkRefusal, timeline_name};
+use skep_config::ClusterConfig;
 use skep_exporter::limits::ARCHIVE_TIMEOUT;
 use skep_exporter::{
     ArchiveReader, ArchivedBatch, Descent, Election, Epochs, Lineage, Progress, Relation,
@@ -23,7 +24,7 @@ use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
 use tracing::warn;
 
-use super::identity::{Identity, shared_timeline};
+use super::identity::Identity;
 use crate::index::RowSource;
 
 /// How long an exporter waits for the index before it reports that.
@@ -40,7 +41,7 @@ const OTHER_HISTORY: &str = "the log archive has entries that this broker's log 
 /// The lineage of one partition. Its methods must be called outside of the runtime.
 pub struct StoreLineage {
     pub partition: PartitionId,
-    pub partition_count: u32,
+    pub cluster: ClusterConfig,
     /// The index, which starts after the exporters; `None` if it is disabled.
     pub(crate) index: OnceLock<Option<RowSource>>,
     pub timeline: Arc<Mutex<TimelineName>>,
@@ -102,9 +103,7 @@ impl StoreLineage {
     /// The relation to a timeline that no store records.
     fn unrecorded(&self, timeline: u64, began_empty: bool) -> Relation {
         match &self.identity {
-            Some(own) if timeline == shared_timeline() || own.timelines.contains(&timeline) => {
-                Relation::Unknown
-            }
+            Some(own) if own.knows(timeline) => Relation::Unknown,
             Some(_) if began_empty => Relation::Foreign,
             _ => Relation::Unrecorded,
         }
@@ -296,7 +295,11 @@ impl Lineage for StoreLineage {
     }
 
     fn partition_count(&self) -> u32 {
-        self.partition_count
+        self.cluster.layout().partition_count()
+    }
+
+    fn may_be_added(&self) -> bool {
+        self.cluster.layout().version > 0
     }
 
     fn descent(&self) -> Result<Descent, String> {
@@ -332,14 +335,19 @@ impl Lineage for StoreLineage {
             let first = self.archive_of(log, DEPLOYMENT_PARTITION)?;
             let own_before = self.archive_of(&parent.log, self.partition)?;
             let first_before = self.archive_of(&parent.log, DEPLOYMENT_PARTITION)?;
-            // An added partition continues the positions of partition 1, and has no earlier archive.
+            // A partition that a restore has added continues the positions of partition 1, and has no
+            // earlier archive. One that a running cluster has added begins at 0.
             let added = ask(&self.runtime, async move {
                 let at = first.agreement(&own_before.log).await?;
                 // Its own branch point is unknown until its first segment is archived.
                 let known = own.agreement(&own_before.log).await?;
                 let is_added = (known.is_none() || known == at)
                     && own_before.position_before(0).await?.is_none()
-                    && first_before.position_before(0).await?.is_some();
+                    && first_before.position_before(0).await?.is_some()
+                    && own
+                        .position_before(0)
+                        .await?
+                        .is_none_or(|own| Some(own) >= at);
                 Ok::<_, RestoreError>((is_added, at))
             })?;
             if let (true, Some(at)) = added {

@@ -1,6 +1,7 @@
 //! Feeds the index of one partition from the log, and begins it anew with the partition's state
 //! where the log does not reach back.
 
+use std::ops::RangeInclusive;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use skep_exporter::thread::export_until_failure;
 use skep_exporter::{
     Election, ExportError, Exported, Exporter, Filter, Mark, PositionFile, Progress, Source, Worker,
 };
-use skep_index::given::OtherIndexes;
+use skep_index::given::{NotGiven, OtherIndexes};
 use skep_index::{Index, IndexWriter, Settings, given};
 use skep_partition::{Bookkeeping, Event, FrozenContent, Inbox, next_after};
 use skep_protocol::{
@@ -42,6 +43,8 @@ const STOP_INTERVAL: Duration = Duration::from_millis(200);
 const GIVEN_TIMEOUT: Duration = Duration::from_secs(30);
 /// First pause after a failure; it doubles with each further one.
 const RETRY_MIN: Duration = Duration::from_secs(1);
+/// Longest pause of a learner, for which a change of the cluster waits.
+const LEARNER_RETRY_MAX: Duration = Duration::from_secs(5);
 /// Longest pause after a failure.
 const RETRY_MAX: Duration = Duration::from_secs(300);
 
@@ -71,7 +74,7 @@ pub struct Feeding {
     /// Whether backups have the index.
     pub is_backed_up: bool,
     /// The partition's other replicas.
-    pub others: Option<Arc<dyn OtherIndexes>>,
+    pub others: Arc<dyn OtherIndexes>,
     /// Whether an index of theirs was taken over since the start.
     pub is_of_others: AtomicBool,
     pub settings: Settings,
@@ -116,12 +119,18 @@ impl Feeding {
             }
             let fault = match fed {
                 Ok(Ok(())) => return,
+                Ok(Err(_)) if self.is_stopping() && self.shown.index().is_none() => return,
                 Ok(Err(fault)) => fault,
                 Err(_) => Fault {
                     reason: "an internal check has failed, which the log above shows".to_owned(),
                     begins_anew: true,
                 },
             };
+            // A learner gets a snapshot as a matter of course.
+            if self.others.is_learner() && self.is_overtaken() {
+                self.shown.set(None);
+                continue;
+            }
             anew = fault.begins_anew;
             warn!(
                 partition = self.partition.0, reason = fault.reason, anew, again_in = ?pause,
@@ -134,8 +143,21 @@ impl Feeding {
             if self.backlog.feed.stops_within(pause) {
                 return;
             }
-            pause = (pause * 2).min(RETRY_MAX);
+            pause = (pause * 2).min(match self.others.is_learner() {
+                true => LEARNER_RETRY_MAX,
+                false => RETRY_MAX,
+            });
         }
+    }
+
+    fn is_stopping(&self) -> bool {
+        self.backlog.feed.stops_within(Duration::ZERO)
+    }
+
+    /// Whether the log begins after the entry at which the open index would go on.
+    fn is_overtaken(&self) -> bool {
+        let (next, first) = (self.shown.released(), self.log.first().ok());
+        next.zip(first).is_some_and(|(next, first)| next < first)
     }
 
     /// Feeds the index until the feed is stopped or something fails.
@@ -156,8 +178,7 @@ impl Feeding {
                 // If an index of the others was damaged, too, it would come again.
                 let may_ask = !(anew && self.is_of_others.load(Ordering::Relaxed));
                 let may_ask = may_ask && begin.position > Position(0);
-                let given = may_ask.then(|| self.ask_others(begin.position)).flatten();
-                if let Some(given) = given {
+                if may_ask && let Some(given) = self.ask_others(begin.position)? {
                     drop(state);
                     return self.feed_from(given, None);
                 }
@@ -236,26 +257,48 @@ impl Feeding {
 
     /// Takes over the index of another replica, which still has what had ended before this one was
     /// lost. Returns where it goes on; `None` if the index has to begin anew.
-    fn ask_others(&self, position: Position) -> Option<Progress> {
-        let others = self.others.as_ref()?;
-        let is_stopping = || self.backlog.feed.stops_within(Duration::ZERO);
-        if let Err(reason) = others.fetch(position, &self.given, &is_stopping) {
-            info!(
-                partition = self.partition.0,
-                reason, "no other replica gives its index"
-            );
-            return None;
+    fn ask_others(&self, position: Position) -> Result<Option<Progress>, Fault> {
+        // Read first: a learner stays one until its index is open.
+        let is_learner = self.others.is_learner();
+        let reason = match self.fetch(position) {
+            Ok(progress) => return Ok(Some(progress)),
+            Err(NotGiven::None) => return Ok(None),
+            Err(NotGiven::Failed(reason)) => reason,
+        };
+        // Beginning anew gives up the history for good, and the others may be about to leave.
+        if is_learner || self.is_stopping() {
+            return Err(Fault {
+                reason: format!("no other replica gives its index ({reason})"),
+                begins_anew: false,
+            });
         }
+        info!(
+            partition = self.partition.0,
+            reason, "no other replica gives its index"
+        );
+        Ok(None)
+    }
+
+    fn fetch(&self, position: Position) -> Result<Progress, NotGiven> {
+        self.others
+            .fetch(position, &self.given, &|| self.is_stopping())?;
         self.is_of_others.store(true, Ordering::Relaxed);
         self.take_given();
         let begun = Instant::now();
-        // This replica may not have the entries yet that the other one has indexed.
+        let failed = |reason: &str| NotGiven::Failed(reason.to_owned());
         loop {
-            match self.stored() {
-                Ok(None) if begun.elapsed() < GIVEN_TIMEOUT && !is_stopping() => {
-                    std::thread::sleep(STOP_INTERVAL);
-                }
-                stored => return stored.ok().flatten(),
+            let written = self.written().map_err(|fault| failed(&fault.reason))?;
+            let written = written.ok_or_else(|| failed("it cannot be used"))?;
+            let kept = self.kept().map_err(|fault| failed(&fault.reason))?;
+            if kept.contains(&written.next) {
+                return Ok(written);
+            }
+            // This replica may not have the entries yet that the other one has indexed.
+            if written.next < *kept.start()
+                || begun.elapsed() > GIVEN_TIMEOUT
+                || self.backlog.feed.stops_within(STOP_INTERVAL)
+            {
+                return Err(failed("this replica's log does not continue it"));
             }
         }
     }
@@ -263,14 +306,23 @@ impl Feeding {
     /// Where the index goes on; `None` if it has nothing, or if the log has no longer, or not yet,
     /// what follows.
     fn stored(&self) -> Result<Option<Progress>, Fault> {
+        let Some(progress) = self.written()? else {
+            return Ok(None);
+        };
+        Ok(self.kept()?.contains(&progress.next).then_some(progress))
+    }
+
+    /// How far the index on disk is.
+    fn written(&self) -> Result<Option<Progress>, Fault> {
         if !self.directory.exists() {
             return Ok(None);
         }
-        let Some(progress) = PositionFile::open(&self.position)?.progress() else {
-            return Ok(None);
-        };
-        let kept = self.log.first()?..=self.log.appended_end()?;
-        Ok(Some(progress).filter(|progress| kept.contains(&progress.next)))
+        Ok(PositionFile::open(&self.position)?.progress())
+    }
+
+    /// The entries at which an index can go on.
+    fn kept(&self) -> Result<RangeInclusive<skep_protocol::Index>, Fault> {
+        Ok(self.log.first()?..=self.log.appended_end()?)
     }
 }
 

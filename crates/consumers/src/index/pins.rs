@@ -13,13 +13,18 @@ use skep_backup::IndexFile;
 use skep_exporter::{Mark, PositionFile};
 use skep_index::given::remove;
 use skep_index::{given, pin, pinned_files};
-use skep_protocol::{CheckpointId, Position};
+use skep_protocol::{CheckpointId, Index, Position};
 use skep_system::clock::process_nonce;
 use tokio::time::sleep;
 use tracing::warn;
 
 use crate::index::backlog::Backlog;
 use crate::index::shown::Shown;
+
+/// The ending of the directory with the indexes at checkpoints.
+pub(super) const PINNED: &str = "pinned";
+/// The ending of the directory with those for other replicas.
+pub(super) const OFFERED: &str = "offered";
 
 /// As many as a replica keeps states of checkpoints: older ones have been given up.
 const PINNED_MAX: usize = 2;
@@ -28,6 +33,8 @@ const PINNED_MAX: usize = 2;
 const BEHIND_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long another replica waits for an index, which has to write what it has.
 const OFFER_TIMEOUT: Duration = Duration::from_secs(20);
+/// How much of that it waits for entries that have no records which it lacks.
+const END_TIMEOUT: Duration = Duration::from_secs(10);
 /// The same for an index that is being opened.
 const OPENING_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often it looks.
@@ -53,7 +60,7 @@ impl Pins {
     pub fn new(index: PathBuf, position: PathBuf, of: (Arc<Shown>, Arc<Backlog>)) -> Pins {
         let (shown, backlog) = of;
         Pins {
-            directory: index.with_extension("pinned"),
+            directory: index.with_extension(PINNED),
             index,
             shown,
             failure: Mutex::default(),
@@ -78,18 +85,21 @@ impl Pins {
     pub async fn now(&self, position: Position) -> Result<PathBuf, String> {
         let begun = Instant::now();
         let offered = self.offered().join(process_nonce().to_string());
-        let mut has_asked = false;
+        let (mut has_asked, mut end) = (false, self.backlog.feed.end());
         loop {
+            // The other replica's snapshot may end with entries without records, such as the one
+            // that has added it. It cannot continue an index from before them.
+            if begun.elapsed() > END_TIMEOUT {
+                end = Index(0);
+            }
             // An earlier flush would lack records, and the next one may be a minute away.
             if !has_asked {
-                has_asked = self
-                    .shown
-                    .index()
-                    .is_some_and(|index| index.indexed() >= position);
+                has_asked = self.shown.index_at(position, end).is_some();
                 self.is_wanted.fetch_or(has_asked, Ordering::Relaxed);
                 self.backlog.feed.look();
             }
-            if self.shown.index().is_some() && self.offer(position, &offered).unwrap_or(false) {
+            let is_open = self.shown.index().is_some();
+            if is_open && self.offer(position, end, &offered).unwrap_or(false) {
                 return Ok(offered);
             }
             // It may have gone on while its files were linked.
@@ -112,12 +122,12 @@ impl Pins {
         }
     }
 
-    fn offer(&self, position: Position, to: &Path) -> io::Result<bool> {
+    fn offer(&self, position: Position, end: Index, to: &Path) -> io::Result<bool> {
         let written = PositionFile::open(&self.position)?;
         let (Some(progress), Some(mark)) = (written.progress(), written.mark()) else {
             return Ok(false);
         };
-        if progress.position < position {
+        if progress.position < position || progress.next < end {
             return Ok(false);
         }
         pin(&self.index, mark, to).map_err(io::Error::other)?;
@@ -125,7 +135,7 @@ impl Pins {
     }
 
     fn offered(&self) -> PathBuf {
-        self.index.with_extension("offered")
+        self.index.with_extension(OFFERED)
     }
 
     /// Removes what was offered before the last start.

@@ -50,6 +50,12 @@ impl Shown {
         (next.0 > 0).then(|| (index.clone(), next))
     }
 
+    /// The log entry after those that it has written.
+    pub(super) fn released(&self) -> Option<skep_protocol::Index> {
+        let shown = lock(&self.index);
+        shown.as_ref().map(|(_, status)| status.released())
+    }
+
     /// Why it cannot go on for now, if it cannot.
     pub fn failure(&self) -> Option<String> {
         lock(&self.failure).clone()

@@ -25,7 +25,6 @@ struct Context {
     seen: Seen,
     directory: PathBuf,
     settings: Settings,
-    partitions: u32,
     /// Free disk space below which processing stops.
     reserved_bytes: u64,
 }
@@ -47,7 +46,6 @@ pub fn open(config: &BrokerConfig, seen: &Seen) -> Option<Box<dyn Archive>> {
             seen: seen.clone(),
             directory: index.directory.join(crate::index::TEMPORARY),
             settings: Settings::configured(config, index),
-            partitions: config.partitions_count(),
             reserved_bytes: config.data.free_space_bytes,
         },
         catching_up: None,

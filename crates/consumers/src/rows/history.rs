@@ -11,7 +11,7 @@ use skep_protocol::Position;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 
 use crate::exporters::Seen;
-use crate::exporters::identity::shared_timeline;
+use crate::exporters::identity::{Identity, shared_timeline};
 use crate::exporters::lineage::StoreLineage;
 
 const FOREIGN: &str = "the database has the history of another cluster or of a restored copy, which this one would overwrite; give one of them another 'schema'. If a copy has taken it from this cluster, stop the copy and run 'skep exporters enable' (see 'Recovery' in docs/guides/postgresql.md)";
@@ -45,7 +45,7 @@ impl Timelines {
     /// The id of the present timeline, unique to this cluster if possible.
     fn timeline(&self) -> Result<u64, String> {
         let id = self.lineage.current()?.id;
-        let unique = self.lineage.identity.as_ref().and_then(|own| own.unique);
+        let unique = self.lineage.identity.as_ref().and_then(Identity::unique);
         Ok(unique.filter(|_| id == shared_timeline()).unwrap_or(id))
     }
 
@@ -82,7 +82,7 @@ impl History for Timelines {
     }
 
     fn partition_count(&self) -> u32 {
-        self.lineage.partition_count
+        self.lineage.partition_count()
     }
 
     fn election(&self) -> Option<Election> {
@@ -104,16 +104,13 @@ impl History for Timelines {
     fn check_owner(&self, owner: Owner) -> Result<(), String> {
         let timeline = owner.timeline;
         if timeline == self.timeline()? {
-            return match self.lineage.partition.0 > owner.partition_count {
-                true => Err(FOREIGN.to_owned()),
-                false => Ok(()),
-            };
+            return owner.check_partition(self.lineage.partition, &*self.lineage, FOREIGN);
         }
         let is_single = self
             .lineage
             .identity
             .as_ref()
-            .is_some_and(|own| own.unique.is_some());
+            .is_some_and(|own| own.unique().is_some());
         let relation = self.lineage.relation(timeline, Position(0))?;
         if is_single && timeline == shared_timeline() || relation == Relation::Foreign {
             return Err(FOREIGN.to_owned());

@@ -233,10 +233,8 @@ impl Worker {
             return Ok(());
         };
         if owner.timeline == own {
-            return match self.partition.0 > owner.partition_count {
-                true => Err(ExportError::Sink(FOREIGN.to_owned())),
-                false => Ok(()),
-            };
+            let checked = owner.check_partition(self.partition, lineage, FOREIGN);
+            return checked.map_err(ExportError::Sink);
         }
         let relation = self.relation(lineage, owner.timeline, Position(0));
         match relation.map_err(ExportError::Archive)? {
@@ -426,17 +424,8 @@ impl Worker {
     }
 
     fn is_archived(&self, from: Index, to: Index) -> bool {
-        let Some(archive) = self.archive() else {
-            return false;
-        };
-        let from = from.max(FIRST_ENTRY);
-        let further = |from: &Index| {
-            archive
-                .archived_until(*from)
-                .ok()
-                .filter(|until| until > from)
-        };
-        std::iter::successors(Some(from), further).any(|until| until >= to)
+        let lineage = self.past.lineage.as_ref();
+        lineage.is_some_and(|lineage| lineage.is_archived(from, to))
     }
 
     fn begin_detour(
@@ -589,8 +578,8 @@ impl Worker {
         else {
             return Ok(());
         };
-        let stored = file.store(progress.pack(), Mark([0; 3]));
-        stored.map_err(ExportError::file(
+        let store = || file.store(progress.pack(), Mark([0; 3]));
+        self.status.while_open(store)?.map_err(ExportError::file(
             "write",
             &self.path.with_extension("replayed"),
         ))

@@ -4,7 +4,9 @@
 //! import can be interrupted or run by several gateways, and a restore to an earlier point repeats
 //! it.
 
+use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use skep_protocol::{DocumentIntent, Feature, RejectionType};
 use tokio::sync::mpsc;
@@ -76,6 +78,27 @@ pub async fn import_documents(config: GatewayConfig, brokers: Arc<dyn Brokers>) 
         let checked = if pass.is_interrupted { 0 } else { files };
         sleep((IMPORT_PAUSE + IMPORT_PAUSE_PER_FILE * checked).min(IMPORT_PAUSE_MAX)).await;
     }
+}
+
+/// Imports what the partitions still lack of a directory, so that every gateway can read it and the
+/// directory's broker may leave. It can be repeated. The error is in words for the operator.
+pub async fn finish_document_import(
+    directory: &Path,
+    brokers: Arc<dyn Brokers>,
+    request_timeout: Duration,
+) -> Result<(), String> {
+    let replicated = Replicated::new(brokers, request_timeout);
+    let pass = import_all(&replicated, &Directory::new(directory.to_owned())).await;
+    let way_out = match pass.is_interrupted {
+        true => "The import goes on when all partitions have a leader",
+        false => "Repair the files, or move them out of the directory to give them up",
+    };
+    pass.first_failure.map_or(Ok(()), |error| {
+        Err(format!(
+            "not all documents in {} are replicated yet: {error}. {way_out}",
+            directory.display()
+        ))
+    })
 }
 
 async fn import_all(replicated: &Replicated, directory: &Directory) -> Pass {

@@ -57,7 +57,8 @@ impl Rebuild {
         within: RangeInclusive<Position>,
         retention: Retention,
     ) -> Result<Rebuild, String> {
-        let (ancestry, partitions) = (context.seen.store.ancestry()?, context.partitions);
+        let ancestry = context.seen.store.ancestry()?;
+        let partitions = context.seen.lineage.partition_count();
         let partition = ancestry.partition;
         let backups = ask(&context.seen.store.runtime, async move {
             list_backups(
