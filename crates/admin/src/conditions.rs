@@ -112,6 +112,14 @@ kinds! {
         "'skep backup timeline' and the broker's /actuator/health have the details.";
     Membership, "MEMBERSHIP", Warning,
         "'skep cluster status' and the broker's /actuator/health have the details.";
+    SpareBroker, "SPARE_BROKER", Notice,
+        "Add it to the cluster, or stop it.";
+    ClusterChanging, "CLUSTER_CHANGING", Notice,
+        "'skep cluster changes' shows its progress.";
+    LayoutIgnored, "LAYOUT_IGNORED", Warning,
+        "After the first start, these settings do not change the cluster. Run that command, or set them back.";
+    LayoutDiffers, "LAYOUT_DIFFERS", Notice,
+        "Set the cluster's numbers in the configuration: a restore to new volumes uses them, as does a broker that has lost its volume and reaches no other.";
     Site, "SITE", Warning,
         "'skep standby status' and the broker's /actuator/health have the details.";
     AccessControl, "ACCESS_CONTROL", Warning,

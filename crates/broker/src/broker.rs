@@ -23,7 +23,7 @@ use skep_cluster::membership::Departure;
 use skep_cluster::partition::Partitions;
 use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
-use skep_cluster::{batch_operations, disk, global_listeners, monitor};
+use skep_cluster::{batch_operations, disk, global_listeners, layout, monitor};
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_consumers::index::Indexes;
@@ -32,8 +32,7 @@ use skep_gateway::CallStats;
 use skep_governor::{Commands, Governed};
 use skep_log::{LogOptions, LogStatus, LogStore, RealFiles};
 use skep_management::Api;
-use skep_partition::Event;
-use skep_partition::thread::ReplicaThread;
+
 use skep_recovery::checks::Checks;
 use skep_recovery::drill;
 use skep_recovery::identity::Keeper;
@@ -48,6 +47,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use tracing::{debug, error, info, warn};
 
 use crate::certificates::Certificates;
+use crate::cluster::Joining;
 use crate::in_place::{self};
 use crate::management::ManagedNode;
 use crate::management::instances::Restorations;
@@ -56,7 +56,8 @@ use crate::management::service::AdminService;
 use crate::management::site::PrimarySite;
 use crate::metrics::Metrics;
 use crate::replicas::Shared;
-use crate::replicas::startup::start_replicas;
+use crate::replicas::supervisor::Supervisor;
+use crate::scaling::{self, BrokerHost};
 use crate::servers::{exposure, serve_clients, serve_management};
 use crate::storage::Storage;
 use crate::{BrokerError, Environment, cluster, membership, time_zone};
@@ -88,7 +89,7 @@ pub struct Apis {
 pub struct Broker {
     listening: Listening,
     local: Arc<LocalPartitions>,
-    replicas: Vec<ReplicaThread>,
+    supervisor: Arc<Supervisor>,
     apis: Apis,
     servers: Vec<JoinHandle<()>>,
     stop: watch::Sender<bool>,
@@ -123,7 +124,7 @@ impl Broker {
         let certificates = Arc::new(Certificates::default());
         let metrics = Metrics::new(&certificates);
         let internal = cluster::listen_to_nodes(&config, network.clone()).await?;
-        let (router, receivers) = cluster::make_router(&config, data.message_partitions());
+        let (router, receivers) = cluster::make_router(&config);
         router
             .local
             .node
@@ -132,6 +133,7 @@ impl Broker {
         open_indexes(&config, &router.local)?;
         let identity = in_place::identity::open(&config, &router)?;
         let record = crate::record::open(&config, &data, &router, &exporters)?;
+        layout::open(&config, &router);
         let backups = |store| backup_settings(&config, &data, store, &metrics);
         let shared = Shared {
             membership: membership::open(&config, &router, &data, store.as_ref(), &continuity),
@@ -150,18 +152,25 @@ impl Broker {
             exporter_control: crate::exporter_control::open(&config, &record, &router, &exporters),
             record,
         };
-        let node = managed(&shared, store, &keeper, &metrics, &identity);
+        let supervisor = Supervisor::new(&shared, receivers);
+        let (scaling, port_requests) = scaling::open(&shared, &supervisor, internal.is_some());
+        let node = managed(&shared, store, &keeper, &metrics, &identity, scaling);
         let (management, monitor) = management_api(&config, &node, environment, checks);
         node.site.check_start().await?;
-        let (replicas, waiting) = start_replicas(&shared, receivers).await;
+        supervisor.start().await;
         let disk_watch = start_disk_watch(&config, &data, &log, &router.local)?;
         let (stop, stopped) = watch::channel(false);
         let mut servers = lead_on(&shared, &node, identity, &stopped);
-        let (exporting, served) = (Some(&exporters), (&management, &*certificates));
-        let (own, until) = (data.incarnation(), stopped.clone());
-        let join = |port| cluster::join(&config, port, own, &monitor, exporting, served, until);
-        servers.extend(internal.map(join).transpose()?);
-        servers.extend(waiting.map(|waiting| tokio::spawn(waiting.start(stopped.clone()))));
+        let joining = Joining {
+            shared: shared.clone(),
+            monitor: Arc::clone(&monitor),
+            management: Arc::clone(&management),
+            certificates: Arc::clone(&certificates),
+            stopped: stopped.clone(),
+        };
+        servers.push(joining.start(internal, port_requests, network.clone())?);
+        let supervising = Arc::clone(&supervisor).run(shutdown::requested(stopped.clone()));
+        servers.push(tokio::spawn(supervising));
         let counted = (Arc::clone(&metrics.calls), &certificates);
         let api = (Api::clone(&management), counted);
         let (listening, apis) = serve(&config, network, api, monitor).await?;
@@ -170,7 +179,7 @@ impl Broker {
         Ok(Broker {
             listening,
             local: Arc::clone(&shared.router.local),
-            replicas,
+            supervisor,
             apis,
             servers,
             stop,
@@ -233,12 +242,10 @@ impl Broker {
         archive_the_rest(&self.node).await;
         stop_servers(&self.stop, self.servers).await;
         self.local.hand_over().await;
-        for partition in self.local.partitions.iter() {
-            partition.inbox.push(Event::Stop);
-        }
+        let replicas = self.supervisor.stop().await;
         let (disk_stop, disk_thread) = self.disk_watch;
         drop(disk_stop);
-        let (replicas, write_back, log) = (self.replicas, self.write_back, self.log);
+        let (write_back, log) = (self.write_back, self.log);
         let (exporters, local) = (self.exporters, Arc::clone(&self.local));
         let indexes = self.local.indexes.get().cloned();
         let joined = tokio::task::spawn_blocking(move || {
@@ -286,7 +293,16 @@ fn lead_on(
     stopped: &watch::Receiver<bool>,
 ) -> Vec<JoinHandle<()>> {
     let (config, router) = (&shared.config, &shared.router);
-    let mut work = batch_operations::start(&router.local, stopped);
+    let mut work = vec![batch_operations::start(&router.local, stopped)];
+    let scaling = join(
+        Arc::clone(&node.scaling).run(),
+        scaling::follow_layout(shared.clone()),
+    )
+    .map(drop);
+    work.push(tokio::spawn(unless(
+        shutdown::requested(stopped.clone()),
+        scaling,
+    )));
     let record = Arc::clone(&shared.record).run(shutdown::requested(stopped.clone()));
     work.push(tokio::spawn(record));
     work.push(crate::exporter_control::start(
@@ -365,6 +381,7 @@ fn managed(
     keeper: &Arc<KeeperSettings>,
     metrics: &Arc<Metrics>,
     identity: &Arc<Keeper>,
+    host: BrokerHost,
 ) -> Arc<ManagedNode> {
     let (config, router) = (&shared.config, &shared.router);
     if let Some(store) = &store {
@@ -374,7 +391,8 @@ fn managed(
     }
     let in_place = in_place::start(config, router, identity);
     let owned = store.as_ref().map(|store| Arc::clone(&store.owned));
-    Arc::new(ManagedNode {
+    Arc::new_cyclic(|node| ManagedNode {
+        scaling: host.into_scaling(node.clone()),
         partitions: Arc::clone(&router.local.partitions),
         router: Arc::clone(router),
         store,

@@ -3,13 +3,14 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::partition::{Partition, Partitions};
 use skep_cluster::peers::{NodeHandler, tell_status};
 use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
-use skep_cluster::topology::ClusterView;
+use skep_cluster::topology::{ClusterView, shape_of};
 use skep_config::{BrokerConfig, InternalConfig};
 use skep_consumers::exporters::Exporters;
 use skep_management::Api;
@@ -17,14 +18,16 @@ use skep_partition::admission::NodeResources;
 use skep_partition::{FlowControl, Receiver, inbox};
 use skep_protocol::{NodeId, PartitionId};
 use skep_system::clock::process_nonce;
+use skep_system::shutdown::{requested, unless};
 use skep_tls::{Network, Sockets};
-use skep_transport::{DRILL_SUFFIX, Identity, Shape, Transport};
-use tokio::sync::watch;
+use skep_transport::{DRILL_SUFFIX, Identity, Transport};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
-use tracing::info;
+use tracing::{info, warn};
 
 use crate::BrokerError;
 use crate::certificates::Certificates;
+use crate::replicas::Shared;
 use crate::servers::{listen, node_security, report};
 
 /// The name by which the nodes of a cluster recognise each other.
@@ -32,31 +35,14 @@ pub fn network_name(config: &BrokerConfig) -> String {
     config.cluster_name.clone() + if config.is_drill { DRILL_SUFFIX } else { "" }
 }
 
-fn shape(config: &BrokerConfig) -> Shape {
-    let layout = config.cluster.layout();
-    Shape {
-        cluster_size: layout.size(),
-        partitions: layout.partition_count(),
-        replication_factor: layout.replication_factor,
-    }
-}
-
 /// Creates this broker's partitions, each with the receiver of its inbox, and the router to all
-/// partitions. Other brokers can only be reached after joining the cluster. `message_partitions` is
-/// `None` if messages are spread over all partitions.
-pub fn make_router(
-    config: &BrokerConfig,
-    message_partitions: Option<u32>,
-) -> (Arc<Router>, Vec<Receiver>) {
-    let own = NodeId(config.node_id);
-    let keeps = |partition: &u32| config.cluster.layout().keeps(own.0, *partition);
-    let ids: Vec<PartitionId> = (1..=config.partitions_count())
-        .filter(keeps)
-        .map(PartitionId)
-        .collect();
+/// partitions. Other brokers can only be reached after joining the cluster.
+pub fn make_router(config: &BrokerConfig) -> (Arc<Router>, Vec<Receiver>) {
+    let (own, layout) = (NodeId(config.node_id), config.cluster.layout());
+    let ids = Vec::from_iter(layout.partitions_of(own.0).into_iter().map(PartitionId));
     let host = config.advertised_host.clone();
     let kept = ids.iter().copied();
-    let view = ClusterView::of_broker(own, host, shape(config), kept, message_partitions);
+    let view = ClusterView::of_broker(own, host, shape_of(&layout, false), kept, None);
     let view = Arc::new(view);
     let limits = FlowControl {
         is_adaptive: config.flow_control.is_adaptive,
@@ -70,8 +56,8 @@ pub fn make_router(
         .zip(inboxes)
         .map(|(id, inbox)| Partition::new(id, inbox))
         .collect();
-    let partitions = Partitions::new(Arc::clone(&view), config.partitions_count(), all);
-    let router = Router::new(own, LocalPartitions::new(partitions, limits.node));
+    let partitions = Partitions::new(Arc::clone(&view), all);
+    let router = Router::new(own, LocalPartitions::new(partitions, limits));
     (Arc::new(router), receivers)
 }
 
@@ -83,7 +69,7 @@ pub struct InternalPort<'a> {
     bound: SocketAddr,
 }
 
-/// Binds the internal port, if the cluster has several brokers.
+/// Binds the internal port, if another node may need it.
 pub async fn listen_to_nodes(
     config: &BrokerConfig,
     network: Network,
@@ -91,14 +77,95 @@ pub async fn listen_to_nodes(
     let Some(internal) = &config.cluster.internal else {
         return Ok(None);
     };
+    let layout = config.cluster.layout();
+    if internal.expects_others || layout.brokers != [config.node_id].into() {
+        return bind(internal, network).await.map(Some);
+    }
+    if internal.contacts.is_empty() && layout.version == 0 {
+        return Ok(None);
+    }
+    // Earlier releases left the port of a single broker closed, so it may be taken.
+    let bound = bind(internal, network).await;
+    Ok(bound
+        .inspect_err(|error| warn!(%error, "no other broker can join this one"))
+        .ok())
+}
+
+/// Opens the internal port of a single broker when its cluster grows.
+pub struct PortSwitch {
+    is_open: Arc<AtomicBool>,
+    requests: mpsc::Sender<oneshot::Sender<Result<(), String>>>,
+}
+
+/// The other end of a [`PortSwitch`].
+pub struct PortRequests {
+    is_open: Arc<AtomicBool>,
+    requests: mpsc::Receiver<oneshot::Sender<Result<(), String>>>,
+}
+
+impl PortSwitch {
+    pub fn new(is_open: bool) -> (PortSwitch, PortRequests) {
+        let (is_open, (sender, requests)) = (Arc::new(AtomicBool::new(is_open)), mpsc::channel(1));
+        let switch = PortSwitch {
+            is_open: Arc::clone(&is_open),
+            requests: sender,
+        };
+        (switch, PortRequests { is_open, requests })
+    }
+
+    pub fn is_open(&self) -> bool {
+        self.is_open.load(Ordering::Acquire)
+    }
+
+    /// The error is in words for the operator.
+    pub async fn open(&self) -> Result<(), String> {
+        if self.is_open() {
+            return Ok(());
+        }
+        let (sender, answer) = oneshot::channel();
+        // If the broker is stopping, the sender is dropped.
+        let _ = self.requests.send(sender).await;
+        let answer = answer
+            .await
+            .unwrap_or_else(|_| Err("The broker is stopping".to_owned()));
+        answer.or_else(|reason| self.is_open().then_some(()).ok_or(reason))
+    }
+}
+
+impl PortRequests {
+    /// Binds the port at the first request for which that succeeds, and joins the cluster.
+    pub async fn serve(
+        mut self,
+        config: &BrokerConfig,
+        network: Network,
+        join: impl Fn(InternalPort<'_>) -> Result<JoinHandle<()>, BrokerError>,
+    ) {
+        while let Some(internal) = &config.cluster.internal
+            && let Some(request) = self.requests.recv().await
+        {
+            let joined = bind(internal, network.clone()).await.and_then(&join);
+            self.is_open.store(joined.is_ok(), Ordering::Release);
+            // The requester may have gone.
+            let _ = request.send(joined.map(drop).map_err(|error| error.to_string()));
+            if self.is_open.load(Ordering::Acquire) {
+                return;
+            }
+        }
+    }
+}
+
+async fn bind(
+    internal: &InternalConfig,
+    network: Network,
+) -> Result<InternalPort<'_>, BrokerError> {
     let variable = "ZEEBE_BROKER_NETWORK_INTERNALAPI_PORT";
     let (listener, bound) = listen(&network, internal.address, "other nodes", variable).await?;
-    Ok(Some(InternalPort {
+    Ok(InternalPort {
         config: internal,
         network,
         listener,
         bound,
-    }))
+    })
 }
 
 /// Starts the communication with other nodes.
@@ -129,7 +196,7 @@ pub fn join(
         life: process_nonce(),
         cluster: network_name(config),
         incarnation,
-        shape: shape(config),
+        shape: router.view.shape(),
         address,
     };
     let handler = NodeHandler {
@@ -154,8 +221,57 @@ pub fn join(
         handler,
     )
     .map_err(BrokerError::system("join the cluster"))?;
+    transport.set_shape(router.view.shape());
     router.nodes.join(transport);
     let (nodes, view) = (Arc::clone(&router.nodes), Arc::clone(&router.view));
     let consumers = (exporters.cloned(), Arc::clone(&router.local));
     Ok(tokio::spawn(tell_status(nodes, view, consumers, stopped)))
+}
+
+/// What a primary needs to join its cluster, at its start or when it grows.
+pub struct Joining {
+    pub shared: Shared,
+    pub monitor: Arc<ProtectionMonitor>,
+    pub management: Arc<Api>,
+    pub certificates: Arc<Certificates>,
+    pub stopped: watch::Receiver<bool>,
+}
+
+impl Joining {
+    /// Joins through a bound port, or else waits for a request to open it.
+    pub fn start(
+        self,
+        port: Option<InternalPort<'_>>,
+        requests: PortRequests,
+        network: Network,
+    ) -> Result<JoinHandle<()>, BrokerError> {
+        if let Some(port) = port {
+            return self.join(port);
+        }
+        let stopped = requested(self.stopped.clone());
+        Ok(tokio::spawn(unless(stopped, async move {
+            requests
+                .serve(&self.shared.config, network, |port| self.join(port))
+                .await;
+        })))
+    }
+
+    fn join(&self, port: InternalPort<'_>) -> Result<JoinHandle<()>, BrokerError> {
+        let Shared {
+            config,
+            data,
+            exporters,
+            ..
+        } = &self.shared;
+        let served = (&self.management, &*self.certificates);
+        join(
+            config,
+            port,
+            data.incarnation(),
+            &self.monitor,
+            Some(exporters),
+            served,
+            self.stopped.clone(),
+        )
+    }
 }

@@ -14,6 +14,7 @@ use skep_cluster::router::Router;
 use skep_cluster::topology::ClusterView;
 use skep_config::GatewayConfig;
 use skep_management::{Api, Loggers};
+use skep_partition::FlowControl;
 use skep_partition::admission::NodeResources;
 use skep_protocol::NodeId;
 use skep_system::clock::process_nonce;
@@ -145,10 +146,16 @@ async fn report_pollers(
 fn make_router(config: &GatewayConfig) -> Router {
     let own = NodeId(GATEWAY_MIN.0 | process_nonce() as u32);
     let view = Arc::new(ClusterView::of_gateway(own));
-    let partitions = Partitions::new(Arc::clone(&view), 0, Vec::new());
+    let partitions = Partitions::new(Arc::clone(&view), Vec::new());
     Router::new(
         own,
-        LocalPartitions::new(partitions, NodeResources::new(config.memory)),
+        LocalPartitions::new(
+            partitions,
+            FlowControl {
+                node: NodeResources::new(config.memory),
+                ..FlowControl::default()
+            },
+        ),
     )
 }
 

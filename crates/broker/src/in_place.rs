@@ -27,7 +27,7 @@ const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
 pub fn start(config: &BrokerConfig, router: &Arc<Router>, identity: &Arc<Keeper>) -> Arc<InPlace> {
     let host = Host {
         id: config.node_id,
-        cluster_size: config.cluster.size(),
+
         // Several releases have the same version.
         release: format!("{VERSION} at feature level {}", FeatureLevel::LATEST.0),
         clock: Arc::new(SystemClock),
@@ -48,6 +48,13 @@ pub fn start(config: &BrokerConfig, router: &Arc<Router>, identity: &Arc<Keeper>
 struct Brokers(Arc<Router>);
 
 impl Peers for Brokers {
+    fn members(&self) -> Vec<u32> {
+        self.0.view.topology().members().to_vec()
+    }
+
+    fn change(&self) -> Option<u64> {
+        Some(self.0.nodes.record()?.record()?.change?.id)
+    }
     fn is_connected(&self, broker: u32) -> bool {
         self.0.nodes.brokers().contains(&NodeId(broker))
     }

@@ -30,6 +30,7 @@ mod operations;
 mod record;
 mod rehearsal;
 mod replicas;
+mod scaling;
 mod servers;
 mod standby;
 mod storage;

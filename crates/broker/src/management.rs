@@ -3,7 +3,7 @@
 pub mod instances;
 mod keeping;
 pub mod recovery;
-mod report;
+pub mod report;
 pub mod service;
 pub mod site;
 
@@ -32,6 +32,7 @@ use skep_cluster::partition::Partitions;
 use skep_cluster::record::RecordService;
 use skep_cluster::router;
 use skep_cluster::router::Router;
+use skep_cluster::scaling::Scaling;
 use skep_config::ClusterConfig;
 use skep_consumers::exporters::Exporters;
 use skep_gateway::{BrokerError, Brokers as _};
@@ -99,6 +100,8 @@ pub struct ManagedNode {
     pub site: site::PrimarySite,
     /// What the brokers know of each other's data.
     pub membership: Arc<Membership>,
+    /// Changes the layout.
+    pub scaling: Arc<Scaling>,
     /// Restores individual instances.
     pub restorations: instances::Restorations,
     /// Whether the ports for clients are bound, which happens after the management port.
@@ -132,7 +135,7 @@ impl ManagedNode {
     ) -> Result<T, RequestError> {
         self.store_of_broker()?;
         let here = self.partitions.get(PartitionId(partition));
-        let failed = || here.is_some_and(|here| here.failure().is_some());
+        let failed = || here.as_ref().is_some_and(|here| here.failure().is_some());
         let deadline = Instant::now() + LEADER_TIMEOUT;
         loop {
             match attempt().await {
@@ -391,8 +394,12 @@ impl Node for ManagedNode {
         Health {
             // A startup probe must not end a broker that waits for an operator.
             started: is_listening
-                && (waits || partitions.iter().all(|one| partitions.is_settled(one))),
-            ready: is_listening && !waits && partitions.iter().all(|one| partitions.is_ready(one)),
+                && (waits || partitions.iter().all(|one| partitions.is_settled(&one))),
+            // A spare broker serves clients if it reaches its cluster.
+            ready: is_listening
+                && !waits
+                && partitions.iter().all(|one| partitions.is_ready(&one))
+                && (self.membership.is_member() || !self.router.nodes.brokers().is_empty()),
             alive: all.len() == 0 || all.any(|one| one.failure().is_none()),
         }
     }
@@ -425,6 +432,7 @@ impl Node for ManagedNode {
             Kind::Site.each(self.is_drill.then(|| drill::NOTICE.to_owned())),
             Kind::Membership.each(self.router.view.problems()),
             Kind::Membership.each(self.record.problem().into_iter().chain(loss)),
+            self.scaling.conditions(),
             self.router.local.observations.conditions(),
         ]
         .concat()

@@ -18,6 +18,7 @@ pub mod replication;
 pub mod requests;
 pub mod timing;
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -46,6 +47,8 @@ use crate::metrics::requests::RequestMetrics;
 /// All metrics of a node.
 pub struct Metrics {
     registry: Mutex<Registry>,
+    /// The partitions that have had a replica here since the start.
+    shown_partitions: Mutex<BTreeSet<u32>>,
     /// Backup operations.
     pub backups: BackupMetrics,
     /// What the keeper of the backups knows.
@@ -110,6 +113,7 @@ impl Metrics {
         Arc::new(Metrics {
             feature_level: register(&mut registry, "skep_feature_level", "Feature level"),
             registry: Mutex::new(registry),
+            shown_partitions: Mutex::default(),
             backups,
             kept,
             transfers,
@@ -161,6 +165,16 @@ impl Metrics {
                 .get_or_create(&label)
                 .set(partition.inbox.admission.waiting() as i64);
         }
-        exposition::text(&registry)
+        let (text, current) = (exposition::text(&registry), local.partitions.iter());
+        let current = BTreeSet::from_iter(current.map(|one| one.id.0));
+        let mut shown = self
+            .shown_partitions
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        shown.extend(&current);
+        match *shown == current {
+            true => text,
+            false => exposition::without_partitions(&text, &(&*shown - &current)),
+        }
     }
 }

@@ -3,6 +3,7 @@
 use skep_backup::RestoreError;
 use skep_cluster::standby::check_primary;
 use skep_config::BrokerConfig;
+use skep_data_dir::starting_layout;
 use skep_recovery::standby::{Role, settle as settle_role};
 use tracing::info;
 
@@ -49,8 +50,8 @@ impl Node {
         {
             configured.replace_backend(store);
         }
-        let stored = skep_data_dir::read_layout(&config.data.directory)?;
-        let layout = stored.unwrap_or_else(|| config.cluster.configured.clone());
+        // An unreadable directory is reported when it is opened.
+        let layout = starting_layout(&config).unwrap_or_else(|_| config.cluster.configured.clone());
         config.cluster.detach_layout(layout);
         skep_recovery::drill::prepare(&config)
             .await
@@ -62,6 +63,10 @@ impl Node {
             has_switched,
         })
         .await?;
+        // The directory may have other content now.
+        if let Ok(layout) = starting_layout(&config) {
+            config.cluster.detach_layout(layout);
+        }
         if is_standby {
             return Ok(Node::Standby(
                 Box::pin(StandbyBroker::start(&config, environment)).await?,

@@ -1,8 +1,8 @@
 //! Starts a replica: its store, consensus, exporters and thread.
 
 mod initialized_file;
-pub mod startup;
-pub mod waiting;
+mod roll_call;
+pub mod supervisor;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -39,6 +39,7 @@ use skep_partition::{
 };
 use skep_protocol::{NodeId, PartitionId};
 use skep_raft::{RaftHandle, RaftNode, RaftOptions, RaftPeers, Subscribers};
+use skep_record::changes::expected_layout;
 use skep_state::{StateError, Store};
 use skep_store::{Compact, PartitionStore, StoreError, StoreOptions, WriteBack};
 use skep_system::clock::{now_ms, process_nonce};
@@ -89,11 +90,12 @@ pub async fn start(
     ownership: &Ownership,
     partition: &Partition,
     receiver: Receiver,
+    forced_voters: Option<Vec<u32>>,
 ) -> Option<ReplicaThread> {
     let partitions = &shared.router.local.partitions;
     let aside = shared.data.damaged(partition.id.0);
     let was_damaged = aside.exists();
-    match start_replica(shared, ownership, partition, receiver).await {
+    match start_replica(shared, ownership, partition, receiver, forced_voters).await {
         Ok(replica) => {
             let votes = |raft: &RaftHandle| !raft.is_non_voting();
             if was_damaged && partition.raft.get().is_some_and(votes) {
@@ -129,6 +131,7 @@ async fn start_replica(
     ownership: &Ownership,
     partition: &Partition,
     receiver: Receiver,
+    forced_voters: Option<Vec<u32>>,
 ) -> Result<ReplicaThread, PartitionError> {
     let id = partition.id;
     let (store, applied) = open_store(shared, ownership, id).await?;
@@ -144,7 +147,11 @@ async fn start_replica(
         journals.subscribe(&shared.config, id, &shared.data, &mut subscribers);
     }
     let subscribers = Arc::new(subscribers);
-    let mut raft = open_raft(shared, ownership, id, applied, subscribers.clone()).await?;
+    let options = RaftOptions {
+        forced_voters: forced_voters.map(|all| all.into_iter().map(u64::from).collect()),
+        ..raft_options(shared, ownership, id, applied)
+    };
+    let mut raft = open_raft(shared, id, options, subscribers.clone()).await?;
     subscribers.attach(&mut raft);
     if partition.raft.set(raft.handle()).is_err() {
         unreachable!("a replica is started once");
@@ -214,14 +221,30 @@ fn connect_to_node(
     Ok(())
 }
 
+/// The number of replicas that share the memory budget, now or after the running change.
+fn budget_shares(shared: &Shared) -> usize {
+    let expected = shared
+        .record
+        .register
+        .record()
+        .map(|it| expected_layout(&it));
+    let expected = expected.map_or(0, |it| it.partitions_of(shared.config.node_id).len());
+    expected.max(shared.config.local_partitions())
+}
+
+/// Whether another broker has a voter of the partition.
+fn has_other_voters(shared: &Shared, id: PartitionId) -> bool {
+    shared.config.cluster.replicas(id.0) != [shared.config.node_id]
+}
+
 fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
-    let all = shared.config.partitions_count();
-    let (memory, here) = (shared.config.memory, shared.config.local_partitions());
+    let routing = shared.config.cluster.layout().routing;
+    let (memory, here) = (shared.config.memory, budget_shares(shared));
     let continuous = journal_of(shared).map(|(continuous, _)| continuous);
     ReplicaConfig {
         partition: id,
-        partition_count: all,
-        message_partitions: shared.data.message_partitions().unwrap_or(all),
+        partition_count: routing.active_partitions,
+        message_partitions: routing.message_partitions,
         node: NodeId(shared.config.node_id),
         seed: process_nonce() ^ u64::from(id.0),
         time_zone: shared.time_zone.clone(),
@@ -247,9 +270,9 @@ fn note_end(
     shared: &Shared,
     id: PartitionId,
 ) -> impl FnOnce(Result<(), ReplicaError>) + Send + use<> {
-    let local = Arc::clone(&shared.router.local);
-    let has_others = shared.config.cluster.replicas(id.0).len() > 1;
+    let shared = shared.clone();
     move |result| {
+        let (local, has_others) = (&shared.router.local, has_other_voters(&shared, id));
         if let Err(error) = result {
             if has_others && matches!(error, ReplicaError::State(StateError::Corrupt { .. })) {
                 warn!(
@@ -317,18 +340,18 @@ async fn open_store(
     ownership: &Ownership,
     id: PartitionId,
 ) -> Result<(Arc<PartitionStore>, LocalPosition), PartitionError> {
-    let replicas = shared.config.cluster.replicas(id.0).len();
+    let has_others = has_other_voters(shared, id);
     let (data, options) = (shared.data.clone(), shared.store_options.clone());
-    let opening = move || match replicas {
-        1 => Ok(PartitionStore::open(&data.partition(id.0), &options)?),
-        _ => open_or_set_aside(&data, id, &options),
+    let opening = move || match has_others {
+        false => Ok(PartitionStore::open(&data.partition(id.0), &options)?),
+        true => open_or_set_aside(&data, id, &options),
     };
     let store = tokio::task::spawn_blocking(opening).await??;
     let applied = match store.meta().map_err(StoreError::from)? {
         Some(meta) => LocalPosition::read(&meta).map_err(StoreError::from)?,
         None => LocalPosition::default(),
     };
-    if replicas == 1 {
+    if !has_others {
         let has_begun = ownership.has_begun(id.0) || shared.data.begun(id.0).exists();
         check_whole(shared, id, &applied, has_begun).await?;
     }
@@ -433,14 +456,12 @@ fn what_is_lost(
     })
 }
 
-/// Starts this node's member of a partition's consensus.
-async fn open_raft(
+fn raft_options(
     shared: &Shared,
     ownership: &Ownership,
     id: PartitionId,
     applied: LocalPosition,
-    events: Arc<dyn ConsensusEvents>,
-) -> Result<RaftNode, PartitionError> {
+) -> RaftOptions {
     let members = shared.config.cluster.replicas(id.0);
     let members = members.iter().map(|node| u64::from(*node)).collect();
     let elections = &shared.config.cluster.elections;
@@ -449,7 +470,7 @@ async fn open_raft(
         .data
         .restored()
         .is_some_and(|marker| Some(&marker.nonce) == log.as_ref());
-    let options = RaftOptions {
+    RaftOptions {
         applied: (applied != LocalPosition::default())
             .then_some((applied.raft_index(), applied.term)),
         has_history: ownership.led().contains(&id.0) && !shared.data.begins_empty(id.0).exists(),
@@ -464,10 +485,18 @@ async fn open_raft(
         caution: elections.timeout * 8,
         is_copy: shared.data.is_copy(),
         first_term: now_ms(),
-        backlog_bytes_max: (shared.config.memory.replay() / shared.config.local_partitions())
-            as u64,
+        backlog_bytes_max: (shared.config.memory.replay() / budget_shares(shared)) as u64,
         ..RaftOptions::new(u64::from(shared.config.node_id), members)
-    };
+    }
+}
+
+/// Starts this node's member of a partition's consensus.
+async fn open_raft(
+    shared: &Shared,
+    id: PartitionId,
+    options: RaftOptions,
+    events: Arc<dyn ConsensusEvents>,
+) -> Result<RaftNode, PartitionError> {
     let group = shared.log.group(GroupId(id.0));
     let peers: Arc<dyn RaftPeers> = Arc::new(Members(Arc::clone(&shared.router.nodes)));
     let begun = initialized_file::InitializedFile(shared.data.begun(id.0));

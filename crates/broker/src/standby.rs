@@ -50,7 +50,8 @@ impl StandbyBroker {
         environment: &Environment,
     ) -> Result<StandbyBroker, BrokerError> {
         let keeper = keeper_settings(config)?;
-        let (router, _) = cluster::make_router(config, None);
+        let (router, _) = cluster::make_router(config);
+        skep_cluster::layout::open(config, &router);
         let time_limit = request_timeout(config);
         let peers = Arc::new(StandbyPeers {
             router: Arc::clone(&router),

@@ -78,9 +78,9 @@ impl Storage {
         log: &LogStore,
     ) -> (Option<StoreOfBroker>, DataDir, Arc<Continuity>) {
         if let Some(store) = &self.store {
-            let is_here = |id: &u32| config.cluster.replicas(*id).contains(&config.node_id);
+            let here = config.cluster.layout().partitions_of(config.node_id);
             let end = |id| (id, log.group(GroupId(id)).next_index().unwrap_or(0));
-            let ends = Vec::from_iter((1..=config.partitions_count()).filter(is_here).map(end));
+            let ends = Vec::from_iter(here.into_iter().map(end));
             store.owned.prepare_comparison(&ends).await;
         }
         (self.store, self.data, self.continuity)

@@ -58,22 +58,22 @@ trait Collecting {
 struct Over;
 
 /// Finds the items for all partitions of this node until it stops.
-pub fn start(local: &Arc<LocalPartitions>, stopped: &watch::Receiver<bool>) -> Vec<JoinHandle<()>> {
-    let of_partition = |partition: &Partition| {
-        let finds = find_items(Arc::clone(local), partition.id);
-        tokio::spawn(unless(requested(stopped.clone()), finds))
+pub fn start(local: &Arc<LocalPartitions>, stopped: &watch::Receiver<bool>) -> JoinHandle<()> {
+    let local = Arc::clone(local);
+    let finds = async move {
+        local
+            .partitions
+            .for_each(|one| find_items(&local, one))
+            .await
     };
-    local.partitions.iter().map(of_partition).collect()
+    tokio::spawn(unless(requested(stopped.clone()), finds))
 }
 
 /// Finds the items of a partition's batch operations whenever this node leads it; never ends.
-async fn find_items(local: Arc<LocalPartitions>, partition: PartitionId) {
-    let Some(replica) = local.partitions.get(partition) else {
-        return;
-    };
+async fn find_items(local: &LocalPartitions, replica: Arc<Partition>) {
     let of_partition = OfPartition {
-        local: &local,
-        partition,
+        local,
+        partition: replica.id,
     };
     loop {
         replica.batch_operations.notified().await;

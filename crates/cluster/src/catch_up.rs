@@ -86,6 +86,11 @@ impl Transfers {
         lock(&self.here).insert(partition, Here { replica, pins });
     }
 
+    /// Forgets a replica that has stopped.
+    pub fn unregister(&self, partition: PartitionId) {
+        lock(&self.here).remove(&partition);
+    }
+
     fn here(&self, partition: PartitionId) -> Result<Here, TransferError> {
         let found = lock(&self.here).get(&partition).cloned();
         found.ok_or(TransferError::NotHere(partition))

@@ -30,8 +30,15 @@ pub fn start(
     router: &Arc<Router>,
     stopped: &watch::Receiver<bool>,
 ) -> JoinHandle<()> {
-    let listeners = listeners.iter().map(value_of).collect();
-    let configures = configure(Arc::clone(router), listeners);
+    let listeners = Vec::from_iter(listeners.iter().map(value_of));
+    let router = Arc::clone(router);
+    let configures = async move {
+        router
+            .local
+            .partitions
+            .for_each(|one| configure(&router, one, &listeners))
+            .await;
+    };
     tokio::spawn(unless(requested(stopped.clone()), configures))
 }
 
@@ -49,15 +56,15 @@ fn value_of(listener: &GlobalListenerConfig) -> GlobalListener {
 }
 
 /// Configures the cluster whenever this node begins to lead it; ends only if it never can.
-async fn configure(router: Arc<Router>, listeners: Vec<GlobalListener>) {
-    let Some(replica) = router.local.partitions.get(DEPLOYMENT_PARTITION) else {
+async fn configure(router: &Router, replica: Arc<Partition>, listeners: &[GlobalListener]) {
+    if replica.id != DEPLOYMENT_PARTITION {
         return;
-    };
+    }
     loop {
         router.view.until(|| replica.leads()).await;
         let mut told = None;
-        while replica.leads() && !has(replica, &listeners).await {
-            let sent = configure_global_listeners(&*router, listeners.clone(), ANSWER_TIMEOUT);
+        while replica.leads() && !has(&replica, listeners).await {
+            let sent = configure_global_listeners(router, listeners.to_vec(), ANSWER_TIMEOUT);
             match sent.await {
                 Ok(()) => info!(
                     count = listeners.len(),

@@ -11,6 +11,7 @@ use skep_engine::tables::{backups, checkpoint};
 use skep_gateway::{BrokerError, Capacity, QueryError};
 use skep_partition::admission::{Admission, DiskSpace, NodeResources, Ticket, Work, expires};
 use skep_partition::{DryRun, Event, JobWaiters, Refusal};
+use skep_partition::{FlowControl, Receiver};
 use skep_protocol::node_message::{NodeAnswer, NodeRefusal, NodeRequest, UnfinishedBackup};
 use skep_protocol::preview::Preview;
 use skep_protocol::{
@@ -73,13 +74,16 @@ pub struct LocalPartitions {
     pub(crate) rights: RightsCache,
     pub(crate) waits_sent: Semaphore,
     pub(crate) gate: Gate,
+    limits: FlowControl,
     leaves: AtomicBool,
 }
 
 impl LocalPartitions {
     /// Creates the interface to these partitions.
-    pub fn new(partitions: Partitions, node: Arc<NodeResources>) -> LocalPartitions {
+    pub fn new(partitions: Partitions, limits: FlowControl) -> LocalPartitions {
+        let node = Arc::clone(&limits.node);
         LocalPartitions {
+            limits,
             partitions: Arc::new(partitions),
             requests: Arc::new(Requests::new()),
             indexes: OnceLock::new(),
@@ -98,6 +102,14 @@ impl LocalPartitions {
             gate: Gate::default(),
             leaves: AtomicBool::new(false),
         }
+    }
+
+    /// Adds a replica that waits to start, and returns the receiver of its inbox.
+    pub fn add_partition(&self, id: PartitionId) -> Receiver {
+        let (inbox, receiver) = skep_partition::inbox(self.limits.clone());
+        self.partitions.insert(Partition::new(id, inbox.clone()));
+        inbox.push(Event::Fence(self.fence.get()));
+        receiver
     }
 
     /// Whether the replicas are about to stop, so that requests to their consensus are too late.
@@ -130,7 +142,7 @@ impl LocalPartitions {
             .get()
             .filter(|_| IdentityGate::concerns(&command));
         if let Some(gate) = identity_gate {
-            Box::pin(gate.admit_change(target)).await?;
+            Box::pin(gate.admit_change(&target)).await?;
         }
         let mut waiting = self.requests.begin(partition);
         let expires = expires(command.intent);
@@ -250,7 +262,11 @@ impl LocalPartitions {
         question: Question,
     ) -> Result<Answer, QueryError> {
         let indexes = self.indexes.get().ok_or(QueryError::Disabled)?;
-        let target = self.partitions.get(partition).ok_or_else(|| {
+        let target = self
+            .partitions
+            .get(partition)
+            .filter(|it| it.leads() || !it.is_joining());
+        let target = target.ok_or_else(|| {
             let reason = format!("this node has no replica of partition {partition}");
             QueryError::Unavailable(reason)
         })?;
@@ -289,7 +305,7 @@ impl LocalPartitions {
                 }
             }
             NodeRequest::LatestCheckpoint(partition) => match self.partitions.get(partition) {
-                Some(target) if target.leads() => latest_checkpoint(target).await,
+                Some(target) if target.leads() => latest_checkpoint(&target).await,
                 Some(target) if target.failure().is_some() => stopped(partition),
                 // A log that accepts nothing cannot start a new epoch either.
                 Some(target) if target.inbox.admission.disk() == DiskSpace::Full => {
@@ -298,19 +314,19 @@ impl LocalPartitions {
                 _ => not_leader(partition),
             },
             NodeRequest::Rebalance(partition) => match self.partitions.get(partition) {
-                Some(target) if target.leads() => rebalance(target).await,
+                Some(target) if target.leads() => rebalance(&target).await,
                 _ => not_leader(partition),
             },
             NodeRequest::SynchronizeClock(_) if self.observations.lock().is_time_disputed => {
                 NodeAnswer::Refusal(NodeRefusal::Failed, CLOCKS_DISAGREE.to_owned())
             }
             NodeRequest::SynchronizeClock(partition) => match self.partitions.get(partition) {
-                Some(target) if target.leads() => synchronize_clock(target, &self.node).await,
+                Some(target) if target.leads() => synchronize_clock(&target, &self.node).await,
                 _ => not_leader(partition),
             },
             // Any replica knows the backups, even if there is no leader.
             NodeRequest::KnownBackups(partition) => match self.partitions.get(partition) {
-                Some(target) => known_backups(target).await,
+                Some(target) => known_backups(&target).await,
                 None => not_leader(partition),
             },
             NodeRequest::Backup {
@@ -319,7 +335,7 @@ impl LocalPartitions {
                 generation,
                 step,
             } => match self.partitions.get(partition) {
-                Some(target) => steps::answer(target, generation, checkpoint, step).await,
+                Some(target) => steps::answer(&target, generation, checkpoint, step).await,
                 None => not_leader(partition),
             },
             NodeRequest::Search(partition, question) => {

@@ -165,6 +165,15 @@ impl Membership {
             .expect("this owns the sender")
     }
 
+    /// Whether the layout in effect has this broker.
+    pub fn is_member(&self) -> bool {
+        self.config
+            .cluster
+            .layout()
+            .brokers
+            .contains(&self.config.node_id)
+    }
+
     fn is_standby(&self) -> bool {
         self.router.local.standby.get().is_some()
     }
@@ -177,11 +186,12 @@ impl Membership {
             .is_some_and(|gate| (gate.has_promised)())
     }
 
-    /// The other brokers in the topology.
+    /// The other members in the topology.
     fn connected(&self) -> Vec<u32> {
         let topology = self.router.view.topology();
         let all = topology.brokers().iter().map(|one| one.node.0);
-        all.filter(|one| *one != self.config.node_id).collect()
+        all.filter(|one| *one != self.config.node_id && topology.members().contains(one))
+            .collect()
     }
 
     fn report(&self) -> Report {
@@ -331,7 +341,11 @@ impl Membership {
     pub fn problems(&self) -> Vec<String> {
         let reports = self.reports();
         let mut problems = Vec::from_iter(self.losses().iter().map(quorum::describe));
-        problems.extend(self.hold().or_else(|| self.empty_start_problem()));
+        problems.extend(
+            self.hold()
+                .or_else(|| self.empty_start_problem())
+                .filter(|_| self.is_member()),
+        );
         for (broker, _) in reports.iter().filter(|(_, it)| it.has_diverged) {
             problems.push(format!("Broker {broker} has acknowledged work that the other brokers have lost. It sets its data aside and rejoins once they have a quorum without it. If all of them run and have none, choose. {DIVERGED}"));
         }
@@ -352,10 +366,11 @@ impl Membership {
                 .collect()
         };
         let writing = self.writing(self.reports());
-        let all = (0..self.config.cluster.size()).map(|broker| MemberStatus {
+        let layout = self.config.cluster.layout();
+        let all = layout.brokers.iter().map(|&broker| MemberStatus {
             broker_id: broker,
             connected: reports.contains_key(&broker),
-            replicas: select(&|id| self.config.cluster.layout().keeps(broker, id)),
+            replicas: select(&|id| layout.keeps(broker, id)),
             votes: select(&|id| reports.get(&broker).is_some_and(|it| it.votes_in(id))),
             leads: select(&|id| view.leader(PartitionId(id)) == Some(NodeId(broker))),
             safe_to_stop: quorum::stop_obstacles(&self.config, &writing, broker).is_empty(),

@@ -18,7 +18,7 @@ mod syncs;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use futures::future::{BoxFuture, join_all};
+use futures::future::BoxFuture;
 use skep_admin::conditions::{Condition, Kind, Severity};
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
@@ -30,6 +30,9 @@ use tokio::time::sleep;
 use crate::drain::wire::Phase;
 use crate::partition::Partition;
 use crate::router::Router;
+
+pub(crate) use self::leaders::transfer;
+pub(crate) use self::succession::Reason;
 
 const TICK: Duration = Duration::from_millis(250);
 /// A probe of the disk is a single sample, so it counts only if it takes this long.
@@ -56,8 +59,10 @@ pub fn run(router: Arc<Router>, broker: Option<BrokerParts>) -> BoxFuture<'stati
         let (router, broker) = (&*router, broker.as_ref());
         let leading = async {
             if let Some(broker) = broker {
-                let partitions = router.local.partitions.iter();
-                let scans = join_all(partitions.map(|one| backlogs::watch(&router.local, one)));
+                let scans = router
+                    .local
+                    .partitions
+                    .for_each(|one| async move { backlogs::watch(&router.local, &one).await });
                 tokio::join!(biased; scans, leaders::watch(router, &broker.config));
             }
         };
@@ -118,17 +123,20 @@ fn update_vitals(router: &Router, sync_time: Duration) {
     let (local, topology) = (&router.local, router.view.topology());
     let partitions = &local.partitions;
     let is_running = local.gate.phase() == Phase::Running;
-    let votes = |one: &&Partition| {
+    let votes = |one: &Arc<Partition>| {
         one.failure().is_none() && one.raft.get().is_some_and(|raft| !raft.is_non_voting())
     };
     let eligible = partitions.iter().filter(|one| is_running && votes(one));
     let eligible = eligible.map(|one| one.id.0).collect();
     let is_catching_up = local.indexes.get().is_some_and(|indexes| {
-        partitions.iter().any(|one| {
-            indexes
-                .lag(one.id)
-                .is_none_or(|lag| pressure::is_index_late(&lag))
-        })
+        partitions
+            .iter()
+            .filter(|one| !one.is_joining())
+            .any(|one| {
+                indexes
+                    .lag(one.id)
+                    .is_none_or(|lag| pressure::is_index_late(&lag))
+            })
     });
     let disk = partitions
         .iter()
@@ -141,7 +149,8 @@ fn update_vitals(router: &Router, sync_time: Duration) {
     own.sync_ms = sync_time.as_millis() as u64;
     own.round_trip_ms = nearest.unwrap_or_default().as_millis() as u64;
     own.disk_level = disk.unwrap_or_default() as u8;
-    own.unreachable = (topology.cluster_size() as usize).saturating_sub(topology.brokers().len());
+    let is_absent = |node: &&u32| topology.brokers().iter().all(|it| it.node.0 != **node);
+    own.unreachable = topology.members().iter().filter(is_absent).count();
 }
 
 /// Every client may read the topology, so causes with paths, addresses or users' names are replaced.

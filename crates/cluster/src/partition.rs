@@ -3,12 +3,15 @@
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
 use skep_partition::{Event, Inbox, Inspection, Role};
 use skep_protocol::node_message::{ReplicaRole, ReplicaStatus};
 use skep_protocol::{Epoch, PartitionId};
 use skep_raft::RaftHandle;
 use skep_store::PartitionStore;
-use tokio::sync::{Notify, oneshot};
+use skep_system::shutdown::unless;
+use tokio::sync::{Notify, oneshot, watch};
 use tracing::error;
 
 use crate::backups::parts::BackupParts;
@@ -30,6 +33,8 @@ pub struct Partition {
     leads: AtomicBool,
     /// Whether the replica waits to start, so that nothing reads its inbox.
     pub is_waiting: AtomicBool,
+    is_joining: AtomicBool,
+    is_removed: watch::Sender<bool>,
     failure: Mutex<Option<String>>,
     /// The latest checkpoint, for metrics; -1 before the first one.
     pub checkpoint_id: AtomicI64,
@@ -55,6 +60,8 @@ impl Partition {
             store: OnceLock::new(),
             leads: AtomicBool::new(false),
             is_waiting: AtomicBool::new(false),
+            is_joining: AtomicBool::new(false),
+            is_removed: watch::Sender::new(false),
             failure: Mutex::new(None),
             checkpoint_id: AtomicI64::new(-1),
             checkpoint_position: AtomicI64::new(-1),
@@ -74,6 +81,11 @@ impl Partition {
 
     pub(crate) fn store(&self) -> Option<Arc<PartitionStore>> {
         self.store.get()?.upgrade()
+    }
+
+    /// Whether it is a learner, or its partition is being bootstrapped. Nothing depends on it yet.
+    pub fn is_joining(&self) -> bool {
+        self.is_joining.load(Ordering::Acquire)
     }
 
     /// Whether the replica processes commands.
@@ -115,33 +127,98 @@ impl Partition {
 /// All partitions of this node.
 pub struct Partitions {
     pub(crate) view: Arc<ClusterView>,
-    /// Number of partitions of the cluster.
-    count: u32,
     /// Ordered by partition id.
-    all: Vec<Partition>,
+    all: watch::Sender<Arc<[Arc<Partition>]>>,
 }
 
 impl Partitions {
-    /// The partitions of a node, ordered by id; `count` is the number of partitions of the cluster.
-    pub fn new(view: Arc<ClusterView>, count: u32, all: Vec<Partition>) -> Partitions {
+    /// The partitions of a node, ordered by id.
+    pub fn new(view: Arc<ClusterView>, all: Vec<Partition>) -> Partitions {
         assert!(all.is_sorted_by_key(|partition| partition.id));
-        Partitions { view, count, all }
+        let all = watch::Sender::new(all.into_iter().map(Arc::new).collect());
+        Partitions { view, all }
     }
 
     /// The partition with this id.
-    pub fn get(&self, id: PartitionId) -> Option<&Partition> {
-        let index = self.all.binary_search_by_key(&id, |partition| partition.id);
-        index.ok().map(|index| &self.all[index])
+    pub fn get(&self, id: PartitionId) -> Option<Arc<Partition>> {
+        let all = self.all.borrow();
+        let index = all.binary_search_by_key(&id, |partition| partition.id);
+        index.ok().map(|index| Arc::clone(&all[index]))
     }
 
-    /// All partitions of this node.
-    pub fn iter(&self) -> std::slice::Iter<'_, Partition> {
-        self.all.iter()
+    /// The partitions that this node has now.
+    pub fn iter(&self) -> std::vec::IntoIter<Arc<Partition>> {
+        self.all.borrow().to_vec().into_iter()
     }
 
     /// Number of partitions of the cluster.
     pub fn count(&self) -> u32 {
-        self.count
+        self.view.topology().partition_count()
+    }
+
+    /// Adds a replica that waits to start, and is not in the topology yet.
+    pub(crate) fn insert(&self, partition: Partition) {
+        partition.is_waiting.store(true, Ordering::Release);
+        partition.is_joining.store(true, Ordering::Release);
+        self.all.send_modify(|all| {
+            let mut new = all.to_vec();
+            let place = new.binary_search_by_key(&partition.id, |one| one.id);
+            new.insert(
+                place.expect_err("a node has one replica of a partition"),
+                partition.into(),
+            );
+            *all = new.into();
+        });
+    }
+
+    /// Removes a replica that has stopped.
+    pub fn remove(&self, id: PartitionId) {
+        if let Some(partition) = self.get(id) {
+            partition.leads.store(false, Ordering::Release);
+            partition.is_removed.send_replace(true);
+        }
+        self.all
+            .send_modify(|all| *all = all.iter().filter(|one| one.id != id).cloned().collect());
+        self.view.set_problem(id, None);
+        self.view.remove_replica(id);
+    }
+
+    /// The topology lists a replica only when it has joined, so that no search reaches a learner.
+    pub fn set_joining(&self, partition: &Partition, is_joining: bool) {
+        if partition.is_joining.swap(is_joining, Ordering::AcqRel) == is_joining {
+            return;
+        }
+        match is_joining {
+            true if !partition.leads() => self.view.remove_replica(partition.id),
+            true => {}
+            false => self.view.add_replica(partition.id),
+        }
+    }
+
+    /// Runs a task for each replica, present or future, until that is removed. Never ends.
+    pub(crate) async fn for_each<F: Future<Output = ()>>(
+        &self,
+        task: impl Fn(Arc<Partition>) -> F,
+    ) {
+        let (mut all, mut tasks) = (self.all.subscribe(), FuturesUnordered::new());
+        let mut known: Arc<[Arc<Partition>]> = Arc::default();
+        loop {
+            let current = Arc::clone(&all.borrow_and_update());
+            for new in current
+                .iter()
+                .filter(|it| !known.iter().any(|old| Arc::ptr_eq(old, it)))
+            {
+                let mut is_removed = new.is_removed.subscribe();
+                let removed = async move { drop(is_removed.wait_for(|is| *is).await) };
+                tasks.push(unless(removed, task(Arc::clone(new))));
+            }
+            known = current;
+            tokio::select! {
+                biased;
+                Some(_) = tasks.next() => {}
+                _ = all.changed() => {}
+            }
+        }
     }
 
     /// Called when a replica has changed its role.
@@ -174,10 +251,10 @@ impl Partitions {
 
     /// Stops all replicas for the same reason.
     pub fn stop_all(&self, reason: &str) {
-        if self.all.iter().any(|one| one.failure().is_none()) {
+        if self.iter().any(|one| one.failure().is_none()) {
             error!("{reason}");
         }
-        for partition in &self.all {
+        for partition in self.iter() {
             self.set_failed(partition.id, reason.to_owned());
             partition.inbox.push(Event::Stop);
         }
@@ -194,15 +271,16 @@ impl Partitions {
     /// Whether a replica has failed, leads, or follows a leader.
     pub fn is_settled(&self, partition: &Partition) -> bool {
         // Requests are routed by the view, which learns of a new leader after the replica does.
-        partition.failure().is_some() || self.is_led(partition.id)
+        partition.is_joining() || partition.failure().is_some() || self.is_led(partition.id)
     }
 
     /// Whether a replica leads, or follows a leader and could replace it.
     pub fn is_ready(&self, partition: &Partition) -> bool {
         let votes = |raft: &RaftHandle| !raft.is_non_voting();
-        partition.failure().is_none()
-            && self.is_settled(partition)
-            && partition.raft.get().is_some_and(votes)
+        partition.is_joining()
+            || partition.failure().is_none()
+                && self.is_settled(partition)
+                && partition.raft.get().is_some_and(votes)
     }
 
     /// Whether the leader of a partition is known.
@@ -212,7 +290,7 @@ impl Partitions {
 
     /// Waits until each replica has its role or has failed.
     pub async fn settled(&self) {
-        let all_are = || self.iter().all(|partition| self.is_settled(partition));
+        let all_are = || self.iter().all(|partition| self.is_settled(&partition));
         self.view.until(all_are).await;
     }
 }
@@ -232,11 +310,11 @@ mod tests {
             cluster_size: 1,
             partitions: 1,
             replication_factor: 1,
-is_recorded: false,
+            is_recorded: false,
         };
         let view = ClusterView::of_broker(NodeId(0), String::new(), shape, [id], None);
         let (inbox, _receiver) = skep_partition::inbox(FlowControl::default());
-        let partitions = Partitions::new(Arc::new(view), 1, vec![Partition::new(id, inbox)]);
+        let partitions = Partitions::new(Arc::new(view), vec![Partition::new(id, inbox)]);
         let partition = &partitions.all[0];
         // The first half of `set_role`.
         partition.leads.store(true, Ordering::Release);

@@ -1,5 +1,6 @@
 //! Connections to the other nodes, and the handling of their messages.
 
+mod layout;
 mod record;
 mod reporter;
 mod status;
@@ -11,6 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
 use prost::Message as _;
+use skep_admin::layout::BROKERS_MAX;
 use skep_consumers::exporters::Exporters;
 use skep_data_dir::ownership::Ownership;
 use skep_gateway::JobsAvailable;
@@ -32,12 +34,14 @@ use crate::catch_up::fetch::{self, Leader};
 use crate::catch_up::turns::Turns;
 use crate::catch_up::{Transfers, serve};
 use crate::drain::{participant, wire};
+use crate::layout::Layouts;
 use crate::local_partitions::LocalPartitions;
 use crate::record::handshake::{self, PeerIdentities};
 use crate::record::level3::UnaskedBrokers;
 use crate::rights_cache::UNKNOWN_RIGHTS;
 use crate::roll_call;
 use crate::roll_call::Standing;
+use crate::scaling::Scaling;
 use crate::topology::ClusterView;
 
 /// Messages of the consensus.
@@ -67,6 +71,9 @@ pub struct Peers {
     turns: Turns,
     /// Only set on a broker. It owns this, hence the weak reference.
     pub(crate) membership: OnceLock<Weak<dyn Reporter>>,
+    /// Only set on a broker of a primary. It owns this, hence the weak reference.
+    pub(crate) scaling: OnceLock<Weak<Scaling>>,
+    pub(crate) layouts: Layouts,
     /// Notified when a node has connected that has not received any status yet.
     greet: Notify,
     /// Only set on a broker: whether its data belongs to it.
@@ -180,8 +187,15 @@ impl Peers {
         Arc::new(RemoteLeader { nodes, node })
     }
 
-    /// The connected brokers.
+    /// The connected members. A gateway takes every broker for one.
     pub fn brokers(&self) -> Vec<NodeId> {
+        let mut brokers = self.connected_brokers();
+        brokers.retain(|node| self.layouts.is_member(*node));
+        brokers
+    }
+
+    /// The connected brokers, including those that are no members.
+    pub fn connected_brokers(&self) -> Vec<NodeId> {
         let connected = self.transport.get().map(Transport::connected);
         let mut brokers = connected.unwrap_or_default();
         brokers.retain(|node| *node < GATEWAY_MIN);
@@ -381,6 +395,7 @@ impl NodeHandler {
 
     fn take(&self, from: NodeId, message: NodeMessage) {
         match message {
+            NodeMessage::Envelope { .. } if !self.is_member(from) => {}
             NodeMessage::Envelope { target, envelope } => {
                 if let Some(partition) = self.local.partitions.get(target) {
                     partition.inbox.push(Event::Envelope(envelope));
@@ -407,7 +422,7 @@ impl NodeHandler {
                     }
                 }
                 self.note_release(from, &status);
-                for told in &status.exporters {
+                for told in status.exporters.iter().filter(|_| self.is_member(from)) {
                     self.local.journals.hear(told);
                     if let Some(exporters) = &self.exporters {
                         exporters.hear(told);
@@ -502,8 +517,11 @@ impl NodeHandler {
         if self.local.leaves() {
             return async move { Err("the node is stopping".to_owned()) }.boxed();
         }
+        if !self.is_member(from) {
+            return async move { Err(format!("broker {from} is not a member")) }.boxed();
+        }
         let replica = self.local.partitions.get(partition);
-        let Some(raft) = replica.and_then(|replica| replica.raft.get()).cloned() else {
+        let Some(raft) = replica.and_then(|replica| replica.raft.get().cloned()) else {
             return async move { Err(format!("partition {partition} does not run here")) }.boxed();
         };
         async move {
@@ -522,6 +540,7 @@ impl Handler for NodeHandler {
             // It has the same data now. Otherwise, a restore that goes back to what it had before
             // would count as decided.
             nodes.refused().remove(&peer.node);
+            nodes.layouts.connected(peer.node);
             if peer.node < GATEWAY_MIN {
                 nodes.unasked.insert(peer.node);
                 if let Some(register) = nodes.record() {
@@ -553,7 +572,7 @@ impl Handler for NodeHandler {
         let judged = identities.judge(ownership, self.own.node, peer.node, payload);
         let judged = judged.map_err(|error| error.to_string());
         if let Err(reason) = &judged
-            && identities.is_foreign(self.own.shape.cluster_size)
+            && identities.is_foreign(self.view.topology().members())
         {
             self.local.partitions.stop_all(reason);
         }
@@ -563,6 +582,9 @@ impl Handler for NodeHandler {
     fn disconnected(&self, peer: NodeId) {
         self.membership().inspect(|it| it.forget(peer));
         self.view.disconnected(peer);
+        self.nodes
+            .upgrade()
+            .inspect(|it| it.layouts.disconnected(peer));
         if let Some(register) = self.register() {
             register.disconnected(peer.0);
         }
@@ -575,9 +597,9 @@ impl Handler for NodeHandler {
     fn refused(&self, peer: &Identity, reason: &str) {
         self.view.refused(peer.node, reason);
         let own = &self.own;
-        let is_of_this_cluster = peer.cluster == own.cluster && peer.shape == own.shape;
-        if is_of_this_cluster
-            && peer.node.0 < own.shape.cluster_size
+        if peer.cluster == own.cluster
+            && peer.shape.agrees_with(self.view.shape())
+            && peer.node.0 < BROKERS_MAX
             && let Some(nodes) = self.nodes.upgrade()
         {
             nodes.refused().insert(peer.node, peer.incarnation);
@@ -618,6 +640,11 @@ impl Handler for NodeHandler {
         if let Some(checks) = declared_in(&payload).filter(|_| channel == REQUESTS) {
             self.checks.record(from, checks);
             return std::future::ready(Ok(self.checks.declaration())).boxed();
+        }
+        if channel == NEWS
+            && let Some(answer) = self.answer_layout(from, &payload)
+        {
+            return answer;
         }
         if let Some(reason) = self.checks.refusal_of(from) {
             return async { Err(reason) }.boxed();

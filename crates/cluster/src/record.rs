@@ -8,13 +8,12 @@ mod host;
 pub(crate) mod level3;
 pub(crate) mod wire;
 
-use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use skep_admin::{Reply, RequestError};
-use skep_config::BrokerConfig;
+use skep_config::{BrokerConfig, Layout};
 use skep_consumers::exporters::Exporters;
 use skep_data_dir::{DataDir, is_rollback_expected};
 use skep_protocol::{Feature, FeatureLevel, NodeId, PartitionId};
@@ -41,8 +40,9 @@ pub struct RecordService {
     pub register: Arc<Register>,
     router: Arc<Router>,
     exporters: Arc<Exporters>,
-    /// The first version, according to the configuration and the data.
-    initial: ClusterRecord,
+    config: BrokerConfig,
+    /// The number of partitions with messages, if the data comes from a restore.
+    restored_routing: Option<u32>,
 }
 
 impl RecordService {
@@ -58,7 +58,7 @@ impl RecordService {
         let own = Identity {
             node: config.node_id,
             directory: ownership.as_ref().map(|it| it.directories().0),
-            cluster_size: config.cluster.size(),
+            first_members: config.cluster.layout().brokers.clone(),
         };
         let storage = Storage {
             directory: data.path().to_owned(),
@@ -76,7 +76,10 @@ impl RecordService {
             register,
             router: Arc::clone(router),
             exporters: Arc::clone(exporters),
-            initial: configured(config, data),
+            config: config.clone(),
+            restored_routing: data
+                .restored()
+                .map(|it| it.message_partitions.unwrap_or(it.partition_count)),
         })
     }
 
@@ -124,11 +127,7 @@ impl RecordService {
 
     fn enforce(&self) {
         let Router {
-            nodes,
-            view,
-            local,
-            own,
-            ..
+            nodes, view, local, ..
         } = &*self.router;
         // The rest of a superseded site never forms a majority again, and has to finish exporting.
         if nodes.has_refused(STANDBY_INCARNATION) && local.fence.get().is_on() {
@@ -142,7 +141,7 @@ impl RecordService {
             return;
         };
         view.set_recorded_level(FeatureLevel(record.feature_level));
-        if let Some(reason) = conflict(&record, &self.initial, own.0)
+        if let Some(reason) = conflict(&record, self.restored_routing)
             && local.partitions.iter().any(|one| one.failure().is_none())
         {
             local.partitions.stop_all(&reason);
@@ -153,6 +152,10 @@ impl RecordService {
         let (view, Some(ownership)) = (&self.router.view, self.router.nodes.ownership()) else {
             return Ok(());
         };
+        let (layout, node) = (self.config.cluster.layout(), self.config.node_id);
+        if !layout.brokers.contains(&node) {
+            return Ok(());
+        }
         let (mut led, level) = (view.led(), view.allowed_level());
         // A leader shows that these brokers run a cluster, and do not wait for lost data.
         let may_create = !led.is_empty() && view.feature_level().supports(Feature::ClusterRecord);
@@ -163,6 +166,9 @@ impl RecordService {
             .then(|| self.exporters.timeline());
         let edit = |record: &mut ClusterRecord| {
             record.led_partitions.extend(&led);
+            if let Some(member) = record.members.get_mut(&node) {
+                member.zone.clone_from(&self.config.cluster.zone);
+            }
             record.feature_level = record.feature_level.max(level.0);
             if let Some(name) = timeline {
                 record.timeline = Some(Timeline {
@@ -171,63 +177,26 @@ impl RecordService {
                 });
             }
         };
-        self.register
-            .reconcile(may_create.then_some(&self.initial), edit)
-            .await
+        let first =
+            (may_create && self.register.record().is_none()).then(|| first_version(&layout));
+        self.register.reconcile(first.as_ref(), edit).await
     }
 }
 
-fn configured(config: &BrokerConfig, data: &DataDir) -> ClusterRecord {
-    let mut layout = (*config.cluster.layout()).clone();
-    layout.routing.message_partitions = data
-        .message_partitions()
-        .unwrap_or(layout.partition_count());
+fn first_version(layout: &Layout) -> ClusterRecord {
     let mut record = ClusterRecord {
         feature_level: Feature::ClusterRecord.level().0,
         ..ClusterRecord::default()
     };
-    record.set_layout(layout);
+    record.set_layout(layout.clone());
     record
 }
 
-/// Why a broker must not run the partitions that it was configured for.
-fn conflict(record: &ClusterRecord, configured: &ClusterRecord, node: u32) -> Option<String> {
-    if record.routing != configured.routing {
-        let [recorded, own] = [record, configured].map(|ClusterRecord { routing, .. }| {
-            format!(
-                "{} of {}",
-                routing.message_partitions, routing.partition_count
-            )
-        });
-        return Some(format!(
-            "the cluster record routes messages to {recorded} partitions, but this broker's data to {own}. Move its data directory aside, and restore it like those of the others"
-        ));
-    }
-    let none = Vec::new();
-    record.placement.iter().find_map(|(id, recorded)| {
-        let own = configured.placement.get(id).unwrap_or(&none);
-        let [own, recorded] = [own, recorded].map(BTreeSet::from_iter);
-        (own != recorded && (&own | &recorded).contains(&node)).then(|| format!(
-            "the cluster record places partition {id} on the brokers {recorded:?}, but this broker's configuration on {own:?}. Configure the recorded placement, which GET /actuator/cluster/record shows; a restore or a switchover can change it"
-        ))
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn record_overrules_the_configuration_of_a_broker() {
-        let placed = |nodes: [u32; 2]| ClusterRecord {
-            placement: [(1, nodes.into())].into(),
-            ..ClusterRecord::default()
-        };
-        let (record, mut own) = (placed([0, 1]), placed([0, 2]));
-        let stops = [0, 1, 2, 3].map(|node| conflict(&record, &own, node).is_some());
-        assert_eq!(stops, [true, true, true, false]);
-        assert_eq!(conflict(&record, &record, 0), None);
-        own.routing.message_partitions = 2;
-        assert!(conflict(&record, &own, 3).is_some());
-    }
+/// Why a broker with restored data must not run its partitions.
+fn conflict(record: &ClusterRecord, restored_routing: Option<u32>) -> Option<String> {
+    let recorded = record.routing.message_partitions;
+    let own = restored_routing.filter(|own| *own != recorded)?;
+    Some(format!(
+        "the cluster record routes messages to {recorded} partitions, but this broker's data to {own}. Move its data directory aside, and restore it like those of the others"
+    ))
 }

@@ -71,7 +71,7 @@ pub fn answer(question: &[u8], standing: &Standing, partitions: &Partitions) -> 
             ..Answer::default()
         },
         Standing::Owner(ownership) => {
-            let is_whole = |one: &&Partition| {
+            let is_whole = |one: &Arc<Partition>| {
                 let raft = one.raft.get();
                 one.failure().is_none() && raft.is_some_and(|raft| !raft.is_non_voting())
             };

@@ -98,7 +98,7 @@ impl Router {
     /// as is known.
     fn elsewhere(&self, partition: PartitionId) -> Result<Option<NodeId>, BrokerError> {
         let here = self.local.partitions.get(partition);
-        if here.is_some_and(|here| here.leads_consensus()) {
+        if here.as_ref().is_some_and(|here| here.leads_consensus()) {
             return Ok(None);
         }
         match self.view.leader(partition) {
@@ -546,7 +546,12 @@ impl Router {
             .elsewhere(partition)
             .map(|node| node.unwrap_or(self.own));
         let mut nodes: Vec<NodeId> = leader.into_iter().collect();
-        if self.local.partitions.get(partition).is_some() {
+        if self
+            .local
+            .partitions
+            .get(partition)
+            .is_some_and(|it| !it.is_joining())
+        {
             nodes.push(self.own);
         }
         let topology = self.view.topology();

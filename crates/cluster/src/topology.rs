@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
+use skep_config::Layout;
 use skep_gateway::{BrokerInfo, Health, JobsAvailable, Leader, PartitionInfo, Role, Topology};
 use skep_protocol::node_message::{NodeStatus, ReplicaRole, ReplicaStatus, SiteRole};
 use skep_protocol::{Epoch, FeatureLevel, FeatureStatus, NodeId, PartitionId};
@@ -50,6 +51,8 @@ pub struct ClusterView {
 
 struct Known {
     shape: Shape,
+    /// `None` until a gateway has received one; the members are then `0..cluster_size`.
+    layout: Option<Layout>,
     /// The status of this node, if it is a broker.
     own: Option<NodeStatus>,
     peers: BTreeMap<NodeId, Peer>,
@@ -81,11 +84,6 @@ impl ClusterView {
         partitions: impl IntoIterator<Item = PartitionId>,
         message_partitions: Option<u32>,
     ) -> ClusterView {
-        let follower = |partition| ReplicaStatus {
-            partition,
-            role: ReplicaRole::Follower,
-            epoch: Epoch(0),
-        };
         let status = NodeStatus {
             host,
             port: COMMAND_PORT,
@@ -115,6 +113,7 @@ impl ClusterView {
             own,
             known: Mutex::new(Known {
                 shape,
+                layout: None,
                 own: status,
                 peers: BTreeMap::new(),
                 features: Reports::default(),
@@ -265,14 +264,65 @@ impl ClusterView {
         self.announcements.subscribe()
     }
 
-    /// Updates the status of one of this node's replicas.
+    /// Updates the status of one of this node's replicas. One that is still joining is listed only
+    /// if it leads.
     pub fn set_replica(&self, status: ReplicaStatus) {
-        self.change(|known| {
-            let replicas = known.own.iter_mut().flat_map(|own| &mut own.replicas);
-            replicas
-                .filter(|replica| replica.partition == status.partition)
-                .for_each(|replica| *replica = status);
+        self.edit_replicas(status.partition, |replicas, place| match place {
+            Ok(place) => replicas[place] = status,
+            Err(place) if status.role == ReplicaRole::Leader => replicas.insert(place, status),
+            Err(_) => {}
         });
+    }
+
+    pub(crate) fn add_replica(&self, partition: PartitionId) {
+        self.edit_replicas(partition, |replicas, place| {
+            if let Err(place) = place {
+                replicas.insert(place, follower(partition));
+            }
+        });
+    }
+
+    pub(crate) fn remove_replica(&self, partition: PartitionId) {
+        self.edit_replicas(partition, |all, _| {
+            all.retain(|it| it.partition != partition)
+        });
+    }
+
+    /// `edit` also gets the place of a partition's replica, or where it belongs.
+    fn edit_replicas(
+        &self,
+        partition: PartitionId,
+        edit: impl FnOnce(&mut Vec<ReplicaStatus>, Result<usize, usize>),
+    ) {
+        self.change(|known| {
+            if let Some(NodeStatus { replicas, .. }) = &mut known.own {
+                let place = replicas.binary_search_by_key(&partition, |it| it.partition);
+                edit(replicas, place);
+            }
+        });
+    }
+
+    /// Sets the members and the routing.
+    pub(crate) fn set_layout(&self, layout: &Layout, is_recorded: bool) {
+        self.change(|known| {
+            known.shape = shape_of(layout, is_recorded);
+            known.layout = Some(layout.clone());
+            let spread = layout.routing.message_partitions;
+            let primary = known.own.as_mut().filter(|it| it.site != SiteRole::Standby);
+            if let Some(own) = primary.filter(|_| spread < layout.partition_count()) {
+                own.message_partitions = spread;
+            }
+        });
+    }
+
+    /// The size of the cluster.
+    pub fn shape(&self) -> Shape {
+        self.known().shape
+    }
+
+    /// Why a node was rejected recently, if it was.
+    pub(crate) fn refusal_of(&self, node: NodeId) -> Option<String> {
+        Some(self.recently_refused().get(&node)?.0.clone())
     }
 
     pub(crate) fn set_degraded(&self, brokers: BTreeSet<NodeId>) {
@@ -306,7 +356,9 @@ impl ClusterView {
     /// Called when a node has connected.
     pub fn connected(&self, node: NodeId, address: String, shape: Shape) {
         self.change(|known| {
-            if known.shape == Shape::default() {
+            // A new broker may not have the layout yet.
+            if known.shape == Shape::default() && (shape.is_recorded || node.0 < shape.cluster_size)
+            {
                 known.shape = shape;
             }
             let peer = Peer {
@@ -460,11 +512,21 @@ impl Known {
         )
     }
 
+    fn members(&self) -> Vec<u32> {
+        match &self.layout {
+            Some(layout) => layout.brokers.iter().copied().collect(),
+            None => (0..self.shape.cluster_size).collect(),
+        }
+    }
+
     fn allowed_level(&self) -> FeatureLevel {
-        let size = self.shape.cluster_size;
-        let peers = self.peers.range(..NodeId(size));
+        let members = self.members();
+        let is_member = |node: &NodeId| members.contains(&node.0);
+        let peers = self.peers.iter().filter(|(node, _)| is_member(node));
         let connected = 1 + peers.filter(|(_, peer)| peer.status.is_some()).count();
-        self.features.allowed(size as usize, connected)
+        let mut reports = Reports(self.features.0.clone());
+        reports.0.retain(|node, _| is_member(node));
+        reports.allowed(members.len(), connected)
     }
 
     fn own_features(&mut self) -> Option<&mut FeatureStatus> {
@@ -479,20 +541,57 @@ impl Known {
             .filter_map(|(node, peer)| Some((*node, peer.status.as_ref()?)));
         let mut nodes: Vec<(NodeId, &NodeStatus)> = own.into_iter().chain(peers).collect();
         nodes.sort_by_key(|(node, _)| *node);
-        let leaders = leaders(&nodes);
+        let members = self.members();
+        // A removed broker may still claim replicas.
+        let has_say = |node: &NodeId| self.layout.is_none() || members.contains(&node.0);
+        let claims = Vec::from_iter(nodes.iter().copied().filter(|(node, _)| has_say(node)));
+        let leaders = leaders(&claims);
         // All brokers of a restored cluster tell the same.
-        let told = nodes.iter().map(|(_, status)| status.message_partitions);
-        let brokers = nodes
+        let told = claims
             .iter()
-            .map(|(node, status)| broker(*node, status, &leaders, self.degraded.contains(node)));
+            .map(|(_, status)| status.message_partitions)
+            .max();
+        let changed = self.layout.as_ref().filter(|it| it.version > 0);
+        let routing = changed.map(|it| it.routing).unwrap_or_default();
+        let spread = told
+            .filter(|it| *it > 0)
+            .unwrap_or(routing.message_partitions);
+        let brokers = nodes.iter().map(|(node, status)| {
+            let mut broker = broker(*node, status, &leaders, self.degraded.contains(node));
+            broker.partitions.retain(|it| {
+                has_say(node)
+                    && (routing.partition_count == 0 || it.partition.0 <= routing.partition_count)
+            });
+            broker
+        });
         Topology::new(
             brokers.collect(),
             self.shape.cluster_size,
             self.shape.partitions,
             self.shape.replication_factor,
         )
-        .with_message_partitions(told.max().unwrap_or(0))
+        .with_message_partitions(spread)
+        .with_active_partitions(routing.active_partitions)
+        .with_members(members.clone())
         .with_site(self.site)
+    }
+}
+
+fn follower(partition: PartitionId) -> ReplicaStatus {
+    ReplicaStatus {
+        partition,
+        role: ReplicaRole::Follower,
+        epoch: Epoch(0),
+    }
+}
+
+/// What a handshake says of a layout.
+pub fn shape_of(layout: &Layout, is_recorded: bool) -> Shape {
+    Shape {
+        cluster_size: layout.size(),
+        partitions: layout.partition_count(),
+        replication_factor: layout.replication_factor,
+        is_recorded,
     }
 }
 

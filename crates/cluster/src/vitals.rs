@@ -161,6 +161,11 @@ impl Observations {
             .unwrap_or_default()
     }
 
+    /// Forgets what has waited in a replica that is removed.
+    pub fn forget_partition(&self, partition: PartitionId) {
+        self.lock().waiting.remove(&partition);
+    }
+
     pub(crate) fn forget(&self, node: NodeId) {
         let mut observed = self.lock();
         observed.peers.remove(&node);

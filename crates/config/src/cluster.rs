@@ -138,7 +138,9 @@ fn node_id(source: &Source, size: u32) -> Result<u32, ConfigError> {
         _ => text.trim(),
     };
     // A broker beyond the configured ones waits until the cluster adds it.
-    let is_spare = |node_id| node_id < BROKERS_MAX && contacts(source, CONTACTS).is_ok_and(|all| !all.is_empty());
+    let is_spare = |node_id| {
+        node_id < BROKERS_MAX && contacts(source, CONTACTS).is_ok_and(|all| !all.is_empty())
+    };
     let node_id = units::integer(number).filter(|node_id| *node_id < size || is_spare(*node_id));
     node_id.ok_or_else(|| {
         let expected = format!(
@@ -187,7 +189,6 @@ fn kept_entries_max(source: &Source) -> Result<u64, ConfigError> {
     })
 }
 
-
 fn internal(source: &Source, size: u32) -> Result<Option<InternalConfig>, ConfigError> {
     let address = internal_address(source)?;
     let port_key = "zeebe.broker.network.internalApi.advertisedPort";
@@ -213,7 +214,14 @@ fn internal(source: &Source, size: u32) -> Result<Option<InternalConfig>, Config
         Err(_) if !expects_others && contacts.is_empty() => return Ok(None),
         tls => tls?,
     };
-    Ok(Some(InternalConfig { address, advertised_host, advertised_port, contacts, expects_others, tls }))
+    Ok(Some(InternalConfig {
+        address,
+        advertised_host,
+        advertised_port,
+        contacts,
+        expects_others,
+        tls,
+    }))
 }
 
 fn internal_address(source: &Source) -> Result<SocketAddr, ConfigError> {

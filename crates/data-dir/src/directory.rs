@@ -156,7 +156,13 @@ impl DataDir {
     fn partition_entries(&self) -> impl Iterator<Item = (u32, PathBuf)> {
         let entries = fs::read_dir(self.path.join(crate::generation::PARTITIONS));
         entries.into_iter().flatten().flatten().filter_map(|entry| {
-            let id = entry.file_name().to_str()?.split('.').next()?.parse().ok()?;
+            let id = entry
+                .file_name()
+                .to_str()?
+                .split('.')
+                .next()?
+                .parse()
+                .ok()?;
             Some((id, entry.path()))
         })
     }

@@ -17,7 +17,8 @@ pub fn starting_layout(config: &BrokerConfig) -> Result<Layout, RestoreError> {
     if let DataDirState::Empty | DataDirState::Interrupted = found {
         return Ok(config.cluster.configured.clone());
     }
-    let recorded = recorded_layout(directory)?.filter(|_| !matches!(found, DataDirState::Standby(_)));
+    let recorded =
+        recorded_layout(directory)?.filter(|_| !matches!(found, DataDirState::Standby(_)));
     let stored = read_layout(directory)?.map(Layout::settled);
     let layout = recorded.or(stored);
     let mut layout = layout.unwrap_or_else(|| config.cluster.configured.clone());
@@ -29,7 +30,7 @@ pub fn starting_layout(config: &BrokerConfig) -> Result<Layout, RestoreError> {
 }
 
 /// The layout in the cluster record of a generation, if it has one.
-pub fn recorded_layout(generation: &Path) -> Result<Option<Layout>, RestoreError> {
+pub(crate) fn recorded_layout(generation: &Path) -> Result<Option<Layout>, RestoreError> {
     let record = Owner::read(generation)?.and_then(|owner| owner.record.chosen);
     Ok(record.map(|record| record.layout()))
 }

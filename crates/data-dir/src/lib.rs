@@ -33,7 +33,7 @@ pub use fence::FenceRecord;
 pub use generation::Places;
 pub use hold::{BROKER_LOCK, Hold, is_at};
 pub use identity::{AdminRequest, AdminResponse, IdentityFile, KeptIdentity};
-pub use layout::{recorded_layout, starting_layout, store_layout};
+pub use layout::{starting_layout, store_layout};
 pub use marker::{Adopted, Incarnation, RestoreMarker, RoleChange, StandbyRecord};
 pub use owner::{EmptyStart, Owner};
 pub use sections::Reset;

@@ -20,7 +20,8 @@ use tracing::warn;
 use crate::error::OpenError;
 use crate::{DataDir, EmptyStart, Owner, OwnerError};
 
-const RESIZE_HINT: &str = ". To resize the cluster, start it with its former numbers, and run 'skep cluster scale'";
+const RESIZE_HINT: &str =
+    ". To resize the cluster, start it with its former numbers, and run 'skep cluster scale'";
 
 /// A data directory that belongs to this broker.
 pub struct Ownership {
@@ -48,7 +49,8 @@ struct Found {
 /// configuration. A broker of a larger cluster starts in any case and informs the others.
 pub fn open_owned(config: &BrokerConfig) -> Result<DataDir, OpenError> {
     let data = DataDir::open(&config.data.directory)?;
-    if config.cluster.size() == 1 { Ownership::establish(&data, config)?;
+    if config.cluster.size() == 1 {
+        Ownership::establish(&data, config)?;
     }
     Ok(data)
 }
@@ -127,6 +129,11 @@ impl Ownership {
                 self.save(&owner);
             }
         }
+    }
+
+    /// Whether any partition has data here, according to the directory.
+    pub fn has_replicas(&self) -> bool {
+        !self.owner().begun.is_empty()
     }
 
     /// Whether a partition has started here before, according to the directory.
@@ -269,8 +276,8 @@ fn look(data: &DataDir, wanted: &Owner) -> Result<Found, RestoreError> {
     begin_empty.retain(|partition| data.begins_empty(*partition).exists());
     Ok(Found {
         is_recorded: has_record || crate::read_layout(data.path())?.is_some(),
-owner,
-restored: data.restored().map(|marker| marker.partition_count),
+        owner,
+        restored: data.restored().map(|marker| marker.partition_count),
         there,
         begin_empty,
     })
@@ -286,7 +293,10 @@ fn difference(found: &Found, wanted: &Owner, is_alone: impl Fn(&u32) -> bool) ->
         let is_own = (&owner.cluster, owner.node_id) == (&wanted.cluster, wanted.node_id);
         let (node_id, cluster) = (wanted.node_id, &wanted.cluster);
         return (!is_own).then(|| {
-            format!("belongs to {}; configured is nodeId {node_id} of cluster '{cluster}'", described(owner))
+            format!(
+                "belongs to {}; configured is nodeId {node_id} of cluster '{cluster}'",
+                described(owner)
+            )
         });
     }
     if let Some(owner) = &found.owner {
@@ -303,7 +313,9 @@ fn difference(found: &Found, wanted: &Owner, is_alone: impl Fn(&u32) -> bool) ->
             let theirs = described(owner);
             let is_resized = (&owner.cluster, owner.node_id) == (&wanted.cluster, wanted.node_id);
             let hint = if is_resized { RESIZE_HINT } else { "" };
-            return Some(format!("belongs to {theirs}; configured is {configured}{hint}"));
+            return Some(format!(
+                "belongs to {theirs}; configured is {configured}{hint}"
+            ));
         }
     }
     if let Some(count) = found.restored

@@ -180,6 +180,14 @@ impl Places {
         incarnation_of(&self.data.join(KEPT).join(id))
     }
 
+    /// The recorded layout of what was there before a restore.
+    ///
+    /// # Errors
+    /// If its owner cannot be read.
+    pub fn layout_before(&self, id: &str) -> Result<Option<skep_config::Layout>, RestoreError> {
+        crate::layout::recorded_layout(&self.data.join(KEPT).join(id))
+    }
+
     /// Deletes what was there before a restore. The caller has found the id among those kept.
     ///
     /// # Errors

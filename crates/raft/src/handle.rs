@@ -318,6 +318,12 @@ impl RaftHandle {
         self.seen.clone()
     }
 
+    /// Ends the member, whose node was dropped, and waits until it writes no more.
+    pub fn shutdown(&self) -> BoxFuture<'_, ()> {
+        // This fails if consensus has ended already.
+        Box::pin(async { drop(self.raft.shutdown().await) })
+    }
+
     /// Counters of sent and received messages.
     pub fn stats(&self) -> &RaftStats {
         &self.stats

@@ -78,6 +78,6 @@ pub use node::{RaftError, RaftNode, RaftOptions};
 pub use peers::{Alone, PeerError, RaftPeers};
 pub use quorum_loss::{EntryId, Standing};
 pub use reader::LogReader;
-pub use reconfiguration::{Members, Reconfiguration};
+pub use reconfiguration::{Members, Reconfiguration, is_early_vote_planted};
 pub use stats::{RaftStats, SentTo};
 pub use subscription::{Retention, Subscribers, Subscription};

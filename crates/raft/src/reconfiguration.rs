@@ -58,6 +58,15 @@ pub enum Reconfiguration {
     Blocked(String),
 }
 
+/// Whether a simulator has planted the bug that a new replica votes before it has caught up.
+pub fn is_early_vote_planted() -> bool {
+    #[cfg(feature = "testkit")]
+    if crate::testkit::faults().early_vote {
+        return true;
+    }
+    false
+}
+
 /// The membership to reach.
 struct Target {
     voters: BTreeSet<u64>,
@@ -126,8 +135,7 @@ impl View {
     /// Why these cannot be the voters now. An answer older than `fresh` could expire as a lease
     /// right after the change.
     fn obstacle(&self, voters: &BTreeSet<u64>, fresh: Duration) -> Option<Reconfiguration> {
-        #[cfg(feature = "testkit")]
-        if crate::testkit::faults().early_vote {
+        if is_early_vote_planted() {
             return None;
         }
         let present: BTreeSet<u64> = self.current.voter_ids().collect();

@@ -140,7 +140,7 @@ impl State {
             Some((*node, summary.directory.as_deref()?))
         });
         let own = self.own.directory.as_deref().map(|id| (self.own.node, id));
-peers.chain(own)
+        peers.chain(own)
     }
 
     pub fn present_voters(&self) -> impl Iterator<Item = u32> {

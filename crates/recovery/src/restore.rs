@@ -262,7 +262,8 @@ fn would_do(directory: &Path, found: &Found) -> Result<Outcome, RestoreError> {
 /// number is configured.
 pub(crate) fn is_kept(config: &BrokerConfig, partition: PartitionId) -> bool {
     let cluster = &config.cluster;
-    cluster.size() == 1 || cluster.layout().keeps(config.node_id, partition.0)
+    let layout = cluster.layout();
+    layout.brokers == [config.node_id].into() || layout.keeps(config.node_id, partition.0)
 }
 
 async fn find(

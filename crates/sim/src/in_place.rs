@@ -250,7 +250,11 @@ impl Brokers {
         if self.plant == Some(Plant::PromiseForgotten) {
             broker.switch.take_if(|it| it.stage == Stage::Promised);
         }
-        let process = Arc::clone(broker.process.insert(Arc::new(Process::new(node))));
+        let process = Arc::clone(
+            broker
+                .process
+                .insert(Arc::new(Process::new(node, self.all.len()))),
+        );
         broker.tasks.push(Task::new(Box::pin(async move {
             let host = &*process;
             let ask = |switch: Switch| async move {
@@ -281,10 +285,9 @@ impl Brokers {
         process: Arc<Process>,
         data: &mut dyn Data,
     ) -> Check<Arc<InPlace>> {
-        let (cluster_size, broker) = (self.all.len() as u32, &mut self.all[node]);
+        let broker = &mut self.all[node];
         let host = Host {
             id: node as u32,
-            cluster_size,
             release: broker.release.to_owned(),
             clock: process.clone(),
             peers: process.clone(),

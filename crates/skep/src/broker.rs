@@ -90,6 +90,8 @@ pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(
             let text = "ZEEBE_RESTORE=if-empty is for a single broker: one of several that has lost its disk would go back alone. Start the cluster without it, and run 'skep restore --cluster'";
             return Err(Failure::new(Code::Usage, text));
         }
+        // A broker that is added to a single one gets its data from that.
+        Asked::RestoreIfEmpty if configuration.read.node_id > 0 => None,
         Asked::RestoreIfEmpty => Some(First {
             choice: RestoreChoice::chosen(None, None)?,
             only_if_empty: true,

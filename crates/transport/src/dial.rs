@@ -14,7 +14,7 @@ use crate::connection::Connection;
 use crate::handshake::{self, Refusal};
 use crate::hello::{INQUIRY_INCARNATION, Identity, Mismatch};
 use crate::limits::{ADDRESSES_MAX, HANDSHAKE_TIMEOUT, REDIAL_MAX, REDIAL_MIN};
-use crate::node::{FirstDial,Shared, Stream, converse};
+use crate::node::{FirstDial, Shared, Stream, converse};
 use crate::peers::Presence;
 use crate::security;
 
@@ -35,7 +35,7 @@ impl Addresses {
 pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_contact: bool) {
     let mut pause = REDIAL_MIN;
     let mut complaint = None;
-let mut attempt = is_contact.then(|| FirstDial(&shared));
+    let mut attempt = is_contact.then(|| FirstDial(&shared));
     // Whether this address has made the node wait.
     let mut is_awaited = false;
     // The node behind the address, once it is known.
@@ -45,7 +45,7 @@ let mut attempt = is_contact.then(|| FirstDial(&shared));
         // in use.
         if let Some(node) = node.or_else(|| shared.peers.at(&address)) {
             attempt = None;
-shared.peers.disconnected(node).await;
+            shared.peers.disconnected(node).await;
         }
         match shared.peers.presence() {
             Presence::Withdrawn => return,
@@ -63,7 +63,9 @@ shared.peers.disconnected(node).await;
             shared.peers.set_presence(Presence::Member);
         }
         match dialled {
-            Err(Refusal::Mismatch(_, peer)) if is_contact && shared.identity().is_twin_of(&peer) => {
+            Err(Refusal::Mismatch(_, peer))
+                if is_contact && shared.identity().is_twin_of(&peer) =>
+            {
                 return withdraw(&shared, &address, peer).await;
             }
             // It was dialled only because a cloned machine advertises the original's address.
@@ -85,7 +87,7 @@ shared.peers.disconnected(node).await;
             }
         }
         (is_contact, attempt) = (false, None);
-sleep(pause).await;
+        sleep(pause).await;
     }
 }
 

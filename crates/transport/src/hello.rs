@@ -119,7 +119,7 @@ pub(crate) enum Mismatch {
     /// Refused by the node's handler, for this reason.
     #[error("{0}")]
     Data(String),
-    }
+}
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum HelloError {
@@ -157,7 +157,8 @@ impl Identity {
     /// Whether the other brokers would take `peer` for this one.
     pub(crate) fn is_twin_of(&self, peer: &Identity) -> bool {
         self.life != peer.life
-            && (self.node, self.incarnation) == (peer.node, peer.incarnation) && self.shape.agrees_with(peer.shape)
+            && (self.node, self.incarnation) == (peer.node, peer.incarnation)
+            && self.shape.agrees_with(peer.shape)
             && self.cluster == peer.cluster
     }
 
@@ -260,7 +261,14 @@ fn take(bytes: &mut Bytes) -> Option<Identity> {
         replication_factor,
         is_recorded: bytes.starts_with(&IS_RECORDED),
     };
-    Some(Identity { node, life, incarnation, shape, cluster, address })
+    Some(Identity {
+        node,
+        life,
+        incarnation,
+        shape,
+        cluster,
+        address,
+    })
 }
 
 fn take_text(bytes: &mut Bytes) -> Option<String> {
@@ -289,7 +297,7 @@ mod tests {
                 cluster_size: 3,
                 partitions: 4,
                 replication_factor: 2,
-is_recorded: false,
+                is_recorded: false,
             },
             address: "host:26502".to_owned(),
         }

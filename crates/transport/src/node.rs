@@ -1,8 +1,8 @@
 //! A node's transport: all its connections.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -13,11 +13,11 @@ use skep_tls::{HANDSHAKE_TURN, HandshakeSlots, Network, NewConnections, Sockets}
 use tokio::task::JoinSet;
 use tracing::{debug, info, warn};
 
-use crate::hello::Shape;
 use crate::connection::Connection;
 use crate::dial::{Addresses, keep_connected, within};
 use crate::frame::Channel;
 use crate::handshake::{self, Refusal};
+use crate::hello::Shape;
 use crate::hello::{HelloError, INQUIRY_INCARNATION, Identity, Mismatch};
 use crate::limits::{
     HANDSHAKE_TIMEOUT, HANDSHAKES_MAX, NEW_CONNECTIONS, REDIAL_MIN, REFUSALS_SAID_MAX,
@@ -83,11 +83,11 @@ pub(crate) type Stream = skep_tls::Connection;
 pub(crate) struct Shared {
     pub network: Network,
     pub own: Identity,
-/// Replaces that of `own`.
-pub shape: Mutex<Shape>,
-/// The contact points whose first dial has not ended.
-pub untried_contacts: AtomicUsize,
-pub security: Option<Security>,
+    /// Replaces that of `own`.
+    pub shape: Mutex<Shape>,
+    /// The contact points whose first dial has not ended.
+    pub untried_contacts: AtomicUsize,
+    pub security: Option<Security>,
     pub peers: Peers,
     pub addresses: Addresses,
     pub handler: Arc<dyn Handler>,
@@ -140,9 +140,9 @@ impl Transport {
         let shared = Arc::new(Shared {
             network,
             peers: Peers::new(own.node, Arc::clone(&handler)),
-shape: Mutex::new(own.shape),
-untried_contacts: AtomicUsize::new(0),
-own,
+            shape: Mutex::new(own.shape),
+            untried_contacts: AtomicUsize::new(0),
+            own,
             security,
             addresses: Addresses::default(),
             handler,
@@ -165,7 +165,7 @@ own,
         let shared = &transport.shared;
         for contact in contacts.iter().filter(|one| shared.addresses.learn(one)) {
             shared.untried_contacts.fetch_add(1, Ordering::Relaxed);
-transport.spawn(keep_connected(Arc::clone(shared), contact.clone(), true));
+            transport.spawn(keep_connected(Arc::clone(shared), contact.clone(), true));
         }
         Ok(transport)
     }
@@ -188,7 +188,11 @@ transport.spawn(keep_connected(Arc::clone(shared), contact.clone(), true));
 
     /// Sets the shape for future handshakes.
     pub fn set_shape(&self, shape: Shape) {
-        *self.shared.shape.lock().unwrap_or_else(PoisonError::into_inner) = shape;
+        *self
+            .shared
+            .shape
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = shape;
     }
 
     /// Whether each contact point has been connected, or has failed once.
@@ -322,7 +326,12 @@ async fn accept(shared: &Shared, stream: Stream) -> Result<(Stream, Connection),
 }
 
 /// Runs a connection until it ends.
-pub(crate) async fn converse(shared: &Shared, stream: Stream, connection: Arc<Connection>, attempt: Option<FirstDial<'_>>) {
+pub(crate) async fn converse(
+    shared: &Shared,
+    stream: Stream,
+    connection: Arc<Connection>,
+    attempt: Option<FirstDial<'_>>,
+) {
     if !shared.peers.begin(&connection) {
         return;
     }

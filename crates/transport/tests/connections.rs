@@ -130,7 +130,7 @@ fn identity(node: u32, life: u64, address: &str) -> Identity {
             cluster_size: 3,
             partitions: 3,
             replication_factor: 3,
-is_recorded: false,
+            is_recorded: false,
         },
         address: address.to_owned(),
     }

@@ -81,7 +81,7 @@ async fn node(number: u32, security: Security, contacts: &[String]) -> Node {
             cluster_size: 3,
             partitions: 1,
             replication_factor: 1,
-is_recorded: false,
+            is_recorded: false,
         },
         address: address.clone(),
     };

@@ -18,7 +18,10 @@ use crate::management::ManagedNode;
 
 /// The report of this broker. Sizes that cannot be determined are missing.
 pub async fn report(node: &ManagedNode) -> BrokerReport {
-    let replicas = node.partitions.iter().map(|one| replica(node, one));
+    let replicas = node
+        .partitions
+        .iter()
+        .map(|one| async move { replica(node, &one).await });
     let replicas = join_all(replicas).await;
     let directory = node.data.clone();
     let states = node.partitions.iter();
@@ -140,7 +143,7 @@ fn refusal(partition: &Partition, leader: Option<NodeId>) -> Option<String> {
 }
 
 /// Bytes of all files below a directory. Files may go meanwhile.
-fn bytes_below(directory: &Path) -> io::Result<u64> {
+pub fn bytes_below(directory: &Path) -> io::Result<u64> {
     let mut bytes = 0;
     let mut open = vec![directory.to_owned()];
     while let Some(directory) = open.pop() {

@@ -26,6 +26,7 @@ use skep_recovery::planning::preview;
 use skep_system::clock::now_ms;
 
 use crate::management::{LEADER_TIMEOUT, ManagedNode, instances, recovery, refused, report};
+use crate::operations::admin_of;
 
 /// A restore is often needed because a partition is down, so it must not wait long for one.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(3);
@@ -64,6 +65,12 @@ impl AdminService {
                 timeout: request_timeout / 2,
             },
         }
+    }
+
+    /// The member that answers for a broker without the record.
+    fn deputy(&self) -> Option<Arc<dyn admin::Admin>> {
+        let member = self.node.scaling.deputy()?;
+        Some(admin_of(&self.node.router, member, self.assess_timeout))
     }
 
     /// A cluster that waits with no data has no identity to keep.
@@ -335,7 +342,7 @@ impl Service for AdminService {
     ) -> Reply<Vec<(u32, admin::PartitionReport)>> {
         let all =
             self.node.partitions.iter().map(|one| async move {
-                (one.id.0, report::status(one, &self.node.exporters).await)
+                (one.id.0, report::status(&one, &self.node.exporters).await)
             });
         Ok(join_all(all).await)
     }
@@ -344,19 +351,28 @@ impl Service for AdminService {
         Ok(self.node.cluster.layout().describe())
     }
 
-    async fn get_cluster_state(&self, _: admin::GetClusterState) -> Reply<ClusterState> {
-        Ok(ClusterState {
-            layout: (*self.node.cluster.layout()).clone(),
-            ..ClusterState::default()
-        })
+    async fn get_cluster_state(&self, request: admin::GetClusterState) -> Reply<ClusterState> {
+        match self.deputy() {
+            Some(member) => member.call(request).await,
+            None => Ok(self.node.scaling.state().await),
+        }
     }
 
-    async fn change_cluster(&self, _: admin::ChangeCluster) -> Reply<Plan> {
-        Err(RequestError::Unsupported)
+    async fn change_cluster(&self, request: admin::ChangeCluster) -> Reply<Plan> {
+        match self.deputy() {
+            Some(member) => member.call(request).await,
+            None => self.node.scaling.change(request).await,
+        }
     }
 
-    async fn cancel_cluster_change(&self, _: admin::CancelClusterChange) -> Reply<ClusterState> {
-        Err(RequestError::Unsupported)
+    async fn cancel_cluster_change(
+        &self,
+        request: admin::CancelClusterChange,
+    ) -> Reply<ClusterState> {
+        match self.deputy() {
+            Some(member) => member.call(request).await,
+            None => self.node.scaling.cancel(request.id).await,
+        }
     }
 
     async fn get_cluster_status(&self, _: admin::GetClusterStatus) -> Reply<ClusterStatus> {

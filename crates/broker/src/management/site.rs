@@ -218,7 +218,8 @@ impl PrimarySite {
         let mut report = self.watch()?.rejoin(force)?;
         if force && !self.has_forwarded_rejoin.swap(true, Ordering::Relaxed) {
             let router = &self.member.router;
-            let others = (0..self.member.config.cluster.size()).map(NodeId);
+            let layout = self.member.config.cluster.layout();
+            let others = layout.brokers.iter().copied().map(NodeId);
             let told = others.filter(|node| *node != router.own).map(|node| async move {
                 let error = admin_of(router, node, REPORT_TIMEOUT).call(Rejoin { force }).await.err()?;
                 Some(format!("Broker {node} has not confirmed the request ({error}). Repeat it there if that broker stays fenced"))
@@ -249,7 +250,7 @@ impl Member {
         let leader = self.router.view.leader(id)?;
         if leader == self.router.own {
             return Some(
-                report::status(self.router.local.partitions.get(id)?, &self.exporters).await,
+                report::status(&*self.router.local.partitions.get(id)?, &self.exporters).await,
             );
         }
         let all = admin_of(&self.router, leader, REPORT_TIMEOUT)

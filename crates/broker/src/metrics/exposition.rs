@@ -6,12 +6,28 @@
 
 use prometheus_client::encoding::text::encode;
 use prometheus_client::registry::Registry;
+use std::collections::BTreeSet;
 
 /// The text for all registered metrics.
 pub fn text(registry: &Registry) -> String {
     let mut text = String::new();
     encode(&mut text, registry).expect("a String takes any text");
     as_text_format(&text)
+}
+
+/// Drops the samples of replicas that have left this broker, which would keep their last values.
+/// A gateway's samples are about all partitions.
+pub fn without_partitions(text: &str, left: &BTreeSet<u32>) -> String {
+    let is_stale = |line: &&str| {
+        let label = ["{partition=\"", ",partition=\""]
+            .iter()
+            .find_map(|it| line.split_once(it));
+        let id = label.and_then(|(_, rest)| rest.split('"').next()?.parse().ok());
+        !line.starts_with("zeebe_gateway_") && id.is_some_and(|id| left.contains(&id))
+    };
+    text.split_inclusive('\n')
+        .filter(|line| !is_stale(line))
+        .collect()
 }
 
 fn as_text_format(open_metrics: &str) -> String {

@@ -140,12 +140,13 @@ impl PartitionMetrics {
         self.raft.clear();
         self.committed.clear();
         self.open_incidents.clear();
-        self.timings.set(partitions.iter());
-        self.replication.set(partitions.iter());
+        let all = Vec::from_iter(partitions.iter());
+        self.timings.set(all.iter().map(|one| &**one));
+        self.replication.set(all.iter().map(|one| &**one));
         self.flow
             .waiting_activations
             .set(local.job_waiters.waiting() as i64);
-        for one in partitions.iter() {
+        for one in &all {
             let partition = one.id.0;
             self.flow.set(one, &local.requests);
             self.raft.set(one);

@@ -28,7 +28,9 @@ pub async fn answer(
         None => pause(local, from, is_own, request).await,
     }
     let led = local.partitions.iter().filter(|one| one.leads());
-    let led = join_all(led.map(|one| archive(local, one, CutId(request.cut)))).await;
+    let led =
+        join_all(led.map(|one| async move { archive(local, &one, CutId(request.cut)).await }))
+            .await;
     Answer {
         phase: local.gate.phase().into(),
         fence: Some(local.fence.get()),

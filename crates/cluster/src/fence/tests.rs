@@ -27,13 +27,13 @@ fn broker() -> (LocalPartitions, Receiver) {
         cluster_size: 1,
         partitions: 1,
         replication_factor: 1,
-is_recorded: false,
+        is_recorded: false,
     };
     let view = ClusterView::of_broker(NodeId(0), String::new(), shape, [ID], None);
     let (inbox, receiver) = inbox(FlowControl::default());
-    let partitions = Partitions::new(Arc::new(view), 1, vec![Partition::new(ID, inbox)]);
+    let partitions = Partitions::new(Arc::new(view), vec![Partition::new(ID, inbox)]);
     (
-        LocalPartitions::new(partitions, FlowControl::default().node),
+        LocalPartitions::new(partitions, FlowControl::default()),
         receiver,
     )
 }

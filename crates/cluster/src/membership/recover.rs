@@ -81,7 +81,7 @@ impl Membership {
         warnings.extend(self.without_survivor());
         if !request.dry_run {
             self.gather().await?;
-            self.order(Request::Branch).await?;
+            self.branch().await?;
             self.order(Request::Recover {
                 partitions: partitions.clone(),
                 term: now_ms(),
@@ -194,6 +194,11 @@ impl Membership {
             };
             Some(format!("Partition {partition_id} does not run on brokers {absent:?}, which may have more of its data. Start them, with empty data directories if theirs are lost{hint}"))
         })
+    }
+
+    /// Makes keys jump and a timeline begin, before any connected broker next leads.
+    pub(crate) async fn branch(&self) -> Reply<()> {
+        self.order(Request::Branch).await
     }
 
     /// Executes a request here and on all connected brokers.

@@ -23,6 +23,9 @@ const REJOIN_DELAY: Duration = Duration::from_millis(1_500);
 /// How long an empty broker waits for restored ones to elect a leader.
 const MISPLACED_DELAY: Duration = Duration::from_secs(10);
 
+/// How long a broker that could serve alone waits for the layout of its peers.
+const LAYOUT_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// Whether a condition has held for some time.
 #[derive(Default)]
 struct Streak(Option<Instant>);
@@ -58,13 +61,20 @@ impl Membership {
 
     async fn watch(&self) -> Departure {
         let (mut replaced, mut misplaced) = (Streak::default(), Streak::default());
+        let mut was_member = false;
         loop {
             let mut changed = std::pin::pin!(self.router.view.changed.notified());
             changed.as_mut().enable();
+            was_member |= self.is_member();
+            match self.retire(was_member) {
+                Ok(true) => return Departure::Rejoin,
+                Ok(false) => {}
+                Err(error) => error!(%error, "this removed broker cannot set its data aside yet"),
+            }
             self.poll().await;
             self.settle_empty_start();
             self.find_diverged_data();
-            let is_held = self.hold().is_some();
+            let is_held = self.hold().is_some() && self.is_member();
             let model = self
                 .situation(self.full_report())
                 .model()
@@ -88,6 +98,38 @@ impl Membership {
                 let _ = timeout(SETTLED_INTERVAL, changed).await;
             }
         }
+    }
+
+    /// Whether this broker has been removed, and must restart as a spare one. Data that it still has
+    /// may be the only copy of work that a forced removal has lost, so it is set aside.
+    fn retire(&self, was_member: bool) -> Result<bool, RestoreError> {
+        let ownership = self.router.nodes.ownership().filter(|_| !self.is_member());
+        let has_data = ownership.is_some_and(|it| it.has_replicas());
+        if has_data {
+            warn!("this broker was removed from its cluster, and sets its data aside");
+            places(&self.config).begin_empty(Reset {
+                marker: self.marker.clone().map(without_partitions),
+                owner: Some(Ownership::of_empty_replica(&self.config)),
+                ..Reset::default()
+            })?;
+        }
+        Ok(has_data || was_member && ownership.is_some())
+    }
+
+    /// Whether the replicas can rely on the layout in effect. A replica that needs no other one
+    /// could otherwise serve from a volume that is empty, or older than a change.
+    pub fn knows_layout(&self) -> bool {
+        let (cluster, nodes) = (&self.config.cluster, &self.router.nodes);
+        let layout = cluster.layout();
+        let has_peers =
+            layout.size() > 1 || cluster.internal.iter().any(|it| !it.contacts.is_empty());
+        let is_sole_voter = layout
+            .placement
+            .values()
+            .any(|it| *it == [self.config.node_id]);
+        !(has_peers && is_sole_voter)
+            || self.started.elapsed() >= LAYOUT_TIMEOUT
+            || nodes.has_tried_contacts() && nodes.layouts.is_current(&layout)
     }
 
     fn is_settled(&self) -> bool {
@@ -160,10 +202,12 @@ impl Membership {
             )),
             None => {
                 self.state().promise = None;
-                self.misplacement().or_else(|| {
+                let undecided = || {
                     self.empty_start_problem()
                         .filter(|_| self.awaits_decision())
-                })
+                };
+                let spare = (!self.is_member()).then(|| "This broker is not a member".to_owned());
+                self.misplacement().or_else(undecided).or(spare)
             }
         };
         if let Some(store) = self.host.store() {
@@ -213,15 +257,19 @@ impl Membership {
         match model.is_standby {
             true => adopt(&self.config, Adoption::default())?,
             false => places(&self.config).begin_empty(Reset {
-                marker: model.marker.map(|marker| RestoreMarker {
-                    partitions: Vec::new(),
-                    ..marker
-                }),
+                marker: model.marker.map(without_partitions),
                 owner: Some(Ownership::of_empty_replica(&self.config)),
                 store_owner: model.store_owner,
                 has_diverged: has_work,
             })?,
         }
         Ok(true)
+    }
+}
+
+fn without_partitions(marker: RestoreMarker) -> RestoreMarker {
+    RestoreMarker {
+        partitions: Vec::new(),
+        ..marker
     }
 }

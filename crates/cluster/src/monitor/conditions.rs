@@ -56,7 +56,7 @@ impl Findings {
     /// Checks what gateways and brokers have in common.
     pub fn check_node(&mut self, router: &Router) {
         let (local, topology) = (&router.local, router.view.topology());
-        for node in 0..topology.cluster_size() {
+        for &node in topology.members() {
             if topology
                 .brokers()
                 .iter()

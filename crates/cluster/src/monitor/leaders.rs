@@ -1,6 +1,7 @@
 //! Transfers the leaderships that [`successor`] gives to another broker.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
@@ -53,17 +54,10 @@ impl Record {
     }
 }
 
-/// Never ends, unless partitions have one replica.
+/// Never ends.
 pub(super) async fn watch(router: &Router, config: &BrokerConfig) {
-    let record = |_| Record {
-        well_since: Instant::now(),
-        relapses: 0,
-    };
-    let mut records = Vec::from_iter((0..config.cluster.size()).map(record));
+    let mut records = BTreeMap::new();
     let mut due: BTreeMap<PartitionId, (Reason, Instant)> = BTreeMap::new();
-    if config.cluster.layout().replication_factor == 1 {
-        return;
-    }
     loop {
         sleep(TICK).await;
         let (mut moves, now) = (plan(router, config, &mut records), Instant::now());
@@ -94,22 +88,33 @@ pub(super) async fn watch(router: &Router, config: &BrokerConfig) {
     }
 }
 
-fn plan<'a>(
-    router: &'a Router,
+fn plan(
+    router: &Router,
     config: &BrokerConfig,
-    records: &mut [Record],
-) -> Vec<(&'a Partition, NodeId, Reason)> {
+    records: &mut BTreeMap<u32, Record>,
+) -> Vec<(Arc<Partition>, NodeId, Reason)> {
+    let layout = config.cluster.layout();
+    if layout.placement.values().all(|voters| voters.len() == 1) {
+        return Vec::new();
+    }
     let (local, observed) = (&router.local, router.local.observations.lock());
     let fresh = observed
         .fresh()
         .map(|(node, heard)| (node, heard.vitals.clone()));
     let vitals = BTreeMap::from_iter(fresh.chain([(router.own, observed.own.clone())]));
     drop(observed);
-    (0..)
-        .zip(&mut *records)
-        .for_each(|(node, record)| record.observe(vitals.get(&NodeId(node))));
+    for node in &layout.brokers {
+        let record = records.entry(*node).or_insert_with(|| Record {
+            well_since: Instant::now(),
+            relapses: 0,
+        });
+        record.observe(vitals.get(&NodeId(*node)));
+    }
     let mut leaders = Vec::from_iter(
-        (1..=config.partitions_count()).map(|id| router.view.leader(PartitionId(id))),
+        layout
+            .placement
+            .keys()
+            .map(|id| router.view.leader(PartitionId(*id))),
     );
     let mut moves = Vec::new();
     // A stop and a switchover depend on the leaders that they have found.
@@ -122,7 +127,7 @@ fn plan<'a>(
         let Some(raft) = partition.raft.get().filter(|raft| raft.is_leader()) else {
             continue;
         };
-        let (replicas, current) = (&config.cluster.replicas(partition.id.0), raft.successors());
+        let (replicas, current) = (layout.replicas(partition.id.0), raft.successors());
         let candidates = replicas.iter().filter_map(|&node| {
             let vitals = vitals.get(&NodeId(node))?;
             Some(Candidate {
@@ -130,7 +135,7 @@ fn plan<'a>(
                 vitals,
                 can_lead: current.contains(&node.into())
                     && vitals.eligible.contains(&partition.id.0),
-                is_steady: records[node as usize].is_steady(),
+                is_steady: records.get(&node).is_some_and(Record::is_steady),
                 leaderships: leaders
                     .iter()
                     .filter(|it| **it == Some(NodeId(node)))
@@ -138,7 +143,10 @@ fn plan<'a>(
             })
         });
         let (own, others): (Vec<_>, Vec<_>) = candidates.partition(|one| one.node == router.own);
-        if let Some((to, reason)) = successor(&own[0], &others, replicas) {
+        if let Some((to, reason)) = own
+            .first()
+            .and_then(|own| successor(own, &others, replicas))
+        {
             leaders[partition.id.0 as usize - 1] = Some(to);
             moves.push((partition, to, reason));
         }
@@ -155,7 +163,7 @@ impl Drop for Paused<'_> {
     }
 }
 
-async fn transfer(router: &Router, partition: &Partition, to: NodeId, reason: Reason) {
+pub(crate) async fn transfer(router: &Router, partition: &Partition, to: NodeId, reason: Reason) {
     let Some(raft) = partition.raft.get() else {
         return;
     };

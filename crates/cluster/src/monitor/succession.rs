@@ -25,10 +25,12 @@ pub(super) struct Candidate<'a> {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Reason {
+pub(crate) enum Reason {
     /// The leader is slower, has less space, has a wrong clock, or reaches fewer brokers.
     Impaired,
     Balance,
+    /// A change of the cluster moves the leadership.
+    Layout,
 }
 
 impl Candidate<'_> {

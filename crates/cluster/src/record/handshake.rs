@@ -67,8 +67,8 @@ pub struct ForeignPeer {
 /// What this broker knows about the data of the others.
 #[derive(Default)]
 pub struct PeerIdentities {
-    /// Brokers whose data belongs to another cluster.
-    foreign: Mutex<BTreeSet<NodeId>>,
+    /// Brokers whose data belongs to another cluster, and whether that has a broker with this id.
+    foreign: Mutex<BTreeMap<NodeId, bool>>,
 }
 
 impl PeerIdentities {
@@ -94,15 +94,19 @@ impl PeerIdentities {
             lock(&self.foreign).remove(&peer);
             return Ok(());
         }
-        lock(&self.foreign).insert(peer);
+        lock(&self.foreign).insert(peer, payload.others.contains_key(&own.0));
         Err(ForeignPeer { own, peer })
     }
 
     /// Whether most other brokers belong to another cluster, so that this broker is the one in the
     /// wrong place.
-    pub fn is_foreign(&self, cluster_size: u32) -> bool {
-        let foreign = lock(&self.foreign).len();
-        foreign * 2 > cluster_size as usize - 1
+    pub fn is_foreign(&self, members: &[u32]) -> bool {
+        let foreign = lock(&self.foreign);
+        // New brokers that have formed a cluster of their own must not stop the one to be grown.
+        let counted = foreign
+            .iter()
+            .filter(|(node, knows_this)| **knows_this || members.contains(&node.0));
+        counted.count() * 2 > members.len().saturating_sub(1)
     }
 }
 

@@ -16,6 +16,7 @@ use tokio::time::timeout;
 use tracing::{error, info};
 
 use super::checks::check_owner;
+use crate::layout;
 use crate::membership::{Host, Membership};
 use crate::router::Router;
 use crate::standby_reads::Reads;
@@ -68,15 +69,22 @@ impl Standby {
         let following = async {
             let identity = self.data.follow_identity(&self.follower);
             let membership = Arc::clone(&self.membership).run();
-            tokio::join!(self.follower.run(), identity, keeper.run(), membership);
+            tokio::join!(
+                self.follower.run(),
+                identity,
+                keeper.run(),
+                membership,
+                layout::announce(&self.router)
+            );
             std::future::pending().await
         };
         let timeline = tokio::select! {
-            () = self.site.run() => return Ok(()),
-            never = following => never,
-            _ = self.membership.departure() => return Ok(()),
-            timeline = self.watch() => timeline,
-        };
+                    () = self.site.run() => return Ok(()),
+                    never = following => never,
+                    _ = self.membership.departure() => return Ok(()),
+        _ = layout::next(&self.config, &self.router) => return Ok(()),
+                    timeline = self.watch() => timeline,
+                };
         info!(
             timeline = timeline.number,
             "this site is active without this broker, which joins it as an empty replica"

@@ -6,7 +6,7 @@ const SHAPE: Shape = Shape {
     cluster_size: 3,
     partitions: 1,
     replication_factor: 3,
-is_recorded: false,
+    is_recorded: false,
 };
 const OLD: FeatureLevel = FeatureLevel::V2;
 const NEW: FeatureLevel = FeatureLevel::LATEST;

@@ -9,7 +9,7 @@ fn shape(partitions: u32) -> Shape {
         cluster_size: 3,
         partitions,
         replication_factor: 3,
-is_recorded: false,
+        is_recorded: false,
     }
 }
 

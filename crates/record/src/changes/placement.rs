@@ -124,15 +124,28 @@ impl Placer<'_> {
     }
 
     fn spread_over_zones(&mut self, partition: u32) {
-        while let Some((from, to)) = self.least_needed(partition).zip(self.best_addition(partition))
+        while let Some((from, to)) = self
+            .least_needed(partition)
+            .zip(self.best_addition(partition))
             && self.in_zone(partition, from) > self.in_zone(partition, to) + 1
         {
-            self.execute(Move { partition, from, to });
+            self.execute(Move {
+                partition,
+                from,
+                to,
+            });
         }
     }
 
     /// How many more replicas must be copied after a move; `None` if it is not allowed.
-    fn cost(&self, Move { partition, from, to }: Move) -> Option<i32> {
+    fn cost(
+        &self,
+        Move {
+            partition,
+            from,
+            to,
+        }: Move,
+    ) -> Option<i32> {
         let zones = &self.facts.zones;
         let keeps_spread = zones.get(&from) == zones.get(&to)
             || self.in_zone(partition, from) > self.in_zone(partition, to);
@@ -170,7 +183,11 @@ impl Placer<'_> {
         let held = self.replicas.iter().filter(move |it| it.1.contains(&from));
         let all = held.flat_map(move |(&partition, _)| {
             let targets = self.target.brokers.iter();
-            targets.map(move |&to| Move { partition, from, to })
+            targets.map(move |&to| Move {
+                partition,
+                from,
+                to,
+            })
         });
         all.filter_map(|one| Some((one, self.cost(one)?)))
     }

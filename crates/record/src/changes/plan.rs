@@ -98,7 +98,9 @@ fn resolve(layout: &Layout, wanted: &Brokers) -> Result<BTreeSet<u32>, PlanError
                     "Broker {broker} cannot be both added and removed. To replace its disk, start it with an empty data directory"
                 )));
             }
-            remove.iter().try_for_each(|it| require_member(layout, *it))?;
+            remove
+                .iter()
+                .try_for_each(|it| require_member(layout, *it))?;
             &(&layout.brokers | add) - remove
         }
         Brokers::Count(count) => {
@@ -149,7 +151,8 @@ fn resize(layout: &Layout, target: &Target, facts: &Facts) -> Result<Vec<Operati
         )));
     }
     let placement = place(&layout.placement, target, facts);
-    let mut operations = Vec::from_iter(added.iter().map(|&broker| Operation::BrokerAdd { broker }));
+    let mut operations =
+        Vec::from_iter(added.iter().map(|&broker| Operation::BrokerAdd { broker }));
     for (partition, voters) in placement.range(..=count) {
         operations.extend(moves(layout, *partition, voters, facts));
     }
@@ -163,12 +166,13 @@ fn resize(layout: &Layout, target: &Target, facts: &Facts) -> Result<Vec<Operati
 /// The steps that make all partitions of `placement` usable.
 fn growth(layout: &Layout, placement: &BTreeMap<u32, Vec<u32>>) -> Vec<Operation> {
     let new = placement.range(layout.partition_count() + 1..);
-    let mut operations = Vec::from_iter(new.map(|(partition, voters)| {
-        Operation::PartitionBootstrap {
-            partition: *partition,
-            brokers: voters.clone(),
-        }
-    }));
+    let mut operations =
+        Vec::from_iter(
+            new.map(|(partition, voters)| Operation::PartitionBootstrap {
+                partition: *partition,
+                brokers: voters.clone(),
+            }),
+        );
     let count = placement.len() as u32;
     if count > layout.routing.active_partitions {
         operations.extend([
@@ -209,7 +213,11 @@ fn moves(layout: &Layout, partition: u32, wanted: &[u32], facts: &Facts) -> Vec<
 }
 
 /// `None` if the goal is reached already.
-fn single_step(layout: &Layout, goal: &Goal, facts: &Facts) -> Result<Option<Operation>, PlanError> {
+fn single_step(
+    layout: &Layout,
+    goal: &Goal,
+    facts: &Facts,
+) -> Result<Option<Operation>, PlanError> {
     let voters_of = |partition: u32, broker: u32| {
         require_member(layout, broker)?;
         match layout.replicas(partition) {
@@ -320,7 +328,9 @@ fn warnings(plan: &Plan, facts: &Facts) -> Vec<String> {
     let (current, expected, mut warnings) = (&plan.current, &plan.expected, Vec::new());
     let gains = |it: &&u32| {
         !current.brokers.contains(it)
-            || !expected.partitions_of(**it).is_subset(&current.partitions_of(**it))
+            || !expected
+                .partitions_of(**it)
+                .is_subset(&current.partitions_of(**it))
     };
     let absent = Vec::from_iter(expected.brokers.difference(&facts.connected).filter(gains));
     if !absent.is_empty() {
@@ -339,7 +349,10 @@ fn warnings(plan: &Plan, facts: &Facts) -> Vec<String> {
             after.message_partitions
         ));
     }
-    let unnamed = expected.brokers.iter().filter(|it| !facts.zones.contains_key(it));
+    let unnamed = expected
+        .brokers
+        .iter()
+        .filter(|it| !facts.zones.contains_key(it));
     let unnamed = Vec::from_iter(unnamed);
     if !unnamed.is_empty() && unnamed.len() < expected.brokers.len() {
         warnings.push(format!(
@@ -359,7 +372,9 @@ pub fn plan_forced(
     let (mut plan, layout) = (empty_plan(record, facts), record.layout());
     let remaining = forced_members(&layout, goal, facts)?;
     let removed = &layout.brokers - &remaining;
-    let removals = removed.iter().map(|&broker| Operation::BrokerForceRemove { broker });
+    let removals = removed
+        .iter()
+        .map(|&broker| Operation::BrokerForceRemove { broker });
     plan.operations = removals.collect();
     let (mut unsafe_partitions, running) = (Vec::new(), record.change.as_ref());
     for &partition in layout.placement.keys() {
@@ -367,7 +382,11 @@ pub fn plan_forced(
         let holders = facts.holders.get(&partition).cloned().unwrap_or_default();
         // A learner may have become a voter that the record does not know yet.
         let stays = |it: &u32| layout.keeps(*it, partition) || holders.contains(it);
-        let brokers = Vec::from_iter(all.iter().copied().filter(|it| remaining.contains(it) && stays(it)));
+        let brokers = Vec::from_iter(
+            all.iter()
+                .copied()
+                .filter(|it| remaining.contains(it) && stays(it)),
+        );
         let is_counted = partition <= layout.partition_count();
         if is_counted && !brokers.iter().any(|it| holders.contains(it)) {
             return Err(Conflict(format!(
@@ -377,7 +396,12 @@ pub fn plan_forced(
         if is_counted && brokers.len() * 2 <= all.len() {
             unsafe_partitions.push(partition);
         }
-        let is_unsettled = running.is_some_and(|it| it.operations.iter().skip(it.completed).any(|it| concerns(it, partition)));
+        let is_unsettled = running.is_some_and(|it| {
+            it.operations
+                .iter()
+                .skip(it.completed)
+                .any(|it| concerns(it, partition))
+        });
         if !brokers.is_empty() && (brokers.len() < all.len() || is_unsettled) {
             let operation = Operation::PartitionForceReconfigure { partition, brokers };
             plan.operations.push(operation);
@@ -411,7 +435,8 @@ fn forced_members(layout: &Layout, goal: &Goal, facts: &Facts) -> Result<BTreeSe
         } => resolve(layout, brokers)?,
         _ => BTreeSet::new(),
     };
-    if remaining.is_empty() || remaining == layout.brokers || !remaining.is_subset(&layout.brokers) {
+    if remaining.is_empty() || remaining == layout.brokers || !remaining.is_subset(&layout.brokers)
+    {
         return Err(Invalid("'force' only removes brokers. Name them, and add brokers, replicas or partitions in a second change".to_owned()));
     }
     let removed = &layout.brokers - &remaining;
@@ -433,7 +458,8 @@ fn forced_warnings(removed: &BTreeSet<u32>, lossy: &[u32], replaced: Option<u64>
     let removed = Vec::from_iter(removed);
     let mut warnings = Vec::from_iter(replaced.map(|id| format!("The change {id} is cancelled.")));
     if lossy.is_empty() {
-        warnings.push("Every partition keeps a quorum, so no acknowledged work is lost.".to_owned());
+        warnings
+            .push("Every partition keeps a quorum, so no acknowledged work is lost.".to_owned());
     } else {
         warnings.push(format!(
             "Partitions {lossy:?} have no quorum without brokers {removed:?}. Acknowledged work that only those brokers had is lost; what the backup store has of it stays restorable. A new timeline begins, and keys jump forward."
@@ -442,6 +468,9 @@ fn forced_warnings(removed: &BTreeSet<u32>, lossy: &[u32], replaced: Option<u64>
             "Make sure that brokers {removed:?} are down, and not only cut off: together they would serve until they reach a remaining broker."
         ));
     }
-    warnings.push("No replica is replaced. Afterwards, 'skep cluster scale' restores their number.".to_owned());
+    warnings.push(
+        "No replica is replaced. Afterwards, 'skep cluster scale' restores their number."
+            .to_owned(),
+    );
     warnings
 }

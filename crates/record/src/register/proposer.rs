@@ -48,9 +48,9 @@ impl Register {
         let next = |state: &State| {
             let mut record = state.record()?.clone();
             edit(&mut record);
-// A new member votes from its first version on.
-state.admit(&mut record);
-Some(record)
+            // A new member votes from its first version on.
+            state.admit(&mut record);
+            Some(record)
         };
         self.propose(next).await?.ok_or(ChangeError::NoRecord)
     }
@@ -93,16 +93,19 @@ Some(record)
     }
 
     /// The same, with an edit.
-    pub async fn force_change(&self, edit: impl FnOnce(&mut ClusterRecord)) -> Result<(), ChangeError> {
+    pub async fn force_change(
+        &self,
+        edit: impl FnOnce(&mut ClusterRecord),
+    ) -> Result<(), ChangeError> {
         let mut forced = Err(ChangeError::NoRecord);
         self.update(|state| {
             let Some(mut record) = state.record().cloned() else {
                 return;
             };
             edit(&mut record);
-for member in record.members.values_mut() {
- member.directory = None;
- }
+            for member in record.members.values_mut() {
+                member.directory = None;
+            }
             state.admit(&mut record);
             forced = self.successor(state, record).map(|mut record| {
                 record.epoch = record.epoch.saturating_add(1);

@@ -109,10 +109,9 @@ fn confirmation(state: &State, wanted: &Switches) -> Result<(), ChangeError> {
     if stored.count() + state.legacy_votes() < state.majority() {
         return Err(ChangeError::NoQuorum);
     }
-    let silent = state
-        .peers
-        .iter()
-        .filter(|(node, peer)| state.is_member(**node) && !peer.is_legacy && peer.summary.is_none());
+    let silent = state.peers.iter().filter(|(node, peer)| {
+        state.is_member(**node) && !peer.is_legacy && peer.summary.is_none()
+    });
     let connected = silent
         .map(|(node, _)| *node)
         .chain(state.present().map(|(node, _)| node));

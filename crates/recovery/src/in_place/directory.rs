@@ -180,7 +180,23 @@ impl Disk for DataDirectory {
     }
 
     fn incarnation_before(&self, id: String) -> BoxFuture<'_, Reply<Option<Incarnation>>> {
-        Box::pin(self.on_disk(move |places| places.incarnation_before(&id)))
+        Box::pin(async move {
+            let name = id.clone();
+            let read = move |places: &Places| {
+                Ok((
+                    places.incarnation_before(&name)?,
+                    places.layout_before(&name)?,
+                ))
+            };
+            let (incarnation, layout) = self.on_disk(read).await?;
+            let version = self.config.cluster.layout().version;
+            if incarnation.is_some() && layout.map_or(0, |it| it.version) != version {
+                return Err(RequestError::Conflict(format!(
+                    "the brokers or replicas have changed since the restore {id}. Restore that state from the backup store instead: 'skep backup timeline' shows its timeline for 'skep restore cluster --timeline'"
+                )));
+            }
+            Ok(incarnation)
+        })
     }
 
     fn discard(&self, id: String) -> BoxFuture<'_, Reply<()>> {

@@ -16,8 +16,7 @@ use crate::in_place::read::Read;
 pub struct Host {
     /// Its node id.
     pub id: u32,
-    /// The number of brokers in its cluster.
-    pub cluster_size: u32,
+
     /// Identifies its release. A restore needs the same on all brokers.
     pub release: String,
     /// Its clock.
@@ -61,6 +60,14 @@ impl Clock for SystemClock {
 
 /// The other brokers. Only brokers with the same incarnation connect.
 pub trait Peers: Send + Sync {
+    /// The members of the cluster, including this broker.
+    fn members(&self) -> Vec<u32>;
+
+    /// The id of the change of the layout that is in progress.
+    fn change(&self) -> Option<u64> {
+        None
+    }
+
     /// Whether this broker is connected to another.
     fn is_connected(&self, broker: u32) -> bool;
 
@@ -105,7 +112,8 @@ pub trait Disk: Send + Sync {
     /// The data that restores have replaced, oldest first.
     fn previous(&self) -> BoxFuture<'_, Reply<Vec<PreviousData>>>;
 
-    /// The incarnation of the data that a restore replaced, if that is kept.
+    /// The incarnation of the data that a restore replaced, if that is kept. Fails if the cluster
+    /// cannot return to it.
     fn incarnation_before(&self, id: String) -> BoxFuture<'_, Reply<Option<Incarnation>>>;
 
     /// Deletes the data that a restore replaced, if that is kept.

@@ -43,7 +43,7 @@ impl InPlace {
 
     /// Checks a restore on all brokers, and changes nothing.
     async fn plan(self: &Arc<Self>, target: RestoreTarget, restore_identity: bool) -> Reply<Plan> {
-        self.check_unfenced()?;
+        self.check_restorable()?;
         let mut reports = self.reports(&Order::ReportKept).await?;
         if let Some(other) = reports.iter().find(|one| one.release != self.host.release) {
             return Err(RequestError::Conflict(format!(
@@ -72,6 +72,7 @@ impl InPlace {
                         "broker {broker_id} does not have the data from before the restore {found}. Restore that state from the backup store instead: 'skep backup timeline' shows its timeline for 'skep restore cluster --timeline'"
                     )));
                 }
+                self.host.disk.incarnation_before(found.clone()).await?;
                 (BackTo::Before(found), Vec::new())
             }
         };
@@ -267,7 +268,7 @@ impl InPlace {
             let id = led.id.clone();
             self.ask_all(brokers, &Order::KeepIdentity { id }).await?;
         }
-        self.check_unfenced()?;
+        self.check_restorable()?;
         // The decision: if this broker dies before, nobody switches, and if it dies afterwards, all
         // do.
         self.commit(&led.id).await

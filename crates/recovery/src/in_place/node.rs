@@ -174,7 +174,7 @@ impl InPlace {
 
     /// All brokers of the cluster. Fails if one of them is not connected.
     pub(super) fn everybody(&self) -> Reply<Vec<u32>> {
-        let all = 0..self.host.cluster_size;
+        let all = self.host.peers.members().into_iter();
         let is_away = |node: &u32| *node != self.host.id && !self.host.peers.is_connected(*node);
         let away: Vec<String> = all
             .clone()

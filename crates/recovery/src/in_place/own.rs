@@ -80,8 +80,14 @@ impl InPlace {
         })
     }
 
-    /// Restored data has no fence, so a restore would make this site a second primary.
-    pub(super) fn check_unfenced(&self) -> Reply<()> {
+    /// Restored data has neither a fence nor a change: a restore would make a fenced site a second
+    /// primary, and brokers could restore different layouts.
+    pub(super) fn check_restorable(&self) -> Reply<()> {
+        if let Some(change) = self.host.peers.change() {
+            return Err(RequestError::Conflict(format!(
+                "the change {change} of the cluster is in progress. Wait for it, or end it with 'skep cluster cancel'"
+            )));
+        }
         let text = "this site is fenced, because another site has taken over or is about to. Restore the active site instead";
         match self.host.peers.is_fenced() {
             true => Err(RequestError::Conflict(text.to_owned())),
@@ -146,7 +152,7 @@ impl InPlace {
         wanted: &str,
         undone: Option<String>,
     ) -> Reply<()> {
-        self.check_unfenced()?;
+        self.check_restorable()?;
         if undone.is_some() {
             self.await_connections().await?;
         }

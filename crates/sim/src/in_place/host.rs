@@ -46,6 +46,7 @@ impl Task {
 /// One run of a broker.
 pub struct Process {
     node: usize,
+    cluster_size: u32,
     memory: Mutex<Memory>,
 }
 
@@ -124,9 +125,13 @@ fn receive<T: Send + 'static>(receiver: oneshot::Receiver<T>) -> BoxFuture<'stat
 }
 
 impl Process {
-    pub fn new(node: usize) -> Process {
+    pub fn new(node: usize, cluster_size: usize) -> Process {
         let memory = Mutex::default();
-        Process { node, memory }
+        Process {
+            node,
+            cluster_size: cluster_size as u32,
+            memory,
+        }
     }
 
     pub fn memory(&self) -> MutexGuard<'_, Memory> {
@@ -180,6 +185,9 @@ impl Clock for Process {
 }
 
 impl Peers for Process {
+    fn members(&self) -> Vec<u32> {
+        (0..self.cluster_size).collect()
+    }
     fn is_connected(&self, broker: u32) -> bool {
         self.memory().connected.contains(&(broker as usize))
     }

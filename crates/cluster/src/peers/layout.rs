@@ -1,0 +1,43 @@
+//! Carries the messages about the layout and its changes.
+
+use bytes::Bytes;
+use futures::FutureExt as _;
+use futures::future::BoxFuture;
+use skep_protocol::NodeId;
+use skep_transport::{GATEWAY_MIN, Shape, Transport};
+
+use super::{NodeHandler, Peers};
+
+impl Peers {
+    pub(crate) fn set_shape(&self, shape: Shape) {
+        self.transport.get().inspect(|it| it.set_shape(shape));
+    }
+
+    /// Whether each contact point has been dialled once.
+    pub(crate) fn has_tried_contacts(&self) -> bool {
+        self.transport
+            .get()
+            .is_some_and(Transport::has_tried_contacts)
+    }
+}
+
+impl NodeHandler {
+    pub(super) fn is_member(&self, broker: NodeId) -> bool {
+        self.nodes
+            .upgrade()
+            .is_some_and(|it| it.layouts.is_member(broker))
+    }
+
+    /// `None` if the request is of another kind.
+    pub(super) fn answer_layout(
+        &self,
+        from: NodeId,
+        request: &[u8],
+    ) -> Option<BoxFuture<'static, Result<Bytes, String>>> {
+        let nodes = self.nodes.upgrade().filter(|_| from < GATEWAY_MIN)?;
+        match nodes.layouts.answer(&self.view, from, request) {
+            Some(answer) => Some(std::future::ready(Ok(answer)).boxed()),
+            None => nodes.scaling.get()?.upgrade()?.serve(request),
+        }
+    }
+}

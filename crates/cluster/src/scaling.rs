@@ -1,0 +1,283 @@
+//! Changes the brokers, replicas and partitions of a running cluster: `docs/internals/scaling.md`.
+//!
+//! This file answers operators. `skep_record::changes` has the plans and their steps.
+
+mod execute;
+mod force;
+mod notices;
+mod replicas;
+mod survey;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use skep_admin::record::ClusterRecord;
+use skep_admin::scaling::{ClusterState, Plan};
+use skep_admin::{ChangeCluster, Reply, RequestError};
+use skep_config::BrokerConfig;
+use skep_protocol::{Feature, NodeId, PartitionId};
+use skep_record::changes::{self, Facts, PlanError, StepId};
+use skep_record::{ChangeError, Register};
+use skep_system::clock::now_ms;
+use skep_transport::GATEWAY_MIN;
+use tokio::time::timeout;
+use tracing::{info, warn};
+
+use crate::membership::Membership;
+use crate::router::Router;
+
+/// How long a request waits for new brokers after it has opened the internal port. They dial it
+/// every second.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The broker, as a change needs it.
+pub trait Host: Send + Sync {
+    /// Why the cluster must not change now: it is fenced, or being restored.
+    fn obstacle(&self) -> BoxFuture<'_, Option<String>>;
+    /// Whether the port for other nodes is open.
+    fn has_internal_port(&self) -> bool;
+    /// Opens that port, and moves into the partitions what only this broker has. Can be repeated.
+    fn prepare_for_peers(&self) -> BoxFuture<'_, Reply<()>>;
+    /// The disk space.
+    fn usage(&self) -> BoxFuture<'_, Usage>;
+    /// Whether the broker runs a replica of a partition, or has data of it.
+    fn has_replica(&self, partition: PartitionId) -> bool;
+    /// The same for any partition.
+    fn has_replicas(&self) -> bool;
+    /// Why a learner that has the log must not be promoted yet.
+    fn join_obstacle(&self, partition: PartitionId) -> BoxFuture<'_, Option<String>>;
+    /// Why a replica must not leave yet.
+    fn leave_obstacle(&self, partition: PartitionId) -> BoxFuture<'_, Option<String>>;
+    /// Restarts a replica, with these voters instead of those in its log.
+    fn force_voters(&self, partition: PartitionId, voters: Vec<u32>) -> BoxFuture<'_, ()>;
+}
+
+/// The disk space of a broker.
+#[derive(Debug, Clone, Default, serde::Serialize, serde::Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Usage {
+    /// What is free beyond the reserve.
+    pub free_bytes: Option<u64>,
+    /// The size of each replica's state and index.
+    pub partition_bytes: BTreeMap<u32, u64>,
+}
+
+/// A broker's part in changes of its cluster.
+pub struct Scaling {
+    config: Arc<BrokerConfig>,
+    router: Arc<Router>,
+    register: Arc<Register>,
+    membership: Arc<Membership>,
+    host: Box<dyn Host>,
+    /// What the step that this broker executes waits for.
+    waiting: Mutex<Option<(StepId, String)>>,
+}
+
+impl Scaling {
+    /// For a broker that has not joined its cluster yet.
+    pub fn new(
+        config: &Arc<BrokerConfig>,
+        router: &Arc<Router>,
+        membership: &Arc<Membership>,
+        host: Box<dyn Host>,
+    ) -> Arc<Scaling> {
+        let register = router.nodes.record().expect("a primary has a register");
+        let scaling = Arc::new(Scaling {
+            config: Arc::clone(config),
+            router: Arc::clone(router),
+            register: Arc::clone(register),
+            membership: Arc::clone(membership),
+            host,
+            waiting: Mutex::default(),
+        });
+        router
+            .nodes
+            .scaling
+            .get_or_init(|| Arc::downgrade(&scaling));
+        scaling
+    }
+
+    /// The record, if this broker is a member of it.
+    fn record(&self) -> Option<ClusterRecord> {
+        let record = self.register.record();
+        record.filter(|it| it.members.contains_key(&self.config.node_id))
+    }
+
+    /// The member that answers operators, if this broker is none, or has no record yet.
+    pub fn deputy(&self) -> Option<NodeId> {
+        let member = self.router.nodes.layouts.member_with_record();
+        member.filter(|_| self.record().is_none())
+    }
+
+    fn is_outsider(&self) -> bool {
+        self.record().is_none() && self.router.view.shape().is_recorded
+    }
+
+    /// The layout and its changes.
+    pub async fn state(&self) -> ClusterState {
+        let mut state = ClusterState {
+            layout: (*self.config.cluster.layout()).clone(),
+            ..ClusterState::default()
+        };
+        if let Some(record) = self.register.record() {
+            state.layout = record.layout();
+            state.zones = zones(&record);
+            state.progress = self.progress(&record).await;
+            state.cluster_id = Some(record.cluster_id);
+            (state.pending, state.finished) = (record.change, record.finished_changes);
+        }
+        state.spare_brokers = &self.connected() - &state.layout.brokers;
+        state
+    }
+
+    /// Plans a change, and starts it unless this is a dry run.
+    pub async fn change(&self, request: ChangeCluster) -> Reply<Plan> {
+        self.require_record()?;
+        if let Some(reason) = self.host.obstacle().await {
+            return Err(refused(&reason));
+        }
+        let (mut plan, mut is_lossy) = self.plan(&request).await?;
+        let is_opening = !plan.expected.brokers.is_subset(&plan.current.brokers)
+            && !self.host.has_internal_port();
+        if is_opening && request.dry_run {
+            plan.warnings.push(self.port_warning()?);
+        }
+        if request.dry_run {
+            return Ok(plan);
+        }
+        if is_opening {
+            let warning = self.port_warning()?;
+            self.host.prepare_for_peers().await?;
+            let (view, size) = (&self.router.view, plan.expected.size() as usize);
+            let have_connected = view.until(|| view.topology().brokers().len() >= size);
+            let _ = timeout(CONNECT_TIMEOUT, have_connected).await;
+            (plan, is_lossy) = self.plan(&request).await?;
+            plan.warnings.push(warning);
+        }
+        if is_lossy {
+            warn!(warnings = ?plan.warnings, "an operator removes brokers without a quorum");
+            self.membership.branch().await?;
+        }
+        self.start(&plan, request.force).await?;
+        info!(
+            change = plan.id,
+            steps = plan.operations.len(),
+            "a change of the cluster has started"
+        );
+        Ok(plan)
+    }
+
+    fn port_warning(&self) -> Reply<String> {
+        let internal = self.config.cluster.internal.as_ref().ok_or_else(|| {
+            refused("This broker cannot open its internal port, because zeebe.broker.network.security is incomplete. Correct that, and restart it")
+        })?;
+        Ok(format!(
+            "Broker {} opens its internal port at {}. Only other nodes may reach it.",
+            self.config.node_id, internal.address
+        ))
+    }
+
+    fn require_record(&self) -> Reply<ClusterRecord> {
+        let level = self.router.view.feature_level();
+        match self.record() {
+            Some(record) => Ok(record),
+            None if self.is_outsider() => Err(RequestError::Unavailable(
+                "This broker is not a member of its cluster, and reaches none. Send the request to a member".to_owned(),
+            )),
+            None if level.supports(Feature::ClusterScaling) || self.router.view.led().is_empty() => {
+                Err(RequestError::Unavailable(
+                    "The cluster has no record yet. Start a majority of its brokers, and try again".to_owned(),
+                ))
+            }
+            None => Err(refused(&format!(
+                "The cluster is at feature level {level}, and changes need level {}. Upgrade all brokers, and unset zeebe.broker.cluster.maxFeatureLevel",
+                Feature::ClusterScaling.level()
+            ))),
+        }
+    }
+
+    /// Also returns whether acknowledged work may be lost.
+    async fn plan(&self, request: &ChangeCluster) -> Reply<(Plan, bool)> {
+        let record = self.require_record()?;
+        let facts: Facts = self.facts(&record, request.force).await;
+        let planned = match request.force {
+            true => changes::plan_forced(&record, &request.goal, &facts),
+            false => changes::plan(&record, &request.goal, &facts).map(|plan| (plan, false)),
+        };
+        let (plan, is_lossy) = planned.map_err(|error| match error {
+            PlanError::Invalid(text) => RequestError::Invalid(unchanged(&text)),
+            PlanError::Conflict(text) => refused(&text),
+        })?;
+        if !request.force && !self.register.has_quorum() {
+            return Err(refused(
+                "A majority of the brokers is not connected. Start them, or remove them with 'skep cluster remove IDS --force' (?force=true)",
+            ));
+        }
+        let is_growing = plan.expected.partition_count() > plan.current.partition_count();
+        let outdated = self.router.nodes.layouts.outdated();
+        if is_growing && !request.force && outdated.iter().any(|it| *it >= GATEWAY_MIN) {
+            return Err(refused(
+                "A standalone gateway runs an earlier release, which would miss the added partitions. Upgrade all gateways first",
+            ));
+        }
+        Ok((plan, is_lossy))
+    }
+
+    async fn start(&self, plan: &Plan, is_forced: bool) -> Reply<()> {
+        let now = now_ms();
+        let edit = |record: &mut ClusterRecord| changes::start(record, plan, now);
+        let started = match is_forced && !self.register.has_quorum() {
+            true => self.register.force_change(edit).await,
+            false => self.register.change(edit).await.map(drop),
+        };
+        started.map_err(unconfirmed)?;
+        let record = self.register.record().unwrap_or_default();
+        let is_running = record
+            .change
+            .iter()
+            .any(|it| (it.id, &it.operations) == (plan.id, &plan.operations));
+        match is_running || record.finished_changes.iter().any(|it| it.id == plan.id) {
+            true => Ok(()),
+            false => Err(refused(
+                "Another change has come first. See 'skep cluster changes'",
+            )),
+        }
+    }
+
+    /// Ends a change as soon as possible.
+    pub async fn cancel(&self, id: u64) -> Reply<ClusterState> {
+        let record = self.require_record()?;
+        if record.change.iter().any(|it| it.id == id) {
+            let now = now_ms();
+            let cancelled = self.register.change(|it| changes::cancel(it, id, now));
+            cancelled.await.map_err(unconfirmed)?;
+            info!(change = id, "an operator has cancelled the change");
+        } else if !record.finished_changes.iter().any(|it| it.id == id) {
+            let text = format!("There is no change with the id {id}; see 'skep cluster changes'");
+            return Err(RequestError::NotFound(text));
+        }
+        Ok(self.state().await)
+    }
+}
+
+fn zones(record: &ClusterRecord) -> BTreeMap<u32, String> {
+    let members = record.members.iter();
+    let named = members.filter_map(|(node, member)| Some((*node, member.zone.clone()?)));
+    named.collect()
+}
+
+fn unchanged(reason: &str) -> String {
+    format!("{reason}. Nothing was changed")
+}
+
+fn refused(reason: &str) -> RequestError {
+    RequestError::Conflict(unchanged(reason))
+}
+
+fn unconfirmed(error: ChangeError) -> RequestError {
+    RequestError::Unavailable(format!(
+        "The request is not confirmed: {error}. 'skep cluster changes' shows whether it has taken effect"
+    ))
+}
