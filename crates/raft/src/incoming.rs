@@ -13,7 +13,7 @@ use crate::log_store::LogStore;
 use crate::peers::RaftPeers;
 use crate::rpc::{Offered, Taken};
 use crate::state_machine::StateMachine;
-use crate::types::{Snapshot, SnapshotMeta, StoredMembership, TypeConfig, Vote, log_id};
+use crate::types::{Snapshot, SnapshotMeta, StoredMembership, TypeConfig, Vote};
 
 /// How long an answer waits for the end of the transfer, so that the leader need not ask all the
 /// time.
@@ -184,11 +184,11 @@ async fn install(raft: &Node, vote: Vote, snapshot: Snapshot) -> Taken {
     }
 }
 
-/// The membership at the end of an offered snapshot. If it has never changed, it is that of the
-/// first entry.
+/// The membership at the end of an offered snapshot. If it has never changed, it is the first
+/// that the log knows.
 pub(crate) fn membership_of(offered: &Offered, store: &LogStore) -> StoredMembership {
     match &offered.membership {
         Some(membership) => StoredMembership::new(Some(offered.last), membership.clone()),
-        None => store.membership_at(Some(&log_id(0, 0))),
+        None => store.first_membership(),
     }
 }

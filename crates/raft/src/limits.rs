@@ -10,5 +10,6 @@ pub(crate) const NEARLY_ALL: u64 = 1_000;
 pub(crate) const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// Memberships that are kept although their entries are purged. They tell a voter that was removed
-/// a moment ago from one that the log has never known.
-pub(crate) const MEMBERSHIPS_KEPT_MIN: usize = 4;
+/// a moment ago from one that the log has never known. More would not fit into the marks beside the
+/// log, from which a damaged member remembers its promises.
+pub(crate) const MEMBERSHIPS_KEPT_MIN: usize = 2;

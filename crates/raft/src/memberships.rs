@@ -61,6 +61,12 @@ impl LogStore {
         self.membership_up_to(Some(u64::MAX))
     }
 
+    /// The oldest membership that is kept.
+    pub fn first_membership(&self) -> StoredMembership {
+        let first = self.meta().memberships.first().map(|(id, _)| id.index);
+        self.membership_up_to(first)
+    }
+
     fn membership_up_to(&self, index: Option<u64>) -> StoredMembership {
         let meta = self.meta();
         let mut known = meta.memberships.iter();
@@ -129,5 +135,51 @@ impl LogStore {
         }
         self.save(|meta| meta.memberships.retain(|(id, _)| !unwritten.contains(id)))
             .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+    use std::sync::Arc;
+
+    use skep_log::testkit::MemFiles;
+    use skep_log::{GroupId, LogOptions};
+
+    use super::*;
+    use crate::types::log_id;
+
+    #[test]
+    fn purge_keeps_the_membership_in_force_and_later_ones() {
+        let kept_after = |purged| {
+            let all = (0..10).map(|n| (log_id(n * 10, 1), of_voters(&[n].into())));
+            let mut meta = Meta {
+                purged: Some(log_id(purged, 1)),
+                memberships: all.collect(),
+                ..Meta::default()
+            };
+            meta.forget_purged_memberships();
+            meta.memberships[0].0.index
+        };
+        assert_eq!([9, 29, 30, 500].map(kept_after), [0, 20, 30, 80]);
+    }
+
+    #[tokio::test]
+    async fn membership_without_its_entry_is_forgotten_at_the_start() {
+        let files = Arc::new(MemFiles::new());
+        let log = skep_log::LogStore::open(files, Path::new("/log"), LogOptions::default());
+        let group = log.unwrap().0.group(GroupId(1));
+        let store = LogStore::open(group.clone()).unwrap();
+        store.form(&[0].into()).await.unwrap();
+        let (written, last) = (of_voters(&[0, 1].into()), log_id(50, 2));
+        store.note_membership(log_id(1, 1), &written);
+        store.write_membership(log_id(1, 1), written).await.unwrap();
+        let installed = StoredMembership::new(Some(last), of_voters(&[2].into()));
+        store.settle_snapshot(last, &installed).await.unwrap();
+        for (applied, voters) in [(Some(last), vec![2]), (None, vec![0, 1])] {
+            store.forget_unwritten_memberships(applied).await.unwrap();
+            let latest = LogStore::open(group.clone()).unwrap().membership();
+            assert_eq!(latest.voter_ids().collect::<Vec<_>>(), voters);
+        }
     }
 }

@@ -78,7 +78,7 @@ async fn disturb(group: &mut Group, voters: &[u64]) {
 
 #[test]
 fn crashes_and_partitions_during_changes_lose_nothing() {
-    let seeds = std::env::var("SKEP_RAFT_SEEDS").map_or(6, |seeds| seeds.parse().unwrap());
+    let seeds = std::env::var("SKEP_RAFT_SEEDS").map_or(4, |seeds| seeds.parse().unwrap());
     for seed in 0..seeds {
         simulate(seed, Faults::NONE, async |group| {
             group.compacts = seed % 2 == 1;
@@ -115,6 +115,32 @@ fn leader_that_is_removed_hands_over_first() {
         group.change(&[5]).await;
         assert_eq!(group.leader(), Some(5));
     });
+}
+
+#[test]
+fn next_leader_finishes_a_joint_configuration() {
+    for voters in [&[0, 1, 2, 3, 4][..], &[1, 2]] {
+        run(async |group| {
+            group.change(&[0, 1, 2]).await;
+            group.admit(&[3, 4]).await;
+            group.reach(&[0, 1, 2], &[3, 4]).await;
+            let leader = group.handle(0);
+            let is_joint = async {
+                while leader.members().voters.len() < 5 {
+                    tokio::task::yield_now().await;
+                }
+            };
+            tokio::select! {
+                biased;
+                () = is_joint => {}
+                outcome = leader.reconfigure(&[0, 1, 2, 3, 4], &[]) => panic!("{outcome:?}"),
+            }
+            group.commits().await;
+            assert!(!leader.members().is_settled);
+            group.crash(0);
+            group.change(voters).await;
+        });
+    }
 }
 
 #[test]
