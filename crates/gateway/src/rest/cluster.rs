@@ -16,7 +16,7 @@ answers! {
     Topology {
         brokers: Vec<Broker>,
         cluster_id: Option<String>,
-        /// Configured number of brokers.
+        /// Number of members. `brokers` may also list running brokers that are none.
         cluster_size: u32,
         partitions_count: u32,
         replication_factor: u32,

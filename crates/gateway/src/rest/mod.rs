@@ -17,6 +17,7 @@ mod brokers;
 mod clock;
 mod cluster;
 mod cluster_backups;
+mod cluster_state;
 mod cluster_variables;
 mod conditionals;
 mod decisions;

@@ -20,10 +20,10 @@ use super::problem::Problem;
 use super::shape::Schemas;
 use super::{
     activation, ad_hoc, agents, backup_checks, backup_history, backups, batches, brokers, clock,
-    cluster, cluster_backups, cluster_variables, conditionals, decisions, documents, elements,
-    expressions, global_listeners, identity, instances, jobs, live, messages, modification,
-    openapi, rebalance, recovery, resources, restoration, restoration_jobs, search, secrets,
-    skipped_workers, standby, usage, user_tasks, whole_cluster,
+    cluster, cluster_backups, cluster_state, cluster_variables, conditionals, decisions, documents,
+    elements, expressions, global_listeners, identity, instances, jobs, live, messages,
+    modification, openapi, rebalance, recovery, resources, restoration, restoration_jobs, search,
+    secrets, skipped_workers, standby, usage, user_tasks, whole_cluster,
 };
 use crate::access::Rule;
 
@@ -265,6 +265,7 @@ fn commands() -> Vec<Route> {
         Route::new(GET, "/backups/timelines", All(R::Backup, P::Read), "Get the timelines, restorable ranges and gaps", backup_history::timelines).queried(&["sinceMs"]),
         Route::new(GET, "/backups/restore-preview", All(R::Backup, P::Read), "Preview a restore of the cluster", backup_history::preview).queried(&["backupId", "to", "timeline"]),
         Route::new(GET, "/brokers", All(R::System, P::Read), "How the brokers are, in numbers", brokers::list),
+        Route::new(GET, "/cluster-state", All(R::System, P::Read), "The placement of replicas, and the running change", cluster_state::get),
         Route::new(POST, "/exporters/{exporterId}/acknowledgement", All(R::System, P::Update), "Acknowledge gaps of an exporter", brokers::acknowledge_gaps),
         Route::new(GET, "/exporting", All(R::Exporter, P::Pause), "Whether exporting is paused", brokers::exporting),
         Route::new(GET, "/cluster/v2/exporting", All(R::Exporter, P::Pause), "The same as `/v2/exporting`", brokers::exporting),

@@ -82,7 +82,9 @@ impl Answer for ClusterStatus {
 /// Gets the health of the cluster.
 pub async fn status(asked: Asked, (): ()) -> Result<ClusterStatus, Problem> {
     let topology = asked.gateway.brokers.topology();
-    let replicas = topology.brokers().iter().flat_map(|one| &one.partitions);
+    let known = topology.brokers().iter();
+    let members = known.filter(|one| topology.members().contains(&one.node.0));
+    let replicas = members.flat_map(|one| &one.partitions);
     let healthy =
         replicas.filter(|one| one.health == Health::Healthy && one.role != Role::Inactive);
     let is_complete = |id: u32| {

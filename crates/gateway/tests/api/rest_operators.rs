@@ -10,8 +10,9 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde_json::{Value, from_value, json};
 use skep_admin::{
-    Admin, Backup, BrokerReport, DeleteBackup, GetBackup, GetBroker, ListBackups, Point,
-    PreviewRestore, Reply, Request, RequestError, Response, RestorePreview, Selection, TakeBackup,
+    Admin, Backup, BrokerReport, DeleteBackup, GetBackup, GetBroker, GetClusterState, ListBackups,
+    Point, PreviewRestore, Reply, Request, RequestError, Response, RestorePreview, Selection,
+    TakeBackup,
 };
 use skep_gateway::{BrokerInfo, GatewayConfig, Health, Operations, PartitionInfo, Role, Topology};
 use skep_protocol::node_message::SiteRole;
@@ -386,4 +387,80 @@ async fn site_role_is_reported_even_if_no_broker_answers() {
         "problems": ["No broker has reported its status"],
     });
     assert_eq!(standby.call("GET", "/v2/standby", "").await.body, expected);
+}
+
+#[tokio::test]
+async fn only_members_count_when_node_ids_have_gaps() {
+    let script = Script::of(&[
+        report(1, json!([]), Some("PAUSED")),
+        report(4, json!([]), Some("PAUSED")),
+    ]);
+    // Broker 0 was removed, and still runs. Broker 4 is not connected.
+    let brokers = vec![broker(0, Role::Follower), broker(1, Role::Leader)];
+    let topology = Topology::new(brokers, 2, 1, 2).with_members(vec![1, 4]);
+    let rest = rest(&script, Some(topology)).await;
+    let all = rest.call("GET", "/v2/brokers", "").await.body["items"].take();
+    let ids = all.as_array().unwrap().iter().map(|one| &one["nodeId"]);
+    assert_eq!(Vec::from_iter(ids), [0, 1, 4]);
+    let exporting = rest.call("GET", "/v2/exporting", "").await;
+    assert_eq!(exporting.body["status"], "PAUSED");
+    let health = rest.call("GET", "/cluster/v2/status", "").await;
+    assert_eq!(health.body["status"], "DEGRADED");
+}
+
+#[tokio::test]
+async fn cluster_state_has_placement_and_progress() {
+    let ended = |id: u64| json!({"id": id, "isCancelled": id == 2, "startedAtMs": 0, "completedAtMs": 1000});
+    let state = json!({
+        "layout": {
+            "version": 3, "brokers": [0, 2], "replicationFactor": 1,
+            "placement": {"1": [0], "2": [0], "3": [2]}, "learner": {"partition": 1, "broker": 2},
+            "routing": {"partitionCount": 3, "activePartitions": 2, "messagePartitions": 1},
+        },
+        "zones": {"2": "b"}, "spareBrokers": [1], "finished": [ended(1), ended(2)],
+        "pending": {
+            "id": 7, "startedAtMs": 0, "completed": 1, "hasBegun": true, "isCancelled": false,
+            "replicationFactor": 1,
+            "operations": [
+                {"partitionBootstrap": {"partition": 3, "brokers": [2]}},
+                {"partitionJoin": {"partition": 1, "broker": 2, "priority": 1, "bytes": 900}},
+                {"updateRoutingState": {"count": 3}},
+            ],
+        },
+        "progress": {"detail": "Catching up.", "receivedBytes": 300},
+    });
+    let response = Response::GetClusterState(from_value(state).unwrap());
+    let current = rest(&Script::of(&[any(GetClusterState {}, response)]), None).await;
+    let (start, end) = ("1970-01-01T00:00:00.000Z", "1970-01-01T00:00:01.000Z");
+    let expected = json!({
+        "replicationFactor": 1,
+        "brokers": [
+            {"nodeId": 0, "zone": null, "isMember": true},
+            {"nodeId": 1, "zone": null, "isMember": false},
+            {"nodeId": 2, "zone": "b", "isMember": true},
+        ],
+        "partitions": [
+            {"partitionId": 1, "voters": [0], "learner": 2, "isActive": true, "takesMessages": true},
+            {"partitionId": 2, "voters": [0], "learner": null, "isActive": true, "takesMessages": false},
+            {"partitionId": 3, "voters": [2], "learner": null, "isActive": false, "takesMessages": false},
+        ],
+        "lastChange": {"changeId": "2", "startedAt": start, "completedAt": end, "isCancelled": true},
+    });
+    let change = json!({
+        "changeId": "7", "startedAt": start, "isCancelled": false, "completedSteps": 1,
+        "detail": "Catching up.", "receivedBytes": 300,
+        "steps": [
+            {"operation": "PARTITION_BOOTSTRAP", "partitionId": 3, "brokers": [2], "priority": null, "bytes": null, "partitionCount": null},
+            {"operation": "PARTITION_JOIN", "partitionId": 1, "brokers": [2], "priority": 1, "bytes": 900, "partitionCount": null},
+            {"operation": "UPDATE_ROUTING_STATE", "partitionId": null, "brokers": [], "priority": null, "bytes": null, "partitionCount": 3},
+        ],
+    });
+    let mut body = current.call("GET", "/v2/cluster-state", "").await.body;
+    let pending = body.as_object_mut().unwrap().remove("pendingChange");
+    assert_eq!((body, pending), (expected, Some(change)));
+
+    let earlier = rest(&Script::of(&[]), None).await;
+    let answer = earlier.call("GET", "/v2/cluster-state", "").await;
+    assert_eq!(answer.status, 503);
+    assert!(answer.detail().contains("earlier release"));
 }
