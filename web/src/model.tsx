@@ -3,7 +3,7 @@
 import type { View } from "./app.tsx";
 import { auditView } from "./views/audit.tsx";
 import { backupsView } from "./views/backups/index.tsx";
-import { clusterView } from "./views/cluster.tsx";
+import { clusterView } from "./views/cluster/index.tsx";
 import { clusterVariablesView } from "./views/cluster-variables.tsx";
 import { decisionViews } from "./views/decisions/index.tsx";
 import { deployView } from "./views/deploy/index.tsx";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Broker, notices, type Replica, troubles } from "../src/views/cluster.tsx";
+import { type Broker, notices, type Replica, troubles } from "../src/views/cluster/health.ts";
 import { losses } from "../src/views/exporters.tsx";
 
 const replica: Replica = {

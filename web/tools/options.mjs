@@ -6,9 +6,10 @@ import { fileURLToPath } from "node:url";
 /** The folder `web`. */
 export const web = join(dirname(fileURLToPath(import.meta.url)), "..");
 
-/** Parts with libraries of their own, which come when a view shows them. */
+/** Parts with libraries or styles of their own, which come when a view shows them. */
 const parts = {
   chart: "chart.ts",
+  cluster: "cluster.css",
   diagram: "diagram.ts",
   form: "form.ts",
   decision: "decision.ts",

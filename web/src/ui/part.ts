@@ -2,11 +2,10 @@
 
 const styles = new Map<string, Promise<unknown>>();
 
-/**
- * Loads `/NAME.js` with its style sheet. The type is that of its
- * module, for example `typeof import("../form.ts")`.
- */
-export async function loadPart<T>(name: "chart" | "diagram" | "form" | "decision"): Promise<T> {
+type Part = "chart" | "diagram" | "form" | "decision";
+
+/** Loads `/NAME.css`, once. */
+export async function loadStyles(name: Part | "cluster"): Promise<void> {
   if (!styles.has(name)) {
     const link = document.createElement("link");
     link.rel = "stylesheet";
@@ -19,6 +18,14 @@ export async function loadPart<T>(name: "chart" | "diagram" | "form" | "decision
     styles.set(name, loaded);
   }
   await styles.get(name);
+}
+
+/**
+ * Loads `/NAME.js` with its style sheet. The type is that of its
+ * module, for example `typeof import("../form.ts")`.
+ */
+export async function loadPart<T>(name: Part): Promise<T> {
+  await loadStyles(name);
   const file = `/${name}.js`;
   return import(file) as Promise<T>;
 }
